@@ -38,7 +38,7 @@ tree_entry child_record::describe() const {
           .supervisor = plan.spec.is_supervisor,
           .incarnation = history.incarnations,
           .restarts = history.incarnations > 0 ? history.incarnations - 1 : 0,
-          .running = static_cast<bool>(handle),
+          .running = static_cast<bool>(decorated),
           .last_reason = history.last_reason,
           .mailbox_length = handle ? mailbox_length_of(handle) : 0};
 }
@@ -80,11 +80,12 @@ bool child_actors::start(child_record& child, incarnation_id policy_incarnation)
     const error reason{errc::crashed, "did not start: " + text_of(std::current_exception())};
     child.history.last_reason = summary_of(reason);
     log(lifecycle_event::kind::start_failed, child, reason);
+    child.decorated = nullptr;
+    child.down_notified = true;  // no listener has learned of this incarnation
+    if (child.handle) self_->send_exit(child.handle, caf::exit_reason::kill);
     return false;
   }
   log(lifecycle_event::kind::started, child, {});
-  running_[child.handle.id()] = child.key;
-  self_->monitor(child.handle);
   return true;
 }
 
@@ -103,17 +104,13 @@ void child_actors::spawn(child_record& child) {
                         .environment = environment,
                         .heir = child.history.heir,
                         .sibling = sibling};
-  auto spawned = child.plan.spawn(context);
-  if (!spawned) throw std::runtime_error("the spawn function returned no actor");
-  try {
-    child.decorated = environment->decorate ? environment->decorate(child.path, spawned) : spawned;
-    if (child.plan.publish) child.plan.publish(child.decorated);
-  } catch (...) {
-    child.decorated = nullptr;
-    caf::anon_send_exit(spawned, caf::exit_reason::kill);  // nothing else would stop it
-    throw;
-  }
-  child.handle = std::move(spawned);
+  child.handle = child.plan.spawn(context);
+  if (!child.handle) throw std::runtime_error("the spawn function returned no actor");
+  running_[child.handle.id()] = child.key;
+  self_->monitor(child.handle);
+  child.decorated =
+      environment->decorate ? environment->decorate(child.path, child.handle) : child.handle;
+  if (child.plan.publish) child.plan.publish(child.decorated);
 }
 
 void child_actors::stop(child_record& child) {
@@ -131,10 +128,11 @@ child_record* child_actors::record_end(const caf::down_msg& message) {
   if (found == running_.end()) return nullptr;
   auto& child = children_.at(found->second);
   running_.erase(found);
+  child.handle = nullptr;
+  if (!std::exchange(child.decorated, nullptr))
+    return &child;  // its failed start has been reported
   const auto reason = reason_of(message.reason);
   child.history.last_reason = summary_of(reason);
-  child.handle = nullptr;
-  child.decorated = nullptr;
   log(lifecycle_event::kind::ended, child, reason,
       record_killer(child.path, message.reason, context_.heir->totals));
   return &child;

@@ -32,7 +32,7 @@ struct child_record {
   incarnation_id policy_incarnation;
   incarnation_id incarnation;
   caf::actor handle;     // empty while the child does not run
-  caf::actor decorated;  // the handle that other actors get
+  caf::actor decorated;  // the handle that other actors get; empty if the start has failed
   std::stop_source stop;
   bool down_notified = false;       // the listeners know that this incarnation ends
   waiting_callers removal_callers;  // they get their response once the child is removed
@@ -53,7 +53,8 @@ class child_actors {
   /// its removal.
   void remove(child_key key);
 
-  /// Spawns the next incarnation. Returns false if that failed.
+  /// Spawns the next incarnation. Returns false if that failed. If an actor was spawned nevertheless, it
+  /// is killed and stays in `handle` until it has ended.
   [[nodiscard]] bool start(child_record& child, incarnation_id policy_incarnation);
   void stop(child_record& child);
   void kill(child_record& child);

@@ -17,7 +17,7 @@ void child_listeners::add(const child_listener& listener, const child_actors& ch
   self_->monitor(listener);
   listeners_.push_back(listener);
   for (const auto& [key, child] : children.all()) {
-    if (child.handle) self_->send(listener, up_event(child));
+    if (child.decorated) self_->send(listener, up_event(child));
   }
 }
 

@@ -25,6 +25,9 @@ caf::actor spawn_below(const supervisor_plan& plan, spawn_context& context) {
   }
   auto heir = context.heir.get<supervisor_heir>();
   auto whole_plan = plan;
+  std::erase_if(whole_plan.children, [&](const supervised_child& child) {
+    return heir->removed_children.contains(child.spec.id);
+  });
   const auto& added = heir->added_children;
   whole_plan.children.insert(whole_plan.children.end(), added.begin(), added.end());
   return caf::actor_cast<caf::actor>(context.system.spawn<supervisor_actor>(

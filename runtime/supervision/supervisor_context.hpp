@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,7 @@ struct child_history {
 struct supervisor_heir {
   std::map<std::string, child_history> children;  // by id
   std::vector<supervised_child> added_children;   // at run time, in addition to the plan
+  std::set<std::string> removed_children;         // at run time, from the plan
   supervision_report totals;
   std::vector<caf::actor> orphans;  // children that still ran when the supervisor crashed
 };

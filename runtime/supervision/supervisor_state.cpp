@@ -112,6 +112,8 @@ void supervisor_state::execute(commands batch) {
 void supervisor_state::apply(const start& order) {
   auto& child = children_.at(order.child);
   if (!children_.start(child, order.incarnation)) {
+    // An actor that was spawned has the heir. The next one can inherit it only after the down message.
+    if (child.handle) return;
     return execute(policy_.start_failed(order.child, order.incarnation, now(), random_jitter()));
   }
   listeners_.notify_up(child);
@@ -199,10 +201,11 @@ caf::result<std::string> supervisor_state::add(const supervised_child& child) {
   return path;
 }
 
-// The next incarnation of this supervisor does not start this child again.
-void supervisor_state::forget_added(const std::string& id) {
-  std::erase_if(context_.heir->added_children,
-                [&](const supervised_child& added) { return added.spec.id == id; });
+// The next incarnation of this supervisor does not start this child again. Returns false if
+// the child is one of the plan.
+bool supervisor_state::forget_added(const std::string& id) {
+  const auto has_id = [&](const supervised_child& added) { return added.spec.id == id; };
+  return std::erase_if(context_.heir->added_children, has_id) > 0;
 }
 
 caf::result<caf::ok_atom> supervisor_state::remove(const std::string& id) {
@@ -210,7 +213,7 @@ caf::result<caf::ok_atom> supervisor_state::remove(const std::string& id) {
   if (child == nullptr) {
     return make_error(errc::bad_input, "no child '" + id + "' below '" + context_.path + "'");
   }
-  forget_added(id);
+  if (!forget_added(id)) context_.heir->removed_children.insert(id);
   auto response = child->removal_callers.add(self_);
   execute(policy_.remove(child->key, now()));
   return response;

@@ -52,7 +52,7 @@ class supervisor_state {
   caf::result<caf::ok_atom> stop_all();
   caf::result<std::string> add(const supervised_child& child);
   caf::result<caf::ok_atom> remove(const std::string& id);
-  void forget_added(const std::string& id);
+  bool forget_added(const std::string& id);
   caf::result<tree_snapshot> snapshot();
   caf::result<supervision_report> report();
 

@@ -4,7 +4,7 @@ troupe_test(supervision_core_test
           restart_intensity_test.cpp restart_policy_test.cpp restart_policy_property_test.cpp
           supervision_report_test.cpp
   LIBRARIES troupe_supervision_core)
-troupe_test(supervision_actors_test SOURCES exit_reason_test.cpp supervisor_actor_test.cpp
+troupe_test(supervision_actors_test SOURCES exit_reason_test.cpp supervisor_actor_test.cpp supervisor_heir_test.cpp
   LIBRARIES troupe_supervision troupe_virtual_time)
 troupe_test(supervision_integration_test SOURCES supervision_integration_test.cpp
   LIBRARIES troupe_discovery LABELS integration)
