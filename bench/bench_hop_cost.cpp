@@ -94,8 +94,7 @@ class call_paths {
   // Registers the worker at its router as a supervisor does: through `decorate`, if there is one.
   routing::stage_router spawn_routed_worker(placement runs_on, const seam& decorate = {}) {
     auto router = routing::spawn_stage_router(system_, {});
-    auto metrics =
-        std::make_shared<worker::stage_metrics>(*registry_, std::to_string(workers_.size()));
+    auto metrics = std::make_shared<worker::stage_metrics>(*registry_);
     const worker::stage_worker_state::dependencies deps{
         .stages = table_, .metrics = metrics, .on_thread_start = {}, .time = {}};
     auto worker =

@@ -75,7 +75,7 @@ class relay_pair {
     router_ = routing::spawn_stage_router(system, {});
     const worker::stage_worker_state::dependencies worker_deps{
         .stages = table,
-        .metrics = std::make_shared<worker::stage_metrics>(registry_, "worker"),
+        .metrics = std::make_shared<worker::stage_metrics>(registry_),
         .on_thread_start = {},
         .time = {}};
     auto worker = system.spawn<actor_base<worker::stage_worker_state>>(worker_deps);

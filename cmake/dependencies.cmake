@@ -5,9 +5,13 @@ find_package(Threads REQUIRED)
 find_package(CAF REQUIRED)                    # libcaf-dev: the actors
 find_package(spdlog REQUIRED)                 # libspdlog-dev: asynchronous logs
 find_package(prometheus-cpp REQUIRED)         # prometheus-cpp-dev: metrics and their text format
-find_package(civetweb REQUIRED)               # libcivetweb-dev: the HTTP server
+find_package(OpenSSL REQUIRED)                # libssl-dev: TLS, and the hashes and random numbers of tokens
+find_package(ZLIB REQUIRED)                   # zlib1g-dev: gzip for HTTP responses and for captures
 find_package(yaml-cpp REQUIRED)               # libyaml-cpp-dev: configuration with line numbers
 find_package(nlohmann_json REQUIRED)          # nlohmann-json3-dev: JSONL input and small JSON answers
+if(PROJECT_NAME STREQUAL troupe)              # Only headers are used, so an installed copy does not need it.
+  find_package(Boost 1.74 CONFIG REQUIRED)    # libboost-dev: Beast parses HTTP, and Asio is its event loop
+endif()
 if(TROUPE_RUNTIME_ONLY)
   return()
 endif()
@@ -17,7 +21,6 @@ find_package(Protobuf REQUIRED)               # libprotobuf-dev: what can leave 
 find_package(Eigen3 REQUIRED NO_MODULE)       # libeigen3-dev: linear algebra of the models
 find_package(CLI11 REQUIRED)                  # libcli11-dev: the command line
 find_package(CURL REQUIRED)                   # libcurl4-openssl-dev: the HTTP client of live chaos runs and of `troupe sla report`
-find_package(ZLIB REQUIRED)                   # zlib1g-dev: gzip-compressed input
 
 find_path(TROUPE_TINS_INCLUDE tins/tins.h REQUIRED)
 find_library(TROUPE_TINS tins REQUIRED)       # libtins-dev: packet headers and TCP reassembly

@@ -73,18 +73,32 @@ install(DIRECTORY config/ DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe/config COM
 install(TARGETS troupe troupe-chaos RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT programs)
 install(DIRECTORY chaos/scenarios DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe COMPONENT programs)
 
+# For operators. The program writes its manual pages and its completion itself.
+set(troupe_manual ${PROJECT_BINARY_DIR}/manual)
+add_custom_command(OUTPUT ${troupe_manual}/troupe DEPENDS troupe
+  COMMAND troupe help --man-pages ${troupe_manual}/man1
+  COMMAND troupe completion bash > ${troupe_manual}/troupe)
+add_custom_target(troupe_manual ALL DEPENDS ${troupe_manual}/troupe)
+install(DIRECTORY ${troupe_manual}/man1 DESTINATION ${CMAKE_INSTALL_MANDIR} COMPONENT programs)
+install(FILES ${troupe_manual}/troupe DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions COMPONENT programs)
+# These name /usr/bin and /etc, so they are only in the package. A plain installation has them in share/troupe/config.
+install(FILES config/systemd/troupe.service DESTINATION lib/systemd/system COMPONENT programs EXCLUDE_FROM_ALL)
+install(FILES config/systemd/troupe.yaml DESTINATION /etc/troupe COMPONENT programs EXCLUDE_FROM_ALL)
+install(FILES config/logrotate/troupe DESTINATION /etc/logrotate.d COMPONENT programs EXCLUDE_FROM_ALL)
+
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_CONTACT "Troupe <troupe@localhost>")
 set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_COMPONENTS_ALL programs development)
 set(CPACK_DEBIAN_PROGRAMS_PACKAGE_NAME troupe)
 set(CPACK_DEBIAN_PROGRAMS_PACKAGE_SHLIBDEPS ON)
+set(CPACK_DEBIAN_PROGRAMS_PACKAGE_CONTROL_EXTRA ${PROJECT_SOURCE_DIR}/cmake/conffiles)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libtroupe-dev)
 # The libraries of cmake/dependencies.cmake. `./dev` has the same list for building.
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
-  "libcaf-dev, libssl-dev, libspdlog-dev, prometheus-cpp-dev, libcivetweb-dev, libyaml-cpp-dev, nlohmann-json3-dev")
+  "libcaf-dev, libssl-dev, libspdlog-dev, prometheus-cpp-dev, zlib1g-dev, libyaml-cpp-dev, nlohmann-json3-dev")
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_RECOMMENDS
-  "troupe, libprotobuf-dev, libeigen3-dev, libcli11-dev, libcurl4-openssl-dev, zlib1g-dev, libtins-dev, libpcap-dev, libxxhash-dev, libhiredis-dev")
+  "troupe, libprotobuf-dev, libeigen3-dev, libcli11-dev, libcurl4-openssl-dev, libtins-dev, libpcap-dev, libxxhash-dev, libhiredis-dev")
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_PACKAGING_INSTALL_PREFIX /usr)
 include(CPack)

@@ -75,3 +75,15 @@ function(troupe_actor_library name)
   target_link_libraries(${name} PUBLIC troupe_conversations)
   target_precompile_headers(${name} REUSE_FROM troupe_conversations)
 endfunction()
+
+# troupe_embed(TARGET FUNCTION FILE...)
+# Compiles text files into a library. FUNCTION, a name with its namespace, returns them by their file names as a
+# std::map<std::string_view, std::string_view>.
+function(troupe_embed target function)
+  set(source ${CMAKE_CURRENT_BINARY_DIR}/${target}_files.cpp)
+  set(script ${PROJECT_SOURCE_DIR}/cmake/embed.cmake)
+  add_custom_command(OUTPUT ${source} DEPENDS ${ARGN} ${script} WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR} VERBATIM
+    COMMAND ${CMAKE_COMMAND} -DOUTPUT=${source} -DFUNCTION=${function} "-DFILES=${ARGN}" -P ${script})
+  target_sources(${target} PRIVATE ${source})
+  set_source_files_properties(${source} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
+endfunction()

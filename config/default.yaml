@@ -34,14 +34,36 @@ http:
   address: 127.0.0.1
   # port to listen on; 0 means any free port
   port: 8080
-  # connections served at the same time; each may hold one body of http.body_limit_bytes
-  threads: 8
+  # threads that decode requests and encode responses; connections need none
+  threads: 4
   # larger request bodies are rejected with status 413
   body_limit_bytes: 64MiB
+  # memory for all requests and responses; beyond it, the largest unfinished transfer ends
+  buffer_bytes: 512MiB
   # time to receive a request, and again to send the response
   request_time: 10s
-  # file with the bearer token that clients must send; empty: no authentication
+  # how long a connection stays open without a request
+  idle_time: 75s
+  # open connections; beyond it, that which has waited longest for its client is closed
+  max_connections: 16384
+  # the same for the connections from one address
+  client_connections: 12288
+  # requests that wait for their response; further ones get status 503
+  max_requests: 2048
+  # the same for one client; further ones get status 429
+  client_requests: 1024
+  # successful requests that are logged per second; errors and orders always are
+  access_log_rate: 20
+  # file with the admin token, made if missing; `troupe node`: ~/.local/state/troupe/token
   token_file: ""
+  # whether a node on loopback serves its status and discovery without a token
+  trust_loopback: true
+  # DNS names of this node with commas, or *; localhost and IP addresses are always allowed
+  allowed_hosts: ""
+  # certificate chain in PEM format; with it, the node speaks only TLS
+  certificate_file: ""
+  # private key of that certificate, in PEM format
+  key_file: ""
   # header in which a trusted proxy names the client; empty: the address is used
   client_header: ""
 

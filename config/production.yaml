@@ -7,7 +7,6 @@ log:
   format: json
 http:
   enabled: true
-  threads: 16
 discovery:
   coordinators: 2
 compute:

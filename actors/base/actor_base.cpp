@@ -44,4 +44,10 @@ held_resources held_by(const caf::actor& handle) {
   return holder == nullptr ? held_resources() : holder->held();
 }
 
+caf::result<caf::message> detail::answer_held(caf::scheduled_actor* self,
+                                              caf::message_view& message) {
+  if (!message.content().match_elements<held_atom>()) return caf::print_and_drop(self, message);
+  return caf::make_message(dynamic_cast<const resource_holder&>(*self).held());
+}
+
 }  // namespace troupe

@@ -70,7 +70,14 @@ class mailbox_gauge {
 /// for simulations, because the actor must not run meanwhile.
 [[nodiscard]] held_resources held_by(const caf::actor& handle);
 
+/// Asks a running actor the same. Each one whose `reports_held` is true responds with `held_resources`.
+using held_atom = caf::atom_constant<caf::atom("held")>;
+
 namespace detail {
+
+/// Responds to `held_atom`. It is the handler for messages that an actor does not expect, so it costs
+/// other messages nothing and is part of no actor's interface.
+caf::result<caf::message> answer_held(caf::scheduled_actor* self, caf::message_view& message);
 
 template <class T>
 concept lists_resources = requires(const T& state, held_resources& held) {
@@ -135,6 +142,7 @@ class actor_base : public State::handle::base, public mailbox_gauge, public reso
   explicit actor_base(caf::actor_config& config, Args&&... args) : base(config) {
     this->set_exception_handler(
         [this](std::exception_ptr& thrown) { return describe_crash(thrown); });
+    if constexpr (detail::lists_resources<State>) this->set_default_handler(detail::answer_held);
     state_.emplace(this, std::forward<Args>(args)...);
     hand_over();
   }
@@ -143,6 +151,9 @@ class actor_base : public State::handle::base, public mailbox_gauge, public reso
 
   [[nodiscard]] const char* name() const override { return State::name; }
 
+  [[nodiscard]] bool reports_held() const noexcept override {
+    return detail::lists_resources<State>;
+  }
   [[nodiscard]] held_resources held() const override {
     held_resources out;
     if constexpr (detail::lists_resources<State>) {
@@ -206,3 +217,5 @@ class actor_base : public State::handle::base, public mailbox_gauge, public reso
 };
 
 }  // namespace troupe
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::held_resources)

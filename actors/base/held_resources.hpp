@@ -35,6 +35,8 @@ class held_resources {
 /// The interface of actors for `held_by`.
 class resource_holder : public interface {
  public:
+  /// False for actors that never hold anything. It may be called from any thread.
+  [[nodiscard]] virtual bool reports_held() const noexcept = 0;
   [[nodiscard]] virtual held_resources held() const = 0;
 };
 

@@ -51,6 +51,11 @@ std::optional<indicator::slice> indicator::add_sample(const metric_sample& sampl
   return finished;
 }
 
+std::optional<indicator::slice> indicator::bad_open_slice() const {
+  if (!open_ || objective_.by != aggregation::share || event_counts().bad == 0) return std::nullopt;
+  return close();
+}
+
 void indicator::accumulate(const metric_sample& sample, time_point now) {
   if (is_sampled()) {
     auto& worst = open_->worst;

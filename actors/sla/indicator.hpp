@@ -36,6 +36,10 @@ class indicator {
   /// Ends the open slice without a sample if `now` is after its end, and returns it.
   [[nodiscard]] std::optional<slice> advance(time_point now);
 
+  /// Returns the open slice as it is so far, if the objective counts events and some were bad. Other
+  /// objectives evaluate a slice as a whole, so nothing is known before its end.
+  [[nodiscard]] std::optional<slice> bad_open_slice() const;
+
  private:
   struct open_slice {
     std::int64_t number = 0;

@@ -24,7 +24,11 @@ void metric_sampler_state::set(const objective_route& route) {
 metric_sampler_state::handle::behavior_type metric_sampler_state::make_behavior() {
   time_.send_after(self_, period, tick_atom::value);
   return {
-      [this](const objective_route& route) { set(route); },
+      [this](const objective_route& route) {
+        set(route);
+        // The first sample of a counter is its starting point. Events before it would not count.
+        if (route.monitor) self_->send(route.monitor, metric_update{read_(route.definition)});
+      },
       [this](tick_atom) {
         for (const auto& route : routes_) {
           self_->send(route.monitor, metric_update{read_(route.definition)});

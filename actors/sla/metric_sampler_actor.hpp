@@ -18,7 +18,8 @@ class metric_sampler_state {
  public:
   using handle = metric_sampler_actor;
   static constexpr const char* name = "metric_sampler";
-  static constexpr duration period = std::chrono::seconds(1);
+  /// Together with the 100 ms after which actors publish their counts, it is less than a second.
+  static constexpr duration period = std::chrono::milliseconds(500);
 
   using reader = std::function<std::optional<metric_sample>(const objective&)>;
 

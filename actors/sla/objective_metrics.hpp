@@ -59,14 +59,31 @@ class objective_metrics {
     raise_to(unusable_, status.unusable);
   }
 
+  /// The objective is no longer watched. Its series stay, because readers may refer to them, but
+  /// they have no value that could raise an alert.
+  void clear() {
+    for (auto* series : {&state_, &compliance_, &budget_spent_, &page_long_, &page_short_,
+                         &ticket_long_, &ticket_short_, &probability_, &p10_, &p50_, &p90_}) {
+      series->Set(std::numeric_limits<double>::quiet_NaN());
+    }
+  }
+
  private:
+  /// A counter that continues where an earlier objective of the same name has left it.
+  struct continued_counter {
+    explicit continued_counter(prometheus::Counter& existing)
+        : series(existing), start(existing.Value()) {}
+    prometheus::Counter& series;
+    double start;
+  };
+
   static double seconds(const std::optional<duration>& time_left) {
     if (!time_left) return std::numeric_limits<double>::infinity();
     return std::chrono::duration<double>(*time_left).count();
   }
-  static void raise_to(prometheus::Counter& counter, std::uint64_t total) {
-    const auto increase = static_cast<double>(total) - counter.Value();
-    if (increase > 0) counter.Increment(increase);
+  static void raise_to(const continued_counter& counter, std::uint64_t total) {
+    const auto increase = counter.start + static_cast<double>(total) - counter.series.Value();
+    if (increase > 0) counter.series.Increment(increase);
   }
   static prometheus::Gauge& gauge(prometheus::Registry& registry, const char* name,
                                   const char* help, const prometheus::Labels& labels) {
@@ -106,10 +123,10 @@ class objective_metrics {
   prometheus::Gauge& p10_;
   prometheus::Gauge& p50_;
   prometheus::Gauge& p90_;
-  prometheus::Counter& violations_;
-  prometheus::Counter& used_;
-  prometheus::Counter& missing_;
-  prometheus::Counter& unusable_;
+  continued_counter violations_;
+  continued_counter used_;
+  continued_counter missing_;
+  continued_counter unusable_;
 };
 
 }  // namespace troupe::sla

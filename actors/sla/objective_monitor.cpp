@@ -47,11 +47,18 @@ bool objective_monitor::add_sample(const std::optional<metric_sample>& sample,
   if (usable || !last_sample_time_) last_sample_time_ = now;
   const auto finished_slice =
       usable ? indicator_.add_sample(*sample, now) : indicator_.advance(now);
-  if (!finished_slice) return false;
-  if (finished_slice->value) value_ = finished_slice->value;
-  budget_.add(*finished_slice, now);
-  update_state(now);
-  return true;
+  if (finished_slice) {
+    if (finished_slice->value) value_ = finished_slice->value;
+    budget_.add(*finished_slice, now);
+    update_state(now);
+  }
+  const auto open_slice = indicator_.bad_open_slice();
+  if (open_slice) {
+    value_ = open_slice->value;
+    budget_.add_unfinished(*open_slice);
+    update_state(now);
+  }
+  return finished_slice || open_slice;
 }
 
 void objective_monitor::update_state(time_point now) {

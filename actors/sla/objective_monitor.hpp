@@ -30,7 +30,7 @@ class objective_monitor {
   explicit objective_monitor(const objective& objective);
 
   /// Adds a sample of the metric; `nullopt` means that there is no such metric. Returns whether a
-  /// slice has ended, because only then is there anything new to report.
+  /// slice has ended or the open one has bad events, because only then is there anything to report.
   bool add_sample(const std::optional<metric_sample>& sample, time_point clock_time);
 
   [[nodiscard]] objective_state state() const noexcept { return state_; }

@@ -7,7 +7,7 @@ namespace troupe::sla {
 namespace {
 // A slice ends every 10 s and causes an update. Without samples no slice ends, so the status is
 // also published after this many updates.
-constexpr std::uint32_t max_unpublished_updates = 30;
+constexpr std::uint32_t max_unpublished_updates = 60;
 }  // namespace
 
 objective_monitor_state::objective_monitor_state(handle::pointer self, dependencies deps)

@@ -21,7 +21,11 @@ void slice_window::push(slot added) {
 
 void slice_window::add(std::int64_t slice, slice_counts counts, float value) {
   if (covered_ > 0) {
-    if (slice <= newest_) return;
+    if (slice < newest_) return;
+    if (slice == newest_) {  // one step back, so that `push` overwrites it
+      next_ = (next_ + ring_.size() - 1) % ring_.size();
+      --covered_;
+    }
     // After a whole window of empty slices, more of them change nothing.
     const auto skipped =
         std::min<std::int64_t>(slice - newest_ - 1, static_cast<std::int64_t>(ring_.size()));

@@ -44,9 +44,9 @@ class slice_window {
   /// `window` is rounded up to whole slices. It has at least one slice and at most 24 h.
   explicit slice_window(duration window);
 
-  /// Adds the finished slice number `slice` with its `counts` and the indicator's `value` (NaN
-  /// means none). Skipped slices are empty. Numbers that are not greater than the newest one are
-  /// ignored.
+  /// Adds the slice number `slice` with its `counts` and the indicator's `value` (NaN
+  /// means none). Skipped slices are empty. The number of the newest slice replaces that slice, and
+  /// lower ones are ignored.
   void add(std::int64_t slice, slice_counts counts, float value = no_value);
 
   /// Returns the sum of the newest `slices` slices.

@@ -12,18 +12,26 @@ namespace troupe::chaos {
 
 namespace {
 
+/// Counts end with their node, and those on their way end with the ingress or the deadline monitor.
+bool may_lose_counts(const event_record& event) {
+  using kind = event_record::event_kind;
+  const bool counts = event.path == "gateway/entrance" || event.path == "sla/deadlines";
+  return event.kind == kind::node_down ||
+         (counts && (event.kind == kind::ended || event.kind == kind::fault));
+}
+
 /// Compares what the metrics of the nodes count with what the clients saw.
 std::vector<std::string> find_wrong_counts(const run_history& history,
                                            const std::map<std::string, double>& counted) {
   std::map<std::string, double> seen;
   for (const auto& request : history.requests) {
-    if (request.answer_count == 0) continue;
+    // A node counts the requests of its own clients.
+    if (request.answer_count == 0 || request.served_by != request.node) continue;
     ++seen[request.code != errc::none ? "failed"
            : request.cached           ? "cached"
            : request.partial          ? "partial"
                                       : "whole"];
-    // The objective of a node is about its own clients.
-    if (request.good() && request.served_by == request.node) ++seen["in time"];
+    if (request.code != errc::rate_limited) ++seen[request.claims_in_time ? "in time" : "missed"];
   }
   std::vector<std::string> out;
   for (const auto& [name, count] : counted) {
@@ -107,7 +115,7 @@ void scenario_runner::run_until_silent() {
   measurements_.held_resources = world_.held_resources();
   measurements_.extra_attempts = world_.extra_attempts();
   world_.history().probes_lost = world_.probes_lost();
-  if (scenario_.predictable) {
+  if (std::ranges::none_of(world_.history().events, may_lose_counts)) {
     measurements_.wrong_counts = find_wrong_counts(world_.history(), world_.answer_counts());
   }
   if (!world_.clock().is_virtual()) return;

@@ -60,12 +60,10 @@ void add_answers(const telemetry::metrics& metrics, std::map<std::string, double
         });
       };
       const auto add = [&](const char* name) { counts[name] += metric.counter.value; };
-      if (family.name == "troupe_sla_answers_total" && has("in_time", "yes")) add("in time");
-      // The router of the coordinators repeats answers itself.
-      const bool is_repeat = family.name == "troupe_router_jobs_total" &&
-                             has("router", "gateway") && has("outcome", "cached");
-      if (is_repeat) add("cached");
+      if (family.name == "troupe_sla_answers_total")
+        add(has("in_time", "yes") ? "in time" : "missed");
       if (family.name != "troupe_requests_total") continue;
+      if (has("outcome", "rate_limited")) add("failed");
       for (const auto* outcome : {"whole", "partial", "cached", "failed"}) {
         if (has("outcome", outcome)) add(outcome);
       }

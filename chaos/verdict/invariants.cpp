@@ -211,7 +211,7 @@ std::vector<violation> check_invariants(const run_history& history,
   if (measurements.rested) check_states(history, violations);
   check_invalidations(history, measurements, violations);
   if (measurements.predictable) check_predictions(history, measurements.settings, violations);
-  for (const auto& count : measurements.wrong_counts) violations.add("as_predicted", count);
+  for (const auto& count : measurements.wrong_counts) violations.add("counts_are_true", count);
   if (measurements.open_jobs_left > 0) {
     violations.add("no_job_leaked", concat({rounded(measurements.open_jobs_left),
                                             " jobs are in routers though nobody waits any more"}));

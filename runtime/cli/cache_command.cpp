@@ -3,9 +3,9 @@
 
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/console.hpp"
+#include "runtime/cli/node_access.hpp"
 #include "runtime/discovery/store/saved_answers.hpp"
 #include "runtime/http/http_get.hpp"
-#include "runtime/http/http_rules.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -25,17 +25,13 @@ struct save_request {
 };
 
 exit_code save(const save_request& request, console& io) {
-  std::string token;
-  if (!request.token_file.empty()) {
-    auto read = http::read_token(request.token_file, "--token-file");
-    if (!read) {
-      print_error(io, read.error().text);
-      return exit_code::usage;
-    }
-    token = *std::move(read);
+  const auto token = token_for(request.from, request.token_file, io);
+  if (!token) {
+    print_error(io, token.error().text);
+    return exit_code::usage;
   }
   const auto result = store::save_answers(request.to, [&](std::uint64_t from) {
-    return http::http_get(store::page_url(request.from, from), token);
+    return http::http_get(store::page_url(request.from, from), *token);
   });
   if (!result) {
     print_error(io, result.error().text);

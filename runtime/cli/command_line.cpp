@@ -6,12 +6,6 @@
 namespace troupe::cli {
 namespace {
 
-bool is_command_or_option(const CLI::App& program, const std::string& argument) {
-  if (argument.starts_with('-')) return true;  // an option
-  const auto has_name = [&](const CLI::App* command) { return command->get_name() == argument; };
-  return !program.get_subcommands(has_name).empty();
-}
-
 exit_code handle_parse_error(CLI::App& program, const CLI::ParseError& error, console& io) {
   if (error.get_exit_code() == 0) {  // --help or --version
     program.exit(error, io.out, io.err);
@@ -25,6 +19,11 @@ exit_code handle_parse_error(CLI::App& program, const CLI::ParseError& error, co
 
 }  // namespace
 
+bool is_command(const CLI::App& program, const std::string& name) {
+  const auto has_name = [&](const CLI::App* command) { return command->get_name() == name; };
+  return !program.get_subcommands(has_name).empty();
+}
+
 exit_code run(const std::vector<std::string>& arguments, console& io) {
   CLI::App program{"Finds out how an unknown protocol works from captured traffic.", "troupe"};
   program.set_version_flag("--version", "troupe " TROUPE_VERSION);
@@ -36,11 +35,16 @@ exit_code run(const std::vector<std::string>& arguments, console& io) {
   add_diff_command(program, chosen);
   add_classify_command(program, chosen);
   add_node_command(program, chosen);
+  add_open_command(program, chosen);
+  add_token_command(program, chosen);
   add_config_command(program, chosen);
   add_sla_command(program, chosen);
   add_cache_command(program, chosen);
   add_train_command(program, chosen);
-  if (!arguments.empty() && !is_command_or_option(program, arguments.front())) {
+  add_completion_command(program, chosen);
+  add_help_command(program, chosen);
+  if (!arguments.empty() && !arguments.front().starts_with('-') &&
+      !is_command(program, arguments.front())) {
     print_error(io, "there is no command " + arguments.front() + " (troupe --help lists them)");
     return exit_code::usage;
   }

@@ -30,6 +30,12 @@ void add_config_command(CLI::App& program, chosen_command& chosen);
 void add_sla_command(CLI::App& program, chosen_command& chosen);
 void add_cache_command(CLI::App& program, chosen_command& chosen);
 void add_train_command(CLI::App& program, chosen_command& chosen);
+void add_open_command(CLI::App& program, chosen_command& chosen);
+void add_token_command(CLI::App& program, chosen_command& chosen);
+void add_completion_command(CLI::App& program, chosen_command& chosen);
+void add_help_command(CLI::App& program, chosen_command& chosen);
+
+[[nodiscard]] bool is_command(const CLI::App& program, const std::string& name);
 
 /// Runs `troupe`: parses `arguments` (without the program's name) and runs the chosen command.
 [[nodiscard]] exit_code run(const std::vector<std::string>& arguments, console& io);

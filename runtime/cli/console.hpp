@@ -40,6 +40,9 @@ struct console {
   /// Returns the name of the signal that asked this process to end, if one has arrived. Does not
   /// block.
   std::function<std::optional<std::string>()> poll_signal = [] { return std::nullopt; };
+  /// Prepares the process to run as a server, before it starts threads. From then on SIGHUP is one of the
+  /// signals that `wait_for_signal` returns.
+  std::function<void()> become_server = [] {};
   /// Blocks until such a signal arrives and returns its name. Calls `still_wanted` every 200 ms and
   /// returns `nullopt` once that returns false.
   std::function<std::optional<std::string>(const std::function<bool()>& still_wanted)>

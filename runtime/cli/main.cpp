@@ -4,7 +4,7 @@
 #include "runtime/cli/process_console.hpp"
 
 int main(int argc, char** argv) {
-  const troupe::cli::termination_signals signals;
+  troupe::cli::termination_signals signals;
   auto io = troupe::cli::process_console(std::cout, std::cerr, signals);
   const std::vector<std::string> arguments(argv + 1, argv + argc);
   return static_cast<int>(troupe::cli::run(arguments, io));

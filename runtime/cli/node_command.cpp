@@ -4,7 +4,9 @@
 
 #include <troupe/discovery.hpp>
 #include "runtime/cli/command_line.hpp"
-#include "runtime/cli/settings.hpp"
+#include "runtime/cli/node_access.hpp"
+#include "runtime/http/http_rules.hpp"
+#include "runtime/node/node_core.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -16,16 +18,14 @@ constexpr const char* node_examples =
     "  troupe node --warm-from answers.cache --set cache.save_to=answers.cache\n"
     "  troupe node --warm-from http://127.0.0.1:9000\n"
     "  curl --data-binary @capture.pcap -H 'Content-Type: application/vnd.tcpdump.pcap' \\\n"
-    "       'http://127.0.0.1:8080/v1/discover?mode=fast&deadline_ms=500'\n\n"
-    "Runs until SIGTERM or SIGINT, then answers what it has accepted and ends.\n\n"
+    "       'http://127.0.0.1:8080/v1/discover?mode=fast&deadline_ms=500'\n"
+    "  curl -X POST --oauth2-bearer \"$(cat ~/.local/state/troupe/token)\" \\\n"
+    "       'http://127.0.0.1:8080/v1/breakers/order?dependency=grammar&order=reset'\n\n"
+    "Runs until SIGTERM or SIGINT, then answers what it has accepted and ends. SIGHUP reloads the\n"
+    "configuration and reopens the log. `troupe open` shows the node in a browser, and\n"
+    "`troupe help operations` says how to run it as a service.\n\n"
     "Exit codes: 0 stopped by a signal, 1 gave up after too many failures, 2 usage or "
     "configuration.";
-
-// An IPv6 address needs brackets before a port.
-std::string url_of(const std::string& address, std::uint16_t port) {
-  const bool is_v6 = address.find(':') != std::string::npos;
-  return "http://" + (is_v6 ? "[" + address + "]" : address) + ":" + std::to_string(port);
-}
 
 // Only the user or the service manager can start the node again: nothing inside this process can.
 exit_code report_node_failure(const std::string& name, console& io) {
@@ -37,19 +37,25 @@ exit_code report_node_failure(const std::string& name, console& io) {
 }
 
 exit_code serve(const settings_request& request, console& io) {
-  auto loaded = load_settings(request, io);
+  io.become_server();
+  const auto loaded = load_node_settings(request, io);
   if (!loaded) {
     print_error(io, loaded.error().text);
     return exit_code::usage;
   }
-  auto& settings = loaded->values;
-  settings.http.enabled = true;
+  const auto& settings = *loaded;
   try {
     discovery_node running(settings);
     io.out << "troupe node " << settings.node.name << " listens on "
-           << url_of(settings.http.address, running.http_port()) << '\n'
+           << (settings.http.certificate_file.empty() ? "http://" : "https://")
+           << http::format_address(settings.http.address, running.http_port()) << '\n'
            << std::flush;
-    const auto signal = io.wait_for_signal([&running] { return running.live(); });
+    const auto is_live = [&running] { return running.live(); };
+    auto signal = io.wait_for_signal(is_live);
+    for (; signal == "SIGHUP"; signal = io.wait_for_signal(is_live)) {
+      // The node logs what has changed, or why nothing has.
+      static_cast<void>(detail::core_of(running).reload(load_node_settings(request, io)));
+    }
     if (!signal) return report_node_failure(settings.node.name, io);
     io.out << "stopping on " << *signal << '\n' << std::flush;
     running.stop();

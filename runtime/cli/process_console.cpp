@@ -1,6 +1,7 @@
 #include "runtime/cli/process_console.hpp"
 
 #include <sys/ioctl.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <csignal>
@@ -11,19 +12,22 @@
 namespace troupe::cli {
 namespace {
 
-sigset_t termination_signal_set() {
-  sigset_t set;
-  sigemptyset(&set);
-  sigaddset(&set, SIGINT);
-  sigaddset(&set, SIGTERM);
-  return set;
+std::string name_of(int signal) {
+  if (signal == SIGHUP) return "SIGHUP";
+  return signal == SIGINT ? "SIGINT" : "SIGTERM";
 }
 
-std::string name_of(int signal) { return signal == SIGINT ? "SIGINT" : "SIGTERM"; }
+// The usual limit of 1024 only protects programs that use select(). If it cannot be raised, the HTTP
+// server allows fewer connections, and logs how many.
+void raise_file_limit() {
+  rlimit limit{};
+  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
+  limit.rlim_cur = limit.rlim_max;
+  setrlimit(RLIMIT_NOFILE, &limit);
+}
 
 // Returns the name of the signal that arrives within `timeout`, if one does.
-std::optional<std::string> wait_for_signal(const timespec& timeout) {
-  const auto set = termination_signal_set();
+std::optional<std::string> wait_for_signal(const sigset_t& set, const timespec& timeout) {
   const int signal = sigtimedwait(&set, nullptr, &timeout);
   if (signal < 0) return std::nullopt;
   return name_of(signal);
@@ -56,23 +60,34 @@ bool uses_utf8(const console& io) {
 }  // namespace
 
 termination_signals::termination_signals() {
-  const auto set = termination_signal_set();
-  pthread_sigmask(SIG_BLOCK, &set, nullptr);
+  sigemptyset(&blocked_);
+  sigaddset(&blocked_, SIGINT);
+  sigaddset(&blocked_, SIGTERM);
+  pthread_sigmask(SIG_BLOCK, &blocked_, nullptr);
   std::signal(SIGPIPE, SIG_IGN);
 }
 
-std::optional<std::string> termination_signals::poll() const { return wait_for_signal({}); }
+void termination_signals::add_server_signals() {
+  sigaddset(&blocked_, SIGHUP);
+  pthread_sigmask(SIG_BLOCK, &blocked_, nullptr);
+  std::signal(SIGUSR1, SIG_IGN);
+  std::signal(SIGUSR2, SIG_IGN);
+}
+
+std::optional<std::string> termination_signals::poll() const {
+  return wait_for_signal(blocked_, {});
+}
 
 std::optional<std::string> termination_signals::wait(
     const std::function<bool()>& still_wanted) const {
   constexpr timespec poll_interval{0, 200'000'000};
   while (still_wanted()) {
-    if (auto signal = wait_for_signal(poll_interval)) return signal;
+    if (auto signal = wait_for_signal(blocked_, poll_interval)) return signal;
   }
   return std::nullopt;
 }
 
-console process_console(std::ostream& out, std::ostream& err, const termination_signals& signals) {
+console process_console(std::ostream& out, std::ostream& err, termination_signals& signals) {
   console io{.out = out, .err = err};
   io.out_is_terminal = isatty(STDOUT_FILENO) != 0;
   io.err_is_terminal = isatty(STDERR_FILENO) != 0;
@@ -86,6 +101,10 @@ console process_console(std::ostream& out, std::ostream& err, const termination_
   io.width = terminal_width(io);
   std::error_code unknown;
   io.program_folder = std::filesystem::read_symlink("/proc/self/exe", unknown).parent_path();
+  io.become_server = [&signals] {
+    signals.add_server_signals();
+    raise_file_limit();
+  };
   io.poll_signal = [&signals] { return signals.poll(); };
   io.wait_for_signal = [&signals](const auto& still_wanted) { return signals.wait(still_wanted); };
   return io;

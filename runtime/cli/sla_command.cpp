@@ -5,9 +5,9 @@
 
 #include <troupe/result.hpp>
 #include "runtime/cli/command_line.hpp"
+#include "runtime/cli/node_access.hpp"
 #include "runtime/cli/settings.hpp"
 #include "runtime/http/http_get.hpp"
-#include "runtime/http/http_rules.hpp"
 #include "runtime/sla_report/prometheus_rules.hpp"
 #include "runtime/sla_report/sla_report.hpp"
 
@@ -42,17 +42,13 @@ result<std::string> read_file(const std::string& name) {
   return std::move(text).str();
 }
 
-result<std::string> fetch(const report_request& request) {
+result<std::string> fetch(const report_request& request, const console& io) {
   if (!is_url(request.from)) return read_file(request.from);
-  std::string token;
-  if (!request.token_file.empty()) {
-    auto read = http::read_token(request.token_file, "--token-file");
-    if (!read) return read.error();
-    token = *std::move(read);
-  }
+  const auto token = token_for(request.from, request.token_file, io);
+  if (!token) return token;
   auto url = request.from;
   while (url.ends_with('/')) url.pop_back();
-  return http::http_get(url + "/v1/sla", token);
+  return http::http_get(url + "/v1/sla", *token);
 }
 
 /// Writes to the file `output`, or to the output stream if `output` is empty.
@@ -68,7 +64,7 @@ bool write(const std::string& text, const std::string& output, console& io) {
 }
 
 exit_code report(const report_request& request, console& io) {
-  const auto text = fetch(request);
+  const auto text = fetch(request, io);
   if (!text) {
     print_error(io, text.error().text);
     return exit_code::bad_input;

@@ -5,6 +5,7 @@
 #include "messages/text.hpp"
 #include "runtime/config/keys.hpp"
 #include "runtime/config/objectives.hpp"
+#include "runtime/config/reload.hpp"
 #include "runtime/config/service_keys.hpp"
 
 namespace troupe {
@@ -47,6 +48,9 @@ otherwise the installed one beside the executable (`../share/troupe/config`), ot
 source tree. If there is none, the built-in values are used.
 
 Durations have the unit ns, us, ms, s, m or h (`100ms`), sizes B, KiB, MiB or GiB (`64MiB`).
+
+A running node takes over the objectives and the keys that are marked "reload" when it gets SIGHUP
+([operations.md](operations.md#signals)). All others need a restart.
 )";
 
 }  // namespace
@@ -74,11 +78,13 @@ std::string configuration_page() {
     if (key.section() != section) {
       section = key.section();
       text += concat(
-          {"\n## ", section, "\n\n| key | default | allowed | meaning |\n|---|---|---|---|\n"});
+          {"\n## ", section,
+           "\n\n| key | default | allowed | meaning | changes by |\n|---|---|---|---|---|\n"});
     }
     const auto value = yaml_value(key, defaults);
     const auto allowed = allowed_values(key);
-    text += concat({"| `", key.name, "` | `", value, "` | ", allowed, " | ", key.meaning, " |\n"});
+    text += concat({"| `", key.name, "` | `", value, "` | ", allowed, " | ", key.meaning,
+                    is_reloadable(key) ? " | reload |\n" : " | restart |\n"});
   }
   return text + objectives_page() + services_page();
 }

@@ -17,7 +17,12 @@ class completion {
   explicit completion(std::function<void(discovery_outcome)> done) : done_(std::move(done)) {}
   completion(const completion&) = delete;
   completion& operator=(const completion&) = delete;
-  ~completion() { deliver(error{errc::unavailable, "the actor that held this request ended"}); }
+  ~completion() {
+    if (!delivered_) deliver(error{errc::unavailable, lost});
+  }
+
+  /// The text of the destructor's error. No actor has counted a request that gets it.
+  static constexpr const char* lost = "the request was lost, because the ingress has ended";
 
   void deliver(discovery_outcome outcome) {
     if (!delivered_.exchange(true)) done_(std::move(outcome));

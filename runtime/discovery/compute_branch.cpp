@@ -16,10 +16,9 @@ namespace troupe::detail {
 
 namespace {
 
-supervised_child worker_child(const discovery_parts& parts, stage_id stage, const std::string& id,
+supervised_child worker_child(const discovery_parts& parts, const std::string& id,
                               placement runs_on) {
-  auto metrics = std::make_shared<worker::stage_metrics>(parts.node_metrics->registry(),
-                                                         std::string(to_string(stage)) + "/" + id);
+  auto metrics = std::make_shared<worker::stage_metrics>(parts.node_metrics->registry());
   std::function<void()> set_up_thread;
   if (runs_on == placement::detached) {
     set_up_thread = [priority = parts.settings.compute.priority] { set_thread_priority(priority); };
@@ -39,10 +38,10 @@ supervised_child worker_child(const discovery_parts& parts, stage_id stage, cons
 
 supervised_child stage_child(const discovery_parts& parts, stage_id stage) {
   supervisor_plan workers{leaf_rules(parts, strategy::one_for_one), {}, {"router"}};
-  workers.children.push_back(worker_child(parts, stage, "pool-1", placement::pool));
+  workers.children.push_back(worker_child(parts, "pool-1", placement::pool));
   for (std::uint32_t n = 1; n <= parts.settings.compute.workers_per_stage; ++n) {
     workers.children.push_back(
-        worker_child(parts, stage, "detached-" + std::to_string(n), placement::detached));
+        worker_child(parts, "detached-" + std::to_string(n), placement::detached));
   }
   supervisor_plan plan{root_rules(parts, strategy::rest_for_one), {}, {}};
   const auto setup = make_router_setup(parts, std::string(to_string(stage)));

@@ -13,6 +13,9 @@ std::vector<component_health> evaluate_discovery(const discovery_condition& cond
        late ? "the share of answers in time is below its objective" : ""},
       {"load", degraded_if(overloaded),
        overloaded ? "a tenth of the requests and more had to be refused" : ""}};
+  if (condition.all_stages_reject) {
+    report.push_back({"stages", health::unhealthy, "the breakers of all stages are open"});
+  }
   if (const auto& problem = condition.warming_problem) {
     report.push_back({"warming", degraded_if(static_cast<bool>(*problem)), problem->text});
   }

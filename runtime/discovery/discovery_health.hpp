@@ -13,6 +13,7 @@ namespace troupe::detail {
 struct discovery_condition {
   bool deadlines_met = true;
   bool overloaded = false;
+  bool all_stages_reject = false;
   std::optional<error> warming_problem = {};  // `nullopt` if nothing warms the cache
   std::string model_note = {};                // why there is no classifier; empty if there is one
 };

@@ -3,7 +3,8 @@
 #include <chrono>
 
 #include "runtime/discovery/discovery_health.hpp"
-#include "runtime/discovery/http_handlers.hpp"
+#include "runtime/discovery/discovery_routes.hpp"
+#include "runtime/discovery/gateway_branch.hpp"
 #include "runtime/discovery/module_metrics.hpp"
 #include "runtime/discovery/pending_answer.hpp"
 
@@ -13,15 +14,11 @@ namespace {
 
 using clock = std::chrono::steady_clock;
 
-// There is no process cache if rates are limited: the ingress enforces the limits, so every request
-// must pass through it.
 std::shared_ptr<process_cache> make_process_cache(
     const options& settings, std::uint64_t model_version,
     std::shared_ptr<const std::atomic<std::uint64_t>> invalidations) {
   const auto& cache = settings.cache;
-  const auto& rates = settings.rate_limit;
   if (!cache.enabled || cache.near_bytes == 0) return nullptr;
-  if (rates.per_client > 0 || rates.total > 0) return nullptr;
   return std::make_shared<process_cache>(
       cache::result_cache::options{.capacity_bytes = cache.near_bytes,
                                    .time_to_live = cache.time_to_live},
@@ -37,7 +34,6 @@ discovery_parts parts_of(const node_context& node, const node_parts& parts) {
   out.model_version = parts.model_version;
   out.objective_met = std::make_shared<std::atomic<bool>>(true);
   out.overloaded = std::make_shared<std::atomic<bool>>(false);
-  out.breaker_changed = parts.breaker_changed;
   out.connect_store = parts.connect_store;
   out.load_changed = parts.load_changed;
   out.caller_cache = make_process_cache(settings, parts.model_version, directory->invalidations());
@@ -49,16 +45,25 @@ discovery_parts parts_of(const node_context& node, const node_parts& parts) {
 }  // namespace
 
 discovery_module::discovery_module(const node_context& node, const node_parts& parts)
-    : model_note_(parts.model_note),
+    : settings_(std::make_shared<const options>(node.parts.settings)),
+      availability_(std::make_shared<stage_availability>(settings_->breaker.open_time)),
+      model_note_(parts.model_note),
       parts_(parts_of(node, parts)),
       requests_({.lifecycle = node.tree.lifecycle(),
                  .directory = parts_.directory,
                  .cache = parts_.caller_cache,
+                 .outcomes = outcome_metrics(parts_.node_metrics),
                  .log = parts_.log,
                  .boot = parts.boot}),
       cache_(parts_.settings.cache, parts.warm_from != nullptr, node.tree, parts_.directory,
              parts_.log),
       breakers_(node.tree, parts_.directory, parts_.log) {
+  requests_.bypass_cache(make_rate_limiter(settings_->rate_limit) != nullptr);
+  parts_.breaker_changed = [availability = availability_, notify = parts.breaker_changed](
+                               stage_id stage, const resilience::circuit_breaker::change& change) {
+    availability->changed(stage, change.to, clock::now());
+    if (notify) notify(stage, change);
+  };
   parts_.warmed = cache_.warming_reporter();
   define_module_metrics(
       *parts_.node_metrics,
@@ -78,23 +83,43 @@ module_children discovery_module::children() {
   return discovery_children(parts_);
 }
 
-void discovery_module::add_handlers(http::http_api& api) {
-  add_discovery_handlers(
-      api,
-      {.settings = parts_.settings,
-       .discover = [this](discovery_request request) { return discover(std::move(request)); },
-       .assign_ids = [this](request_id& id, trace_id& trace) { requests_.assign_ids(id, trace); },
+std::vector<http_route> discovery_module::routes() {
+  return discovery_routes(
+      {.settings = [this] { return current_settings(); },
+       .discover = std::bind_front(&request_dispatcher::discover, &requests_),
+       .count_rejection = [this] { requests_.count_rejection(); },
        .invalidate = [this](std::optional<std::uint64_t> version) { cache_.invalidate(version); },
        .cache_page = [this](std::uint64_t from) { return cache_.page(from); }});
 }
 
-bool discovery_module::accepts_requests() const {
-  return !*parts_.overloaded && !cache_.delays_readiness(clock::now());
+std::shared_ptr<const options> discovery_module::current_settings() const {
+  const std::lock_guard hold(settings_lock_);
+  return settings_;
+}
+
+void discovery_module::reload(const options& settings) {
+  if (settings.rate_limit != current_settings()->rate_limit) {
+    const auto limiter = make_rate_limiter(settings.rate_limit);
+    parts_.directory->set(new_rate_limits{limiter});
+    requests_.bypass_cache(limiter != nullptr);
+  }
+  const std::lock_guard hold(settings_lock_);
+  settings_ = std::make_shared<const options>(settings);
+}
+
+error discovery_module::check_readiness() const {
+  const auto now = clock::now();
+  if (availability_->all_reject(now))
+    return {errc::unavailable, "the breakers of all stages are open"};
+  if (*parts_.overloaded) return {errc::overloaded, "the node is overloaded"};
+  if (cache_.delays_readiness(now)) return {errc::unavailable, "the cache is being warmed"};
+  return {};
 }
 
 std::vector<component_health> discovery_module::health_report() const {
   return evaluate_discovery({.deadlines_met = *parts_.objective_met,
                              .overloaded = *parts_.overloaded,
+                             .all_stages_reject = availability_->all_reject(clock::now()),
                              .warming_problem = cache_.warming_problem(clock::now()),
                              .model_note = model_note_});
 }

@@ -16,6 +16,7 @@
 #include "runtime/discovery/node_cache.hpp"
 #include "runtime/discovery/node_parts.hpp"
 #include "runtime/discovery/request_dispatcher.hpp"
+#include "runtime/discovery/stage_availability.hpp"
 #include "runtime/node/node_module.hpp"
 
 namespace troupe::detail {
@@ -34,8 +35,9 @@ class discovery_module final : public node_module {
   [[nodiscard]] const node_directory& directory() const noexcept { return *parts_.directory; }
 
   [[nodiscard]] module_children children() override;
-  void add_handlers(http::http_api& api) override;
-  [[nodiscard]] bool accepts_requests() const override;
+  [[nodiscard]] std::vector<http_route> routes() override;
+  void reload(const options& settings) override;
+  [[nodiscard]] error check_readiness() const override;
   [[nodiscard]] std::vector<component_health> health_report() const override;
   [[nodiscard]] std::vector<breaker_report> breakers() const override {
     return breakers_.reports();
@@ -50,6 +52,11 @@ class discovery_module final : public node_module {
   void release() override { parts_.directory->clear(); }
 
  private:
+  [[nodiscard]] std::shared_ptr<const options> current_settings() const;
+
+  mutable std::mutex settings_lock_;
+  std::shared_ptr<const options> settings_;  // as of the last reload
+  std::shared_ptr<stage_availability> availability_;
   std::string model_note_;  // see node_parts
   discovery_parts parts_;
   request_dispatcher requests_;

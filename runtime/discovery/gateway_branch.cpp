@@ -58,27 +58,12 @@ supervised_child coordinator_child(const discovery_parts& parts, std::uint32_t n
 /// The state that each incarnation of the ingress passes on to the next, so that a restart does not
 /// reset the rate limits.
 struct ingress_heir {
-  explicit ingress_heir(const std::optional<resilience::rate_limiter::options>& limits)
-      : rates(limits ? std::make_shared<resilience::rate_limiter>(*limits) : nullptr) {}
+  explicit ingress_heir(const rate_limit_section& limits) : rates(make_rate_limiter(limits)) {}
 
   std::shared_ptr<resilience::rate_limiter> rates;
   std::shared_ptr<resilience::overload_gate> load =
       std::make_shared<resilience::overload_gate>(resilience::overload_gate::options{});
 };
-
-// Returns `nullopt` if no rate is limited.
-std::optional<resilience::rate_limiter::options> rate_limits_of(const discovery_parts& parts) {
-  const auto& section = parts.settings.rate_limit;
-  if (section.per_client == 0 && section.total == 0) return std::nullopt;
-  constexpr std::uint32_t unlimited = 1'000'000'000;
-  const auto rate = [](std::uint32_t per_second, std::uint32_t burst) {
-    return resilience::token_rate{per_second > 0 ? per_second : unlimited, std::chrono::seconds(1),
-                                  per_second > 0 ? burst : unlimited};
-  };
-  return resilience::rate_limiter::options{rate(section.per_client, section.client_burst),
-                                           rate(section.total, section.total_burst),
-                                           section.clients};
-}
 
 supervised_child coordinator_router_child(const discovery_parts& parts) {
   auto setup = make_router_setup(parts, "gateway");
@@ -114,13 +99,15 @@ supervised_child ingress_child(const discovery_parts& parts) {
   };
   auto child = leaf_child(
       parts, "entrance",
-      [on_overload_change, rates = rate_limits_of(parts),
+      [on_overload_change, rates = parts.settings.rate_limit,
+       outcomes = outcome_metrics(parts.node_metrics),
        caller_cache = parts.caller_cache](spawn_context& context) {
         auto heir = context.heir.get<ingress_heir>(rates);
         return spawn_worker<actor_base<ingress_state>>(
             context, placement::pool,
             ingress_state::dependencies{
                 .router = handle_cast<ingress_state::router_handle>(context.sibling("router")),
+                .outcomes = outcomes,
                 .rates = heir->rates,
                 .load = heir->load,
                 .on_overload_change = on_overload_change,
@@ -134,6 +121,18 @@ supervised_child ingress_child(const discovery_parts& parts) {
 }
 
 }  // namespace
+
+std::shared_ptr<resilience::rate_limiter> make_rate_limiter(const rate_limit_section& section) {
+  if (section.per_client == 0 && section.total == 0) return nullptr;
+  constexpr std::uint32_t unlimited = 1'000'000'000;
+  const auto rate = [](std::uint32_t per_second, std::uint32_t burst) {
+    return resilience::token_rate{per_second > 0 ? per_second : unlimited, std::chrono::seconds(1),
+                                  per_second > 0 ? burst : unlimited};
+  };
+  return std::make_shared<resilience::rate_limiter>(
+      resilience::rate_limiter::options{rate(section.per_client, section.client_burst),
+                                        rate(section.total, section.total_burst), section.clients});
+}
 
 supervised_child gateway_branch(const discovery_parts& parts) {
   supervisor_plan coordinators{leaf_rules(parts, strategy::one_for_one), {}, {"router"}};

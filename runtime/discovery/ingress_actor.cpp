@@ -21,6 +21,12 @@ discovery_result_ptr as_late(const discovery_result& result, duration elapsed) {
 ingress_state::ingress_state(handle::pointer self, dependencies deps)
     : self_(self), deps_(std::move(deps)) {}
 
+ingress_state::~ingress_state() {
+  deps_.outcomes.count_failed(open_.size());
+  counts_.missed += open_.size();
+  if (sla_ && counts_ != sla_counts{}) caf::anon_send(sla_, counts_);
+}
+
 error ingress_state::check_rate(const coordinator_job& job, time_point now) {
   if (!deps_.rates) return {};
   const auto [verdict, retry_after] = deps_.rates->take(job.request.client, 1, now);
@@ -56,7 +62,13 @@ void ingress_state::accept(ingress_request& request) {
   auto& job = request.job;
   const auto now = deps_.time.now(self_);
   if (auto error = check_rate(job, now)) {
-    if (error.code == errc::overloaded) ++new_rejections_, ++counts_.missed;
+    if (error.code == errc::overloaded) {
+      ++new_rejections_;
+      ++counts_.missed;
+      deps_.outcomes.count_failed(1);
+    } else {
+      deps_.outcomes.count_rate_limited();
+    }
     request.caller->deliver(std::move(error));
     return arm(now);
   }
@@ -82,11 +94,13 @@ void ingress_state::answered(std::uint64_t key, const pending_request& pending,
                             ? open_.answer(key, result)
                             : open_.answer(key, as_late(*result, now - pending.accepted));
   if (!answered) return;  // `tick` has already answered and counted it
+  deps_.outcomes.count(*result);
   ++(in_time ? counts_.in_time : counts_.missed);
 }
 
 void ingress_state::failed(std::uint64_t key, const caf::error& error) {
   if (!open_.answer(key, error)) return;
+  deps_.outcomes.count_failed(1);
   const auto code = code_of(error);
   if (code != errc::bad_input && code != errc::stopping) ++counts_.missed;
   if (code == errc::overloaded) ++new_rejections_;
@@ -108,10 +122,13 @@ void ingress_state::review_load(time_point now) {
 void ingress_state::tick() {
   const auto now = deps_.time.now(self_);
   static_cast<void>(alarm_.rang(now));
-  if (deps_.cache) counts_.in_time += deps_.cache->take_repeats();
+  const auto repeats = deps_.cache ? deps_.cache->take_repeats() : 0;
+  counts_.in_time += repeats;
+  deps_.outcomes.count_cached(repeats);
   const auto before = open_.size();
   open_.sweep(now);
   counts_.missed += before - open_.size();
+  deps_.outcomes.count_failed(before - open_.size());
   served_ += counts_.in_time + counts_.missed - new_rejections_;
   rejected_ += std::exchange(new_rejections_, 0);
   review_load(now);
@@ -133,7 +150,12 @@ ingress_state::handle::behavior_type ingress_state::make_behavior() {
         }
       },
       [this](repeated_atom) { wake(deps_.time.now(self_)); },
+      [this](rejected_atom) {
+        ++rejected_;
+        wake(deps_.time.now(self_));
+      },
       [this](const sla_route& route) { sla_ = route.actor; },
+      [this](const new_rate_limits& limits) { deps_.rates = limits.limiter; },
       [this](tick_atom) { tick(); },
   };
 }

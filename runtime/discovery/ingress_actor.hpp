@@ -12,6 +12,7 @@
 #include "actors/resilience/rate_limiter.hpp"
 #include "messages/discovery/coordinator.hpp"
 #include "runtime/discovery/completion.hpp"
+#include "runtime/discovery/outcome_metrics.hpp"
 #include "runtime/discovery/process_cache.hpp"
 #include "runtime/discovery/routers.hpp"
 
@@ -34,9 +35,18 @@ using close_atom = caf::atom_constant<caf::atom("close")>;
 /// Sent when `process_cache` has answered requests without the ingress, which must count them.
 using repeated_atom = caf::atom_constant<caf::atom("repeated")>;
 
+/// Sent for each request that the HTTP server had no capacity for. It counts towards overload.
+using rejected_atom = caf::atom_constant<caf::atom("rejected")>;
+
+/// Replaces the rate limits after the configuration was reloaded. Only the ingress uses the limiter.
+struct new_rate_limits {
+  std::shared_ptr<resilience::rate_limiter> limiter;  // null if rates are no longer limited
+};
+
 using ingress_actor = caf::typed_actor<caf::reacts_to<ingress_request>, caf::reacts_to<close_atom>,
                                        caf::reacts_to<repeated_atom>, caf::reacts_to<sla_route>,
-                                       caf::reacts_to<tick_atom>>;
+                                       caf::reacts_to<new_rate_limits>,
+                                       caf::reacts_to<rejected_atom>, caf::reacts_to<tick_atom>>;
 
 /// The actor through which requests from other threads enter the actor system. It enforces the rate
 /// limits, forwards requests to the coordinator router and keeps the completion of each caller
@@ -53,6 +63,7 @@ class ingress_state {
 
   struct dependencies {
     router_handle router;
+    outcome_metrics outcomes;
     std::shared_ptr<resilience::rate_limiter> rates = {};  // heir; null if rates are not limited
     std::shared_ptr<resilience::overload_gate> load = {};  // heir; null if overload is not detected
     std::function<void(bool)> on_overload_change = {};     // must not block
@@ -61,6 +72,10 @@ class ingress_state {
   };
 
   ingress_state(handle::pointer self, dependencies deps);
+  /// Counts the open requests as failed, because they end with this actor.
+  ~ingress_state();
+  ingress_state(const ingress_state&) = delete;
+  ingress_state& operator=(const ingress_state&) = delete;
 
   handle::behavior_type make_behavior();
   void list_held(held_resources& held) const { held.add("requests", open_.size()); }
@@ -101,3 +116,4 @@ class ingress_state {
 }  // namespace troupe::detail
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::detail::ingress_request)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::detail::new_rate_limits)

@@ -61,6 +61,7 @@ class node_directory {
   }
   void set(const sla_route& route) {
     const std::lock_guard hold(lock_);
+    const std::lock_guard hold_sla(sla_lock_);
     sla_ = route;
     if (ingress_) caf::anon_send(ingress_, route);
   }
@@ -68,6 +69,12 @@ class node_directory {
     const std::lock_guard hold(lock_);
     ingress_ = actor;
     if (sla_.actor) caf::anon_send(ingress_, sla_);
+    if (rate_limits_) caf::anon_send(ingress_, *rate_limits_);
+  }
+  void set(const new_rate_limits& limits) {
+    const std::lock_guard hold(lock_);
+    rate_limits_ = limits;
+    if (ingress_) caf::anon_send(ingress_, limits);
   }
   void set(const ingress_state::router_handle& router) {
     const std::lock_guard hold(lock_);
@@ -90,6 +97,12 @@ class node_directory {
     for (const auto& route : shards_) {
       if (route.actor) caf::anon_send(coordinator, route);
     }
+  }
+
+  /// Reports a failed request that the ingress has not seen to the deadline monitor.
+  void count_miss() const {
+    const std::lock_guard hold(sla_lock_);
+    if (sla_.actor) caf::anon_send(sla_.actor, sla_counts{.missed = 1});
   }
 
   [[nodiscard]] ingress_actor ingress() const {
@@ -148,9 +161,10 @@ class node_directory {
     store_ = {};
     warmer_ = nullptr;
     coordinators_.clear();
-    sla_ = {};
     ingress_ = nullptr;
     coordinator_router_ = nullptr;
+    const std::lock_guard hold_sla(sla_lock_);
+    sla_ = {};
   }
 
  private:
@@ -169,7 +183,11 @@ class node_directory {
   cache_warmer_actor warmer_;  // empty if nothing warms the cache
   std::shared_ptr<std::atomic<std::uint64_t>> invalidations_ =
       std::make_shared<std::atomic<std::uint64_t>>(0);
+  // Releasing the handle of an ingress may lose requests, which are then counted while `lock_` is held.
+  // So `sla_` is written with both locks, and may be read with either.
+  mutable std::mutex sla_lock_;
   sla_route sla_;
+  std::optional<new_rate_limits> rate_limits_;  // `nullopt` until a reload has changed them
   std::vector<coordinator_actor> coordinators_;
   ingress_actor ingress_;
   ingress_state::router_handle coordinator_router_;

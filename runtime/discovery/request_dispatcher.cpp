@@ -62,17 +62,37 @@ error check(const discovery_request& request) {
 
 }  // namespace
 
-request_dispatcher::request_dispatcher(dependencies deps)
-    : deps_(std::move(deps)), ids_(deps_.boot) {}
+struct request_dispatcher::rejection_counter {
+  void count() const {
+    outcomes.count_failed(1);
+    if (const auto actors = directory.lock()) actors->count_miss();
+  }
 
-void request_dispatcher::assign_ids(request_id& id, trace_id& trace) { ids_.assign(id, trace); }
+  outcome_metrics outcomes;
+  std::weak_ptr<const node_directory> directory;
+};
+
+request_dispatcher::request_dispatcher(dependencies deps)
+    : deps_(std::move(deps)),
+      ids_(deps_.boot),
+      rejections_(
+          std::make_shared<rejection_counter>(rejection_counter{deps_.outcomes, deps_.directory})) {
+}
+
+void request_dispatcher::count_rejection() const {
+  rejections_->count();
+  if (const auto permit = deps_.lifecycle.enter())
+    caf::anon_send(deps_.directory->ingress(), rejected_atom::value);
+}
 
 void request_dispatcher::discover(discovery_request request, callback done) {
   const auto accepted = clock::now();
-  assign_ids(request.id, request.trace);
+  ids_.assign(request.id, request.trace);
   const log_context context{request.id, request.trace};
   auto answer = accept(request, accepted, done);
   if (!answer) return;
+  const auto code = *answer ? errc::none : answer->error().code;
+  if (code == errc::unavailable || code == errc::deadline_exceeded) rejections_->count();
   const bool was_delivering = std::exchange(delivering_cached_answer, true);
   const scope_exit reset_on_exit([&] { delivering_cached_answer = was_delivering; });
   invoke_callback(done, *std::move(answer), deps_.log, context);
@@ -95,7 +115,7 @@ std::optional<discovery_outcome> request_dispatcher::accept(discovery_request& r
 }
 
 std::optional<discovery_result_ptr> request_dispatcher::find_cached(const coordinator_job& job) {
-  if (!deps_.cache || delivering_cached_answer) return std::nullopt;
+  if (!deps_.cache || bypasses_cache_ || delivering_cached_answer) return std::nullopt;
   auto cached = deps_.cache->find(job);
   if (cached && deps_.cache->count_repeat()) {
     caf::anon_send(deps_.directory->ingress(), repeated_atom::value);
@@ -105,15 +125,17 @@ std::optional<discovery_result_ptr> request_dispatcher::find_cached(const coordi
 
 void request_dispatcher::submit(coordinator_job job, callback done) {
   const auto key = open_->new_key();
-  const bool keeps_answer = deps_.cache && job.request.use_cache;
-  auto caller = std::make_shared<completion>(
-      [open = open_, key, log = deps_.log, context = log_context{job.request.id, job.request.trace},
-       cache = keeps_answer ? deps_.cache : nullptr,
-       kept_job = keeps_answer ? job : coordinator_job{},
-       done = std::move(done)](discovery_outcome outcome) {
+  const bool keeps_answer = deps_.cache && !bypasses_cache_ && job.request.use_cache;
+  auto caller =
+      std::make_shared<completion>([open = open_, key, rejections = rejections_, log = deps_.log,
+                                    context = log_context{job.request.id, job.request.trace},
+                                    cache = keeps_answer ? deps_.cache : nullptr,
+                                    kept_job = keeps_answer ? job : coordinator_job{},
+                                    done = std::move(done)](discovery_outcome outcome) {
         const scope_exit remove_on_exit([&] { open->remove(key); });
         if (cache && outcome) keep(*cache, kept_job, *outcome, log);
         if (!outcome) {
+          if (outcome.error().text == completion::lost) rejections->count();
           log.debug("request_failed",
                     {{"code", std::string(to_string(outcome.error().code))},
                      {"reason", outcome.error().text}},

@@ -23,6 +23,7 @@ class request_dispatcher {
     const node_lifecycle& lifecycle;
     std::shared_ptr<const node_directory> directory;
     std::shared_ptr<process_cache> cache;  // null if it is disabled
+    outcome_metrics outcomes;
     logger log;
     std::uint64_t boot = 0;  // see `request_id_generator`
   };
@@ -31,8 +32,11 @@ class request_dispatcher {
 
   /// Calls `done` exactly once, see `node::discover`.
   void discover(discovery_request request, callback done);
-  /// Generates the ids that are missing.
-  void assign_ids(request_id& id, trace_id& trace);
+  /// Counts a request that the node has rejected before it came here, in the metrics and against the
+  /// objective for deadlines, and as a sign of overload.
+  void count_rejection() const;
+  /// The ingress enforces the rate limits, so while there are any, every request must pass through it.
+  void bypass_cache(bool bypass) noexcept { bypasses_cache_ = bypass; }
 
   [[nodiscard]] std::uint64_t open_requests() const { return open_->size(); }
   /// Waits until all requests are answered, or `until` is reached.
@@ -41,6 +45,8 @@ class request_dispatcher {
   void answer_open_requests();
 
  private:
+  struct rejection_counter;
+
   [[nodiscard]] std::optional<discovery_outcome> accept(discovery_request& request,
                                                         time_point accepted, callback& done);
   [[nodiscard]] std::optional<discovery_result_ptr> find_cached(const coordinator_job& job);
@@ -49,6 +55,8 @@ class request_dispatcher {
   dependencies deps_;
   std::shared_ptr<open_calls> open_ = std::make_shared<open_calls>();
   request_id_generator ids_;
+  std::shared_ptr<const rejection_counter> rejections_;  // shared with open requests
+  std::atomic<bool> bypasses_cache_ = false;
 };
 
 }  // namespace troupe::detail

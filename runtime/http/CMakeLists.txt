@@ -1,14 +1,17 @@
-# The HTTP server for metrics, health, discovery and administration. troupe_http_rules contains the
-# part that needs no socket.
+# The HTTP server. troupe_http_rules contains its decisions, which need no socket and no thread.
 troupe_library(troupe_http_rules
-  SOURCES http_api.cpp http_rules.cpp
-  LIBRARIES troupe_telemetry)
-# The client that reads from another node.
-troupe_library(troupe_http_get SOURCES http_get.cpp LIBRARIES troupe_messages CURL::libcurl)
-target_compile_options(troupe_http_get PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>)  # GCC bug 105651
+  SOURCES http_api.cpp http_rules.cpp tokens.cpp access_policy.cpp request_reader.cpp responses.cpp route_table.cpp
+          openapi.cpp connection.cpp connection_table.cpp server_state.cpp
+  LIBRARIES troupe_telemetry OpenSSL::Crypto ZLIB::ZLIB nlohmann_json::nlohmann_json $<BUILD_INTERFACE:Boost::headers>)
 troupe_library(troupe_http
-  SOURCES http_connection.cpp http_server.cpp sockets.cpp
-  LIBRARIES troupe_http_rules troupe_config civetweb::civetweb-cpp)
-# Their local names are also those of other files, so they are not compiled in a group with them.
-set_source_files_properties(http_server.cpp
-  PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  SOURCES client_socket.cpp handler_runner.cpp http_server.cpp server_config.cpp
+  LIBRARIES troupe_http_rules OpenSSL::SSL)
+# Asio uses fences, of which GCC warns that ThreadSanitizer does not know them.
+target_compile_options(troupe_http PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-tsan>)
+# Routes whose bodies are Protobuf messages. Programs without such routes do not link Protobuf.
+troupe_library(troupe_protobuf SOURCES protobuf_api.cpp LIBRARIES troupe_http_rules protobuf::libprotobuf)
+# The client that reads from another node.
+troupe_library(troupe_http_get SOURCES http_get.cpp LIBRARIES troupe_http_rules CURL::libcurl)
+foreach(library troupe_http_rules troupe_http_get)
+  target_compile_options(${library} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>)  # GCC bug 105651
+endforeach()

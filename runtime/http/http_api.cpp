@@ -1,10 +1,27 @@
-#include "runtime/http/http_api.hpp"
+// The functions of the public interface (runtime/include/troupe/http.hpp).
 
+#include <troupe/http.hpp>
+
+#include "messages/text.hpp"
 #include "runtime/telemetry/json_text.hpp"
 
-namespace troupe::http {
+namespace troupe {
 
-int status_of(errc code) noexcept {
+std::optional<std::string_view> http_request::header(std::string_view name) const {
+  for (const auto& [key, value] : headers) {
+    if (equal_ignoring_case(key, name)) return value;
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string_view> http_request::parameter(std::string_view name) const {
+  for (const auto& [key, value] : parameters) {
+    if (key == name) return value;
+  }
+  return std::nullopt;
+}
+
+int http_status_of(errc code) noexcept {
   switch (code) {
     case errc::none: return 200;
     // The request was valid. It may succeed later or on another node.
@@ -33,29 +50,26 @@ int status_of(errc code) noexcept {
   return 500;
 }
 
-std::string error_json(const error& error) {
+http_response error_response(const error& error) {
   std::string json = R"({"error":{"code":)";
   telemetry::append_json(json, to_string(error.code));
   json += ",\"what\":";
   telemetry::append_json(json, error.text);
   json += "}}\n";
-  return json;
-}
-
-http_response error_response(const error& error) {
-  return {.status = status_of(error.code),
-          .content_type = "application/json",
-          .body = error_json(error),
-          .id = {},
-          .trace = {},
+  return {.status = http_status_of(error.code),
+          .body = std::move(json),
           .retry_after = error.retry_after};
 }
 
-http_response not_served(const http_request&) {
-  auto response = error_response(
-      {errc::unavailable, "this node runs no module that serves this path, see docs/services.md"});
-  response.status = 404;
-  return response;
+std::string_view to_string(http_access access) noexcept {
+  switch (access) {
+    case http_access::anybody: return "anybody";
+    case http_access::local: return "local";
+    case http_access::viewer: return "viewer";
+    case http_access::operator_: return "operator";
+    case http_access::admin: break;
+  }
+  return "admin";
 }
 
-}  // namespace troupe::http
+}  // namespace troupe

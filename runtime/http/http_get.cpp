@@ -3,6 +3,9 @@
 #include <curl/curl.h>
 
 #include <memory>
+#include <optional>
+
+#include "runtime/http/access_policy.hpp"
 
 namespace troupe::http {
 namespace {
@@ -17,6 +20,16 @@ std::size_t collect(char* data, std::size_t size, std::size_t count, void* buffe
   if (body.size() + size * count > max_bytes) return 0;  // makes curl end the transfer
   body.append(data, size * count);
   return size * count;
+}
+
+std::optional<std::string> part_of(const std::string& url, CURLUPart wanted) {
+  const std::unique_ptr<CURLU, decltype(&curl_url_cleanup)> parts(curl_url(), &curl_url_cleanup);
+  char* text = nullptr;
+  if (!parts || curl_url_set(parts.get(), CURLUPART_URL, url.c_str(), 0) != CURLUE_OK ||
+      curl_url_get(parts.get(), wanted, &text, 0) != CURLUE_OK) {
+    return std::nullopt;
+  }
+  return std::unique_ptr<char, decltype(&curl_free)>(text, &curl_free).get();
 }
 
 }  // namespace
@@ -42,6 +55,9 @@ result<std::string> http_get(const std::string& url, const std::string& token,
   curl_easy_setopt(request.get(), CURLOPT_PROTOCOLS_STR, "http,https");
   curl_easy_setopt(request.get(), CURLOPT_TIMEOUT_MS, static_cast<long>(timeout_ms));
   curl_easy_setopt(request.get(), CURLOPT_NOSIGNAL, 1L);
+  // A proxy from the environment would get the token of a node on this machine.
+  if (is_loopback_host(host_name_of(host_in_url(url))))
+    curl_easy_setopt(request.get(), CURLOPT_PROXY, "");
   curl_easy_setopt(request.get(), CURLOPT_HTTPHEADER, headers.get());
   curl_easy_setopt(request.get(), CURLOPT_WRITEFUNCTION, &collect);
   curl_easy_setopt(request.get(), CURLOPT_WRITEDATA, &response);
@@ -59,13 +75,10 @@ result<std::string> http_get(const std::string& url, const std::string& token,
   return body;
 }
 
-bool has_credentials(const std::string& url) {
-  const std::unique_ptr<CURLU, decltype(&curl_url_cleanup)> parts(curl_url(), &curl_url_cleanup);
-  if (!parts || curl_url_set(parts.get(), CURLUPART_URL, url.c_str(), 0) != CURLUE_OK) return false;
-  char* user = nullptr;
-  const bool found = curl_url_get(parts.get(), CURLUPART_USER, &user, 0) == CURLUE_OK;
-  curl_free(user);
-  return found;
+std::string host_in_url(const std::string& url) {
+  return part_of(url, CURLUPART_HOST).value_or("");
 }
+
+bool has_credentials(const std::string& url) { return part_of(url, CURLUPART_USER).has_value(); }
 
 }  // namespace troupe::http

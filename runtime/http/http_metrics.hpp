@@ -1,62 +1,82 @@
 #pragma once
 
-#include <array>
-#include <cstdint>
+#include <troupe/http.hpp>
+
+#include <map>
+#include <string>
+#include <utility>
 
 #include "runtime/telemetry/metrics.hpp"
 
 namespace troupe::http {
 
-/// The purpose of a request, as a metric label.
-enum class http_endpoint : std::uint8_t {
-  metrics,
-  health,
-  tree,
-  sla,
-  discover,
-  breakers,
-  order_breaker,
-  cache,
-  cache_page,
-  chaos,
-  other
-};
-
-/// The metrics of the HTTP server. All series are created at the start, so that a rate is 0 and not
-/// missing before the first request.
+/// The metrics of the HTTP server. `define` is thread-safe; the rest is for the event loop.
 class http_metrics {
  public:
   explicit http_metrics(telemetry::metrics& metrics)
-      : discover_latency_(metrics.latency("troupe_http_discover_seconds", discover_help)) {
-    constexpr std::array<const char*, endpoint_count> names{
-        "metrics",       "health", "tree",       "sla",   "discover", "breakers",
-        "order_breaker", "cache",  "cache_page", "chaos", "other"};
-    constexpr std::array classes{"2xx", "4xx", "5xx"};
-    for (std::size_t e = 0; e < names.size(); ++e) {
-      for (std::size_t c = 0; c < classes.size(); ++c) {
-        responses_[e][c] =
-            &metrics.counter("troupe_http_requests_total", "Requests answered over HTTP.",
-                             {{"endpoint", names[e]}, {"status", classes[c]}});
-      }
-    }
+      : connections(metrics.gauge("troupe_http_connections", "Open HTTP connections")),
+        max_connections(
+            metrics.gauge("troupe_http_max_connections", "The limit of open HTTP connections")),
+        buffered_bytes(metrics.gauge("troupe_http_buffered_bytes",
+                                     "Bytes of requests and responses in memory")),
+        timeouts(dropped(metrics, "timeout")),
+        evictions(dropped(metrics, "evicted")),
+        failed_handshakes(dropped(metrics, "tls")),
+        metrics_(metrics) {}
+
+  /// Creates the series on which alerts depend. Prometheus does not see the first increase of a
+  /// series that did not exist before.
+  void define(const http_route& route) const {
+    responses_of(route.name, 200);
+    if (route.executor != http_executor::work) return;
+    for (const int status : {429, 500, 503, 504}) responses_of(route.name, status);
+    seconds_of(route.name);
   }
 
-  void count_response(http_endpoint endpoint, int status, duration elapsed) {
-    const std::size_t status_class = status < 400 ? 0 : status < 500 ? 1 : 2;
-    responses_[static_cast<std::size_t>(endpoint)][status_class]->Increment();
-    if (endpoint != http_endpoint::discover) return;
-    // There is at most one observation per request, which takes about 100 us. Compared with this,
-    // the cost of the histogram's lock does not matter.
-    discover_latency_.Observe(std::chrono::duration<double>(elapsed).count());
+  /// `route` is null for a request that has none.
+  void count_response(const http_route* route, int status, duration elapsed) {
+    auto& [responses, seconds] = series_[{route, status}];
+    if (responses == nullptr) {
+      responses = &responses_of(route == nullptr ? "other" : route->name, status);
+      if (route != nullptr && route->executor == http_executor::work)
+        seconds = &seconds_of(route->name);
+    }
+    responses->Increment();
+    if (seconds != nullptr) seconds->Observe(std::chrono::duration<double>(elapsed).count());
   }
+
+  prometheus::Gauge& connections;
+  prometheus::Gauge& max_connections;
+  prometheus::Gauge& buffered_bytes;
+  prometheus::Counter& timeouts;
+  prometheus::Counter& evictions;
+  prometheus::Counter& failed_handshakes;
 
  private:
-  static constexpr std::size_t endpoint_count = static_cast<std::size_t>(http_endpoint::other) + 1;
+  struct series {
+    prometheus::Counter* responses = nullptr;
+    prometheus::Histogram* seconds = nullptr;
+  };
 
-  static constexpr const char* discover_help = "From the first byte to the answer, body included.";
+  static prometheus::Counter& dropped(telemetry::metrics& metrics, const char* reason) {
+    return metrics.counter("troupe_http_dropped_connections_total",
+                           "Connections that the server has ended early", {{"reason", reason}});
+  }
+  prometheus::Counter& responses_of(const std::string& endpoint, int status) const {
+    return metrics_.counter("troupe_http_requests_total", "Requests answered over HTTP",
+                            {{"endpoint", endpoint}, {"status", std::to_string(status)}});
+  }
+  prometheus::Histogram& seconds_of(const std::string& endpoint) const {
+    const std::vector<double> bounds{0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 2, 10};
+    return prometheus::BuildHistogram()
+        .Name("troupe_http_request_seconds")
+        .Help("Time from the first byte of a request until its response is ready")
+        .Register(metrics_.registry())
+        .Add({{"endpoint", endpoint}}, bounds);
+  }
 
-  std::array<std::array<prometheus::Counter*, 3>, endpoint_count> responses_{};
-  prometheus::Histogram& discover_latency_;
+  telemetry::metrics& metrics_;
+  std::map<std::pair<const http_route*, int>, series> series_;  // routes are never removed
 };
 
 }  // namespace troupe::http

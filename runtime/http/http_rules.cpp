@@ -3,7 +3,6 @@
 #include <arpa/inet.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <fstream>
 #include <system_error>
@@ -14,28 +13,6 @@
 
 namespace troupe::http {
 namespace {
-
-constexpr std::array routes{
-    http_route{.path = "/metrics", .method = "GET", .endpoint = http_endpoint::metrics},
-    http_route{.path = "/health", .method = "GET", .endpoint = http_endpoint::health},
-    http_route{.path = "/health/live",
-               .method = "GET",
-               .endpoint = http_endpoint::health,
-               .is_public = true},
-    http_route{.path = "/health/ready",
-               .method = "GET",
-               .endpoint = http_endpoint::health,
-               .is_public = true},
-    http_route{.path = "/v1/tree", .method = "GET", .endpoint = http_endpoint::tree},
-    http_route{.path = "/v1/sla", .method = "GET", .endpoint = http_endpoint::sla},
-    http_route{.path = "/v1/breakers", .method = "GET", .endpoint = http_endpoint::breakers},
-    http_route{
-        .path = "/v1/breakers/order", .method = "POST", .endpoint = http_endpoint::order_breaker},
-    http_route{.path = "/v1/discover", .method = "POST", .endpoint = http_endpoint::discover},
-    http_route{.path = "/v1/cache/invalidate", .method = "POST", .endpoint = http_endpoint::cache},
-    http_route{.path = "/v1/cache/entries", .method = "GET", .endpoint = http_endpoint::cache_page},
-    http_route{.path = "/v1/chaos", .method = "GET", .endpoint = http_endpoint::chaos},
-};
 
 /// Accepts lower-case digits only, as the trace headers require.
 std::optional<std::uint64_t> parse_lower_hex(std::string_view text) {
@@ -63,14 +40,8 @@ std::optional<std::string> decode_form_text(std::string_view text) {
 
 }  // namespace
 
-const http_route* find_route(std::string_view path) noexcept {
-  const auto* found = std::ranges::find(routes, path, &http_route::path);
-  return found == routes.end() ? nullptr : found;
-}
-
-std::optional<std::vector<std::pair<std::string, std::string>>> parse_query(
-    std::string_view query) {
-  std::vector<std::pair<std::string, std::string>> parameters;
+std::optional<http_fields> parse_query(std::string_view query) {
+  http_fields parameters;
   while (!query.empty()) {
     const auto part = query.substr(0, query.find('&'));
     query.remove_prefix(std::min(query.size(), part.size() + 1));
@@ -110,31 +81,9 @@ request_id parse_request_id(std::string_view header) {
   return {parse_number<std::uint64_t>(trimmed(header)).value_or(0)};
 }
 
-std::variant<body_framing, body_rejection> parse_body_framing(
-    std::optional<std::string_view> content_length, std::optional<std::string_view> encoding,
-    std::uint64_t limit) {
-  if (encoding) {
-    // Requests with both headers are used to smuggle other requests past a proxy (RFC 9112, section
-    // 6.1).
-    if (content_length) {
-      return body_rejection{400,
-                            {errc::bad_input, "Content-Length and Transfer-Encoding together"}};
-    }
-    if (equal_ignoring_case(trimmed(*encoding), "chunked")) return body_framing{};
-    return body_rejection{501, {errc::bad_input, "the only Transfer-Encoding known is chunked"}};
-  }
-  if (!content_length) {
-    return body_rejection{411, {errc::bad_input, "send Content-Length or a chunked body"}};
-  }
-  const auto bytes = parse_number<std::uint64_t>(trimmed(*content_length));
-  if (!bytes) return body_rejection{400, {errc::bad_input, "Content-Length is not a number"}};
-  if (*bytes > limit) {
-    return body_rejection{
-        413,
-        {errc::too_large, "the body has " + std::to_string(*bytes) +
-                              " bytes; http.body_limit_bytes allows " + std::to_string(limit)}};
-  }
-  return body_framing{*bytes};
+std::string format_address(const std::string& address, std::uint16_t port) {
+  const bool is_v6 = address.find(':') != std::string::npos;
+  return concat({is_v6 ? "[" : "", address, is_v6 ? "]:" : ":", std::to_string(port)});
 }
 
 address_kind kind_of_address(const std::string& address) {
@@ -147,28 +96,29 @@ address_kind kind_of_address(const std::string& address) {
   return IN6_IS_ADDR_LOOPBACK(&v6) ? address_kind::loopback : address_kind::other;
 }
 
-result<std::string> read_token(const std::string& file, const std::string& key) {
+result<std::string> read_small_file(const std::string& file, const std::string& key) {
+  constexpr std::size_t max_bytes = 1U << 20U;
   std::ifstream stream(file, std::ios::binary);
-  std::array<char, 4096> buffer{};
-  stream.read(buffer.data(), buffer.size());
+  std::string buffer(max_bytes + 1, '\0');
+  stream.read(buffer.data(), std::ssize(buffer));
   if (stream.bad() || (stream.fail() && !stream.eof())) {
     return error{errc::bad_config,
                  key + ": " + file + " cannot be read: " + std::generic_category().message(errno)};
   }
-  const auto token = trimmed({buffer.data(), static_cast<std::size_t>(stream.gcount())});
+  if (!stream.eof()) return error{errc::bad_config, key + ": " + file + " is larger than 1 MiB"};
+  return buffer.substr(0, static_cast<std::size_t>(stream.gcount()));
+}
+
+result<std::string> read_token(const std::string& file, const std::string& key) {
+  const auto content = read_small_file(file, key);
+  if (!content) return content.error();
+  const auto token = trimmed(*content);
   const auto visible = [](char c) { return is_printable(c) && c != ' '; };
   if (token.size() < 16 || token.size() > 1024 || !std::ranges::all_of(token, visible)) {
     return error{errc::bad_config,
                  key + ": " + file + " must hold one token of 16 to 1024 visible ASCII characters"};
   }
   return std::string(token);
-}
-
-bool carries_token(std::string_view header, std::string_view token) noexcept {
-  constexpr std::string_view scheme = "Bearer ";
-  if (header.size() < scheme.size()) return false;
-  if (!equal_ignoring_case(header.substr(0, scheme.size()), scheme)) return false;
-  return constant_time_equal(header.substr(scheme.size()), token);
 }
 
 bool constant_time_equal(std::string_view candidate, std::string_view token) noexcept {

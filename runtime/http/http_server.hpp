@@ -1,54 +1,60 @@
 #pragma once
 
+#include <troupe/log.hpp>
+#include <troupe/result.hpp>
+
 #include <cstdint>
+#include <functional>
 #include <memory>
 
-#include <troupe/error.hpp>
-#include <troupe/log.hpp>
-#include <troupe/options.hpp>
-#include <troupe/result.hpp>
-#include "runtime/http/http_api.hpp"
 #include "runtime/http/http_metrics.hpp"
+#include "runtime/http/route_table.hpp"
+#include "runtime/http/server_config.hpp"
 
 namespace troupe::http {
 
-/// Serves `http_api` on one port:
+/// Serves a table of routes on one port. One thread, the event loop, serves all connections and never
+/// waits for any of them. `server_state` makes its decisions, and docs/http.md describes them.
 ///
-///   GET  /metrics  /health  /health/live  /health/ready  /v1/tree
-///   GET  /v1/sla  /v1/breakers  /v1/cache/entries  /v1/chaos
-///   POST /v1/breakers/order  /v1/cache/invalidate
-///   POST /v1/discover
-///
-/// If http.token_file is set, every path but /health/live and /health/ready needs the bearer token.
-/// If it is not set, the server accepts only a loopback address. There is no TLS: put a proxy in
-/// front of the server for that.
-///
-/// Each connection carries one request and has a thread of its own. http.threads therefore limits
-/// the requests in progress and the bodies in memory.
+/// `configure`, `drain` and `stop` must not be called at the same time, nor by a handler.
 class http_server {
  public:
-  /// Starts to listen. `metrics` may be null; otherwise it must outlive the server. The error names
-  /// the address and the port.
-  [[nodiscard]] static result<std::unique_ptr<http_server>> start(const http_section& section,
-                                                                  http_api api, logger log,
-                                                                  http_metrics* metrics);
+  /// The references must outlive the server.
+  struct dependencies {
+    const route_table& routes;
+    http_metrics& metrics;
+    logger log;
+    std::function<void(request_id&, trace_id&)> assign_ids;  // generates those that are missing
+  };
+
+  /// Starts to listen. The error names the address and the port.
+  [[nodiscard]] static result<std::unique_ptr<http_server>> start(const server_config& config,
+                                                                  const dependencies& deps);
 
   http_server(const http_server&) = delete;
   http_server& operator=(const http_server&) = delete;
   ~http_server();
 
   /// The port on which the server listens, also if http.port is 0 (any free port).
-  [[nodiscard]] std::uint16_t port() const noexcept;
+  [[nodiscard]] std::uint16_t port() const noexcept { return port_; }
 
-  /// Rejects new requests, waits up to `timeout` until all responses are written, then closes the
-  /// port. The caller must complete the open requests before, or within `timeout`: later responses
-  /// are lost. Returns when the last handler has returned. May be called several times.
+  /// Takes over limits, tokens and the certificate. Open connections keep their certificate. The
+  /// address, the port and the number of threads stay as they are.
+  void configure(const server_config& config);
+
+  /// Rejects new work, and waits until all accepted work has its response or `until` is reached.
+  void drain(time_point until);
+
+  /// Closes the port and waits up to `timeout` for the responses of handlers. Requests that have none
+  /// by then get `stopping`. Returns when no handler runs any more. Further calls do nothing.
   void stop(duration timeout);
 
  private:
-  class implementation;
-  explicit http_server(std::unique_ptr<implementation> self);
-  std::unique_ptr<implementation> self_;
+  class event_loop;
+  explicit http_server(std::unique_ptr<event_loop> loop);
+
+  std::unique_ptr<event_loop> loop_;  // null after `stop`
+  std::uint16_t port_;
 };
 
 }  // namespace troupe::http

@@ -1,7 +1,9 @@
 # The node: its supervision tree, metrics, health and HTTP interface. Applications are modules of it.
 troupe_actor_library(troupe_node
   SOURCES node_core.cpp node_telemetry.cpp node_metrics.cpp health.cpp running_tree.cpp actor_world.cpp scheduler.cpp
-          http_handlers.cpp process_identity.cpp tree.cpp sla_branch.cpp observed_router.cpp thread_priority.cpp
+          node_http.cpp node_routes.cpp
+          process_identity.cpp tree.cpp sla_branch.cpp observed_router.cpp thread_priority.cpp
   LIBRARIES troupe_actors_sla troupe_supervision troupe_routing troupe_sla_report troupe_telemetry troupe_config
-            troupe_http nlohmann_json::nlohmann_json)
+            troupe_http troupe_page nlohmann_json::nlohmann_json)
+troupe_embed(troupe_node troupe::detail::node_files status_schemas.json)
 target_compile_definitions(troupe_node PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")

@@ -20,9 +20,9 @@ template <class Response>
 using pending_response = std::shared_ptr<awaited_value<result<Response>>>;
 
 /// Sends a request without waiting, so that several requests can wait together.
-template <class Response, class Actor, class Request>
+template <class Response, class Actor, class... Request>
 [[nodiscard]] pending_response<Response> send_query(caf::actor_system& system, const Actor& actor,
-                                                    const Request& request) {
+                                                    const Request&... request) {
   auto pending = std::make_shared<awaited_value<result<Response>>>();
   send_request(
       system, caf::actor_cast<caf::actor>(actor),
@@ -35,7 +35,7 @@ template <class Response, class Actor, class Request>
           pending->set(error{errc::unavailable, "the actor has ended"});
         }
       },
-      request);
+      request...);
   return pending;
 }
 
@@ -48,11 +48,11 @@ template <class Response>
 }
 
 /// Sends a request and blocks until the response arrives or `timeout` has passed.
-template <class Response, class Actor, class Request>
+template <class Response, class Actor, class... Request>
 [[nodiscard]] result<Response> query(caf::actor_system& system, const Actor& actor,
-                                     duration timeout, const Request& request) {
+                                     duration timeout, const Request&... request) {
   const auto until = std::chrono::steady_clock::now() + timeout;
-  return wait_for(send_query<Response>(system, actor, request), until);
+  return wait_for(send_query<Response>(system, actor, request...), until);
 }
 
 }  // namespace troupe::detail

@@ -5,10 +5,13 @@
 #include <stdexcept>
 #include <utility>
 
-#include "runtime/http/http_rules.hpp"
+#include "messages/text.hpp"
+#include "runtime/config/reload.hpp"
 #include "runtime/node/health.hpp"
-#include "runtime/node/http_handlers.hpp"
 #include "runtime/node/node_metrics.hpp"
+#include "runtime/node/node_routes.hpp"
+#include "runtime/node/sla_branch.hpp"
+#include "runtime/page/page_routes.hpp"
 
 namespace troupe::detail {
 
@@ -17,13 +20,6 @@ namespace {
 using clock = std::chrono::steady_clock;
 
 constexpr auto http_stop_timeout = std::chrono::seconds(2);  // to send the last responses
-
-std::string read_chaos_key(const chaos_section& section) {
-  if (section.key_file.empty()) return {};
-  auto key = http::read_token(section.key_file, "chaos.key_file");
-  if (!key) throw std::runtime_error(key.error().text);
-  return *std::move(key);
-}
 
 }  // namespace
 
@@ -54,7 +50,7 @@ void node_core::end() {
 
 // The HTTP server starts first, so that clients learn that the node is starting.
 void node_core::start(tree_hooks hooks) {
-  define_node_metrics(*telemetry_.metrics, {.ready = [this] { return ready(); },
+  define_node_metrics(*telemetry_.metrics, {.ready = [this] { return !check_readiness(); },
                                             .supervision = [this] { return supervision_.read(); }});
   if (parts_.settings.http.enabled) start_http();
   start_tree(std::move(hooks));
@@ -72,29 +68,69 @@ void node_core::start_tree(tree_hooks hooks) {
 }
 
 void node_core::start_http() {
-  auto api = make_http_api(
-      {.settings = parts_.settings,
-       .snapshot = [this] { return snapshot(); },
-       .health = [this] { return health_report(); },
-       .breakers = [this] { return breakers(); },
-       .order_breaker = [this](std::string_view dependency,
-                               breaker_order order) { return order_breaker(dependency, order); },
-       .ready = [this] { return ready() && accepts_requests(); },
-       .live = [this] { return live(); },
-       .metrics = [this] { return metrics_text(); },
-       .objectives = [this] { return objectives(); },
-       .chaos_key = read_chaos_key(parts_.settings.chaos)});
-  for (const auto& module : modules_) module->add_handlers(api);
-  http_metrics_ = std::make_unique<http::http_metrics>(*telemetry_.metrics);
-  auto started = http::http_server::start(parts_.settings.http, std::move(api), telemetry_.log,
-                                          http_metrics_.get());
-  if (!started) throw std::runtime_error(started.error().text);
-  http_ = *std::move(started);
+  for (auto& route : page::page_routes()) add_route(std::move(route));
+  for (auto& route : node_routes(*this, http_.routes())) add_route(std::move(route));
+  for (const auto& module : modules_) {
+    for (auto& route : module->routes()) add_route(std::move(route));
+  }
+  http_.start(parts_.settings.http);
 }
 
-bool node_core::accepts_requests() const {
-  return std::ranges::all_of(modules_,
-                             [](const auto& module) { return module->accepts_requests(); });
+error node_core::check_readiness() const {
+  if (is_draining_) return {errc::stopping, "the node is stopping"};
+  if (const auto permit = tree_.lifecycle().enter(); !permit) return permit.error();
+  for (const auto& module : modules_) {
+    if (auto reason = module->check_readiness()) return reason;
+  }
+  return {};
+}
+
+std::uint64_t node_core::open_requests() const {
+  std::uint64_t open = 0;
+  for (const auto& module : modules_) open += module->open_requests();
+  return open;
+}
+
+result<reload_report> node_core::reload(const result<options>& wanted) {
+  const std::lock_guard hold(reload_lock_);
+  auto report = wanted ? apply(*wanted) : wanted.error();
+  const auto& log = telemetry_.log;
+  last_reload_gauge(*telemetry_.metrics).Set(report ? 1 : 0);
+  if (report) {
+    for (const auto& setting : report->changed) log.warn("setting_changed", {{"setting", setting}});
+    for (const auto& setting : report->needs_restart)
+      log.warn("restart_needed", {{"setting", setting}});
+    log.info("reloaded", {{"changes", std::to_string(report->changed.size())}});
+    return report;
+  }
+  // Whoever has moved the log file away relies on this, whatever is wrong with the settings.
+  if (const auto problem = telemetry_.reopen_log(current_settings_.log)) {
+    log.error("log_not_reopened", {{"reason", problem.text}});
+  }
+  log.error("reload_failed", {{"reason", report.error().text}});
+  return report;
+}
+
+// Everything that a bad file can cause to fail comes before the first change.
+result<reload_report> node_core::apply(const options& wanted) {
+  if (is_draining_) return error{errc::stopping, "the node is stopping"};
+  auto plan = plan_reload(current_settings_, wanted);
+  if (!plan) return plan.error();
+  auto& [settings, report] = *plan;
+  auto server_config = settings.http.enabled ? http_.load(settings.http) : http::server_config{};
+  if (!server_config) return server_config.error();
+  if (auto problem = telemetry_.reopen_log(settings.log)) return problem;
+
+  if (settings.http.enabled) http_.configure(*std::move(server_config), report.changed);
+  for (const auto& module : modules_) module->reload(settings);
+  settings.objectives = current_settings_.objectives;
+  current_settings_ = std::move(settings);
+  if (const auto problem = replace_objectives(parts_, tree_.system(), current_settings_.objectives,
+                                              wanted.objectives)) {
+    return error{errc::unavailable,
+                 concat({"all but the objectives was reloaded: ", problem.text, "; reload again"})};
+  }
+  return std::move(report);
 }
 
 std::vector<component_health> node_core::health_report() const {
@@ -127,13 +163,18 @@ error node_core::order_breaker(std::string_view dependency, breaker_order order)
 void node_core::stop() {
   std::call_once(stopped_, [this] {
     const auto& log = telemetry_.log;
-    const bool was_ready = tree_.begin_stop();
-    std::uint64_t open = 0;
-    for (const auto& module : modules_) open += module->open_requests();
-    log.info("node_stopping", {{"open_requests", std::to_string(open)}});
+    {
+      const std::lock_guard wait_for_reload(reload_lock_);
+      is_draining_ = true;
+    }
+    log.info("node_stopping", {{"open_requests", std::to_string(open_requests())}});
     const auto drained = clock::now() + parts_.settings.node.drain_time;
+    // Requests that the server has accepted may not have reached their modules yet.
+    auto* const server = http_.server();
+    if (server != nullptr) server->drain(drained);
+    const bool was_ready = tree_.begin_stop();
     for (const auto& module : modules_) module->close(drained);
-    if (http_) http_->stop(http_stop_timeout);
+    if (server != nullptr) server->stop(http_stop_timeout);
     for (const auto& module : modules_) module->save(was_ready);
     tree_.stop([this] {
       for (const auto& module : modules_) module->release();

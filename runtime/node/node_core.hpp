@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "runtime/http/http_server.hpp"
+#include "runtime/node/node_http.hpp"
 #include "runtime/node/node_module.hpp"
 #include "runtime/node/node_telemetry.hpp"
 #include "runtime/node/running_tree.hpp"
@@ -38,6 +38,9 @@ class node_core {
 
   [[nodiscard]] bool ready() const noexcept { return tree_.lifecycle().ready(); }
   [[nodiscard]] bool live() const noexcept { return tree_.lifecycle().live(); }
+  /// Returns why clients should not send requests to this node, if there is a reason. Never blocks.
+  [[nodiscard]] error check_readiness() const;
+  [[nodiscard]] std::uint64_t open_requests() const;
   [[nodiscard]] tree_snapshot snapshot() const { return tree_.snapshot(); }
   [[nodiscard]] std::vector<component_health> health_report() const;
   [[nodiscard]] std::vector<breaker_report> breakers() const;
@@ -46,7 +49,13 @@ class node_core {
     return parts_.objectives->statuses();
   }
   [[nodiscard]] std::string metrics_text() const { return telemetry_.metrics->text(); }
-  [[nodiscard]] std::uint16_t http_port() const noexcept { return http_ ? http_->port() : 0; }
+  [[nodiscard]] std::uint16_t http_port() const noexcept {
+    return http_.server() != nullptr ? http_.server()->port() : 0;
+  }
+  void add_route(http_route route) { http_.add(std::move(route)); }
+  /// See `node::reload`. If the new settings could not even be read, pass that error: it is logged and
+  /// returned, and the log is reopened nevertheless.
+  [[nodiscard]] result<reload_report> reload(const result<options>& wanted);
 
   [[nodiscard]] running_tree& tree() noexcept { return tree_; }
   [[nodiscard]] const tree_parts& parts() const noexcept { return parts_; }
@@ -73,15 +82,17 @@ class node_core {
   void start_http();
   void start_tree(tree_hooks hooks);
   void end();
-  [[nodiscard]] bool accepts_requests() const;
+  [[nodiscard]] result<reload_report> apply(const options& wanted);
 
   node_telemetry telemetry_;
   tree_parts parts_;
   running_tree tree_;
   supervision_counters supervision_;
   std::vector<std::unique_ptr<node_module>> modules_;
-  std::unique_ptr<http::http_metrics> http_metrics_;
-  std::unique_ptr<http::http_server> http_;
+  node_http http_{*telemetry_.metrics, telemetry_.log};
+  std::mutex reload_lock_;                      // a stop takes it as well
+  options current_settings_ = parts_.settings;  // those of `parts_` stay as they were at the start
+  std::atomic<bool> is_draining_ = false;
   std::once_flag stopped_;
 };
 

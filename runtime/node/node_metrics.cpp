@@ -5,7 +5,13 @@
 
 namespace troupe::detail {
 
+prometheus::Gauge& last_reload_gauge(telemetry::metrics& registry) {
+  return registry.gauge("troupe_last_reload_successful",
+                        "0 if the last reload of the configuration failed");
+}
+
 void define_node_metrics(telemetry::metrics& registry, const node_readings& readings) {
+  last_reload_gauge(registry).Set(1);
   registry.observable_gauge("troupe_ready", "1 when the node takes requests",
                             [read = readings.ready] { return read() ? 1.0 : 0.0; });
   using report = supervision::supervision_report;

@@ -19,6 +19,9 @@ struct node_readings {
 
 void define_node_metrics(telemetry::metrics& registry, const node_readings& readings);
 
+/// Is 0 while the last reload has failed, and otherwise 1.
+prometheus::Gauge& last_reload_gauge(telemetry::metrics& registry);
+
 /// Defines the metrics of one router, labelled with its name.
 void define_router_metrics(telemetry::metrics& registry, const std::string& router,
                            const std::shared_ptr<const routing::router_metrics>& source);

@@ -12,7 +12,6 @@
 #include <string_view>
 #include <vector>
 
-#include "runtime/http/http_api.hpp"
 #include "runtime/node/running_tree.hpp"
 #include "runtime/node/tree.hpp"
 
@@ -28,16 +27,18 @@ struct node_context {
 /// supervision tree and takes part in the HTTP interface, the health report and the stop of the
 /// node.
 ///
-/// The functions are called in this order: `children` and `add_handlers` while the node starts;
+/// The functions are called in this order: `children` and `routes` while the node starts;
 /// `close`, `save` and `release` while it stops. The others may be called at any time between, on
 /// any thread.
 class node_module : public interface {
  public:
   [[nodiscard]] virtual module_children children() = 0;
-  virtual void add_handlers(http::http_api&) {}
+  [[nodiscard]] virtual std::vector<http_route> routes() { return {}; }
 
-  /// Whether clients should send requests to this node.
-  [[nodiscard]] virtual bool accepts_requests() const { return true; }
+  /// Takes over new values of the keys that are reloadable.
+  virtual void reload(const options& /*settings*/) {}
+  /// Returns why clients should not send requests to this node, if there is a reason. Never blocks.
+  [[nodiscard]] virtual error check_readiness() const { return {}; }
   /// The health of what the supervision tree does not show.
   [[nodiscard]] virtual std::vector<component_health> health_report() const { return {}; }
   /// Leaves out breakers that do not respond.

@@ -14,6 +14,11 @@ struct node_telemetry {
   /// if the log cannot be opened.
   explicit node_telemetry(const log_section& settings);
 
+  /// Does nothing if the program takes the log. See `log_service::reopen`.
+  [[nodiscard]] error reopen_log(const log_section& settings) {
+    return settings.sink ? error{} : log_service.reopen(settings);
+  }
+
   telemetry::log_service log_service;
   logger log;
   std::shared_ptr<telemetry::metrics> metrics;  // shared with the tree

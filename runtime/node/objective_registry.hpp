@@ -23,6 +23,17 @@ class objective_registry {
     for (const auto& entry : entries_) caf::anon_send(sampler_, entry.route);
   }
 
+  /// Called with each new incarnation of the supervisor "sla".
+  void set_supervisor(const caf::actor& handle) {
+    const std::lock_guard hold(lock_);
+    supervisor_ = handle.address();
+  }
+  /// Empty while it does not run.
+  [[nodiscard]] caf::actor supervisor() const {
+    const std::lock_guard hold(lock_);
+    return caf::actor_cast<caf::actor>(supervisor_);
+  }
+
   /// Called with each new incarnation of a monitor.
   void set_monitor(objective_route route) {
     const std::lock_guard hold(lock_);
@@ -85,6 +96,7 @@ class objective_registry {
   }
 
   mutable std::mutex lock_;
+  caf::actor_addr supervisor_;
   metric_sampler_actor sampler_;
   std::vector<watched_objective> entries_;
 };

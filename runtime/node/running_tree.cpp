@@ -51,8 +51,15 @@ running_tree::running_tree(const node_section& settings, logger log)
 
 void running_tree::start(supervision::supervisor_plan plan,
                          supervision::tree_environment environment) {
-  environment.log = [log = log_, observe = std::move(environment.log)](
+  environment.decorate = [holders = holders_, decorate = std::move(environment.decorate)](
+                             const std::string& path, const caf::actor& spawned) {
+    auto decorated = decorate ? decorate(path, spawned) : spawned;
+    holders->add(path, spawned);
+    return decorated;
+  };
+  environment.log = [log = log_, holders = holders_, observe = std::move(environment.log)](
                         const supervision::lifecycle_event& event) {
+    if (event.type == supervision::lifecycle_event::kind::ended) holders->remove(event.path);
     write(log, event);
     if (observe) observe(event);
   };
@@ -88,6 +95,12 @@ tree_snapshot running_tree::snapshot() const {
 
 std::optional<supervision::supervision_report> running_tree::counters() const {
   return query_root<supervision::supervision_report>(supervision::counters_atom::value);
+}
+
+result<held_by_path> running_tree::held() const {
+  const auto permit = lifecycle_->enter();
+  if (!permit) return permit.error();
+  return holders_->query_all(world_->system);
 }
 
 std::string running_tree::running_actors() const {

@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "runtime/node/actor_world.hpp"
+#include "runtime/node/holder_registry.hpp"
 #include "runtime/node/node_lifecycle.hpp"
 #include "runtime/supervision/supervisor_actor.hpp"
 
@@ -32,6 +33,8 @@ class running_tree {
   [[nodiscard]] tree_snapshot snapshot() const;
   /// Returns `nullopt` if the node is not ready or the tree does not respond.
   [[nodiscard]] std::optional<supervision::supervision_report> counters() const;
+  /// Returns an error if the node is not ready.
+  [[nodiscard]] result<held_by_path> held() const;
 
   [[nodiscard]] const node_lifecycle& lifecycle() const noexcept { return *lifecycle_; }
   /// For those who may use the tree when this object no longer exists. They never get a permit then.
@@ -60,6 +63,7 @@ class running_tree {
   logger log_;
   // Shared with the tree: actors that a stop left behind may still use it.
   std::shared_ptr<node_lifecycle> lifecycle_;
+  std::shared_ptr<holder_registry> holders_ = std::make_shared<holder_registry>();
   std::unique_ptr<actor_world> world_;
   supervision::supervisor root_;
   std::atomic<bool> left_actors_ = false;

@@ -6,6 +6,7 @@
 #include "actors/base/actor_base.hpp"
 #include "actors/sla/metric_sampler_actor.hpp"
 #include "actors/sla/objective_monitor_actor.hpp"
+#include "runtime/node/blocking_query.hpp"
 #include "runtime/node/tree_helpers.hpp"
 #include "runtime/telemetry/metric_reader.hpp"
 
@@ -25,6 +26,8 @@ supervised_child sampler_child(const tree_parts& parts) {
   };
   return child;
 }
+
+std::string child_id_of(const objective& watched) { return "objective-" + watched.name; }
 
 void log_change(const logger& log, const objective_status& status) {
   const std::array<log_field, 4> fields{
@@ -68,9 +71,44 @@ supervised_child sla_branch(const tree_parts& parts, std::vector<supervised_chil
   supervisor_plan plan{leaf_rules(parts, strategy::one_for_one), std::move(monitors), {}};
   plan.children.push_back(sampler_child(parts));
   for (const auto& watched : parts.settings.objectives) {
-    plan.children.push_back(objective_child(parts, "objective-" + watched.name, watched));
+    plan.children.push_back(objective_child(parts, child_id_of(watched), watched));
   }
-  return supervisor_child("sla", std::move(plan));
+  auto child = supervisor_child("sla", std::move(plan));
+  child.publish = [objectives = parts.objectives](const caf::actor& handle) {
+    objectives->set_supervisor(handle);
+  };
+  return child;
+}
+
+error replace_objectives(const tree_parts& parts, caf::actor_system& system,
+                         std::vector<objective>& running, const std::vector<objective>& wanted) {
+  if (running == wanted) return {};
+  const auto supervisor = parts.objectives->supervisor();
+  if (!supervisor) return {errc::unavailable, "the supervisor of the objectives does not run"};
+  const auto timeout = parts.settings.supervision.shutdown_time + query_timeout;
+  // The child may be missing, or be left from an attempt whose response came too late.
+  const auto remove = [&](const objective& watched) {
+    const auto stopped = query<caf::atom_value>(
+        system, supervisor, timeout, supervision::stop_atom::value, child_id_of(watched));
+    return stopped || stopped.error().code == errc::bad_input ? error{} : stopped.error();
+  };
+  for (const auto& old : std::vector(running)) {
+    if (std::ranges::find(wanted, old) != wanted.end()) continue;
+    if (auto problem = remove(old)) return problem;
+    parts.objectives->remove(old.name);
+    sla::objective_metrics(parts.node_metrics->registry(), old.name).clear();
+    std::erase(running, old);
+  }
+  for (const auto& added : wanted) {
+    if (std::ranges::find(running, added) != running.end()) continue;
+    if (auto problem = remove(added)) return problem;
+    const auto path = query<std::string>(
+        system, supervisor, timeout,
+        supervision::start_child{objective_child(parts, child_id_of(added), added)});
+    if (!path) return path.error();
+    running.push_back(added);
+  }
+  return {};
 }
 
 }  // namespace troupe::detail

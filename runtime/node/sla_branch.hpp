@@ -17,4 +17,11 @@ namespace troupe::detail {
                                                             const std::string& id,
                                                             const objective& watched);
 
+/// Replaces the monitors of the `running` objectives that differ from the `wanted` ones. The others
+/// keep their history. Blocks until the supervisor has responded. If it does not, `running` says how
+/// far the change has come.
+[[nodiscard]] error replace_objectives(const tree_parts& parts, caf::actor_system& system,
+                                       std::vector<objective>& running,
+                                       const std::vector<objective>& wanted);
+
 }  // namespace troupe::detail

@@ -20,6 +20,8 @@ class router_gate : public interface {
   /// and `cancelled` if the router did not accept the job.
   virtual void leave(const breaker_permit& permit, errc outcome, duration elapsed,
                      time_point now) = 0;
+  /// Counts a request that was rejected. That says nothing about the workers, so no breaker learns of it.
+  virtual void count_failure() = 0;
 };
 
 }  // namespace troupe::routing

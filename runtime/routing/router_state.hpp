@@ -99,6 +99,7 @@ class router_state {
     const auto [verdict, key] = table_.admit(spec, now);
     if (verdict != routing_table::admission::accepted) {
       if (deps_.gate) deps_.gate->leave(permit, errc::cancelled, duration{0}, now);
+      if (deps_.gate && verdict != routing_table::admission::stopping) deps_.gate->count_failure();
       publish_metrics();
       return rejection(verdict);
     }

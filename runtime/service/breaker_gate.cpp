@@ -74,7 +74,8 @@ result<breaker_permit> breaker_gate::enter(time_point deadline, time_point now) 
 void breaker_gate::leave(const breaker_permit& permit, errc outcome, duration elapsed,
                          time_point now) {
   const auto evidence = outcome_of(outcome);
-  count(evidence, elapsed);
+  // Overload is no reason to open the breaker, but it is not the caller's fault either.
+  count(outcome == errc::overloaded ? call_outcome::failed : evidence, elapsed);
   if (!enabled_) return;
   const std::lock_guard hold(lock_);
   log_change(breaker_.record({permit.generation, {permit.probe}}, evidence, elapsed, now));

@@ -24,6 +24,8 @@ class breaker_gate final : public routing::router_gate {
   [[nodiscard]] result<breaker_permit> enter(time_point deadline, time_point now) override;
   void leave(const breaker_permit& permit, errc outcome, duration elapsed, time_point now) override;
 
+  void count_failure() override { failed_.Increment(); }
+
   [[nodiscard]] bool has_breaker() const noexcept { return enabled_; }
   [[nodiscard]] breaker_status status(time_point now);
   void apply(breaker_order order, time_point now);

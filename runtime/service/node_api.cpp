@@ -31,7 +31,9 @@ options without_discovery(options settings) {
 node::node(options settings)
     : node(std::make_unique<detail::node_core>(
           without_discovery(std::move(settings)),
-          std::vector<detail::module_factory>{detail::make_service_module})) {}
+          std::vector<detail::module_factory>{detail::make_service_module})) {
+  has_only_services_ = true;
+}
 
 node::node(std::unique_ptr<detail::node_core> core)
     : group(core->find_module<detail::service_module>().root()), core_(std::move(core)) {}
@@ -81,6 +83,17 @@ std::vector<objective_status_ptr> node::objectives() const { return core_->objec
 std::string node::metrics_text() const { return core_->metrics_text(); }
 
 std::uint16_t node::http_port() const noexcept { return core_->http_port(); }
+
+void node::add_route(http_route route) { core_->add_route(std::move(route)); }
+
+void node::add_health_check(std::string name, std::function<error()> check) {
+  core_->find_module<detail::service_module>().add_health_check(std::move(name), std::move(check));
+}
+
+result<reload_report> node::reload(options settings) {
+  return core_->reload(has_only_services_ ? without_discovery(std::move(settings))
+                                          : std::move(settings));
+}
 
 void node::stop() { core_->stop(); }
 

@@ -79,8 +79,12 @@ error routed_service_client::try_send(outgoing_request& request,
   const auto permit = is_nested ? host.enter_nested() : host.enter();
   if (!permit) return permit.error();
   const auto router = deps_.router->get();
-  if (!router) return {errc::unavailable, "the service '" + deps_.name + "' does not run"};
+  if (!router) {
+    count_failure();
+    return {errc::unavailable, "the service '" + deps_.name + "' does not run"};
+  }
   if (open_in_service_->value() >= deps_.max_open) {
+    count_failure();
     return {errc::overloaded, "as many requests wait for a worker as may (waiting_limit)",
             std::chrono::milliseconds(100)};
   }

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "runtime/service/breaker_gate.hpp"
 #include "runtime/service/open_request_count.hpp"
 #include "runtime/service/service_host.hpp"
 
@@ -46,6 +47,7 @@ class routed_service_client final : public service_client {
     std::shared_ptr<open_request_count> open_in_node;
     std::uint64_t max_open = 0;  // requests to this service
     logger log;
+    std::shared_ptr<breaker_gate> gate;  // null for a direct service
   };
 
   explicit routed_service_client(dependencies deps) : deps_(std::move(deps)) {}
@@ -53,11 +55,18 @@ class routed_service_client final : public service_client {
   [[nodiscard]] time_point now() const override { return deps_.host->now(); }
   void send(outgoing_request request, std::function<void(any_result)> done) override;
   [[nodiscard]] any_result call(outgoing_request request) override;
+  void count_rejection() override {
+    if (const auto permit = deps_.host->enter()) count_failure();
+  }
 
   [[nodiscard]] duration deadline() const noexcept { return deps_.deadline; }
   [[nodiscard]] service_host& host() const noexcept { return *deps_.host; }
 
  private:
+  // The metrics belong to the node, so this needs a permit.
+  void count_failure() const {
+    if (deps_.gate) deps_.gate->count_failure();
+  }
   [[nodiscard]] error try_send(outgoing_request& request, std::function<void(any_result)>& done);
 
   const dependencies deps_;

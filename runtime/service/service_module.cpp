@@ -3,6 +3,7 @@
 #include <chrono>
 #include <random>
 
+#include "actors/base/actor_base.hpp"
 #include "runtime/node/request_id_generator.hpp"
 #include "runtime/node/scheduler.hpp"
 
@@ -57,6 +58,28 @@ service_module::service_module(const node_context& node)
 module_children service_module::children() {
   module_children out;
   out.branches.push_back(root_->supervisor());
+  return out;
+}
+
+void service_module::add_health_check(std::string name, std::function<error()> check) {
+  const std::lock_guard hold(checks_lock_);
+  health_checks_.emplace_back(std::move(name), std::move(check));
+}
+
+std::vector<component_health> service_module::health_report() const {
+  std::unique_lock hold(checks_lock_);
+  const auto checks = health_checks_;
+  hold.unlock();
+  std::vector<component_health> out;
+  for (const auto& [name, check] : checks) {
+    try {
+      const auto problem = check();
+      out.push_back({name, problem ? health::unhealthy : health::healthy, problem.text});
+    } catch (...) {
+      out.push_back(
+          {name, health::unhealthy, "its check threw: " + text_of(std::current_exception())});
+    }
+  }
   return out;
 }
 

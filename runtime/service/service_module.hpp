@@ -15,7 +15,11 @@ class service_module final : public node_module {
 
   [[nodiscard]] const std::shared_ptr<supervised_group>& root() const noexcept { return root_; }
 
+  /// See `node::add_health_check`.
+  void add_health_check(std::string name, std::function<error()> check);
+
   [[nodiscard]] module_children children() override;
+  [[nodiscard]] std::vector<component_health> health_report() const override;
   [[nodiscard]] std::vector<breaker_report> breakers() const override;
   [[nodiscard]] std::optional<error> order_breaker(std::string_view dependency,
                                                    breaker_order order) override;
@@ -30,6 +34,8 @@ class service_module final : public node_module {
 
  private:
   std::shared_ptr<supervised_group> root_;
+  mutable std::mutex checks_lock_;
+  std::vector<std::pair<std::string, std::function<error()>>> health_checks_;
 };
 
 [[nodiscard]] std::unique_ptr<node_module> make_service_module(const node_context& node);

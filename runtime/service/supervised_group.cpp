@@ -174,7 +174,8 @@ std::shared_ptr<service_client> supervised_group::add_service(service_definition
       .router = connections.router,
       .open_in_node = environment_.open_requests,
       .max_open = running * options.workers + options.waiting_limit,
-      .log = parts.log});
+      .log = parts.log,
+      .gate = connections.gate});
 }
 
 void supervised_group::every(duration period, const std::string& name, std::function<void()> task,

@@ -3,6 +3,7 @@
 #include <spdlog/async.h>
 #include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/basic_file_sink.h>
+#include <spdlog/sinks/dist_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 
 #include <atomic>
@@ -43,6 +44,10 @@ spdlog::sink_ptr open_sink(const std::string& file) {
   return std::make_shared<spdlog::sinks::basic_file_sink_mt>(file);
 }
 
+error cannot_write_log(const log_section& section, const std::exception& reason) {
+  return {errc::bad_config, "log.file: cannot write to " + section.file + ": " + reason.what()};
+}
+
 }  // namespace
 
 class log_service::writer final : public log_sink {
@@ -50,16 +55,26 @@ class log_service::writer final : public log_sink {
   explicit writer(const log_section& section)
       : json_(section.format == "json"),
         pool_(std::make_shared<spdlog::details::thread_pool>(section.waiting_lines, 1)),
-        logger_(
-            std::make_shared<spdlog::async_logger>("troupe", open_sink(section.file), pool_,
-                                                   spdlog::async_overflow_policy::overrun_oldest)) {
-    logger_->set_formatter(std::make_unique<spdlog::pattern_formatter>(
-        json_ ? json_pattern : text_pattern, spdlog::pattern_time_type::utc));
-    logger_->set_level(level_of(section.level));
+        logger_(std::make_shared<spdlog::async_logger>(
+            "troupe", destination_, pool_, spdlog::async_overflow_policy::overrun_oldest)) {
+    reopen(section);
     // The log records state changes. They are rare and matter most just before a crash, so each
     // line is written at once.
     logger_->flush_on(spdlog::level::trace);
     logger_->set_error_handler([this](const std::string& /*message*/) { ++failed_; });
+  }
+
+  void reopen(const log_section& section) {
+    // Replacing a sink waits for the line that is being written, and a full pipe may never take it.
+    const bool is_same_stream = section.file == file_ && (file_ == "stderr" || file_ == "stdout");
+    if (!is_same_stream) {
+      auto sink = open_sink(section.file);
+      sink->set_formatter(std::make_unique<spdlog::pattern_formatter>(
+          json_ ? json_pattern : text_pattern, spdlog::pattern_time_type::utc));
+      destination_->set_sinks({std::move(sink)});
+      file_ = section.file;
+    }
+    logger_->set_level(level_of(section.level));
   }
 
   [[nodiscard]] bool wants(log_level level) const noexcept override {
@@ -81,8 +96,12 @@ class log_service::writer final : public log_sink {
 
  private:
   const bool json_;
+  std::string file_;
   // Declared before the pool, because the pool's thread counts here until it is joined.
   std::atomic<std::uint64_t> failed_{0};
+  // This kind of sink can replace the file while the pool's thread writes.
+  std::shared_ptr<spdlog::sinks::dist_sink_mt> destination_ =
+      std::make_shared<spdlog::sinks::dist_sink_mt>();
   std::shared_ptr<spdlog::details::thread_pool> pool_;
   std::shared_ptr<spdlog::async_logger> logger_;
 };
@@ -93,8 +112,16 @@ result<log_service> log_service::open(const log_section& section) {
   try {
     return log_service(std::make_shared<writer>(section));
   } catch (const std::exception& exception) {
-    return error{errc::bad_config,
-                 "log.file: cannot write to " + section.file + ": " + exception.what()};
+    return cannot_write_log(section, exception);
+  }
+}
+
+error log_service::reopen(const log_section& section) {
+  try {
+    writer_->reopen(section);
+    return {};
+  } catch (const std::exception& exception) {
+    return cannot_write_log(section, exception);
   }
 }
 

@@ -24,6 +24,10 @@ class log_service {
 
   [[nodiscard]] logger log() const;
 
+  /// Continues with this level in this file, which is opened anew even if it has the same name. No line
+  /// is lost. After an error, nothing has changed.
+  [[nodiscard]] error reopen(const log_section& section);
+
   /// The number of lines that were lost because the queue was full.
   [[nodiscard]] std::uint64_t lost_lines() const;
 

@@ -40,3 +40,5 @@ troupe_fuzzer(fuzz_parser SOURCES fuzz_parser.cpp ${PROJECT_SOURCE_DIR}/tests/ac
   LIBRARIES troupe_core_validator)
 troupe_fuzzer(fuzz_grammar_model SOURCES fuzz_grammar_model.cpp LIBRARIES troupe_core_grammar)
 troupe_fuzzer(fuzz_traffic_group SOURCES fuzz_traffic_group.cpp LIBRARIES troupe_stages)
+troupe_fuzzer(fuzz_http_connection SOURCES fuzz_http_connection.cpp LIBRARIES troupe_http_rules)
+troupe_fuzzer(fuzz_tls_connection SOURCES fuzz_tls_connection.cpp LIBRARIES troupe_http)

@@ -1,1 +1,2 @@
 add_subdirectory(exports)
+add_subdirectory(operations)

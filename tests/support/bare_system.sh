@@ -74,7 +74,10 @@ packages_inside() { # CAPTURE: installs both packages, and uses them as a develo
   cp "$root"/build/packages/*.deb "$fresh_root/" || fail "there are no packages; run ./dev package first"
   chroot "$fresh_root" env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive sh -ec "
     apt-get -q update
-    apt-get -q -y install --no-install-recommends g++ pkg-config /*.deb
+    apt-get -q -y install --no-install-recommends g++ pkg-config systemd man-db /*.deb
+    systemd-analyze verify troupe.service
+    systemd-analyze security --offline=true --threshold=20 troupe.service >/exposure
+    tail -n 1 /exposure
     g++ /usr/share/doc/troupe/docs/examples/first_service.cpp -o /first_service \$(pkg-config --cflags --libs troupe)
     /first_service
     troupe discover /troupe/$1 | head -n 12" >&2

@@ -17,13 +17,6 @@ constexpr duration queue_period = std::chrono::milliseconds(1);
 constexpr duration max_tick_delay = std::chrono::milliseconds(10);
 constexpr duration flush_period = std::chrono::milliseconds(100);
 
-discovery_metrics::outcome outcome_of(const result<discovery_result_ptr>& answer) {
-  if (!answer) return discovery_metrics::outcome::failed;
-  if ((*answer)->from_cache) return discovery_metrics::outcome::cached;
-  return (*answer)->partial ? discovery_metrics::outcome::partial
-                            : discovery_metrics::outcome::whole;
-}
-
 bool matches(const discovery_result_ptr& result, const coordinator_job& job) {
   return result && result->input == job.input && result->mode == job.request.mode;
 }
@@ -95,7 +88,8 @@ caf::result<discovery_result_ptr> coordinator_state::accept(const coordinator_jo
                  .message = self_->current_mailbox_element()->move_content_to_message()},
                 deadline);
   attribute_crash_to(key, [&] { use_cache ? look_up(key) : offer(key); });
-  arm(now);
+  // If the request was answered at once, its metrics still have to be published.
+  open_.empty() ? clock_.wake_by(now + flush_period, now) : arm(now);
   return promise;
 }
 
@@ -248,8 +242,7 @@ void coordinator_state::answer(request_key key, result<discovery_result_ptr> out
   const auto& job = open_.at(key).job();
   // Background work is not counted, because it is not a request of any caller.
   if (!job.is_background()) {
-    metrics_->answered(outcome_of(outcome),
-                       outcome ? (*outcome)->elapsed : clock_.now() - job.accepted);
+    metrics_->answered(outcome ? (*outcome)->elapsed : clock_.now() - job.accepted);
   }
   if (job.background_completion) completion_.end();
   if (outcome) {

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <prometheus/counter.h>
 #include <prometheus/gauge.h>
 #include <prometheus/histogram.h>
 #include <prometheus/registry.h>
@@ -14,46 +13,26 @@
 namespace troupe::discovery {
 
 /// Metrics of one coordinator, over all its incarnations. Counts are collected in plain numbers and
-/// reach the registry with `flush`.
+/// reach the registry with `flush`. All coordinators share the histograms.
 class discovery_metrics {
  public:
-  enum class outcome : std::uint8_t { whole, partial, cached, failed };
-
   discovery_metrics(prometheus::Registry& registry, const std::string& coordinator)
       : seconds_(registry, "troupe_request_seconds",
-                 "From acceptance to answer of a discovery request", coordinator),
+                 "From acceptance to answer of a discovery request"),
         waits_(
             registry, "troupe_queue_wait_seconds",
-            "From acceptance of a request that the cache did not answer to the start of its work",
-            coordinator),
+            "From acceptance of a request that the cache did not answer to the start of its work"),
         open_(prometheus::BuildGauge()
                   .Name("troupe_requests_open")
                   .Help("Requests accepted and not yet answered")
                   .Register(registry)
-                  .Add({{"coordinator", coordinator}})) {
-    auto& answers = prometheus::BuildCounter()
-                        .Name("troupe_requests_total")
-                        .Help("Answered discovery requests by outcome")
-                        .Register(registry);
-    for (const auto* name : {"whole", "partial", "cached", "failed"}) {
-      answers_.push_back(&answers.Add({{"outcome", name}, {"coordinator", coordinator}}));
-    }
-    counts_.resize(answers_.size());
-  }
+                  .Add({{"coordinator", coordinator}})) {}
 
-  void answered(outcome result, duration elapsed) {
-    ++counts_[static_cast<std::size_t>(result)];
-    seconds_.observe(elapsed);
-  }
+  void answered(duration elapsed) { seconds_.observe(elapsed); }
   void waited(duration before_work) { waits_.observe(before_work); }
 
   void flush(std::size_t open) {
     open_.Set(static_cast<double>(open));
-    for (std::size_t i = 0; i < counts_.size(); ++i) {
-      if (counts_[i] == 0) continue;
-      answers_[i]->Increment(static_cast<double>(counts_[i]));
-      counts_[i] = 0;
-    }
     seconds_.flush();
     waits_.flush();
   }
@@ -63,9 +42,9 @@ class discovery_metrics {
   class duration_histogram {
    public:
     duration_histogram(prometheus::Registry& registry, const std::string& name,
-                       const std::string& help, const std::string& coordinator)
+                       const std::string& help)
         : histogram_(prometheus::BuildHistogram().Name(name).Help(help).Register(registry).Add(
-              {{"coordinator", coordinator}}, bounds())),
+              {}, bounds())),
           pending_(bounds().size() + 1) {}
 
     void observe(duration elapsed) {
@@ -103,8 +82,6 @@ class discovery_metrics {
   duration_histogram seconds_;
   duration_histogram waits_;
   prometheus::Gauge& open_;
-  std::vector<prometheus::Counter*> answers_;
-  std::vector<std::uint64_t> counts_;
 };
 
 }  // namespace troupe::discovery

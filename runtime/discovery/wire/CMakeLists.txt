@@ -2,5 +2,6 @@
 # include generated code.
 troupe_library(troupe_wire
   SOURCES discover_response.cpp response_to_proto.cpp findings_to_proto.cpp format_to_proto.cpp stored_format.cpp text.cpp discover_body.cpp request_values.cpp
-  LIBRARIES troupe_discovery_messages troupe_proto troupe_core_formats)
+          details_to_proto.cpp exports.cpp
+  LIBRARIES troupe_discovery_messages troupe_proto troupe_core_formats troupe_core_parser)
 target_compile_definitions(troupe_wire PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")

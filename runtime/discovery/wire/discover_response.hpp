@@ -22,6 +22,7 @@ struct discover_response {
   std::vector<group_result> groups;
   std::vector<unused_input> unused;  // input that belongs to no group
   troupe::error error;               // why results are missing or incomplete
+  bool has_details = false;          // whether each group gets its `Details`
 };
 
 /// Returns the response as a binary DiscoverResponse (messages/discovery.proto).

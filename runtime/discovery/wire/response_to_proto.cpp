@@ -21,7 +21,7 @@ void fill(StageReport& out, const stage_report& report) {
   out.set_took_ms(in_milliseconds(report.elapsed));
 }
 
-void fill(GroupResult& out, const group_result& group) {
+void fill(GroupResult& out, const group_result& group, bool has_details) {
   const auto* classification =
       group.outcome && *group.outcome ? (*group.outcome)->found.protocol.get() : nullptr;
   if (group.input) fill(*out.mutable_group(), *group.input, classification);
@@ -29,6 +29,8 @@ void fill(GroupResult& out, const group_result& group) {
     fill(*out.mutable_error(), group.outcome.error());
   } else if (*group.outcome != nullptr) {
     fill(*out.mutable_result(), **group.outcome);
+    const auto& definition = (*group.outcome)->found.grammar;
+    if (has_details && definition) fill(*out.mutable_details(), *group.input, definition);
   }
 }
 
@@ -98,7 +100,7 @@ void fill(Result& out, const discovery_result& result) {
 
 void fill(DiscoverResponse& out, const discover_response& response) {
   out.set_input(clean_text(response.input));
-  for (const auto& group : response.groups) fill(*out.add_results(), group);
+  for (const auto& group : response.groups) fill(*out.add_results(), group, response.has_details);
   for (const auto& unused : response.unused) fill(*out.add_unused(), unused);
   if (response.error) fill(*out.mutable_error(), response.error);
   out.set_producer("troupe " TROUPE_VERSION);

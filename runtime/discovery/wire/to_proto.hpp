@@ -17,6 +17,8 @@ void fill(Classification& out, const classification& classification);
 void fill(Verdict& out, const verdict& verdict);
 void fill(Validation& out, const validation& validation);
 void fill(Group& out, const traffic_group& group, const classification* classification);
+void fill(Details& out, const traffic_group& group,
+          const std::shared_ptr<const format>& definition);
 void fill(Result& out, const discovery_result& result);
 void fill(UnusedInput& out, const unused_input& unused);
 void fill(DiscoverResponse& out, const discover_response& response);

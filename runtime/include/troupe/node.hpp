@@ -11,6 +11,7 @@
 #include <troupe/breaker_state.hpp>
 #include <troupe/error.hpp>
 #include <troupe/group.hpp>
+#include <troupe/http.hpp>
 #include <troupe/objective_status.hpp>
 #include <troupe/options.hpp>
 #include <troupe/tree_snapshot.hpp>
@@ -99,8 +100,8 @@ class node : public group {
                                                             const std::vector<double>& quantiles,
                                                             const labels& metric_labels = {});
 
-  /// The latest status of each objective. It is updated every 10 s, or every 30 s while its metric
-  /// is missing.
+  /// The latest status of each objective. It is updated every 10 s, every 30 s while its metric
+  /// is missing, and within a second of a bad event if the objective counts events.
   [[nodiscard]] std::vector<objective_status_ptr> objectives() const;
 
   /// All metrics in the Prometheus text format 0.0.4.
@@ -108,6 +109,18 @@ class node : public group {
 
   /// The port of the HTTP server, or 0 if it is disabled.
   [[nodiscard]] std::uint16_t http_port() const noexcept;
+
+  /// Adds a path to the HTTP server, see <troupe/http.hpp>. Its handler may be called until `stop` has
+  /// returned. Throws std::invalid_argument if the route is invalid or exists already.
+  void add_route(http_route route);
+
+  /// Adds a component to `health_report` and `/health`. `check` returns no error if it is healthy; if
+  /// it returns one or throws, the component is unhealthy. It must be thread-safe and fast.
+  void add_health_check(std::string name, std::function<error()> check);
+
+  /// Takes over the settings that may change while a node runs (docs/configuration.md marks them), reads
+  /// tokens and the certificate again, and reopens the log. After `bad_config`, nothing has changed.
+  [[nodiscard]] result<reload_report> reload(options settings);
 
   /// Rejects new requests, waits for open ones for `node.drain_time`, answers the rest with
   /// `stopping`, and stops the tree. It always returns: actors that have not ended after
@@ -121,6 +134,7 @@ class node : public group {
   friend detail::node_core& detail::core_of(node& running);
 
   std::unique_ptr<detail::node_core> core_;
+  bool has_only_services_ = false;
 };
 
 }  // namespace troupe

@@ -50,12 +50,26 @@ struct http_section {
   bool enabled = false;  // `troupe node` switches it on
   std::string address = "127.0.0.1";
   std::uint16_t port = 8080;                      // 0: any free port
-  std::uint32_t threads = 8;                      // connections served at once
+  std::uint32_t threads = 4;                      // for handlers; connections need none
   std::uint64_t body_limit_bytes = 64ULL << 20U;  // larger bodies are rejected with status 413
+  std::uint64_t buffer_bytes = 512ULL << 20U;     // of all requests and responses in memory
   // Time to receive a request, and again to send its answer.
   std::chrono::nanoseconds request_time = std::chrono::seconds(10);
-  // File with the bearer token. Required for every address but loopback.
+  // Time between two requests. It is longer than the minute after which load balancers close.
+  std::chrono::nanoseconds idle_time = std::chrono::seconds(75);
+  // Above these two, the connection that has waited longest for its client is closed.
+  std::uint32_t max_connections = 16'384;
+  std::uint32_t client_connections = 12'288;  // from one address
+  std::uint32_t max_requests = 2048;          // at handlers; further ones get status 503
+  std::uint32_t client_requests = 1024;       // the same for one client, with status 429
+  std::uint32_t access_log_rate = 20;         // successful requests that are logged per second
+  // File with the token of the administrator; it is created if it is missing. Without one, the node
+  // listens only on loopback, and nobody can use the paths that always need a token.
   std::string token_file;
+  bool trust_loopback = true;    // whether a node on loopback serves harmless paths without a token
+  std::string allowed_hosts;     // DNS names of this node, with commas between them
+  std::string certificate_file;  // with these two files in PEM format, the node speaks only TLS
+  std::string key_file;
   std::string client_header;  // header in which a trusted proxy names the client
 };
 
@@ -89,6 +103,8 @@ struct rate_limit_section {
   std::uint32_t total = 0;
   std::uint32_t total_burst = 2'000;
   std::uint32_t clients = 10'000;  // clients that are remembered
+
+  friend bool operator==(const rate_limit_section&, const rate_limit_section&) = default;
 };
 
 /// Each stage has its own circuit breaker.
@@ -207,6 +223,12 @@ struct service_setting {
   std::string key;      // "workers" or "breaker.enabled"
   std::string value;
   std::string origin = "the program";  // for error messages: "shop.yaml:12"
+};
+
+/// What `node::reload` has found. Each line names one setting: "log.level: info -> debug".
+struct reload_report {
+  std::vector<std::string> changed;
+  std::vector<std::string> needs_restart;  // these keep their old values until then
 };
 
 struct options {

@@ -39,6 +39,8 @@ class service_client : public interface {
   virtual void send(outgoing_request request, std::function<void(any_result)> done) = 0;
   /// Blocks until the response is there.
   [[nodiscard]] virtual any_result call(outgoing_request request) = 0;
+  /// Counts a request as failed that the node has rejected before it reached the service.
+  virtual void count_rejection() = 0;
 };
 
 /// A year at most, so that a caller may pass `duration::max()`.

@@ -56,6 +56,27 @@ TEST(objective_monitor, is_ok_while_every_slice_is_good) {
   EXPECT_TRUE(status.violations.empty());
 }
 
+TEST(objective_monitor, bad_events_count_at_once_and_not_again_when_their_slice_ends) {
+  auto definition = gauge_at_most(0);
+  definition.kind = metric_kind::counter;
+  definition.by = aggregation::share;
+  objective_monitor monitor(definition);
+  const auto add = [&](double good, double all, duration time) {
+    return monitor.add_sample(
+        metric_sample{.value = good, .of = all, .bounds = {}, .cumulative = {}}, start + time);
+  };
+  EXPECT_FALSE(add(0, 0, 0s));
+  EXPECT_FALSE(add(1, 1, 1s));
+  EXPECT_TRUE(add(1, 101, 2s));
+  EXPECT_EQ(monitor.status().bad, 100U);
+  EXPECT_EQ(monitor.state(), objective_state::at_risk);
+  add(3, 103, 3s);
+  add(3, 103, 10s);
+  EXPECT_EQ(monitor.status().bad, 100U);
+  EXPECT_EQ(monitor.status().good, 3U);
+  EXPECT_EQ(monitor.status().covered, 10s);
+}
+
 TEST(objective_monitor, is_at_risk_before_it_is_violated) {
   monitor_driver driver(gauge_at_most(5));
   driver.run(10min, 1);

@@ -36,12 +36,12 @@ TEST(slice_window, a_slice_leaves_exactly_one_window_after_it_was_added) {
   EXPECT_EQ(window.total(), window_counts{});
 }
 
-TEST(slice_window, a_slice_number_that_is_not_new_is_ignored) {
+TEST(slice_window, the_newest_slice_can_be_replaced_and_older_ones_are_ignored) {
   slice_window window(1min);
   window.add(7, {1, 0});
-  window.add(7, {5, 5});
-  window.add(3, {5, 5});
-  EXPECT_EQ(window.total(), (window_counts{1, 0}));
+  window.add(7, {2, 3});
+  window.add(6, {5, 5});
+  EXPECT_EQ(window.total(), (window_counts{2, 3}));
   EXPECT_EQ(window.covered(), 1U);
 }
 

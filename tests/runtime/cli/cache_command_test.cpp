@@ -20,12 +20,15 @@ TEST(cache_command, save_writes_the_cache_of_a_node_to_a_file_that_warms_another
     settings.http.enabled = true;
     settings.http.port = 0;
     settings.config_folder = TROUPE_SOURCE_DIR "/config";
+    settings.http.token_file = folder.path("troupe/token");
+    cli_world world;
+    world.environment["XDG_STATE_HOME"] = folder.path("");
     const discovery_node running(settings);
     const auto url = "http://127.0.0.1:" + std::to_string(running.http_port());
-    const auto outcome = run_cli({"cache", "save", url + "/", "--to", file});
+    const auto outcome = run_cli({"cache", "save", url + "/", "--to", file}, world);
     EXPECT_EQ(outcome.code, exit_code::done) << outcome.err;
     EXPECT_TRUE(contains(outcome.out, "answers.cache: 0 answers, 64 bytes")) << outcome.out;
-    const auto full = run_cli({"cache", "save", url, "--to", "/dev/full"});
+    const auto full = run_cli({"cache", "save", url, "--to", "/dev/full"}, world);
     EXPECT_EQ(full.code, exit_code::bad_input);
     EXPECT_TRUE(contains(full.err, "cannot write /dev/full")) << full.err;
   }

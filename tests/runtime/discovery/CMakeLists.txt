@@ -1,6 +1,7 @@
 troupe_test(discovery_parts_test
   SOURCES ingress_actor_test.cpp answer_cache_test.cpp request_dispatcher_test.cpp shard_page_test.cpp discovery_health_test.cpp
-  LIBRARIES troupe_discovery)
+          discover_call_test.cpp
+  LIBRARIES troupe_discovery troupe_test_packets)
 troupe_test(router_test SOURCES router_test.cpp LIBRARIES troupe_discovery troupe_virtual_time)
 troupe_test(discovery_node_test
   SOURCES documented_tree_test.cpp process_cache_test.cpp node_stop_test.cpp node_test.cpp node_http_test.cpp

@@ -79,6 +79,7 @@ class entrance_test : public virtual_time {
     ingress_ =
         owned(system().spawn<actor_base<detail::ingress_state>>(detail::ingress_state::dependencies{
             .router = router_,
+            .outcomes = detail::outcome_metrics(std::make_shared<telemetry::metrics>()),
             .rates = rates,
             .load = load_,
             .on_overload_change =

@@ -5,18 +5,24 @@
 #include <condition_variable>
 #include <fstream>
 #include <functional>
+#include <future>
 #include <mutex>
 #include <sstream>
 
 #include "runtime/discovery/discovery_core.hpp"
+#include "runtime/node/health.hpp"
 #include "runtime/sla_report/status_json.hpp"
 #include "tests/runtime/http/raw_client.hpp"
+#include "tests/support/contains.hpp"
 #include "tests/support/shipped_grammar.hpp"
+#include "tests/support/token_file.hpp"
 
 namespace troupe::detail {
 namespace {
 
 using namespace std::chrono_literals;
+
+const test::token_file token;
 
 options serving(std::uint16_t port = 0) {
   options settings;
@@ -25,6 +31,7 @@ options serving(std::uint16_t port = 0) {
   settings.config_folder = TROUPE_SOURCE_DIR "/config";
   settings.http.enabled = true;
   settings.http.port = port;
+  settings.http.token_file = token.path;
   settings.node.scheduler_threads = 2;
   settings.discovery.deadline = 20s;
   return settings;
@@ -40,7 +47,7 @@ node_parts real_stages() {
 }
 
 std::string capture() {
-  std::ifstream file(TROUPE_SOURCE_DIR "/tests/captures/dns.pcap", std::ios::binary);
+  std::ifstream file(TROUPE_SOURCE_DIR "/tests/captures/modbus_poll.pcap", std::ios::binary);
   std::ostringstream out;
   out << file.rdbuf();
   return std::move(out).str();
@@ -85,7 +92,7 @@ TEST(node_http, a_breaker_that_an_operator_opened_makes_answers_partial_and_heal
   const auto port = runtime.http_port();
   const auto order = [port](const std::string& action) {
     return http::send_request(port, "POST", "/v1/breakers/order?dependency=grammar&order=" + action,
-                              "", "");
+                              token.header);
   };
   EXPECT_EQ(order("force_open").status, 200);
   const auto breakers = http::send_request(port, "GET", "/v1/breakers").body;
@@ -105,7 +112,7 @@ TEST(node_http, an_invalid_breaker_order_is_rejected) {
   detail::discovery_core runtime(serving(), real_stages());
   const auto port = runtime.http_port();
   const auto order = [port](const std::string& query) {
-    return http::send_request(port, "POST", "/v1/breakers/order?" + query, "", "").status;
+    return http::send_request(port, "POST", "/v1/breakers/order?" + query, token.header).status;
   };
   EXPECT_EQ(order("dependency=grammar&order=open"), 400);
   EXPECT_EQ(order("dependency=grammer&order=reset"), 400);
@@ -177,8 +184,7 @@ TEST(node_http, while_the_tree_starts_http_reports_live_but_not_ready) {
   EXPECT_EQ(http::send_request(free_port, "GET", "/health/ready").status, 200);
 }
 
-// Waits until the condition is true, for 30 s at most. The sampler reads the metrics for the first
-// time one second after the start.
+// Waits until the condition is true, for 30 s at most.
 bool wait_for(const std::function<bool()>& condition) {
   const auto limit = std::chrono::steady_clock::now() + 30s;
   std::mutex lock;
@@ -186,6 +192,94 @@ bool wait_for(const std::function<bool()>& condition) {
   std::unique_lock held(lock);
   while (!condition() && std::chrono::steady_clock::now() < limit) never.wait_for(held, 50ms);
   return condition();
+}
+
+std::string get(const discovery_core& node, const std::string& path) {
+  return http::send_request(node.http_port(), "GET", path).body;
+}
+
+TEST(node_http, in_a_total_outage_counters_objective_health_and_readiness_say_so) {
+  detail::discovery_core runtime(serving(), real_stages());
+  for (const auto stage : all_stages) {
+    EXPECT_FALSE(runtime.check_readiness());
+    ASSERT_FALSE(runtime.order_breaker(to_string(stage), breaker_order::force_open));
+  }
+  ASSERT_TRUE(
+      wait_for([&] { return runtime.objectives().size() == built_in_objectives().size(); }));
+  for (int count = 0; count < 100; ++count) ASSERT_EQ(post(runtime.http_port(), "").status, 503);
+  EXPECT_TRUE(contains(get(runtime, "/ready"), "the breakers of all stages are open"));
+  EXPECT_EQ(overall(runtime.health_report()), health::unhealthy);
+  for (const auto* line :
+       {"troupe_requests_total{outcome=\"failed\"} 100\n", "troupe_request_seconds_count 100\n",
+        "troupe_ready 0\n", "troupe_objective_state{objective=\"answered_in_time\"} 1\n"}) {
+    EXPECT_TRUE(wait_for([&] { return contains(runtime.metrics_text(), line); })) << line;
+  }
+  ASSERT_FALSE(runtime.order_breaker("statistics", breaker_order::reset));
+  EXPECT_FALSE(runtime.check_readiness());
+}
+
+TEST(stage_availability, a_node_is_ready_again_as_soon_as_an_open_breaker_wants_trial_calls) {
+  stage_availability stages(1s);
+  const time_point opened(1h);
+  for (const auto stage : all_stages) stages.changed(stage, breaker_state::open, opened);
+  EXPECT_TRUE(stages.all_reject(opened + 1s - 1ns));
+  EXPECT_FALSE(stages.all_reject(opened + 1s));
+}
+
+TEST(node_http, an_open_request_shows_in_deep_health_and_one_rejected_beside_it_counts_as_failed) {
+  std::promise<void> release;
+  auto parts = real_stages();
+  auto stages = *parts.stages;
+  stages[0] = [released = release.get_future().share(), stage = stages[0]](const auto& input,
+                                                                           auto& found, bool& cut) {
+    released.wait();
+    return stage(input, found, cut);
+  };
+  parts.stages = std::make_shared<const worker::stage_table>(stages);
+  auto settings = serving();
+  settings.http.max_requests = 1;
+  settings.compute.pool_cost = {};
+  detail::discovery_core runtime(settings, parts);
+  auto open = std::async(std::launch::async, [&] { return post(runtime.http_port(), "").status; });
+  EXPECT_TRUE(wait_for([&] {
+    return contains(get(runtime, "/health?deep"),
+                    R"({"count":1,"name":"requests","path":"gateway/entrance"})");
+  }));
+  EXPECT_TRUE(contains(get(runtime, "/health?deep"), R"("at_rest":false)"));
+  EXPECT_EQ(post(runtime.http_port(), "").status, 503);
+  EXPECT_TRUE(contains(runtime.metrics_text(), "troupe_requests_total{outcome=\"failed\"} 1\n"));
+  EXPECT_TRUE(wait_for([&] { return contains(runtime.metrics_text(), "{in_time=\"no\"} 1\n"); }));
+  EXPECT_TRUE(wait_for([&] {
+    for (int count = 0; count < 10; ++count) post(runtime.http_port(), "");
+    return runtime.check_readiness().code == errc::overloaded;
+  }));
+  release.set_value();
+  EXPECT_EQ(open.get(), 200);
+  EXPECT_TRUE(
+      wait_for([&] { return contains(get(runtime, "/health?deep"), R"("at_rest":true)"); }));
+}
+
+TEST(node_http, an_idle_node_has_at_most_500_series_however_many_workers_it_has) {
+  const auto series = [](std::uint32_t workers) {
+    auto settings = serving();
+    settings.compute.workers_per_stage = workers;
+    const auto text = discovery_core(settings, real_stages()).metrics_text();
+    return std::ranges::count(text, '\n') - std::ranges::count(text, '#');
+  };
+  EXPECT_LE(series(1), 500);
+  EXPECT_EQ(series(8), series(1));
+}
+
+TEST(node_http, a_reload_sets_and_lifts_a_rate_limit_and_changes_the_deadline_limit) {
+  auto settings = serving();
+  detail::discovery_core runtime(settings, real_stages());
+  settings.rate_limit = {.per_client = 1, .client_burst = 1};
+  settings.discovery.deadline_limit = 30s;
+  ASSERT_TRUE(runtime.reload(settings));
+  EXPECT_TRUE(wait_for([&] { return post(runtime.http_port(), "").status == 429; }));
+  EXPECT_EQ(post(runtime.http_port(), "?deadline_ms=30001").status, 400);
+  ASSERT_TRUE(runtime.reload(serving()));
+  EXPECT_EQ(post(runtime.http_port(), "?deadline_ms=30001").status, 200);
 }
 
 TEST(node_http, all_objectives_are_reported_and_each_is_part_of_health) {

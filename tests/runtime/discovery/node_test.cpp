@@ -179,9 +179,7 @@ TEST(node, its_metrics_count_its_answers) {
   }
   runtime.stop();
   const auto text = runtime.metrics_text();
-  EXPECT_NE(text.find("troupe_requests_total{coordinator=\"coordinator-1\",outcome=\"partial\"} 3"),
-            std::string::npos)
-      << text;
+  EXPECT_NE(text.find("troupe_requests_total{outcome=\"partial\"} 3"), std::string::npos) << text;
 }
 
 TEST(node, an_input_that_was_poisonous_twice_kills_no_further_workers) {

@@ -44,8 +44,13 @@ class request_dispatcher_test : public ::testing::Test {
   std::shared_ptr<process_cache> cache =
       std::make_shared<process_cache>(cache::result_cache::options{}, 1, directory->invalidations(),
                                       [] { return std::chrono::steady_clock::now(); });
-  request_dispatcher requests{
-      {.lifecycle = lifecycle, .directory = directory, .cache = cache, .log = {}, .boot = 3}};
+  std::shared_ptr<telemetry::metrics> metrics = std::make_shared<telemetry::metrics>();
+  request_dispatcher requests{{.lifecycle = lifecycle,
+                               .directory = directory,
+                               .cache = cache,
+                               .outcomes = outcome_metrics(metrics),
+                               .log = {},
+                               .boot = 3}};
 };
 
 TEST_F(request_dispatcher_test, rejects_requests_unless_the_node_is_ready) {
@@ -55,6 +60,17 @@ TEST_F(request_dispatcher_test, rejects_requests_unless_the_node_is_ready) {
   EXPECT_TRUE(discover().has_value());
   lifecycle.begin_stop();
   EXPECT_EQ(error_of_request(), errc::stopping);
+}
+
+TEST_F(request_dispatcher_test, counts_the_failures_that_no_ingress_has_seen) {
+  EXPECT_EQ(error_of_request(), errc::unavailable) << "the node is starting";
+  ASSERT_TRUE(lifecycle.finish_start());
+  EXPECT_EQ(error_of_request(), errc::unavailable) << "the ingress does not run";
+  request.budget = {};
+  EXPECT_EQ(error_of_request(), errc::deadline_exceeded);
+  request.input = nullptr;
+  EXPECT_EQ(error_of_request(), errc::bad_input) << "this is the fault of the caller";
+  EXPECT_NE(metrics->text().find("{outcome=\"failed\"} 3\n"), std::string::npos) << metrics->text();
 }
 
 TEST_F(request_dispatcher_test, rejects_requests_without_traffic_or_time) {
@@ -88,16 +104,25 @@ TEST_F(request_dispatcher_test, exceptions_of_callbacks_do_not_reach_the_caller)
 }
 
 TEST_F(request_dispatcher_test, generates_only_missing_ids) {
-  request_id id;
-  trace_id trace;
-  requests.assign_ids(id, trace);
-  EXPECT_TRUE(id);
-  EXPECT_NE(trace, trace_id{});
-  const auto first_id = id;
-  const auto first_trace = trace;
-  requests.assign_ids(id, trace);
-  EXPECT_EQ(id, first_id);
-  EXPECT_EQ(trace, first_trace);
+  ASSERT_TRUE(lifecycle.finish_start());
+  put_answer_into_cache();
+  const auto first = *discover();
+  EXPECT_TRUE(first->id);
+  EXPECT_NE(first->trace, trace_id{});
+  request.id = first->id;
+  request.trace = first->trace;
+  const auto second = *discover();
+  EXPECT_EQ(second->id, first->id);
+  EXPECT_EQ(second->trace, first->trace);
+}
+
+TEST_F(request_dispatcher_test, does_not_ask_the_cache_while_it_is_bypassed) {
+  ASSERT_TRUE(lifecycle.finish_start());
+  put_answer_into_cache();
+  requests.bypass_cache(true);
+  EXPECT_EQ(error_of_request(), errc::unavailable);
+  requests.bypass_cache(false);
+  EXPECT_TRUE(discover().has_value());
 }
 
 }  // namespace

@@ -11,6 +11,7 @@
 #include "runtime/http/http_get.hpp"
 #include "tests/runtime/discovery/node_requests.hpp"
 #include "tests/runtime/http/raw_client.hpp"
+#include "tests/support/token_file.hpp"
 
 namespace troupe::detail {
 namespace {
@@ -35,6 +36,8 @@ class warming_test : public ::testing::Test {
     auto settings = quiet();
     settings.http.enabled = true;
     settings.http.port = 0;
+    static const test::token_file token;
+    settings.http.token_file = settings.cache.warm_token_file = token.path;
     settings.cache.shards = 3;
     settings.cache.near_bytes = 0;
     settings.cache.warm_time = 20s;  // enough for a machine under load

@@ -6,18 +6,13 @@
 #include <cstdio>
 #include <fstream>
 
-#include "runtime/http/http_api.hpp"
+#include "runtime/http/responses.hpp"
+#include "runtime/http/route_table.hpp"
 
 namespace troupe::http {
 namespace {
 
 using pairs = std::vector<std::pair<std::string, std::string>>;
-
-int status(std::optional<std::string_view> length, std::optional<std::string_view> encoding) {
-  const auto framing = parse_body_framing(length, encoding, 1000);
-  const auto* rejection = std::get_if<body_rejection>(&framing);
-  return rejection == nullptr ? 200 : rejection->status;
-}
 
 result<std::string> token_in(const std::string& text) {
   const auto file = testing::TempDir() + "troupe_token_" + std::to_string(getpid());
@@ -30,30 +25,38 @@ result<std::string> token_in(const std::string& text) {
 }  // namespace
 
 TEST(http_status, tells_the_client_whether_to_change_or_to_repeat_the_request) {
-  EXPECT_EQ(status_of(errc::none), 200);
-  EXPECT_EQ(status_of(errc::bad_input), 400);
-  EXPECT_EQ(status_of(errc::too_large), 413);
-  EXPECT_EQ(status_of(errc::poisoned), 422);
-  EXPECT_EQ(status_of(errc::overloaded), 503);
-  EXPECT_EQ(status_of(errc::stopping), 503);
-  EXPECT_EQ(status_of(errc::deadline_exceeded), 504);
-  EXPECT_EQ(status_of(errc::internal), 500);
+  EXPECT_EQ(http_status_of(errc::none), 200);
+  EXPECT_EQ(http_status_of(errc::bad_input), 400);
+  EXPECT_EQ(http_status_of(errc::too_large), 413);
+  EXPECT_EQ(http_status_of(errc::poisoned), 422);
+  EXPECT_EQ(http_status_of(errc::overloaded), 503);
+  EXPECT_EQ(http_status_of(errc::stopping), 503);
+  EXPECT_EQ(http_status_of(errc::deadline_exceeded), 504);
+  EXPECT_EQ(http_status_of(errc::internal), 500);
 }
 
 TEST(http_status, an_error_is_json_with_its_code_and_text) {
-  EXPECT_EQ(error_json({errc::bad_input, "line 3: \"x\""}),
+  EXPECT_EQ(error_response({errc::bad_input, "line 3: \"x\""}).body,
             "{\"error\":{\"code\":\"bad_input\",\"what\":\"line 3: \\\"x\\\"\"}}\n");
   EXPECT_EQ(error_response({errc::too_large, ""}).status, 413);
 }
 
-TEST(http_routes, only_exact_paths_are_known) {
-  ASSERT_NE(find_route("/metrics"), nullptr);
-  EXPECT_EQ(find_route("/v1/discover")->method, "POST");
-  EXPECT_TRUE(find_route("/health/live")->is_public);
-  EXPECT_FALSE(find_route("/health")->is_public);
-  for (const auto* path : {"", "/", "/metrics/", "/METRICS", "/v1", "/v1/discover/x"}) {
-    EXPECT_EQ(find_route(path), nullptr) << path;
-  }
+TEST(http_routes, a_route_that_is_invalid_or_taken_is_rejected) {
+  const http_route valid{
+      .path = "/a", .name = "a", .description = "", .handler = [](auto, auto) {}};
+  std::vector<http_route> invalid(8, valid);
+  invalid[0].method = "HEAD";
+  invalid[1].path = "a";
+  invalid[2].path = "/a b";
+  invalid[3].name.clear();
+  invalid[4].handler = nullptr;
+  invalid[5].max_time = {};
+  invalid[6].schemas["A"] = "{";
+  invalid[7].request_body = {{.schema = "A"}};
+  route_table table;
+  for (const auto& route : invalid) EXPECT_EQ(table.add(route).code, errc::bad_config);
+  EXPECT_FALSE(table.add(valid));
+  EXPECT_EQ(table.add(valid).text, "route GET /a: it exists already");
 }
 
 TEST(http_query, parameters_are_decoded_in_order) {
@@ -100,22 +103,30 @@ TEST(http_request_id, is_a_decimal_number_or_empty) {
   }
 }
 
-TEST(http_body_plan, needs_a_length_or_chunks_but_not_both) {
-  EXPECT_EQ(status("0", {}), 200);
-  EXPECT_EQ(status({}, "chunked"), 200);
-  EXPECT_EQ(status({}, "Chunked"), 200);
-  EXPECT_EQ(status({}, {}), 411);
-  EXPECT_EQ(status("10", "chunked"), 400);
-  EXPECT_EQ(status({}, "gzip, chunked"), 501);
-  EXPECT_EQ(status("ten", {}), 400);
-  EXPECT_EQ(status("-1", {}), 400);
-  EXPECT_EQ(status("", {}), 400);
+TEST(http_responses, gzip_is_used_for_large_bodies_if_the_client_allows_it) {
+  for (const auto* header : {"gzip", "br;q=0, GZIP", "gzip;q=0.5"})
+    EXPECT_TRUE(accepts_gzip(header)) << header;
+  for (const auto* header : {"", "br", "gzip;q=0", "br, gzip; q=0.000"})
+    EXPECT_FALSE(accepts_gzip(header)) << header;
+  EXPECT_FALSE(is_compressible({.body = std::string(1023, 'x')}));
+  EXPECT_TRUE(is_compressible({.body = std::string(1024, 'x')}));
+  EXPECT_FALSE(
+      is_compressible({.body = std::string(1024, 'x'), .headers = {{"content-encoding", "br"}}}));
 }
 
-TEST(http_body_plan, the_limit_itself_is_allowed) {
-  EXPECT_EQ(status("1000", {}), 200);
-  EXPECT_EQ(status("1001", {}), 413);
-  EXPECT_EQ(status("99999999999999999999", {}), 400);
+TEST(http_responses, a_response_that_would_confuse_the_client_is_a_defect) {
+  EXPECT_FALSE(check_response({.status = 599, .headers = {{"Location", "/"}}}));
+  for (const auto& response :
+       std::vector<http_response>{{.status = 199},
+                                  {.status = 600},
+                                  {.status = 304, .body = "x"},
+                                  {.content_type = "a\n"},
+                                  {.headers = {{"X", "a\r\nb: c"}}},
+                                  {.headers = {{"X\n", ""}}},
+                                  {.headers = {{"content-length", "1"}}},
+                                  {.headers = {{"Transfer-Encoding", "chunked"}}}}) {
+    EXPECT_EQ(check_response(response).code, errc::internal);
+  }
 }
 
 TEST(http_address, loopback_is_distinguished_from_all_other_addresses) {
@@ -143,17 +154,6 @@ TEST(http_token, has_16_to_1024_visible_characters) {
   EXPECT_NE(absent.error().text.find("/no/such/token cannot be read: No such file"),
             std::string::npos);
   EXPECT_FALSE(read_token("/tmp", "http.token_file"));
-}
-
-TEST(http_token, must_be_the_whole_bearer_value) {
-  const std::string token = "0123456789abcdef";
-  EXPECT_TRUE(carries_token("Bearer 0123456789abcdef", token));
-  EXPECT_TRUE(carries_token("bearer 0123456789abcdef", token));
-  for (const auto* header :
-       {"", "Bearer", "Bearer ", "Bearer 0123456789abcde", "Bearer 0123456789abcdef0",
-        "Basic 0123456789abcdef", "Bearer 0123456789abcdeF", "0123456789abcdef"}) {
-    EXPECT_FALSE(carries_token(header, token)) << header;
-  }
 }
 
 }  // namespace troupe::http

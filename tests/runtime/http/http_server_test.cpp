@@ -1,211 +1,241 @@
 #include "runtime/http/http_server.hpp"
 
-#include <unistd.h>
+#include <gtest/gtest.h>
 
-#include <cstdio>
-#include <fstream>
+#include <deque>
+#include <filesystem>
 #include <future>
-#include <stdexcept>
 #include <thread>
 
-#include "tests/runtime/http/test_server.hpp"
+#include "runtime/telemetry/memory_log.hpp"
+#include "tests/runtime/http/raw_client.hpp"
+#include "tests/support/contains.hpp"
 
 namespace troupe::http {
+namespace {
 
-TEST_F(http_serving, each_path_returns_its_part_of_the_api) {
+using namespace std::chrono_literals;
+
+const std::string keep_alive_post = "POST /work HTTP/1.1\r\nHost: localhost\r\n\r\n";
+const std::string post = "POST /work HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
+
+/// A server on a free port with GET /metrics, and with POST /work, which calls `handler_`.
+class http_serving : public testing::Test {
+ protected:
+  http_serving() {
+    section_.port = 0;
+    section_.threads = 1;
+    EXPECT_FALSE(routes_.add({.path = "/metrics",
+                              .name = "metrics",
+                              .description = "",
+                              .access = http_access::local,
+                              .executor = http_executor::metrics,
+                              .handler = handler_}));
+    EXPECT_FALSE(
+        routes_.add({.method = "POST",
+                     .path = "/work",
+                     .name = "work",
+                     .description = "",
+                     .access = http_access::local,
+                     .request_body = {{}},
+                     .handler = [this](auto request, auto respond) { handler_(request, respond); },
+                     .on_overload = [this] { ++overloads_; }}));
+  }
+
+  error try_start() {
+    const auto config = load_server_config(section_);
+    if (!config) return config.error();
+    auto started = http_server::start(*config, {.routes = routes_,
+                                                .metrics = metrics_,
+                                                .log = logger(log_),
+                                                .assign_ids = [](auto&, auto&) {}});
+    if (!started) return started.error();
+    server_ = *std::move(started);
+    return {};
+  }
+  std::uint16_t start() {
+    EXPECT_EQ(try_start().text, "");
+    return server_->port();
+  }
+  /// The next request is not answered, but passed to the test.
+  auto hold_next() {
+    handler_ = [this](const http_request& request, const http_responder& respond) {
+      held_.set_value({request, respond});
+    };
+    return held_.get_future();
+  }
+
+  http_section section_;
+  http_handler handler_ = [](const http_request& request, const http_responder& respond) {
+    respond({.body = request.body});
+  };
+  std::promise<std::pair<http_request, http_responder>> held_;
+  std::atomic<int> overloads_ = 0;
+  route_table routes_;
+  std::shared_ptr<telemetry::memory_log> log_ = std::make_shared<telemetry::memory_log>();
+  telemetry::metrics registry_;
+  http_metrics metrics_{registry_};
+  std::unique_ptr<http_server> server_;
+};
+
+TEST_F(http_serving, a_large_body_arrives_whole_and_is_compressed_only_on_request) {
+  std::string body;
+  for (int number = 0; body.size() < (8U << 20U); ++number) body += std::to_string(number);
   const auto port = start();
-  ASSERT_GT(port, 0);
-  const auto scrape = send_request(port, "GET", "/metrics");
-  EXPECT_EQ(scrape.status, 200);
-  EXPECT_EQ(scrape.body, "up 1\n");
-  EXPECT_EQ(scrape.header("Content-Type"), "text/plain; version=0.0.4; charset=utf-8");
-  EXPECT_EQ(send_request(port, "GET", "/health").body, R"({"node":"healthy"})");
-  EXPECT_EQ(send_request(port, "GET", "/v1/tree").body, R"({"entries":[]})");
-  EXPECT_EQ(send_request(port, "GET", "/v1/tree?x=1").status, 200);
+  EXPECT_TRUE(send_request(port, "POST", "/work", "", body).body == body);
+  const auto compressed = send_request(port, "POST", "/work", "Accept-Encoding: gzip\r\n", body);
+  EXPECT_EQ(compressed.header("Content-Encoding"), "gzip");
+  EXPECT_TRUE(compressed.body.starts_with("\x1f\x8b"));
 }
 
-TEST_F(http_serving, readiness_and_liveness_determine_the_http_status) {
-  const auto port = start();
-  EXPECT_EQ(send_request(port, "GET", "/health/ready").status, 200);
-  EXPECT_EQ(send_request(port, "GET", "/health/live").status, 200);
-  ready_ = false;
-  live_ = false;
-  const auto not_ready = send_request(port, "GET", "/health/ready");
-  EXPECT_EQ(not_ready.status, 503);
-  EXPECT_EQ(
-      not_ready.body,
-      "{\"error\":{\"code\":\"unavailable\",\"what\":\"starting, stopping or overloaded\"}}\n");
-  EXPECT_EQ(send_request(port, "GET", "/health/live").status, 503);
-}
-
-TEST_F(http_serving, discoveries_leave_threads_free_for_health_and_metrics) {
-  section_.threads = 4;  // two of them may run discoveries
+TEST_F(http_serving, metrics_are_served_while_all_work_threads_are_busy_and_many_clients_are_idle) {
   std::promise<void> release;
-  const auto released = release.get_future().share();
-  std::atomic<int> inside = 0;
-  api_.discover = [&](const http_request&) {
-    ++inside;
+  handler_ = [released = release.get_future().share()](auto, const http_responder& respond) {
     released.wait();
-    return http_response{};
+    respond({});
   };
   const auto port = start();
-  const std::string post =
-      "POST /v1/discover HTTP/1.1\r\nHost: test\r\nContent-Length: 2\r\n\r\nok";
-  raw_client first(port);
-  raw_client second(port);
-  first.send(post);
-  second.send(post);
-  while (inside < 2) std::this_thread::yield();
-  const auto third = send_request(port, "POST", "/v1/discover");
-  EXPECT_EQ(third.status, 503);
-  EXPECT_EQ(third.header("Retry-After"), "1");
-  EXPECT_NE(third.body.find("overloaded"), std::string::npos);
-  EXPECT_EQ(send_request(port, "GET", "/health/ready").status, 200);
+  std::deque<raw_client> clients;
+  for (int count = 0; count < 200; ++count) clients.emplace_back(port).send(count < 10 ? post : "");
   EXPECT_EQ(send_request(port, "GET", "/metrics").status, 200);
   release.set_value();
-  EXPECT_EQ(parse_response(first.receive()).status, 200);
-  EXPECT_EQ(parse_response(second.receive()).status, 200);
+  EXPECT_EQ(parse_response(clients[9].receive()).status, 200);
 }
 
-TEST_F(http_serving, an_unknown_path_is_404_and_another_method_is_405_with_the_right_one) {
+TEST_F(http_serving, a_handler_with_a_defect_gives_500_and_only_the_log_has_the_reason) {
+  handler_ = [](const http_request& request, const http_responder& respond) {
+    if (request.body == "at once") throw std::runtime_error("at once");
+    if (request.body == "later") respond.resume([] { throw std::runtime_error("later"); });
+    if (request.body == "control character") respond({.headers = {{"X", "\n"}}});
+  };
   const auto port = start();
-  const auto unknown = send_request(port, "GET", "/nothing");
-  EXPECT_EQ(unknown.status, 404);
-  EXPECT_EQ(unknown.header("Content-Type"), "application/json");
-  EXPECT_EQ(send_request(port, "GET", "/").status, 404);
-  EXPECT_EQ(send_request(port, "GET", "/v1/../etc/passwd").status, 404);
-  const auto head = send_request(port, "HEAD", "/metrics");
-  EXPECT_EQ(head.status, 405);
-  EXPECT_EQ(head.header("Allow"), "GET");
-  EXPECT_EQ(head.body, "") << "an answer to HEAD has no body";
-  for (const auto* method : {"POST", "PUT", "DELETE", "OPTIONS", "PATCH"}) {
-    EXPECT_EQ(send_request(port, method, "/health").status, 405) << method;
+  for (const auto* defect : {"at once", "later", "control character", "dropped"}) {
+    const auto response = send_request(port, "POST", "/work", "", defect);
+    EXPECT_EQ(response.status, 500);
+    EXPECT_FALSE(contains(response.body, defect));
+    EXPECT_TRUE(contains(log_->lines().end()[-2], defect)) << defect;
   }
-  const auto get = send_request(port, "GET", "/v1/discover");
-  EXPECT_EQ(get.status, 405);
-  EXPECT_EQ(get.header("Allow"), "POST");
 }
 
-TEST_F(http_serving, a_discovery_receives_body_content_types_parameters_and_ids) {
+TEST_F(http_serving, half_a_request_gets_408) {
+  section_.request_time = 100ms;
+  EXPECT_EQ(send_raw(start(), "GET /metrics HT").status, 408);
+}
+
+TEST_F(http_serving, a_handler_can_shorten_its_time) {
+  auto held = hold_next();
+  raw_client client(start());
+  client.send(post);
+  const auto [request, respond] = held.get();
+  respond.expire_at(request.received);
+  EXPECT_EQ(parse_response(client.receive()).status, 504);
+}
+
+TEST_F(http_serving, the_handler_learns_that_its_client_has_left) {
+  auto held = hold_next();
+  std::optional<raw_client> client(start());
+  client->send(keep_alive_post);
+  const auto [request, respond] = held.get();
+  std::promise<void> stopped;
+  const std::stop_callback on_stop(request.stop, [&] { stopped.set_value(); });
+  client.reset();
+  stopped.get_future().wait();
+}
+
+TEST_F(http_serving,
+       requests_that_are_given_up_behind_a_stuck_thread_leave_the_queue_and_count_as_overload) {
+  std::promise<void> release;
+  handler_ = [released = release.get_future().share()](auto, auto) { released.wait(); };
   const auto port = start();
-  const auto response =
-      send_request(port, "POST", "/v1/discover?mode=fast&group=UDP%2F53",
-                   "Content-Type: application/json\r\nAccept: application/x-protobuf\r\n"
-                   "X-Request-Id: 42\r\n"
-                   "traceparent: 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01\r\n",
-                   "{}");
-  EXPECT_EQ(response.status, 200);
-  EXPECT_EQ(response.body, "application/json|application/x-protobuf|{}|mode=fast|group=UDP/53");
-  EXPECT_EQ(response.header("X-Request-Id"), "42");
-  EXPECT_EQ(response.header("traceparent"),
-            "00-4bf92f3577b34da6a3ce929d0e0e4736-000000000000002a-01");
-  EXPECT_EQ(send_request(port, "POST", "/v1/discover?a=%", "", "x").status, 400);
-}
-
-TEST_F(http_serving, an_order_to_a_breaker_is_posted_as_parameters) {
-  const auto port = start();
-  EXPECT_EQ(send_request(port, "POST", "/v1/breakers/order?dependency=a&order=b", "", "").body,
-            "dependency=a;order=b;");
-  EXPECT_EQ(send_request(port, "GET", "/v1/breakers/order?dependency=a&order=b").status, 405);
-  EXPECT_EQ(send_request(port, "GET", "/v1/breakers").body, R"({"breakers":[]})");
-}
-
-TEST_F(http_serving, retry_after_is_sent_in_whole_seconds_rounded_up) {
-  const auto response = send_request(start(), "POST", "/v1/breakers/order", "", "");
-  EXPECT_EQ(response.status, 429);
-  EXPECT_EQ(response.header("Retry-After"), "3");
-}
-
-TEST_F(http_serving, a_handler_that_throws_answers_500_and_is_logged) {
-  api_.tree_json = []() -> std::string { throw std::runtime_error("no tree today"); };
-  const auto port = start();
-  const auto response = send_request(port, "GET", "/v1/tree");
-  EXPECT_EQ(response.status, 500);
-  EXPECT_EQ(response.body.find("no tree today"), std::string::npos) << "details stay in the log";
-  const auto lines = log_->lines();
-  EXPECT_EQ(lines.back(), "error http_handler_failed path=/v1/tree reason=\"no tree today\"");
-  EXPECT_EQ(send_request(port, "GET", "/metrics").status, 200) << "the thread is fine";
-}
-
-TEST_F(http_serving, invalid_http_is_rejected_with_json_and_the_server_keeps_working) {
-  const auto port = start();
-  for (const std::string& bytes :
-       {std::string("nonsense\r\n\r\n"), std::string("GET\r\n\r\n"),
-        std::string("GET / HTTP/9.9\r\n\r\n"),
-        std::string("\x16\x03\x01\x02\x00\x01\x00\x01\xfc", 9) + std::string(100, '\0') +
-            "\r\n\r\n",
-        "GET /" + std::string(100'000, 'a') + " HTTP/1.1\r\n\r\n",
-        "GET / HTTP/1.1\r\nX: " + std::string(100'000, 'a') + "\r\n\r\n"}) {
-    const auto response = send_raw(port, bytes);
-    EXPECT_TRUE(response.status == 0 || response.status >= 400) << bytes.substr(0, 20);
-    EXPECT_TRUE(response.status == 0 || response.body.starts_with("{\"error\"")) << response.body;
+  while (overloads_ < 3) {
+    raw_client(port).send(keep_alive_post);
+    EXPECT_EQ(send_request(port, "GET", "/metrics").status, 200);
   }
-  EXPECT_EQ(send_request(port, "GET", "/metrics").status, 200);
+  release.set_value();
 }
 
-TEST_F(http_serving, responses_are_counted_by_endpoint_and_status) {
+TEST_F(http_serving, a_stop_closes_the_port_and_waits_for_the_response_in_progress) {
+  auto held = hold_next();
   const auto port = start();
-  static_cast<void>(send_request(port, "GET", "/metrics"));
-  static_cast<void>(send_request(port, "GET", "/nothing"));
-  static_cast<void>(send_request(port, "POST", "/v1/discover", "", "x"));
-  server_->stop(std::chrono::seconds(5));
-  const auto text = metrics_.text();
-  EXPECT_NE(text.find("{endpoint=\"metrics\",status=\"2xx\"} 1\n"), std::string::npos) << text;
-  EXPECT_NE(text.find("{endpoint=\"other\",status=\"4xx\"} 1\n"), std::string::npos) << text;
-  EXPECT_NE(text.find("troupe_http_discover_seconds_count 1\n"), std::string::npos) << text;
+  std::jthread stopper;
+  raw_client client(port);
+  client.send(post);
+  const auto [request, respond] = held.get();
+  stopper = std::jthread([this] { server_->stop(1h); });
+  while (raw_client(port).connected()) std::this_thread::yield();
+  respond({.body = "first"});
+  respond({.body = "second"});
+  EXPECT_EQ(parse_response(client.receive()).body, "first");
 }
 
-TEST_F(http_serving, a_port_in_use_is_named) {
-  const auto port = start();
-  section_.port = port;
-  EXPECT_EQ(start_failure(), "http: cannot listen on 127.0.0.1:" + std::to_string(port) +
-                                 ": Address already in use; stop the other process or choose "
-                                 "another http.port (0: any free)");
+TEST_F(http_serving, a_stop_answers_for_a_late_handler_whose_responder_outlives_the_server) {
+  auto held = hold_next();
+  section_.port = start();
+  raw_client client(section_.port);
+  client.send(post);
+  const auto [request, respond] = held.get();
+  server_->stop(1ms);
+  server_.reset();
+  EXPECT_EQ(parse_response(client.receive()).status, 503);
+  respond({});
+  EXPECT_EQ(send_request(start(), "GET", "/metrics").status, 200)
+      << "the same port can be used again";
 }
 
-TEST_F(http_serving, a_bad_address_is_named) {
+TEST_F(http_serving, a_hundred_stops_under_load_truncate_no_response_and_leak_no_descriptor) {
+  const auto open_descriptors = [] {
+    return std::distance(std::filesystem::directory_iterator("/proc/self/fd"), {});
+  };
+  const auto before = open_descriptors();
+  for (int round = 0; round < 100; ++round) {
+    const auto port = start();
+    std::atomic<int> answered = 0;
+    std::vector<std::jthread> clients;
+    for (int count = 0; count < 4; ++count) {
+      clients.emplace_back([&] {
+        auto response = send_request(port, "POST", "/work", "", "ok");
+        for (; response.body == "ok"; ++answered)
+          response = send_request(port, "POST", "/work", "", "ok");
+        EXPECT_TRUE(response.status == 0 || contains(response.body, "is stopping\"}}"))
+            << response.head;
+      });
+    }
+    while (answered < 8) std::this_thread::yield();
+    server_->stop(1h);
+  }
+  EXPECT_EQ(open_descriptors(), before);
+}
+
+TEST_F(http_serving, what_prevents_the_start_is_named) {
+  section_.port = start();
+  EXPECT_TRUE(contains(try_start().text, ": Address already in use; stop the other process"));
   section_.address = "localhost";
-  EXPECT_EQ(start_failure(), "http.address: 'localhost' is not an IPv4 or IPv6 address in digits");
-  section_.address = "127.0.0.1,0.0.0.0:80";
-  EXPECT_NE(start_failure(), "");
-}
-
-TEST_F(http_serving, only_loopback_is_served_without_authentication) {
-  for (const auto* address : {"0.0.0.0", "::", "192.0.2.1"}) {
-    section_.address = address;
-    EXPECT_NE(start_failure().find("without authentication: set http.token_file"),
-              std::string::npos)
-        << address;
-  }
-}
-
-TEST_F(http_serving, with_a_token_only_its_bearer_and_the_health_probes_are_served) {
-  section_.token_file = testing::TempDir() + "troupe_http_token_" + std::to_string(getpid());
-  std::ofstream(section_.token_file) << "a-secret-of-many-letters\n";
-  section_.address = "0.0.0.0";
-  const auto port = start();
-  std::remove(section_.token_file.c_str());
-  const auto rejected = send_request(port, "GET", "/metrics");
-  EXPECT_EQ(rejected.status, 401);
-  EXPECT_EQ(rejected.header("WWW-Authenticate"), "Bearer");
-  EXPECT_EQ(send_request(port, "GET", "/unknown").status, 401) << "tells no stranger what there is";
-  EXPECT_EQ(
-      send_request(port, "POST", "/v1/discover", "Authorization: Bearer wrong\r\n", "x").status,
-      401);
-  EXPECT_EQ(send_request(port, "GET", "/health/live").status, 200);
-  EXPECT_EQ(send_request(port, "GET", "/health/ready").status, 200);
-  EXPECT_EQ(
-      send_request(port, "GET", "/metrics", "Authorization: Bearer a-secret-of-many-letters\r\n")
-          .status,
-      200);
-  for (const auto& line : log_->lines()) {
-    EXPECT_EQ(line.find("a-secret-of-many-letters"), std::string::npos) << line;
-  }
-}
-
-TEST_F(http_serving, a_token_file_that_cannot_be_read_stops_the_start) {
+  EXPECT_EQ(try_start().text, "http.address: 'localhost' is not an IPv4 or IPv6 address in digits");
+  section_.address = "::";
+  EXPECT_TRUE(contains(try_start().text, "without authentication: set http.token_file"));
   section_.token_file = "/no/such/token";
-  EXPECT_NE(start_failure().find("/no/such/token cannot be read"), std::string::npos);
+  EXPECT_TRUE(contains(try_start().text, "/no/such/token cannot be read"));
+  section_ = {};
+  section_.certificate_file = "/dev/null";
+  EXPECT_TRUE(contains(try_start().text, "TLS needs both"));
+  section_.key_file = "/dev/null";
+  EXPECT_TRUE(contains(try_start().text, "/dev/null has no usable certificate"));
+  section_.buffer_bytes = 2 * section_.body_limit_bytes - 1;
+  EXPECT_TRUE(contains(try_start().text, "at least twice"));
 }
 
+TEST(http_config, limits_leave_descriptors_to_the_process_and_connections_to_probes) {
+  const auto small = fit_limits({}, 1024);
+  EXPECT_EQ(small.max_connections, 768U);
+  EXPECT_EQ(small.client_connections, 768U);
+  EXPECT_EQ(small.max_requests, 153U);
+  EXPECT_EQ(small.client_requests, 153U);
+  http_section encrypted;
+  encrypted.certificate_file = "certificate";
+  EXPECT_EQ(fit_limits(encrypted, UINT64_MAX).max_connections, 4096U);
+  EXPECT_EQ(fit_limits({}, 10'000).max_connections, 8976U);
+  EXPECT_EQ(fit_limits({}, UINT64_MAX).max_connections, http_section().max_connections);
+}
+
+}  // namespace
 }  // namespace troupe::http

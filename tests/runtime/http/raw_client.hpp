@@ -58,11 +58,6 @@ class raw_client {
     return received;
   }
 
-  void narrow_receive_window() {
-    const int bytes = 1024;
-    setsockopt(socket_, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof(bytes));
-  }
-
  private:
   bool read_some(std::string& out) {
     std::array<char, 16384> buffer{};
@@ -109,7 +104,8 @@ inline raw_response send_raw(std::uint16_t port, std::string_view request) {
 inline raw_response send_request(std::uint16_t port, const std::string& method,
                                  const std::string& path, const std::string& headers = "",
                                  const std::string& request_body = "") {
-  auto request = method + " " + path + " HTTP/1.1\r\nHost: test\r\n" + headers;
+  auto request =
+      method + " " + path + " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n" + headers;
   if (method == "POST")
     request += "Content-Length: " + std::to_string(request_body.size()) + "\r\n";
   return send_raw(port, request + "\r\n" + request_body);

@@ -9,6 +9,7 @@
 #include "actors/sla/objective_metrics.hpp"
 #include "actors/sla/sla_metrics.hpp"
 #include "runtime/discovery/module_metrics.hpp"
+#include "runtime/discovery/outcome_metrics.hpp"
 #include "runtime/http/http_metrics.hpp"
 #include "runtime/node/node_metrics.hpp"
 #include "runtime/service/breaker_gate.hpp"
@@ -25,7 +26,8 @@ inline void define_all(metrics& metrics) {
   auto log = *log_service::open({.level = "off"});
   define_log_metrics(metrics, log);
   http::http_metrics http(metrics);
-  http.count_response(http::http_endpoint::discover, 200, std::chrono::milliseconds(3));
+  http.define({.path = "/v1/discover", .name = "discover", .description = "", .handler = {}});
+  const detail::outcome_metrics outcomes({&metrics, [](auto*) {}});
   detail::define_node_metrics(metrics,
                               {.ready = [] { return true; },
                                .supervision = [] { return supervision::supervision_report{}; }});
@@ -42,8 +44,7 @@ inline void define_all(metrics& metrics) {
   sla::sla_metrics(metrics.registry()).update({});
   sla::objective_metrics(metrics.registry(), "answered_in_time").update({});
   discovery::discovery_metrics(metrics.registry(), "coordinator-1").flush(0);
-  worker::stage_metrics(metrics.registry(), "grammar/pool-1")
-      .record_run(stage_id::grammar, {}, errc::none);
+  worker::stage_metrics(metrics.registry()).record_run(stage_id::grammar, {}, errc::none);
 }
 
 }  // namespace troupe::telemetry

@@ -13,17 +13,16 @@
 
 namespace troupe::worker {
 
-/// Publishes the metrics of the stages. Every worker slot has its own instance, so that the lock
-/// inside prometheus-cpp's histogram is never contended. All instances share the metric families of
-/// the registry.
+/// Publishes the metrics of the stages. All instances write to the same series, so their number does
+/// not grow with the workers. A stage runs for much longer than it holds the lock of a histogram.
 class stage_metrics {
  public:
-  stage_metrics(prometheus::Registry& registry, const std::string& worker)
+  explicit stage_metrics(prometheus::Registry& registry)
       : expired_(prometheus::BuildCounter()
                      .Name("troupe_stage_expired_total")
                      .Help("Jobs whose deadline had passed before a worker took them")
                      .Register(registry)
-                     .Add({{"worker", worker}})) {
+                     .Add({})) {
     auto& seconds = prometheus::BuildHistogram()
                         .Name("troupe_stage_seconds")
                         .Help("Time a stage took on its worker")
@@ -34,9 +33,8 @@ class stage_metrics {
                          .Register(registry);
     for (const auto stage : all_stages) {
       const std::string stage_name(to_string(stage));
-      for_stage(seconds_, stage) =
-          &seconds.Add({{"stage", stage_name}, {"worker", worker}}, buckets());
-      for_stage(failures_, stage) = &failures.Add({{"stage", stage_name}, {"worker", worker}});
+      for_stage(seconds_, stage) = &seconds.Add({{"stage", stage_name}}, buckets());
+      for_stage(failures_, stage) = &failures.Add({{"stage", stage_name}});
     }
   }
 
@@ -48,11 +46,10 @@ class stage_metrics {
   void record_expired() { expired_.Increment(); }
 
  private:
-  // 20 us to 10 s, three per decade: from several small stages in one job on the pool to inference
+  // 30 us to 10 s, two per decade: from several small stages in one job on the pool to inference
   // on a large capture.
   static std::vector<double> buckets() {
-    return {20e-6, 50e-6, 100e-6, 200e-6, 500e-6, 1e-3, 2e-3, 5e-3, 10e-3,
-            20e-3, 50e-3, 100e-3, 200e-3, 500e-3, 1,    2,    5,    10};
+    return {30e-6, 100e-6, 300e-6, 1e-3, 3e-3, 10e-3, 30e-3, 0.1, 0.3, 1, 3, 10};
   }
 
   template <class Values>

@@ -1,0 +1,19 @@
+# docker build -t troupe .
+# docker run --name troupe -p 127.0.0.1:8080:8080 -v troupe:/var/lib/troupe --stop-timeout 45 troupe
+# docker exec troupe troupe open --print
+FROM debian:12-slim AS build
+COPY . /source
+RUN /source/dev package
+
+FROM debian:12-slim
+COPY --from=build /source/build/packages/troupe_*.deb /tmp/
+RUN apt-get update && apt-get install -y --no-install-recommends /tmp/troupe_*.deb \
+    && rm -rf /tmp/troupe_*.deb /var/lib/apt/lists/* \
+    && install -d -o 65532 -g 65532 -m 0700 /var/lib/troupe
+USER 65532:65532
+VOLUME /var/lib/troupe
+# Containers have many names. All of them may be allowed, because on this address all data needs a token.
+ENV TROUPE__HTTP__ADDRESS=0.0.0.0 TROUPE__HTTP__ALLOWED_HOSTS=* TROUPE__HTTP__TOKEN_FILE=/var/lib/troupe/token
+EXPOSE 8080
+ENTRYPOINT ["troupe"]
+CMD ["node", "--environment", "production"]

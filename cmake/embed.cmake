@@ -1,0 +1,10 @@
+# Writes the source file of troupe_embed, see targets.cmake.
+string(REGEX MATCH "^(.*)::([a-z_]+)$" whole "${FUNCTION}")
+set(text "#include <map>\n#include <string_view>\nnamespace ${CMAKE_MATCH_1} {\n")
+string(APPEND text "std::map<std::string_view, std::string_view> ${CMAKE_MATCH_2}() {\n  return {\n")
+foreach(file IN LISTS FILES)
+  get_filename_component(name ${file} NAME)
+  file(READ ${file} content)
+  string(APPEND text "{\"${name}\", R\"embedded(${content})embedded\"},\n")
+endforeach()
+file(WRITE ${OUTPUT} "${text}};\n}\n}\n")

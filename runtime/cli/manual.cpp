@@ -1,0 +1,130 @@
+#include "runtime/cli/manual.hpp"
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <sstream>
+
+#include "messages/text.hpp"
+#include "runtime/config/keys.hpp"
+
+namespace troupe::cli {
+namespace {
+
+using command_list = std::vector<const CLI::App*>;
+
+command_list commands_below(const CLI::App& parent) { return parent.get_subcommands(nullptr); }
+
+command_list all_commands(const CLI::App& program) {
+  command_list all{&program};
+  for (std::size_t index = 0; index < all.size(); ++index) {
+    std::ranges::copy(commands_below(*all[index]), std::back_inserter(all));
+  }
+  return all;
+}
+
+std::string full_name(const CLI::App& command, const char* separator) {
+  const auto* parent = command.get_parent();
+  return (parent == nullptr ? "" : full_name(*parent, separator) + separator) + command.get_name();
+}
+
+// Escapes text for roff. "\&" keeps a dot at the beginning of a line from being a request.
+std::string roff(std::string_view text) {
+  const std::map<char, const char*> escapes{{'\\', "\\e"},  {'-', "\\-"},   {'\'', "\\(aq"},
+                                            {'`', "\\(ga"}, {'~', "\\(ti"}, {'\n', "\n\\&"}};
+  std::string out = "\\&";
+  for (const char letter : text)
+    out += escapes.contains(letter) ? escapes.at(letter) : std::string(1, letter);
+  return out;
+}
+
+std::string manual_page(const CLI::App& command) {
+  const auto name = full_name(command, "-");
+  const auto usage = CLI::Formatter().make_usage(&command, full_name(command, " "));
+  std::ostringstream page;
+  page << ".TH " << name << " 1 \"\" \"troupe " TROUPE_VERSION "\"\n"
+       << ".SH NAME\n"
+       << name << " \\- " << roff(command.get_description()) << '\n'
+       << ".SH SYNOPSIS\n"
+       << roff(trimmed(usage.substr(usage.find(' ')))) << '\n'
+       << ".SH OPTIONS\n";
+  for (const auto* option : command.get_options()) {
+    page << ".TP\n\\fB" << roff(option->get_name(option->get_positional(), true)) << "\\fR"
+         << roff(CLI::Formatter().make_option_opts(option)) << '\n'
+         << roff(option->get_description()) << '\n';
+  }
+  if (!commands_below(command).empty()) page << ".SH COMMANDS\n";
+  for (const auto* below : commands_below(command)) {
+    page << ".TP\n.BR " << roff(full_name(*below, "-")) << " (1)\n"
+         << roff(below->get_description()) << '\n';
+  }
+  page << ".SH NOTES\n.nf\n" << roff(command.get_footer()) << "\n.fi\n";
+  return std::move(page).str();
+}
+
+// The allowed values with spaces between them. CLI11 has them in the name of the type: "TEXT:{a,b}".
+std::string choices_of(const CLI::Option& option) {
+  if (option.check_lname("set")) {
+    return join(config_keys(), " ",
+                [](const config_key& key) { return std::string(key.name) + "="; });
+  }
+  const auto type = option.get_type_name();
+  const auto brace = type.find('{');
+  if (brace == std::string::npos) return {};
+  auto choices = type.substr(brace + 1, type.find('}') - brace - 1);
+  std::ranges::replace(choices, ',', ' ');
+  return choices;
+}
+
+// The branches of a `case` over "<command>:<previous word>".
+void write_cases(const CLI::App& command, std::ostream& script) {
+  const auto name = full_name(command, " ");
+  std::string options;
+  auto words =
+      join(commands_below(command), " ", [](const auto* below) { return below->get_name(); });
+  for (const auto* option : command.get_options()) {
+    if (option->get_positional()) words += " " + choices_of(*option);
+    for (const auto& long_name : option->get_lnames()) {
+      options += " --" + long_name;
+      if (option->get_expected_min() == 0) continue;
+      script << "    '" << name << ":--" << long_name << "') choices='" << choices_of(*option)
+             << "' ;;\n";
+    }
+  }
+  script << "    '" << name << ":'*) choices='" << trimmed(words) << "' flags='" << trimmed(options)
+         << "' ;;\n";
+}
+
+}  // namespace
+
+std::map<std::string, std::string> manual_pages(const CLI::App& program) {
+  std::map<std::string, std::string> pages;
+  for (const auto* command : all_commands(program))
+    pages[full_name(*command, "-") + ".1"] = manual_page(*command);
+  return pages;
+}
+
+std::string bash_completion(const CLI::App& program) {
+  const auto commands = all_commands(program);
+  const auto quoted_name = [](const auto* command) { return "'" + full_name(*command, " ") + "'"; };
+  std::ostringstream script;
+  script << R"sh(_troupe() {
+  local current=${COMP_WORDS[COMP_CWORD]} command=troupe word choices='' flags=''
+  for word in "${COMP_WORDS[@]:1:$((COMP_CWORD - 1))}"; do
+    case "$command $word" in )sh"
+         << join(commands, "|", quoted_name) << R"sh() command+=" $word" ;; esac
+  done
+  case "$command:${COMP_WORDS[COMP_CWORD - 1]}" in
+)sh";
+  for (const auto* command : commands) write_cases(*command, script);
+  script << R"sh(  esac
+  [[ $current == -* ]] && choices=$flags
+  COMPREPLY=($(compgen -W "$choices" -- "$current"))
+  [[ $choices == *= ]] && compopt -o nospace 2>/dev/null
+  return 0
+}
+complete -o default -F _troupe troupe
+)sh";
+  return std::move(script).str();
+}
+
+}  // namespace troupe::cli

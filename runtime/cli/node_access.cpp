@@ -1,0 +1,58 @@
+#include "runtime/cli/node_access.hpp"
+
+#include "runtime/http/access_policy.hpp"
+#include "runtime/http/http_get.hpp"
+#include "runtime/http/http_rules.hpp"
+
+namespace troupe::cli {
+namespace {
+
+// The XDG Base Directory Specification gives the folder. Empty if the process has no home.
+std::string default_token_file(const console& io) {
+  for (const auto& [variable, below] :
+       {std::pair{"XDG_STATE_HOME", ""}, {"HOME", "/.local/state"}}) {
+    const auto found = io.environment.find(variable);
+    if (found != io.environment.end() && found->second.starts_with('/')) {
+      return found->second + below + "/troupe/token";
+    }
+  }
+  return {};
+}
+
+// The default token is sent only to loopback.
+std::string default_token_file_for(const std::string& url, const console& io) {
+  const auto file = default_token_file(io);
+  std::error_code unreadable;
+  const bool is_local = http::is_loopback_host(http::host_name_of(http::host_in_url(url)));
+  return is_local && std::filesystem::exists(file, unreadable) ? file : std::string();
+}
+
+}  // namespace
+
+result<options> load_node_settings(const settings_request& request, const console& io) {
+  auto loaded = load_settings(request, io);
+  if (!loaded) return loaded.error();
+  auto settings = std::move(loaded->values);
+  settings.http.enabled = true;
+  if (settings.http.token_file.empty()) settings.http.token_file = default_token_file(io);
+  auto& cache = settings.cache;
+  if (cache.warm_token_file.empty())
+    cache.warm_token_file = default_token_file_for(cache.warm_from, io);
+  return settings;
+}
+
+std::string local_url(const http_section& settings, std::uint16_t port) {
+  auto address = settings.address;
+  if (address == "0.0.0.0") address = "127.0.0.1";
+  if (address == "::") address = "::1";
+  return (settings.certificate_file.empty() ? "http://" : "https://") +
+         http::format_address(address, port);
+}
+
+result<std::string> token_for(const std::string& url, const std::string& file, const console& io) {
+  const auto chosen = file.empty() ? default_token_file_for(url, io) : file;
+  if (chosen.empty()) return std::string();
+  return http::read_token(chosen, "--token-file");
+}
+
+}  // namespace troupe::cli

@@ -1,0 +1,28 @@
+#pragma once
+
+#include <troupe/options.hpp>
+#include <troupe/result.hpp>
+
+#include <cstdint>
+#include <string>
+
+#include "runtime/cli/settings.hpp"
+
+// How commands find the node of this user and its token.
+
+namespace troupe::cli {
+
+/// The settings as `troupe node` uses them: HTTP is enabled, and `http.token_file` defaults to
+/// $XDG_STATE_HOME/troupe/token or ~/.local/state/troupe/token.
+[[nodiscard]] result<options> load_node_settings(const settings_request& request,
+                                                 const console& io);
+
+/// The address at which a client on this machine reaches the node: "http://127.0.0.1:8080".
+[[nodiscard]] std::string local_url(const http_section& settings, std::uint16_t port);
+
+/// Reads the token for the node at `url` from `file`. Without a file, it reads the default one if that
+/// exists and the node is on this machine. Otherwise it returns an empty token.
+[[nodiscard]] result<std::string> token_for(const std::string& url, const std::string& file,
+                                            const console& io);
+
+}  // namespace troupe::cli

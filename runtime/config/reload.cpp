@@ -1,0 +1,70 @@
+#include "runtime/config/reload.hpp"
+
+#include <algorithm>
+#include <array>
+#include <tuple>
+
+#include "messages/text.hpp"
+
+namespace troupe {
+namespace {
+
+void compare_objectives(const std::vector<objective>& current, const std::vector<objective>& wanted,
+                        std::vector<std::string>& changed) {
+  for (const auto& before : current) {
+    const auto after = std::ranges::find(wanted, before.name, &objective::name);
+    if (after != wanted.end() && *after == before) continue;
+    changed.push_back(
+        concat({"objectives.", before.name, ": ",
+                after == wanted.end() ? "removed" : "begins anew as " + describe(*after)}));
+  }
+  for (const auto& after : wanted) {
+    if (std::ranges::find(current, after.name, &objective::name) != current.end()) continue;
+    changed.push_back(concat({"objectives.", after.name, ": added as ", describe(after)}));
+  }
+}
+
+}  // namespace
+
+bool is_reloadable(const config_key& key) {
+  constexpr std::array sections{"log", "http", "discovery", "rate_limit", "ingest"};
+  // These decide how threads, sockets, queues and actors are made.
+  constexpr std::array exceptions{
+      "log.format", "log.waiting_lines", "http.enabled",           "http.address",
+      "http.port",  "http.threads",      "discovery.coordinators", "discovery.waiting_limit"};
+  return std::ranges::find(sections, key.section()) != sections.end() &&
+         std::ranges::find(exceptions, key.name) == exceptions.end();
+}
+
+result<reload_plan> plan_reload(const options& current, const options& wanted) {
+  reload_plan plan{current, {}};
+  auto& [changed, needs_restart] = plan.report;
+  // Whoever switches TLS off may also have moved the node to loopback, and that waits for a restart.
+  const bool switches_tls =
+      current.http.certificate_file.empty() != wanted.http.certificate_file.empty();
+  for (const auto& key : config_keys()) {
+    const auto before = text_of(key, current);
+    const auto after = text_of(key, wanted);
+    if (before == after) continue;
+    const auto line = concat(
+        {key.name, ": ", before.empty() ? "none" : before, " -> ", after.empty() ? "none" : after});
+    const bool is_tls = key.name == "http.certificate_file" || key.name == "http.key_file";
+    const bool applies = is_reloadable(key) && !(is_tls && switches_tls);
+    (applies ? changed : needs_restart).push_back(line);
+    if (!applies) continue;
+    if (const auto problem = assign(key, after, plan.settings)) {
+      return error{errc::bad_config, concat({key.name, ": ", *problem})};
+    }
+  }
+  compare_objectives(current.objectives, wanted.objectives, changed);
+  plan.settings.objectives = wanted.objectives;
+  const auto content = [](const service_setting& setting) {
+    return std::tie(setting.service, setting.key, setting.value);
+  };
+  if (!std::ranges::equal(current.services, wanted.services, {}, content, content)) {
+    needs_restart.emplace_back("services: the section has changed");
+  }
+  return plan;
+}
+
+}  // namespace troupe

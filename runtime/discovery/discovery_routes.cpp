@@ -1,0 +1,127 @@
+#include "runtime/discovery/discovery_routes.hpp"
+
+#include <troupe/protobuf.hpp>
+
+#include <utility>
+
+#include "messages/discovery.pb.h"
+#include "messages/number_text.hpp"
+
+namespace troupe::detail {
+namespace {
+
+using backend_ptr = std::shared_ptr<const discovery_backend>;
+
+void invalidate_cache(const backend_ptr& node, const http_request& request,
+                      const http_responder& respond) {
+  const auto text = request.parameter("model");
+  const auto version = parse_number<std::uint64_t>(text.value_or(""));
+  if (text && !version) {
+    return respond(
+        error_response({errc::bad_input, "parameter \"model\": expected a decimal number"}));
+  }
+  node->invalidate(version);
+  respond({.body = "{\"invalidated\":true}\n"});
+}
+
+void send_cache_page(const backend_ptr& node, const http_request& request,
+                     const http_responder& respond) {
+  const auto from = parse_number<std::uint64_t>(request.parameter("from").value_or("0"));
+  if (!from)
+    return respond(
+        error_response({errc::bad_input, "parameter \"from\": expected a decimal number"}));
+  auto page = node->cache_page(*from);
+  if (!page) return respond(error_response(page.error()));
+  respond({.content_type = "application/octet-stream", .body = *std::move(page)});
+}
+
+std::vector<http_parameter> discover_parameters() {
+  return {
+      {.name = "mode",
+       .description = "How much time to spend.",
+       .choices = {"fast", "balanced", "accurate"}},
+      {.name = "level",
+       .description = "How strictly messages are validated.",
+       .choices = {"basic", "standard", "strict", "enterprise"}},
+      {.name = "deadline_ms",
+       .description = "The time for the whole request, up to discovery.deadline_limit.",
+       .type = "number",
+       .example = "5000"},
+      {.name = "seed",
+       .description = "Equal input, seed and models give equal results.",
+       .type = "integer",
+       .example = "7"},
+      {.name = "use_cache",
+       .description = "Whether an earlier result may be returned.",
+       .type = "boolean",
+       .example = "false"},
+      {.name = "priority",
+       .description = "Decides who is served during overload.",
+       .choices = {"background", "normal", "urgent"}},
+      {.name = "fallback",
+       .description =
+           "What may replace a result that is not ready in time: cached, fast and partial with "
+           "commas, or none.",
+       .example = "cached,partial"},
+      {.name = "group",
+       .description = "Analyses only this traffic group, such as UDP/53. It may be repeated."},
+      {.name = "name", .description = "The name of the input in the response.", .example = "meter"},
+      {.name = "details",
+       .description = "Adds sample messages with their fields, the order of the messages, and "
+                      "exported parsers.",
+       .type = "boolean",
+       .choices = {"true", "false"}},
+  };
+}
+
+}  // namespace
+
+std::vector<http_route> discovery_routes(discovery_backend backend) {
+  const auto node = std::make_shared<const discovery_backend>(std::move(backend));
+  const auto& request_type = *wire::DiscoverRequest::descriptor();
+  const auto& response_type = *wire::DiscoverResponse::descriptor();
+  auto schemas = json_schemas_of(request_type);
+  schemas.merge(json_schemas_of(response_type));
+  return {
+      {.method = "POST",
+       .path = "/v1/discover",
+       .name = "discover",
+       .description =
+           "Infers the protocol and the message format of a capture, or of single messages. "
+           "Parameters override the same fields of the body.",
+       .access = http_access::local,
+       .parameters = discover_parameters(),
+       .request_body = {{"application/vnd.tcpdump.pcap"},
+                        {"application/json", request_type.full_name()},
+                        {"application/x-protobuf"}},
+       .response_body = {{"application/json", response_type.full_name()},
+                         {"application/x-protobuf"}},
+       .schemas = std::move(schemas),
+       .handler = std::bind_front(handle_discover, node),
+       .on_overload = node->count_rejection},
+      {.method = "POST",
+       .path = "/v1/cache/invalidate",
+       .name = "cache",
+       .description = "Removes results from all caches of the node.",
+       .access = http_access::operator_,
+       .executor = http_executor::control,
+       .parameters = {{.name = "model",
+                       .description = "Removes only the results of this model version.",
+                       .type = "integer",
+                       .example = "1"}},
+       .handler = std::bind_front(invalidate_cache, node)},
+      {.path = "/v1/cache/entries",
+       .name = "cache_page",
+       .description = "Returns one page of the cached results, with which another node is warmed.",
+       .access = http_access::admin,
+       .executor = http_executor::control,
+       .parameters = {{.name = "from",
+                       .description = "Where the page begins, as the one before it says.",
+                       .type = "integer",
+                       .example = "0"}},
+       .response_body = {{"application/octet-stream"}},
+       .handler = std::bind_front(send_cache_page, node)},
+  };
+}
+
+}  // namespace troupe::detail

@@ -1,0 +1,238 @@
+#include "runtime/http/connection.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "runtime/http/http_rules.hpp"
+#include "runtime/http/responses.hpp"
+
+namespace troupe::http {
+namespace {
+
+request_slots::limits limits_of(http_executor executor, const http_section& settings) {
+  // Handlers on the event loop have no queue in which requests could wait.
+  if (executor == http_executor::event_loop) return {};
+  // Bodies at handlers cannot give way, so they leave a quarter of the buffers to probes and responses.
+  return {settings.client_requests, settings.max_requests, settings.buffer_bytes / 4 * 3};
+}
+
+}  // namespace
+
+connection::connection(connection_id id, std::string address, server_context& server,
+                       time_point now)
+    : id_(id), address_(std::move(address)), server_(server), phase_began_(now) {
+  server_.io.receive(id_);
+}
+
+void connection::enter(phase next, time_point now) {
+  phase_ = next;
+  phase_began_ = now;
+  if (next == phase::closed) server_.io.close(id_);
+}
+
+void connection::received(std::string_view bytes, time_point now) {
+  if (phase_ == phase::lingering) return server_.io.receive(id_);
+  reader_.add(bytes);
+  // In the other phases the bytes wait for their turn, and no more are asked for until then.
+  if (phase_ == phase::idle || phase_ == phase::reading) read(now);
+}
+
+void connection::read(time_point now) {
+  using progress = request_reader::progress;
+  if (phase_ == phase::idle) {
+    if (!reader_.has_next_request()) return receive_more(now);
+    enter(phase::reading, now);
+    request_ = open_request{.began = now};
+    keeps_alive_ = false;  // until it is known where this request ends
+  }
+  auto state = reader_.read(server_.settings.body_limit_bytes);
+  if (state == progress::head) {
+    if (auto rejected = check_head()) {
+      keeps_alive_ = reader_.keeps_alive() && !reader_.has_body();
+      return respond(*std::move(rejected), now);
+    }
+    state = reader_.read(server_.settings.body_limit_bytes);
+  }
+  if (state == progress::invalid) return respond(reader_.problem(), now);
+  if (state == progress::complete) return dispatch(now);
+  if (std::exchange(request_->expects_continue, false)) {
+    server_.io.send(id_, "HTTP/1.1 100 Continue\r\n\r\n");
+  }
+  receive_more(now);
+}
+
+void connection::receive_more(time_point now) {
+  has_input_ended_ ? input_ended(now) : server_.io.receive(id_);
+}
+
+// These checks come before the body is read, so that a stranger cannot make the node buffer one.
+std::optional<http_response> connection::check_head() {
+  const auto& head = reader_.request();
+  const auto& route = request_->route = server_.routes.find(head.method, head.path);
+  // Strangers do not learn which paths there are either.
+  auto access = server_.access.check(head, route ? route->access : http_access::local);
+  summary().user = std::move(access.user);
+  if (access.rejection) return std::move(access.rejection);
+  if (!route) return server_.routes.explain_missing(head.path);
+  summary().is_privileged =
+      route->access >= http_access::operator_ && route->executor != http_executor::work;
+  if (const auto problem = check_parameters(*route, head)) return error_response(problem);
+  if (reader_.has_body() && route->request_body.empty()) {
+    return rejection(400, "this path takes no body; send its parameters in the query");
+  }
+  request_->expects_continue = head.header("Expect").has_value();
+  return std::nullopt;
+}
+
+request_summary& connection::summary() {
+  if (request_->summary) return *request_->summary;
+  const auto& head = reader_.request();
+  log_context ids{parse_request_id(head.header("X-Request-Id").value_or("")),
+                  parse_traceparent(head.header("traceparent").value_or(""))};
+  server_.assign_ids(ids.request, ids.trace);
+  return request_->summary.emplace(request_summary{
+      .method = head.method,
+      .path = head.path,
+      .client = std::string(head.header(server_.settings.client_header).value_or(address_)),
+      .ids = ids});
+}
+
+void connection::dispatch(time_point now) {
+  keeps_alive_ = reader_.keeps_alive();
+  const auto route = request_->route;
+  const bool is_work = route->executor == http_executor::work;
+  if (is_work && server_.phase != server_phase::serving) {
+    return respond(error_response({errc::stopping, "the node is stopping"}), now);
+  }
+  request_->client = {std::max<std::uint64_t>(1, std::hash<std::string>{}(summary().client))};
+  held_bytes_ = reader_.request().body.size();
+  const auto limits = limits_of(route->executor, server_.settings);
+  if (const auto problem =
+          server_.slots[route->executor].acquire(request_->client, held_bytes_, limits)) {
+    if (route->on_overload) route->on_overload();
+    return respond(error_response(problem), now);
+  }
+  request_->deadline = now + std::min(route->max_time, time_point::max() - now);
+  request_->stop = std::stop_source();
+  auto request = std::move(reader_.request());
+  reader_.finish();
+  request.id = summary().ids.request;
+  request.trace = summary().ids.trace;
+  request.client = request_->client;
+  request.received = now;
+  request.stop = request_->stop.get_token();
+  enter(phase::handling, now);
+  server_.io.execute(id_, route, std::move(request));
+  // Only by reading does the server learn that the client has left. One that has announced the end of the
+  // connection may close its sending side and still wait, which looks the same.
+  if (is_work && keeps_alive_ && reader_.unread_bytes() == 0 && !has_input_ended_)
+    server_.io.receive(id_);
+}
+
+void connection::input_ended(time_point now) {
+  has_input_ended_ = true;
+  switch (phase_) {
+    case phase::reading:
+      return respond(rejection(400, "the connection ended in the middle of the request"), now);
+    // The request keeps its slot until the handler has responded. Otherwise a client could start any
+    // amount of work by leaving again and again.
+    case phase::handling: request_->stop.request_stop(); return;
+    case phase::idle:
+    case phase::lingering: return enter(phase::closed, now);
+    case phase::writing:
+    case phase::closed: return;
+  }
+}
+
+void connection::broken(time_point now) {
+  if (phase_ == phase::handling) return input_ended(now);
+  if (request_) record(http_status_of(errc::cancelled), now);
+  if (phase_ != phase::closed) enter(phase::closed, now);
+}
+
+void connection::responded(http_response response, time_point now) {
+  // If the server has responded in place of the handler, the connection serves no further request.
+  if (phase_ != phase::handling) return;
+  if (!request_->stop.stop_requested()) return respond(std::move(response), now);
+  interrupt({errc::cancelled,
+             "the client seems to have left; one that closes its sending side and "
+             "still waits has to send `Connection: close`"},
+            now);
+}
+
+void connection::respond(http_response response, time_point now) {
+  keeps_alive_ = keeps_alive_ && server_.phase == server_phase::serving;
+  auto bytes = response_head(response, {summary().ids.request, summary().ids.trace, keeps_alive_});
+  if (summary().method != "HEAD") bytes += response.body;
+  record(response.status, now);
+  keeps_alive_ ? reader_.finish() : reader_.clear();
+  held_bytes_ = bytes.size();
+  enter(phase::writing, now);
+  server_.io.send(id_, std::move(bytes));
+}
+
+// Every request ends here.
+void connection::record(int status, time_point now) {
+  if (phase_ == phase::handling)
+    server_.slots[request_->route->executor].release(request_->client, held_bytes_);
+  const auto elapsed = now - request_->began;
+  server_.metrics.count_response(request_->route.get(), status, elapsed);
+  server_.log.write(summary(), status, elapsed, server_.settings.access_log_rate, now);
+  request_.reset();
+}
+
+void connection::sent(time_point now) {
+  if (phase_ != phase::writing) return;  // it was "100 Continue"
+  held_bytes_ = 0;
+  enter(keeps_alive_ ? phase::idle : phase::lingering, now);
+  if (keeps_alive_) return read(now);
+  server_.io.end_output(id_);
+  receive_more(now);
+}
+
+void connection::expire(time_point now) {
+  if (phase_ == phase::handling) {
+    return interrupt({errc::deadline_exceeded, "the handler has not responded in time"}, now);
+  }
+  if (phase_ == phase::reading || phase_ == phase::writing) server_.metrics.timeouts.Increment();
+  if (phase_ != phase::reading) return enter(phase::closed, now);
+  respond(rejection(408, "the request was not complete within http.request_time"), now);
+}
+
+void connection::interrupt(const error& reason, time_point now) {
+  keeps_alive_ = false;
+  if (phase_ == phase::idle) return enter(phase::closed, now);
+  if (!request_) return;
+  request_->stop.request_stop();
+  respond(error_response(reason), now);
+}
+
+void connection::evict(time_point now) {
+  server_.metrics.evictions.Increment();
+  if (phase_ != phase::reading) return enter(phase::closed, now);
+  if (request_->route && request_->route->on_overload) request_->route->on_overload();
+  interrupt({errc::overloaded,
+             "the node has reached http.max_connections, http.client_connections "
+             "or http.buffer_bytes"},
+            now);
+}
+
+time_point connection::deadline() const {
+  switch (phase_) {
+    case phase::idle: return phase_began_ + server_.settings.idle_time;
+    case phase::reading:
+    case phase::writing: return phase_began_ + server_.settings.request_time;
+    case phase::handling: return request_->deadline;
+    case phase::lingering:
+    case phase::closed: break;
+  }
+  return phase_began_ + linger_time;
+}
+
+connection_table::usage connection::usage() const {
+  return {.waiting_since = is_handling() ? std::nullopt : std::optional(phase_began_),
+          .bytes = held_bytes_ + reader_.buffered_bytes(),
+          .deadline = deadline()};
+}
+
+}  // namespace troupe::http

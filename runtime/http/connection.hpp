@@ -1,0 +1,90 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <stop_token>
+#include <string>
+
+#include "runtime/http/request_reader.hpp"
+#include "runtime/http/server_context.hpp"
+
+namespace troupe::http {
+
+/// The decisions about one connection. It has no socket and no clock: it gets events with their time,
+/// and gives orders to a `server_io`. It serves one request at a time, so pipelined requests are
+/// answered in their order.
+///
+///   idle ──► reading ──► handling ──► writing ──► lingering ──► closed
+///    ▲          └───── rejected ──────►┘ │
+///    └──────────── keep-alive ───────────┘
+///
+/// Each phase has a time limit that counts from its beginning, so a client cannot extend it by moving
+/// a byte now and then. Each request that has begun is counted and logged exactly once.
+class connection {
+ public:
+  /// Closing a socket with unread bytes resets it, and the client may lose the last response. So the
+  /// server discards what still arrives for this long, or until the client closes.
+  static constexpr duration linger_time = std::chrono::seconds(1);
+
+  connection(connection_id id, std::string address, server_context& server, time_point now);
+
+  // The events of `server_io`.
+  void received(std::string_view bytes, time_point now);
+  void input_ended(time_point now);
+  void sent(time_point now);
+  void responded(http_response response, time_point now);
+  /// Nothing can be sent any more.
+  void broken(time_point now);
+
+  /// Replaces the deadline of the handler.
+  void expire_at(time_point deadline) {
+    if (is_handling()) request_->deadline = deadline;
+  }
+  /// The deadline of the phase has come.
+  void expire(time_point now);
+  /// Ends the connection as soon as possible. A request without a response gets `reason`.
+  void interrupt(const error& reason, time_point now);
+  /// Gives up what the connection holds, because the server has reached a limit.
+  void evict(time_point now);
+
+  [[nodiscard]] bool is_closed() const noexcept { return phase_ == phase::closed; }
+  [[nodiscard]] bool is_handling() const noexcept { return phase_ == phase::handling; }
+  [[nodiscard]] connection_table::usage usage() const;
+
+ private:
+  enum class phase : std::uint8_t { idle, reading, handling, writing, lingering, closed };
+
+  /// What is known of the request, from its first byte until its response.
+  struct open_request {
+    time_point began;
+    std::optional<request_summary> summary = {};  // is made when the head is read, or given up
+    route_ptr route = {};
+    client_id client = {};
+    time_point deadline = {};  // of its handler
+    bool expects_continue = false;
+    std::stop_source stop{std::nostopstate};
+  };
+
+  void read(time_point now);
+  void receive_more(time_point now);
+  [[nodiscard]] std::optional<http_response> check_head();
+  request_summary& summary();
+  void dispatch(time_point now);
+  void respond(http_response response, time_point now);
+  void record(int status, time_point now);
+  [[nodiscard]] time_point deadline() const;
+  void enter(phase next, time_point now);
+
+  connection_id id_;
+  std::string address_;
+  server_context& server_;
+  phase phase_ = phase::idle;
+  time_point phase_began_;
+  request_reader reader_;
+  std::optional<open_request> request_;
+  std::uint64_t held_bytes_ = 0;  // of the request at its handler, or of the response
+  bool keeps_alive_ = false;      // after the current response
+  bool has_input_ended_ = false;
+};
+
+}  // namespace troupe::http

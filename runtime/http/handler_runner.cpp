@@ -1,0 +1,159 @@
+#include "runtime/http/handler_runner.hpp"
+
+#include <atomic>
+#include <map>
+#include <shared_mutex>
+#include <stdexcept>
+#include <utility>
+
+#include "runtime/http/responses.hpp"
+#include "runtime/http/thread_pool.hpp"
+
+namespace troupe::http {
+
+/// The threads of all executors. Thread-safe.
+class handler_runner::executors {
+ public:
+  executors(std::uint32_t work_threads, loop_poster post_to_loop)
+      : post_to_loop_(std::move(post_to_loop)) {
+    pools_.try_emplace(http_executor::metrics, 1);
+    // With two threads, a handler that waits for an unresponsive actor does not hold up the next.
+    pools_.try_emplace(http_executor::status, 2);
+    pools_.try_emplace(http_executor::control, 2);
+    pools_.try_emplace(http_executor::work, work_threads);
+  }
+
+  /// Does nothing after `stop`.
+  void post(http_executor executor, thread_pool::task work,
+            std::optional<std::stop_token> stop = {}) {
+    std::vector<thread_pool::task> abandoned;  // they end after the lock is released
+    const std::shared_lock hold(lock_);
+    if (pools_.empty()) return;
+    if (executor == http_executor::event_loop) return post_to_loop_(std::move(work));
+    abandoned = pools_.at(executor).post({std::move(work), std::move(stop)});
+  }
+
+  void stop() {
+    // The pools end after the lock is released, because their tasks may call `post`.
+    std::map<http_executor, thread_pool> ending;
+    const std::unique_lock hold(lock_);
+    ending.swap(pools_);
+  }
+
+ private:
+  std::shared_mutex lock_;
+  loop_poster post_to_loop_;
+  std::map<http_executor, thread_pool> pools_;
+};
+
+/// One request on its way through its handler.
+class handler_runner::exchange final : public detail::http_exchange,
+                                       public std::enable_shared_from_this<exchange> {
+ public:
+  exchange(const handler_runner& runner, route_ptr route, const http_request& request,
+           callbacks report)
+      : executors_(runner.executors_),
+        log_(runner.log_),
+        route_(std::move(route)),
+        ids_{request.id, request.trace},
+        stop_(request.stop),
+        compresses_(route_->executor != http_executor::event_loop &&
+                    accepts_gzip(request.header("Accept-Encoding").value_or(""))),
+        report_(std::move(report)) {}
+
+  ~exchange() override {
+    if (is_delivered_) return;
+    if (!has_begun_ && route_->on_overload) route_->on_overload();
+    if (stop_.stop_requested()) {
+      deliver(error_response({errc::cancelled, "nobody waits for the response"}));
+    } else {
+      fail("the handler has dropped its responder");
+    }
+  }
+  exchange(const exchange&) = delete;
+  exchange& operator=(const exchange&) = delete;
+
+  void begin(http_request request) {
+    if (stop_.stop_requested()) return;
+    has_begun_ = true;
+    guard([&] { route_->handler(std::move(request), http_responder(shared_from_this())); });
+  }
+
+  void respond(http_response response) override {
+    if (has_response_.exchange(true)) return;
+    if (const auto defect = check_response(response)) return fail(defect.text);
+    if (!compresses_ || !is_compressible(response)) return deliver(std::move(response));
+    resume([this, response = std::move(response)]() mutable {
+      compress(response);
+      deliver(std::move(response));
+    });
+  }
+
+  void resume(std::function<void()> work) override {
+    executors_->post(route_->executor,
+                     [self = shared_from_this(), work = std::move(work)] { self->guard(work); });
+  }
+
+  void expire_at(time_point deadline) override {
+    executors_->post(http_executor::event_loop, [weak = weak_from_this(), deadline] {
+      const auto self = weak.lock();
+      if (self && !self->is_delivered_) self->report_.expire_at(deadline);
+    });
+  }
+
+ private:
+  template <class Work>
+  void guard(const Work& work) {
+    try {
+      work();
+    } catch (const std::exception& thrown) {
+      fail(thrown.what());
+    } catch (...) {
+      fail("an exception that is no std::exception");
+    }
+  }
+
+  // The reason may reveal internals, so only the log gets it.
+  void fail(const std::string& reason) {
+    log_.error("http_handler_failed", {{"path", route_->path}, {"reason", reason}}, ids_);
+    deliver(error_response({errc::internal, "this request met a defect; it is in the log"}));
+  }
+
+  void deliver(http_response response) {
+    if (is_delivered_.exchange(true)) return;
+    executors_->post(http_executor::event_loop,
+                     [done = std::move(report_.responded),
+                      response = std::move(response)]() mutable { done(std::move(response)); });
+  }
+
+  const std::shared_ptr<executors> executors_;
+  const logger log_;
+  const route_ptr route_;
+  const log_context ids_;
+  const std::stop_token stop_;
+  const bool compresses_;
+  callbacks report_;
+  bool has_begun_ = false;
+  std::atomic<bool> has_response_ = false;  // of the handler; it may still wait for compression
+  std::atomic<bool> is_delivered_ = false;
+};
+
+handler_runner::handler_runner(std::uint32_t work_threads, loop_poster post_to_loop, logger log)
+    : executors_(std::make_shared<executors>(work_threads, std::move(post_to_loop))),
+      log_(std::move(log)) {}
+
+handler_runner::~handler_runner() { executors_->stop(); }
+
+void handler_runner::run(const route_ptr& route, http_request request, callbacks report) {
+  auto call = std::make_shared<exchange>(*this, route, request, std::move(report));
+  if (route->executor == http_executor::event_loop) return call->begin(std::move(request));
+  auto stop = request.stop;
+  executors_->post(
+      route->executor,
+      [call = std::move(call), request = std::move(request)]() mutable {
+        call->begin(std::move(request));
+      },
+      std::move(stop));
+}
+
+}  // namespace troupe::http

@@ -1,0 +1,158 @@
+// The functions of the public interface (runtime/include/troupe/protobuf.hpp).
+
+#include <troupe/protobuf.hpp>
+
+#include <google/protobuf/descriptor.h>
+#include <google/protobuf/message.h>
+#include <google/protobuf/util/json_util.h>
+
+#include <nlohmann/json.hpp>
+#include <stdexcept>
+
+#include "messages/number_text.hpp"
+#include "messages/text.hpp"
+#include "runtime/http/responses.hpp"
+
+namespace troupe {
+namespace {
+
+namespace protobuf = google::protobuf;
+using json = nlohmann::json;
+using schema_map = std::map<std::string, std::string>;
+
+constexpr const char* json_type = "application/json";
+constexpr const char* binary_type = "application/x-protobuf";
+
+void add_schemas(const protobuf::Descriptor& type, schema_map& schemas);
+
+// The forms are those of the "ProtoJSON Format" in the documentation of Protobuf.
+json schema_of_value(const protobuf::FieldDescriptor& field, schema_map& schemas) {
+  using kind = protobuf::FieldDescriptor;
+  switch (field.cpp_type()) {
+    case kind::CPPTYPE_INT32:
+    case kind::CPPTYPE_UINT32: return {{"type", "integer"}};
+    case kind::CPPTYPE_INT64:
+    case kind::CPPTYPE_UINT64: return {{"type", {"string", "integer"}}};
+    case kind::CPPTYPE_DOUBLE:
+    case kind::CPPTYPE_FLOAT: return {{"type", {"number", "string"}}};  // "NaN" is a string
+    case kind::CPPTYPE_BOOL: return {{"type", "boolean"}};
+    case kind::CPPTYPE_STRING:
+      if (field.type() == kind::TYPE_STRING) return {{"type", "string"}};
+      return {{"type", "string"}, {"contentEncoding", "base64"}};
+    case kind::CPPTYPE_ENUM: {
+      json schema;
+      for (int index = 0; index < field.enum_type()->value_count(); ++index) {
+        schema["enum"].push_back(field.enum_type()->value(index)->name());
+      }
+      return schema;
+    }
+    case kind::CPPTYPE_MESSAGE: break;
+  }
+  add_schemas(*field.message_type(), schemas);
+  return {{"$ref", "#/components/schemas/" + field.message_type()->full_name()}};
+}
+
+json schema_of_field(const protobuf::FieldDescriptor& field, schema_map& schemas) {
+  if (field.is_map()) {
+    return {{"type", "object"},
+            {"additionalProperties", schema_of_value(*field.message_type()->map_value(), schemas)}};
+  }
+  if (field.is_repeated()) return {{"type", "array"}, {"items", schema_of_value(field, schemas)}};
+  return schema_of_value(field, schemas);
+}
+
+void add_schemas(const protobuf::Descriptor& type, schema_map& schemas) {
+  const auto [entry, is_new] = schemas.try_emplace(type.full_name(), "{}");
+  // Well-known types, such as Timestamp, have JSON forms of their own.
+  if (!is_new || type.well_known_type() != protobuf::Descriptor::WELLKNOWNTYPE_UNSPECIFIED) return;
+  json schema{{"type", "object"}};
+  for (int index = 0; index < type.field_count(); ++index) {
+    schema["properties"][type.field(index)->name()] = schema_of_field(*type.field(index), schemas);
+  }
+  entry->second = schema.dump();
+}
+
+error decode(const std::string& body, bool is_json, protobuf::Message& message) {
+  const auto problem = "the body is no " + message.GetTypeName();
+  if (!is_json) return message.ParseFromString(body) ? error{} : error{errc::bad_input, problem};
+  const auto status = protobuf::util::JsonStringToMessage(body, &message);
+  if (status.ok()) return {};
+  return {errc::bad_input, concat({problem, ": ", std::string(status.message())})};
+}
+
+http_response encode(const protobuf::Message& message, bool is_json) {
+  if (!is_json) return {.content_type = binary_type, .body = message.SerializeAsString()};
+  protobuf::util::JsonPrintOptions style;
+  style.preserve_proto_field_names = true;
+  http_response response;
+  const auto status = protobuf::util::MessageToJsonString(message, &response.body, style);
+  if (!status.ok()) throw std::runtime_error("the response has no JSON form: " + status.ToString());
+  return response;
+}
+
+result<duration> allowed_time(const http_request& request, duration max_time) {
+  const auto text = request.parameter("deadline_ms");
+  if (!text) return max_time;
+  const auto milliseconds = parse_number<std::uint32_t>(*text).value_or(0);
+  if (milliseconds == 0) {
+    return error{errc::bad_input, "parameter \"deadline_ms\": expected a whole number above 0"};
+  }
+  return std::min<duration>(std::chrono::milliseconds(milliseconds), max_time);
+}
+
+void call_service(const detail::protobuf_service& target, duration max_time,
+                  const http_request& request, const http_responder& respond) {
+  const auto content_type = request.header("Content-Type").value_or("");
+  const auto media_type = trimmed(content_type.substr(0, content_type.find(';')));
+  const bool is_json = equal_ignoring_case(media_type, json_type);
+  if (!is_json && !equal_ignoring_case(media_type, binary_type)) {
+    return respond(
+        http::rejection(415, concat({"Content-Type must be ", json_type, " or ", binary_type})));
+  }
+  const auto time = allowed_time(request, max_time);
+  if (!time) return respond(error_response(time.error()));
+  const std::unique_ptr<protobuf::Message> message(target.request_prototype->New());
+  if (const auto problem = decode(request.body, is_json, *message))
+    return respond(error_response(problem));
+  const auto deadline = detail::deadline_after(request.received, *time);
+  // The service responds by its deadline. The server steps in only if the node is stuck.
+  respond.expire_at(deadline + std::chrono::milliseconds(500));
+  target.client->send(
+      {.content = target.take_request(*message),
+       .deadline = deadline,
+       .id = request.id,
+       .trace = request.trace},
+      [respond, is_json, view = target.view_response](const detail::any_result& response) {
+        if (!response) return respond(error_response(response.error()));
+        respond.resume([=] { respond(encode(view(*response), is_json)); });
+      });
+}
+
+}  // namespace
+
+schema_map json_schemas_of(const protobuf::Descriptor& type) {
+  schema_map schemas;
+  add_schemas(type, schemas);
+  return schemas;
+}
+
+http_route detail::protobuf_route(const std::string& name, protobuf_service target,
+                                  duration max_time) {
+  const auto& request_type = *target.request_prototype->GetDescriptor();
+  auto schemas = json_schemas_of(request_type);
+  add_schemas(*target.response_type, schemas);
+  return {.method = "POST",
+          .path = "/v1/services/" + name,
+          .name = "services/" + name,
+          .description = concat({"Calls the service ", name, "."}),
+          .parameters = {{.name = "deadline_ms",
+                          .description = "Shortens the time that the call may take.",
+                          .type = "integer"}},
+          .request_body = {{json_type, request_type.full_name()}, {binary_type}},
+          .response_body = {{json_type, target.response_type->full_name()}, {binary_type}},
+          .schemas = std::move(schemas),
+          .handler = std::bind_front(call_service, target, max_time),
+          .on_overload = [client = target.client] { client->count_rejection(); }};
+}
+
+}  // namespace troupe

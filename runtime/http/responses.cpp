@@ -1,0 +1,137 @@
+#include "runtime/http/responses.hpp"
+
+#include <zlib.h>
+
+#include <algorithm>
+#include <boost/beast/http/rfc7230.hpp>
+#include <boost/beast/http/status.hpp>
+#include <memory>
+#include <new>
+
+#include "messages/text.hpp"
+#include "runtime/http/http_rules.hpp"
+
+namespace troupe::http {
+namespace {
+
+// The OWASP Secure Headers Project recommends these. The node's page loads only its own files, and no
+// other site may embed or frame a response.
+constexpr std::string_view security_headers =
+    "Cache-Control: no-store\r\n"
+    "Content-Security-Policy: default-src 'self'; base-uri 'none'; form-action 'none'; "
+    "frame-ancestors 'none'\r\n"
+    "Cross-Origin-Resource-Policy: same-origin\r\n"
+    "Referrer-Policy: same-origin\r\n"
+    "X-Content-Type-Options: nosniff\r\n";
+
+constexpr std::size_t min_compressed_bytes = 1024;       // less than that fits into one packet
+constexpr std::size_t max_compressed_bytes = 1U << 30U;  // zlib counts bytes in 32 bits
+
+// RFC 9110, section 6.4.1.
+bool may_have_body(int status) { return status != 204 && status != 304; }
+
+bool has_header(const http_response& response, std::string_view name) {
+  return std::ranges::any_of(response.headers, [&](const auto& header) {
+    return equal_ignoring_case(header.first, name);
+  });
+}
+
+}  // namespace
+
+http_response rejection(int status, std::string text, http_fields headers) {
+  auto response = error_response({errc::bad_input, std::move(text)});
+  response.status = status;
+  response.headers = std::move(headers);
+  return response;
+}
+
+std::string response_head(const http_response& response, const response_context& context) {
+  const auto reason = obsolete_reason(static_cast<boost::beast::http::status>(response.status));
+  auto head = concat({"HTTP/1.1 ",
+                      std::to_string(response.status),
+                      " ",
+                      {reason.data(), reason.size()},
+                      "\r\n",
+                      security_headers});
+  const auto add = [&head](std::string_view name, std::string_view value) {
+    head.append(name).append(": ").append(value).append("\r\n");
+  };
+  if (may_have_body(response.status)) {
+    add("Content-Type", response.content_type);
+    add("Content-Length", std::to_string(response.body.size()));
+  }
+  add("Connection", context.keep_alive ? "keep-alive" : "close");
+  add("X-Request-Id", std::to_string(context.id.value));
+  add("traceparent", traceparent_of(context.trace, context.id));
+  if (response.status == 429 || response.status == 503) {
+    const auto seconds = std::chrono::ceil<std::chrono::seconds>(response.retry_after).count();
+    add("Retry-After", std::to_string(std::max<std::int64_t>(1, seconds)));
+  }
+  for (const auto& [name, value] : response.headers) add(name, value);
+  head += "\r\n";
+  return head;
+}
+
+error check_response(const http_response& response) {
+  if (response.status < 200 || response.status > 599) {
+    return {errc::internal, "the status of a response must be 200 to 599"};
+  }
+  if (!may_have_body(response.status) && !response.body.empty()) {
+    return {errc::internal, "a response with status 204 or 304 must have no body"};
+  }
+  const auto has_control = [](std::string_view text) {
+    return std::ranges::any_of(text, is_control);
+  };
+  const auto is_broken = [&](const auto& header) {
+    return has_control(header.first) || has_control(header.second);
+  };
+  if (has_control(response.content_type) || std::ranges::any_of(response.headers, is_broken)) {
+    return {errc::internal, "a header of the response contains a control character"};
+  }
+  if (has_header(response, "Content-Length") || has_header(response, "Transfer-Encoding")) {
+    return {errc::internal, "only the server may set Content-Length and Transfer-Encoding"};
+  }
+  return {};
+}
+
+bool accepts_gzip(std::string_view header) {
+  using boost::beast::iequals;
+  // Without a comma at the end, Beast 1.74 gives the last coding the parameters of the one before.
+  const auto list = concat({header, ","});
+  for (const auto& [coding, parameters] : boost::beast::http::ext_list(list)) {
+    if (!iequals(coding, "gzip")) continue;
+    for (const auto& [name, value] : parameters) {
+      if (iequals(name, "q")) return value.find_first_not_of("0.") != value.npos;
+    }
+    return true;
+  }
+  return false;
+}
+
+bool is_compressible(const http_response& response) {
+  const auto size = response.body.size();
+  return size >= min_compressed_bytes && size <= max_compressed_bytes &&
+         !has_header(response, "Content-Encoding");
+}
+
+void compress(http_response& response) {
+  constexpr int gzip_window_bits = MAX_WBITS + 16;  // zlib's way to ask for the gzip format
+  constexpr int default_memory_level = 8;
+  z_stream stream{};
+  if (deflateInit2(&stream, Z_BEST_SPEED, Z_DEFLATED, gzip_window_bits, default_memory_level,
+                   Z_DEFAULT_STRATEGY) != Z_OK) {
+    throw std::bad_alloc();
+  }
+  const std::unique_ptr<z_stream, decltype(&deflateEnd)> end_on_exit(&stream, &deflateEnd);
+  std::string compressed(deflateBound(&stream, response.body.size()), '\0');
+  stream.next_in = reinterpret_cast<Bytef*>(response.body.data());
+  stream.avail_in = static_cast<uInt>(response.body.size());
+  stream.next_out = reinterpret_cast<Bytef*>(compressed.data());
+  stream.avail_out = static_cast<uInt>(compressed.size());
+  if (deflate(&stream, Z_FINISH) != Z_STREAM_END) throw std::bad_alloc();
+  response.body = compressed.substr(0, stream.total_out);
+  response.headers.emplace_back("Content-Encoding", "gzip");
+  response.headers.emplace_back("Vary", "Accept-Encoding");
+}
+
+}  // namespace troupe::http

@@ -1,0 +1,102 @@
+#include "runtime/http/route_table.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <set>
+
+#include "messages/text.hpp"
+#include "runtime/http/openapi.hpp"
+#include "runtime/http/responses.hpp"
+
+namespace troupe::http {
+namespace {
+
+// Other characters would need percent-encoding (RFC 3986, section 2.3).
+bool is_path_character(char c) {
+  return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
+         std::string_view("/-._~").find(c) != std::string_view::npos;
+}
+
+// Returns an empty text if the route is valid.
+std::string defect_of(const http_route& route) {
+  constexpr std::array methods{"GET", "POST", "PUT", "PATCH", "DELETE"};
+  if (std::ranges::find(methods, route.method) == methods.end()) {
+    return "the method must be one of " + join(methods, ", ");
+  }
+  if (!route.path.starts_with('/') || !std::ranges::all_of(route.path, is_path_character)) {
+    return "a path begins with / and consists of letters, digits and /-._~";
+  }
+  if (route.name.empty() || !route.handler) return "it needs a name and a handler";
+  if (route.max_time <= duration{0}) return "max_time must be above 0";
+  return check_schemas(route).text;
+}
+
+}  // namespace
+
+error route_table::add(http_route route) {
+  auto defect = defect_of(route);
+  const std::lock_guard hold(lock_);
+  for (const auto& known : routes_) {
+    if (known->method == route.method && known->path == route.path) defect = "it exists already";
+  }
+  if (!defect.empty()) {
+    return {errc::bad_config, concat({"route ", route.method, " ", route.path, ": ", defect})};
+  }
+  routes_.push_back(std::make_shared<const http_route>(std::move(route)));
+  return {};
+}
+
+route_ptr route_table::find(std::string_view method, std::string_view path) const {
+  if (method == "HEAD") method = "GET";
+  const std::lock_guard hold(lock_);
+  for (const auto& route : routes_) {
+    if (route->path == path && route->method == method) return route;
+  }
+  return nullptr;
+}
+
+http_response route_table::explain_missing(std::string_view path) const {
+  std::set<std::string> paths;
+  std::vector<std::string> methods;
+  for (const auto& route : all()) {
+    if (!is_page_asset(*route)) paths.insert(route->path);
+    if (route->path == path)
+      methods.push_back(route->method == "GET" ? "GET, HEAD" : route->method);
+  }
+  if (methods.empty()) return rejection(404, "no such path; there are " + join(paths, ", "));
+  const auto allowed = join(methods, ", ");
+  return rejection(405, "this path answers only " + allowed, {{"Allow", allowed}});
+}
+
+std::vector<route_ptr> route_table::all() const {
+  const std::lock_guard hold(lock_);
+  return routes_;
+}
+
+error check_parameters(const http_route& route, const http_request& request) {
+  const auto reject = [](std::string_view name, std::string_view reason) {
+    return error{errc::bad_input, concat({"parameter \"", name, "\": ", reason})};
+  };
+  const auto& known = route.parameters;
+  for (const auto& [name, value] : request.parameters) {
+    const auto parameter = std::ranges::find(known, name, &http_parameter::name);
+    if (parameter == known.end()) {
+      if (route.method == "GET") continue;  // monitors append parameters to get past caches
+      const auto names = join(known, ", ", [](const auto& each) { return each.name; });
+      return reject(name, "it is not known; there are " + (names.empty() ? "none" : names));
+    }
+    const auto& choices = parameter->choices;
+    if (!choices.empty() && std::ranges::find(choices, value) == choices.end()) {
+      return reject(name, "expected one of " + join(choices, ", "));
+    }
+  }
+  for (const auto& parameter : known) {
+    if (parameter.required && !request.parameter(parameter.name)) {
+      return reject(parameter.name, "it is missing. " + parameter.description);
+    }
+  }
+  return {};
+}
+
+}  // namespace troupe::http

@@ -1,0 +1,55 @@
+#pragma once
+
+#include <troupe/interface.hpp>
+#include <troupe/options.hpp>
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+
+#include "runtime/http/access_log.hpp"
+#include "runtime/http/access_policy.hpp"
+#include "runtime/http/connection_table.hpp"
+#include "runtime/http/http_metrics.hpp"
+#include "runtime/http/request_slots.hpp"
+#include "runtime/http/route_table.hpp"
+
+namespace troupe::http {
+
+/// Executes what a `server_state` decides: with sockets and threads in a node, without them in tests.
+/// It reports the results to the `server_state` later, never during one of these calls.
+class server_io : public interface {
+ public:
+  /// Asks for the next bytes, unless that has been done. Leads to `received` or `input_ended`.
+  virtual void receive(connection_id id) = 0;
+  /// Sends the bytes after all earlier ones. Leads to `sent` once nothing is left, or to `broken`.
+  virtual void send(connection_id id, std::string bytes) = 0;
+  /// Tells the client that no more bytes will come.
+  virtual void end_output(connection_id id) = 0;
+  /// Nothing is reported of the connection afterwards, except for the response of a handler.
+  virtual void close(connection_id id) = 0;
+  /// Runs the handler of the route. Leads to `responded`.
+  virtual void execute(connection_id id, const route_ptr& route, http_request request) = 0;
+};
+
+enum class server_phase : std::uint8_t {
+  serving,
+  draining,  // New work is rejected. Health, metrics and operators are still served.
+  stopping   // No further request is read.
+};
+
+/// What all connections of a server share.
+struct server_context {
+  server_io& io;
+  const route_table& routes;
+  http_metrics& metrics;
+  access_log log;
+  std::function<void(request_id&, trace_id&)> assign_ids;  // generates those that are missing
+  http_section settings;
+  access_policy access;
+  std::map<http_executor, request_slots> slots = {};
+  server_phase phase = server_phase::serving;
+};
+
+}  // namespace troupe::http

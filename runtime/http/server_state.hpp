@@ -1,0 +1,58 @@
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "runtime/http/connection.hpp"
+
+namespace troupe::http {
+
+/// All decisions of the HTTP server: it passes each event to its `connection`, and keeps the limits
+/// that connections share. It has no socket, thread or clock, so tests play it in virtual time.
+/// Events of a connection that it has closed are ignored.
+class server_state {
+ public:
+  explicit server_state(server_context context);
+
+  /// The new limits hold for what happens from now on.
+  void configure(const http_section& settings, token_set tokens);
+
+  void accepted(connection_id id, const std::string& address, time_point now);
+  void received(connection_id id, std::string_view bytes, time_point now);
+  void input_ended(connection_id id, time_point now);
+  void sent(connection_id id, time_point now);
+  void broken(connection_id id, time_point now);
+  void responded(connection_id id, http_response response, time_point now);
+  /// See `http_responder::expire_at`.
+  void expire_at(connection_id id, time_point deadline);
+  /// Enforces the time limit of one connection. Returns false if none is overdue. Thousands may be at the
+  /// same moment, so the caller serves others between its calls.
+  bool expire_next(time_point now);
+
+  // The three steps of a stop.
+
+  /// Rejects new work.
+  void drain();
+  /// Ends all connections, except that those at a handler first wait for its response.
+  void stop(time_point now);
+  /// Responds in place of the handlers that have not done so.
+  void abandon_handlers(time_point now);
+
+  [[nodiscard]] std::size_t connections() const noexcept { return connections_.size(); }
+  /// The requests at the handlers of `http_executor::work`.
+  [[nodiscard]] std::size_t open_work() { return context_.slots[http_executor::work].used(); }
+
+ private:
+  template <class Event>
+  void apply(connection_id id, Event event);
+  template <class Condition, class Event>
+  void apply_where(Condition condition, Event event);
+  void limit_bytes(std::optional<connection_id> spared, time_point now);
+
+  server_context context_;
+  std::map<connection_id, connection> connections_;
+  connection_table table_;
+};
+
+}  // namespace troupe::http

@@ -1,0 +1,165 @@
+#pragma once
+
+#include <troupe/error.hpp>
+#include <troupe/ids.hpp>
+#include <troupe/interface.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+// The types with which a program adds paths to the HTTP server of its node. docs/http.md explains
+// what the server does before and after a handler.
+//
+//   node.add_route({.path = "/v1/stock",
+//                   .name = "stock",
+//                   .description = "How many items are in stock.",
+//                   .handler = [](troupe::http_request, troupe::http_responder respond) {
+//                     respond({.body = R"({"tea": 7})"});
+//                   }});
+
+namespace troupe {
+
+/// Names with their values, in the order in which they are sent.
+using http_fields = std::vector<std::pair<std::string, std::string>>;
+
+/// A complete request of a client that may use the route.
+struct http_request {
+  std::string method = {};
+  std::string path = {};
+  http_fields parameters = {};  // of the query string, decoded
+  http_fields headers = {};
+  std::string body = {};
+  request_id id = {};         // from the header X-Request-Id, or else assigned by the node
+  trace_id trace = {};        // from the header traceparent, or else assigned by the node
+  client_id client = {};      // stands for the client's address, or for `http.client_header`
+  time_point received = {};   // when its last byte arrived, by std::chrono::steady_clock
+  std::stop_token stop = {};  // signals that nobody waits for the response any more
+
+  /// Return the first value with this name, which refers to the request. The case of a header's
+  /// name does not matter.
+  [[nodiscard]] std::optional<std::string_view> header(std::string_view name) const;
+  [[nodiscard]] std::optional<std::string_view> parameter(std::string_view name) const;
+};
+
+struct http_response {
+  int status = 200;  // 200 to 599
+  std::string content_type = "application/json";
+  std::string body = {};
+  http_fields headers = {};  // in addition to those of the server
+  duration retry_after{0};   // sent with status 429 and 503, rounded up to at least one second
+};
+
+/// Returns the HTTP status that tells a client how to react to this error.
+[[nodiscard]] int http_status_of(errc code) noexcept;
+
+/// Returns the response to a request that failed: `{"error":{"code":"bad_input","what":"..."}}`.
+[[nodiscard]] http_response error_response(const error& error);
+
+namespace detail {
+
+/// The server's side of an `http_responder`.
+class http_exchange : public interface {
+ public:
+  virtual void respond(http_response response) = 0;
+  virtual void resume(std::function<void()> work) = 0;
+  virtual void expire_at(time_point deadline) = 0;
+};
+
+}  // namespace detail
+
+/// Sends the response to one request, now or later. Only the first response counts. If the last copy
+/// is destroyed without one, the client gets status 500. Thread-safe, never blocks, and may outlive
+/// the node.
+class http_responder {
+ public:
+  explicit http_responder(std::shared_ptr<detail::http_exchange> exchange)
+      : exchange_(std::move(exchange)) {}
+
+  void operator()(http_response response) const { exchange_->respond(std::move(response)); }
+
+  /// Runs `work` on a thread of the route, ahead of requests that have not begun. Use it in callbacks
+  /// of actors for what takes long, such as writing a large response. If `work` throws, the client
+  /// gets status 500. It is not run if the server has stopped.
+  void resume(std::function<void()> work) const { exchange_->resume(std::move(work)); }
+
+  /// The client gets status 504 if there is no response by this time. It replaces the `max_time` of
+  /// the route, for requests that bring a deadline of their own.
+  void expire_at(time_point deadline) const { exchange_->expire_at(deadline); }
+
+ private:
+  std::shared_ptr<detail::http_exchange> exchange_;
+};
+
+/// Who may use a route. The last three are the roles of tokens, and each includes those above it.
+enum class http_access : std::uint8_t {
+  anybody,    // The route needs no token.
+  local,      // It needs none if the node listens on loopback, and otherwise that of a viewer.
+  viewer,     // It reads the state of the node, or does work for the caller.
+  operator_,  // It changes how the node behaves.
+  admin       // It reveals what other clients have sent.
+};
+
+[[nodiscard]] std::string_view to_string(http_access access) noexcept;
+
+/// The threads on which a handler runs. Each executor has a queue and limits of its own, so the
+/// requests of one never wait for those of another.
+enum class http_executor : std::uint8_t {
+  event_loop,  // the thread that serves all connections: the handler must return in microseconds
+  metrics,     // one thread that is reserved for /metrics
+  status,      // two threads for what operators read
+  control,     // two threads for what operators order
+  work         // `http.threads` threads; a node that drains rejects new requests for them
+};
+
+/// A parameter of the query string. The server rejects a request if one that is required is missing,
+/// or if a value is none of the choices. The handler checks everything else.
+struct http_parameter {
+  std::string name;
+  std::string description;
+  std::string type = "string";            // in JSON Schema: string, integer, number or boolean
+  std::vector<std::string> choices = {};  // if it is empty, every value is allowed
+  bool required = false;
+  std::string example = {};
+};
+
+/// One form of a body, for the OpenAPI document.
+struct http_content {
+  std::string type = "application/json";
+  std::string schema = {};  // a key of `http_route::schemas`; empty if the body is not described
+};
+
+/// If a handler throws, the client gets status 500 and the log gets the reason. A handler should not
+/// wait for anything: it passes the responder on to whoever will have the result.
+using http_handler = std::function<void(http_request, http_responder)>;
+
+/// One row of the table from which a node serves requests and writes its OpenAPI document.
+struct http_route {
+  std::string method = "GET";  // GET, POST, PUT, PATCH or DELETE; a GET route also answers HEAD
+  std::string path;            // is matched exactly
+  std::string name;            // the label `endpoint` of its metrics; routes may share one
+  std::string description;
+  http_access access = http_access::operator_;
+  http_executor executor = http_executor::work;
+  // Unless the method is GET, a request with any other parameter is rejected.
+  std::vector<http_parameter> parameters = {};
+  std::vector<http_content> request_body = {};  // if it is empty, a request with a body is rejected
+  std::vector<http_content> response_body = {http_content{}};
+  std::map<std::string, std::string> schemas = {};  // JSON Schemas as text, by name
+  duration max_time = std::chrono::minutes(1);      // after that the client gets status 504
+  http_handler handler;
+  // Is called when the server has no capacity for a request and the handler never sees it, so that
+  // it can count against an objective. That includes requests that end while they wait for a
+  // thread. It must be thread-safe, and must neither block nor throw. May be empty.
+  std::function<void()> on_overload = {};
+};
+
+}  // namespace troupe

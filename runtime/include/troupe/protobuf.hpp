@@ -1,0 +1,68 @@
+#pragma once
+
+#include <troupe/http.hpp>
+#include <troupe/service.hpp>
+
+#include <chrono>
+#include <map>
+#include <memory>
+#include <string>
+
+// Offers services whose requests and responses are Protobuf messages over HTTP. A program that
+// includes this header links the target troupe::protobuf.
+
+namespace google::protobuf {
+class Descriptor;
+class Message;
+}  // namespace google::protobuf
+
+namespace troupe {
+
+/// Describes the JSON form of a message and of all messages in it, for `http_route::schemas`. The keys
+/// are their full names.
+[[nodiscard]] std::map<std::string, std::string> json_schemas_of(
+    const google::protobuf::Descriptor& type);
+
+namespace detail {
+
+/// A service whose types are known only at run time.
+struct protobuf_service {
+  std::shared_ptr<service_client> client;
+  const google::protobuf::Message* request_prototype = nullptr;
+  const google::protobuf::Descriptor* response_type = nullptr;
+  any_value (*take_request)(google::protobuf::Message&) = nullptr;
+  const google::protobuf::Message& (*view_response)(const any_value&) = nullptr;
+};
+
+[[nodiscard]] http_route protobuf_route(const std::string& name, protobuf_service target,
+                                        duration max_time);
+
+}  // namespace detail
+
+/// Returns the route `POST /v1/services/<name>`, which calls the service:
+///
+///   auto prices = node.add<pricing>("pricing");
+///   node.add_route(troupe::service_route("pricing", prices, 50ms));
+///
+/// The body is the request as `application/json` or `application/x-protobuf`, and the response has the
+/// same form. A call may take `max_time`, or less if the client sends the parameter `deadline_ms`. The
+/// route needs the token of an operator; change its `access` to let others call it.
+template <class Request, class Response>
+[[nodiscard]] http_route service_route(const std::string& name,
+                                       const service<Request, Response>& target,
+                                       duration max_time) {
+  using google::protobuf::Message;
+  return detail::protobuf_route(
+      name,
+      {.client = target.client(),
+       .request_prototype = &Request::default_instance(),
+       .response_type = Response::descriptor(),
+       .take_request =
+           [](Message& request) { return detail::to_any(static_cast<Request&&>(request)); },
+       .view_response = [](const detail::any_value& response) -> const Message& {
+         return *static_cast<const Response*>(response.get());
+       }},
+      max_time);
+}
+
+}  // namespace troupe

@@ -1,0 +1,23 @@
+// Requests to the node. The token is kept only for as long as this tab exists.
+import { byId } from './dom.js';
+
+export function useToken(token) {
+  sessionStorage.setItem('token', token.trim());
+  byId('sign-in').hidden = true;
+}
+
+/** Returns the response if it is a success. Otherwise throws an error with the node's explanation and its `status`. */
+export async function request(path, { timeoutMs = 5000, headers = {}, ...options } = {}) {
+  const token = sessionStorage.getItem('token');
+  if (token) headers = { ...headers, Authorization: `Bearer ${token}` };
+  const response = await fetch(path, { ...options, headers, signal: AbortSignal.timeout(timeoutMs) })
+    .catch(cause => { throw new Error('the node does not answer', { cause }); });
+  if (response.ok) return response;
+  if (response.status === 401 || response.status === 403) byId('sign-in').hidden = false;
+  // A proxy in front of the node may answer in another format.
+  const isJson = response.headers.get('Content-Type') === 'application/json';
+  const reason = isJson && (await response.json()).error?.what;
+  throw Object.assign(new Error(reason || `the response has status ${response.status}`), { status: response.status });
+}
+
+export const requestJson = async (path, options) => (await request(path, options)).json();

@@ -1,0 +1,10 @@
+# Tries the program `troupe` with what its operators use: signals, TLS, Chromium, Prometheus, systemd's checks, logrotate,
+# man and an OpenAPI validator. The tests run in the build folder, where their npm packages are.
+add_test(NAME operations.npm_packages
+  COMMAND sh ${PROJECT_SOURCE_DIR}/tests/integration/exports/install.sh ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_BINARY_DIR})
+set_tests_properties(operations.npm_packages PROPERTIES FIXTURES_SETUP operations_packages LABELS integration)
+foreach(subject openapi signals tools page)
+  add_test(NAME operations.${subject} COMMAND node ${CMAKE_CURRENT_SOURCE_DIR}/${subject}_test.mjs)
+  set_tests_properties(operations.${subject} PROPERTIES FIXTURES_REQUIRED operations_packages LABELS integration
+    ENVIRONMENT TROUPE_PROGRAM=$<TARGET_FILE:troupe> TIMEOUT 300 SKIP_RETURN_CODE 77)
+endforeach()

@@ -1,0 +1,142 @@
+// The node's page in Chromium. The screenshots in docs/images are those that this test leaves in its working directory.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import fs from 'node:fs';
+import http from 'node:http';
+import path from 'node:path';
+import test from 'node:test';
+import { capture, eventually, importPackage, program, readText, run, source, startNode } from './running_node.mjs';
+
+const { default: { chromium } } = await importPackage('playwright-core');
+const { default: axe } = await importPackage('axe-core');
+
+const executablePath = process.env.PATH.split(':').map(folder => path.join(folder, 'chromium')).find(fs.existsSync);
+if (!executablePath) {
+  console.log('skipped: there is no chromium in PATH');
+  process.exit(77);
+}
+
+async function newPage(context, options = {}, hostRules = '') {
+  const browser = await chromium.launch(
+    { executablePath, args: ['--no-proxy-server', `--host-resolver-rules=${hostRules} MAP * ~NOTFOUND, EXCLUDE 127.0.0.1`] });
+  const page = await browser.newPage({ viewport: { width: 1200, height: 800 }, ...options });
+  const errors = [];
+  page.on('pageerror', error => errors.push(error.message));
+  page.on('console', message => /Content Security Policy/.test(message.text()) && errors.push(message.text()));
+  page.on('dialog', dialog => dialog.accept());
+  context.after(async () => {
+    await browser.close();
+    assert.deepEqual(errors, []);
+  });
+  return page;
+}
+
+/** Checks the rules of axe for screen readers, keyboards and contrast in both themes, and that the page fits its window. */
+async function assertAccessible(page) {
+  await page.evaluate(axe.source);
+  for (const colorScheme of ['light', 'dark']) {
+    await page.emulateMedia({ colorScheme });
+    const { violations } = await page.evaluate(() => window.axe.run());
+    assert.deepEqual(violations.map(({ id, nodes }) => `${id}: ${nodes[0].html}`), []);
+  }
+  assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
+}
+
+test('`troupe open` leads to the live status, where a keyboard can switch a breaker', async context => {
+  const node = await startNode(context);
+  const page = await newPage(context);
+  run(program, ['open', node.url], { env: { ...node.env, BROWSER: 'true' } });
+  await page.goto(`file://${node.tokenFile}.html`, { waitUntil: 'commit' });
+  await page.waitForURL(`${node.url}/#status`);
+  await eventually(async () => {
+    await node.discover('&use_cache=false');
+    return (await page.locator('.chart path').last().getAttribute('d')).split('L').length > 6;
+  });
+  assert.match(await page.locator('#tiles').innerText(), /Requests per second\s+[1-9][^]*99th percentile\s+[\d.]+ m?s/);
+
+  await page.locator('summary', { hasText: 'grammar' }).press('Enter');
+  await page.getByLabel('Open classifier').press('Enter');
+  await eventually(async () => await node.discover('&use_cache=false') && page.getByText('it is forced_open').isVisible());
+  assert.equal(await page.locator(':focus').getAttribute('aria-label'), 'Open classifier', 'an update keeps the focus');
+  assert.equal(await page.locator('details[open] > summary', { hasText: 'grammar' }).count(), 1, 'and open branches');
+  await page.screenshot({ path: 'status.png', fullPage: true });
+  await assertAccessible(page);
+
+  await page.setViewportSize({ width: 375, height: 760 });
+  await assertAccessible(page);
+  await page.evaluate(() => scrollTo(0, 0));
+  await page.screenshot({ path: 'phone.png' });
+
+  node.child.kill('SIGKILL');
+  await page.getByText('The status is not up to date: the node does not answer.').waitFor();
+});
+
+test('a dropped capture is shown with types, fields, order and exports, without a token', async context => {
+  const node = await startNode(context);
+  const page = await newPage(context, { colorScheme: 'dark' });
+  await page.goto(node.url);
+  const dataTransfer = await page.evaluateHandle(bytes => {
+    const transfer = new DataTransfer();
+    transfer.items.add(new File([new Uint8Array(bytes)], 'modbus_poll.pcap'));
+    return transfer;
+  }, [...capture]);
+  await page.dispatchEvent('main', 'drop', { dataTransfer });
+  await page.getByText(/^Modbus, /).waitFor();
+  const types = page.locator('button[aria-pressed]');
+  await types.last().press('Space');
+  await page.getByText(`Samples of ${await types.last().innerText()}`).waitFor();
+  const bytes = (await page.locator('.hex').first().locator('.field').allInnerTexts()).join('');
+  assert.ok(bytes.length >= 24 && capture.includes(Buffer.from(bytes, 'hex')), 'the bytes are those of the capture');
+  assert.ok(await page.locator('.graph rect').count() >= await types.count());
+  await page.screenshot({ path: 'discover.png', fullPage: true });
+
+  const [download] = await Promise.all([page.waitForEvent('download'), page.getByLabel('for Wireshark').click()]);
+  assert.equal(download.suggestedFilename(), 'tcp_502.lua');
+  assert.match(readText(await download.path()), /Proto\(/);
+  await page.setViewportSize({ width: 375, height: 760 });
+  await assertAccessible(page);
+
+  for (const name of fs.readdirSync(source('tests/captures')).filter(file => file.endsWith('.pcap'))) {
+    await page.locator('#capture').setInputFiles(source(`tests/captures/${name}`));
+    await page.getByText(`${name} has `).waitFor();
+    await page.locator('.hex .field').first().waitFor();
+  }
+  await page.locator('#capture').setInputFiles({ name: '<b>notes', mimeType: 'text/plain', buffer: Buffer.from('no capture') });
+  await page.getByText('<b>notes was not analysed: ').waitFor();
+});
+
+test('the page asks for a token where it needs one, and says what the token may not do', async context => {
+  const node = await startNode(context, 'http: {trust_loopback: false}');
+  const token = node.troupe('token', 'viewer', 'anna');
+  await node.reload();
+  const page = await newPage(context);
+  await page.goto(node.url);
+  await page.getByLabel('Token').fill(token);
+  await page.keyboard.press('Enter');
+  await page.getByLabel('Reset grammar').click();
+  await page.getByText('needs the role operator').waitFor();
+});
+
+test('a page of a foreign origin can neither read nor change anything', async context => {
+  const node = await startNode(context);
+  const site = http.createServer((request, response) => response.setHeader('Content-Type', 'text/html').end('<body>')).listen(0, '127.0.0.1');
+  await once(site, 'listening');
+  context.after(() => site.close());
+  const page = await newPage(context, {}, 'MAP foreign.test 127.0.0.1,');
+  const attack = async ([base, stage]) => {
+    await fetch(`${base}/v1/breakers/order?dependency=${stage}&order=force_open`, { method: 'POST', mode: 'no-cors' }).catch(String);
+    const paths = ['/metrics', '/health', '/health/live', '/v1/tree', '/v1/cache/entries'];
+    const results = await Promise.allSettled(paths.map(target => fetch(base + target)));
+    return paths.filter((target, index) => results[index].value?.ok);
+  };
+  await page.goto(`http://foreign.test:${site.address().port}/`);
+  const readAcrossOrigins = await page.evaluate(attack, [node.url, 'grammar']);
+  // After DNS rebinding, the foreign name leads to the node, and the browser takes both for the same origin.
+  await page.goto(`http://foreign.test:${node.port}/`);
+  const readAfterRebinding = await page.evaluate(attack, ['', 'parser']);
+
+  const switched = JSON.parse((await node.call('/v1/breakers')).text).breakers
+    .filter(breaker => breaker.state !== 'closed').map(breaker => breaker.dependency);
+  assert.deepEqual({ switched, readAcrossOrigins, readAfterRebinding }, { switched: [], readAcrossOrigins: [], readAfterRebinding: [] });
+  assert.match((await node.call('/metrics')).text, /endpoint="order_breaker",status="403"} 2/, 'both orders have reached the node');
+});

@@ -1,0 +1,122 @@
+// Hosts, origins and tokens.
+
+#include <gtest/gtest.h>
+
+#include "runtime/http/http_rules.hpp"
+#include "tests/runtime/http/simulated_server.hpp"
+#include "tests/support/contains.hpp"
+#include "tests/support/token_file.hpp"
+
+namespace troupe::http {
+namespace {
+
+class http_access_rules : public testing::Test, public simulated_server {
+ protected:
+  int status_for_host(const std::string& host, const std::string& path = "/live") {
+    return call("GET " + path + " HTTP/1.1\r\nHost: " + host + "\r\n\r\n").status;
+  }
+  int status_for_token(const std::string& line, const std::string& credentials) {
+    return call(head(line, "Authorization: " + credentials + "\r\n")).status;
+  }
+};
+
+TEST_F(http_access_rules, only_addresses_localhost_and_configured_names_are_hosts) {
+  for (const auto* host : {"127.0.0.1:8080", "[::1]:80", "192.0.2.1", "LocalHost:1"})
+    EXPECT_EQ(status_for_host(host), 200) << host;
+  for (const auto* host : {"node.test", "localhost.node.test", "127.0.0.1.node.test", "", "["})
+    EXPECT_EQ(status_for_host(host), 403) << host;
+  settings.allowed_hosts = "other.test, node.test";
+  configure();
+  EXPECT_EQ(status_for_host("Node.test:8080"), 200);
+  EXPECT_EQ(status_for_host("a.node.test"), 403);
+  settings.allowed_hosts = "*";
+  configure();
+  EXPECT_EQ(status_for_host("a.node.test"), 200);
+  EXPECT_EQ(status_for_host("a.node.test", "/metrics"), 401) << "a name is never local";
+}
+
+TEST_F(http_access_rules, only_the_own_origin_may_send_requests) {
+  const auto status = [this](const std::string& origin) {
+    return call(work("", "Origin: " + origin + "\r\n")).status;
+  };
+  EXPECT_EQ(status("http://localhost"), 200);
+  EXPECT_EQ(status("https://localhost"), 200);
+  EXPECT_EQ(
+      call(head("GET /live", "Sec-Fetch-Site: cross-site\r\nSec-Fetch-Dest: document\r\n")).status,
+      200);
+  EXPECT_EQ(
+      call(head("GET /live", "Sec-Fetch-Site: cross-site\r\nSec-Fetch-Dest: image\r\n")).status,
+      403);
+  EXPECT_EQ(
+      call(head("GET /live", "Sec-Fetch-Site: same-site\r\nSec-Fetch-Dest: iframe\r\n")).status,
+      403);
+  for (const auto* origin : {"null", "http://localhost:3000", "http://localhost.test", ""})
+    EXPECT_EQ(status(origin), 403) << origin;
+}
+
+TEST_F(http_access_rules, an_order_needs_the_role_of_an_operator_also_on_loopback) {
+  EXPECT_EQ(call(head("POST /order")).header("WWW-Authenticate"), "Bearer");
+  EXPECT_EQ(status_for_token("POST /order", "Bearer viewer"), 403);
+  EXPECT_EQ(status_for_token("POST /order", "bearer operator"), 200);
+  EXPECT_EQ(status_for_token("POST /order", "Bearer admin"), 200);
+  for (const auto* wrong :
+       {"", "Bearer", "Bearer admi", "Bearer admins", "Digest admin", "admin"}) {
+    EXPECT_EQ(status_for_token("POST /order", wrong), 401) << wrong;
+  }
+  state.configure(settings, {});
+  EXPECT_TRUE(contains(call(head("POST /order")).body, "set http.token_file"));
+}
+
+TEST_F(http_access_rules, local_paths_need_a_token_behind_a_proxy_beyond_loopback_or_on_request) {
+  EXPECT_EQ(call(head("GET /metrics")).status, 200);
+  EXPECT_EQ(call(head("GET /metrics", "X-Forwarded-For: 192.0.2.1\r\n")).status, 401);
+  EXPECT_EQ(call(head("GET /metrics", "Forwarded: for=192.0.2.1\r\n")).status, 401);
+  for (const bool is_public : {true, false}) {
+    settings.address = is_public ? "0.0.0.0" : "127.0.0.1";
+    settings.trust_loopback = is_public;
+    configure();
+    EXPECT_EQ(call(head("GET /metrics")).status, 401);
+    EXPECT_EQ(call(head("GET /none")).status, 401);
+    EXPECT_EQ(status_for_token("GET /metrics", "Bearer viewer"), 200);
+    EXPECT_EQ(call(head("GET /live")).status, 200);
+  }
+}
+
+TEST(http_tokens, the_first_token_is_written_once_and_only_its_owner_can_read_it) {
+  const test::token_file existing;
+  const auto file = existing.folder + "/new/token";
+  EXPECT_TRUE(*create_token_file(file));
+  const auto token = *read_token(file, "");
+  EXPECT_FALSE(*create_token_file(file));
+  EXPECT_EQ(std::filesystem::status(file).permissions(), std::filesystem::perms(0600));
+  EXPECT_EQ(std::filesystem::hard_link_count(file), 1U);
+  EXPECT_EQ(token.size(), 64U);
+  EXPECT_EQ(load_tokens(file)->find("Bearer " + token)->role, http_access::admin);
+  EXPECT_TRUE(
+      contains(create_token_file("/proc/token").error().text, "/proc/token cannot be written"));
+}
+
+TEST(http_tokens, of_a_further_token_only_the_hash_is_stored) {
+  const test::token_file file;
+  std::ofstream(hashes_file_of(file.path)) << "# a comment without a line end";
+  const token_owner owner{http_access::operator_, "Anna Lind"};
+  const auto token = *issue_token(file.path, owner);
+  EXPECT_FALSE(contains(*read_small_file(hashes_file_of(file.path), ""), token));
+  EXPECT_EQ(*load_tokens(file.path)->find("Bearer " + token), owner);
+  EXPECT_EQ(load_tokens(file.path)->find("Bearer " + sha256_hex(token)), nullptr);
+  EXPECT_FALSE(issue_token(file.path, {http_access::viewer, "x\nadmin"}));
+}
+
+TEST(http_tokens, an_invalid_line_of_hashes_is_named_but_not_repeated) {
+  const auto hash = sha256_hex("abc");
+  EXPECT_TRUE(hash.starts_with("ba7816bf8f01cfea"));  // FIPS 180-2, appendix B.1
+  for (const auto& line : {"root " + hash + " x", "viewer " + hash, "viewer " + hash + "00 x",
+                           "viewer z" + hash + " x"}) {
+    const auto text = token_set().add_hashes("\r\n" + line, "hashes").text;
+    EXPECT_TRUE(text.starts_with("hashes:2: ")) << line;
+    EXPECT_FALSE(contains(text, hash));
+  }
+}
+
+}  // namespace
+}  // namespace troupe::http

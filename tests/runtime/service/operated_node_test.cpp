@@ -1,0 +1,194 @@
+// Routes, health checks and reloads, through the public interface.
+
+#include <gtest/gtest.h>
+
+#include <future>
+#include <thread>
+#include <troupe/node.hpp>
+#include <troupe/protobuf.hpp>
+
+#include "messages/discovery.pb.h"
+#include "tests/runtime/http/raw_client.hpp"
+#include "tests/support/contains.hpp"
+#include "tests/support/token_file.hpp"
+
+namespace troupe::test {
+namespace {
+
+using namespace std::chrono_literals;
+using texts = std::vector<std::string>;
+
+struct doubler {
+  result<wire::Ngram> operator()(const wire::KnownValue& request) const {
+    if (request.hex().empty()) return error{errc::bad_input, "hex is missing"};
+    wire::Ngram response;
+    response.set_hex(request.hex() + request.hex());
+    return response;
+  }
+};
+
+class operated_node : public testing::Test {
+ protected:
+  options serving() const {
+    options settings;
+    settings.log.file = token_.folder + "/log";
+    settings.node.drain_time = 1min;
+    settings.http.enabled = true;
+    settings.http.port = 0;
+    settings.http.token_file = token_.path;
+    return settings;
+  }
+  http::raw_response get(const std::string& path) {
+    return http::send_request(node_.http_port(), "GET", path, token_.header);
+  }
+  http::raw_response call(const std::string& type, const std::string& body,
+                          const std::string& query = "") {
+    return http::send_request(node_.http_port(), "POST", "/v1/services/doubler" + query,
+                              token_.header + "Content-Type: " + type + "\r\n", body);
+  }
+
+  token_file token_;
+  node node_{serving()};
+};
+
+TEST_F(operated_node, a_protobuf_service_is_called_with_json_or_binary_and_is_described) {
+  const auto route = service_route("doubler", node_.add<doubler>("doubler"), 20s);
+  node_.add_route(route);
+  EXPECT_THROW(node_.add_route(route), std::invalid_argument);
+  EXPECT_EQ(call("application/json; charset=utf-8", R"({"hex": "ab"})").body, R"({"hex":"abab"})");
+  EXPECT_EQ(call("application/x-protobuf", "\n\1x", "?deadline_ms=10000").body, "\n\2xx");
+  EXPECT_TRUE(contains(call("application/json", "{}").body, "hex is missing"));
+  EXPECT_TRUE(
+      contains(call("application/json", R"({"hax": 1})").body, "is no troupe.wire.KnownValue"));
+  EXPECT_EQ(call("application/x-protobuf", "\n\7x").status, 400);
+  EXPECT_EQ(call("application/x-protobuf", "\n\1x", "?deadline_ms=0").status, 400);
+  EXPECT_EQ(call("text/plain", "").status, 415);
+  EXPECT_EQ(http::send_request(node_.http_port(), "POST", route.path).status, 401);
+  EXPECT_TRUE(contains(get("/openapi.json").body,
+                       R"("troupe.wire.Ngram":{"properties":{"hex":{"type":"string"})"));
+  EXPECT_TRUE(contains(get("/none").body, route.path));
+}
+
+TEST_F(operated_node, a_request_that_a_full_service_rejects_counts_as_failed) {
+  static std::promise<void> release;
+  struct waiter {
+    void operator()(int) const { release.get_future().wait(); }
+  };
+  release = {};
+  service_options rules;
+  rules.blocking = true;
+  rules.waiting_limit = 0;
+  const auto busy = node_.add<waiter>("busy", rules);
+  busy.call(1, 1min, [](auto) {});
+  EXPECT_EQ(busy.call(2, 1min).error().code, errc::overloaded);
+  EXPECT_TRUE(contains(node_.metrics_text(), "{outcome=\"failed\",service=\"services/busy\"} 1\n"));
+  release.set_value();
+}
+
+TEST_F(operated_node, health_checks_of_the_program_are_components) {
+  node_.add_health_check("disk", [] { return error{}; });
+  node_.add_health_check("database", [] { return error{errc::unavailable, "no connection"}; });
+  node_.add_health_check("queue", []() -> error { throw std::runtime_error("oops"); });
+  const auto body = get("/health").body;
+  EXPECT_TRUE(contains(body, R"({"name":"disk","status":"healthy")")) << body;
+  EXPECT_TRUE(contains(body, R"({"name":"database","status":"unhealthy","why":"no connection"})"));
+  EXPECT_TRUE(contains(body, "its check threw: oops"));
+}
+
+TEST_F(operated_node, health_checks_that_hang_hold_up_neither_metrics_nor_probes_nor_orders) {
+  std::promise<void> release;
+  std::atomic<int> hanging = 0;
+  static_cast<void>(node_.add<doubler>("doubler"));
+  node_.add_health_check("database", [&, released = release.get_future().share()] {
+    ++hanging;
+    released.wait();
+    return error{};
+  });
+  const std::jthread first([this] { get("/health"); });
+  const std::jthread second([this] { get("/health"); });
+  while (hanging < 2) std::this_thread::yield();
+  EXPECT_EQ(get("/metrics").status, 200);
+  EXPECT_EQ(get("/ready").status, 200);
+  const auto* order = "/v1/breakers/order?dependency=services/doubler&order=reset";
+  EXPECT_EQ(http::send_request(node_.http_port(), "POST", order, token_.header).status, 200);
+  release.set_value();
+}
+
+TEST_F(operated_node, a_stop_first_ends_readiness_and_lets_accepted_requests_use_the_services) {
+  const auto service = node_.add<doubler>("doubler");
+  std::promise<http_responder> held;
+  node_.add_route(
+      {.path = "/slow",
+       .name = "slow",
+       .description = "",
+       .handler = [&](auto, const http_responder& respond) { held.set_value(respond); }});
+  auto response = std::async(std::launch::async, [this] { return get("/slow"); });
+  const auto respond = held.get_future().get();
+  const std::jthread stopper([this] { node_.stop(); });
+  while (get("/ready").status == 200) std::this_thread::yield();
+  EXPECT_EQ(get("/livez").status, 200);
+  EXPECT_EQ(node_.reload(serving()).error().code, errc::stopping);
+  respond({.body = service.call({}, 20s).error().text});
+  EXPECT_EQ(response.get().body, "hex is missing");
+}
+
+TEST_F(operated_node, a_reload_says_what_has_changed_and_what_needs_a_restart) {
+  auto settings = serving();
+  EXPECT_EQ(node_.reload(settings)->changed, texts{});
+  settings.log.level = "warn";
+  settings.http.threads = 9;
+  settings.services = {{"doubler", "workers", "2"}};
+  settings.http.certificate_file = "new.pem";
+  std::filesystem::remove(token_.path);
+  const auto report = *node_.reload(settings);
+  EXPECT_EQ(report.changed, (texts{"log.level: info -> warn", "tokens: 1 now valid"}));
+  EXPECT_EQ(report.needs_restart,
+            (texts{"http.threads: 4 -> 9", "http.certificate_file: none -> new.pem",
+                   "services: the section has changed"}));
+  EXPECT_EQ(
+      http::send_request(node_.http_port(), "POST", "/v1/breakers/order", token_.header).status,
+      401);
+  const auto again = *node_.reload(settings);
+  EXPECT_EQ(again.changed, texts{});
+  EXPECT_EQ(again.needs_restart, report.needs_restart);
+}
+
+TEST_F(operated_node, a_reload_with_one_bad_setting_changes_nothing_but_reopens_the_log) {
+  std::vector<options> bad(3, serving());
+  bad[0].log.file = "/proc/log";
+  bad[1].http.token_file = "/no/such/token";
+  bad[2].log.level = "loud";
+  for (auto& settings : bad) {
+    settings.http.trust_loopback = false;
+    settings.objectives.clear();
+    EXPECT_TRUE(std::filesystem::remove(serving().log.file));
+    EXPECT_EQ(node_.reload(settings).error().code, errc::bad_config);
+    EXPECT_TRUE(contains(http::send_request(node_.http_port(), "GET", "/metrics").body,
+                         "\ntroupe_last_reload_successful 0"));
+  }
+  EXPECT_EQ(node_.reload(serving())->changed, texts{});
+  EXPECT_TRUE(contains(node_.metrics_text(), "\ntroupe_last_reload_successful 1"));
+}
+
+TEST_F(operated_node, a_reload_replaces_only_the_monitors_of_objectives_that_differ) {
+  auto settings = serving();
+  const auto incarnation = [this](const std::string& name) {
+    const auto entries = node_.snapshot().entries;
+    const auto found = std::ranges::find(entries, "sla/objective-" + name, &tree_entry::path);
+    return found == entries.end() ? 0 : found->incarnation;
+  };
+  auto& memory = *std::ranges::find(settings.objectives, "memory", &objective::name);
+  memory.threshold = 1;
+  EXPECT_EQ(node_.reload(settings)->changed.size(), 1U);
+  EXPECT_EQ(incarnation("memory"), 2U);
+  memory.name = "resident";
+  EXPECT_EQ(node_.reload(settings)->changed.at(0), "objectives.memory: removed");
+  EXPECT_EQ(incarnation("memory"), 0U);
+  EXPECT_EQ(incarnation("resident"), 1U);
+  EXPECT_EQ(incarnation("restarts"), 1U);
+  EXPECT_FALSE(contains(get("/health").body, "objective memory"));
+  EXPECT_TRUE(contains(node_.metrics_text(), "troupe_objective_state{objective=\"memory\"} Nan"));
+}
+
+}  // namespace
+}  // namespace troupe::test
