@@ -30,7 +30,10 @@ import mutation  # noqa: E402
 FOLDERS = ["runtime/supervision", "runtime/routing", "runtime/node", "runtime/service", "runtime/discovery",
            "actors/base", "actors/resilience", "actors/sla", "actors/discovery/cache", "actors/discovery/coordinator",
            "actors/discovery/breaker"]
-FILES = ["runtime/http/http_rules.cpp", "runtime/http/http_gate.hpp"]
+# The decisions of HTTP.
+FILES = [f"runtime/http/{name}" for name in (
+    "access_log.hpp", "access_policy.cpp", "connection.cpp", "connection_table.cpp", "http_rules.cpp", "request_reader.cpp",
+    "request_slots.hpp", "responses.cpp", "route_table.cpp", "server_state.cpp")]
 INCLUDE = '#include "tests/mutants/active_mutant.hpp"\n#line 1\n'
 TABLE = "docs/scenario_results.md"
 SIMULATIONS = {"scenarios": "the rules in shipped scenarios", "table": f"other results in {TABLE}",
@@ -277,6 +280,7 @@ def main():
     parser.add_argument("--count", type=int, default=1000, help="how many mutants (1000)")
     parser.add_argument("--swarm-seeds", type=int, default=60, help="how many random scenarios and services (60)")
     parser.add_argument("--try", type=int, dest="tried", help="try only the first of them (all)")
+    parser.add_argument("--minutes", type=float, default=float("inf"), help="begin no further mutant after this time")
     parser.add_argument("--finders", default=",".join(FINDERS), help="who tries them (%(default)s)")
     parser.add_argument("--jobs", type=int, default=2, help="how many processes at the same time (2)")
     parser.add_argument("--minimum", type=float, default=0, help="the share that must be found (0)")
@@ -299,17 +303,19 @@ def main():
         say(f"{len(plays)} tests, scenarios and seeds after {time.monotonic() - start:.0f} s")
 
         chosen = {number: place for number, place in chosen.items() if number <= (arguments.tried or number)}
-        results = {number: dict.fromkeys(FINDERS) for number in chosen}
-        tasks = {}
-        for number in chosen:
-            for finder in finders:
-                reaching = [play for play in plays if play.finder == finder and number in play.reached]
-                tasks[pool.submit(find, number, reaching)] = (number, finder)
-        for done, task in enumerate(concurrent.futures.as_completed(tasks), 1):
-            number, finder = tasks[task]
-            results[number][finder] = task.result()
-            if done % 300 == 0:
-                say(f"{done} of {len(tasks)} after {time.monotonic() - start:.0f} s")
+
+        def try_mutant(number):
+            """Mutants are numbered in random order, so those that fit into the time are a fair sample."""
+            if time.monotonic() - start > 60 * arguments.minutes:
+                return None
+            if number % 100 == 0:
+                say(f"mutant {number} after {time.monotonic() - start:.0f} s")
+            return {finder: find(number, [play for play in plays if play.finder == finder and number in play.reached])
+                    for finder in FINDERS}
+
+        results = {number: found for number, found in zip(chosen, pool.map(try_mutant, chosen)) if found}
+        say(f"{len(results)} of {len(chosen)} mutants tried after {time.monotonic() - start:.0f} s")
+        chosen = {number: chosen[number] for number in results}
     reached = {finder: set().union(*(play.reached for play in plays if play.finder == finder)) for finder in FINDERS}
     equivalent = equivalent_mutants(tree)
     return report(work, chosen, results, reached, equivalent, arguments.minimum)
