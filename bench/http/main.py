@@ -8,8 +8,10 @@
 Example: ./dev bench-http slow-clients --seconds 10 --clients 10000
 """
 import argparse
+import contextlib
 import itertools
 import json
+import math
 import resource
 import signal
 import statistics
@@ -58,10 +60,9 @@ def rate(arguments):
                     f"{theirs['p99_ms']:.2f}", ours["failed"], difference, exact)
 
 
-def probe_under_load(bench, seconds):
-    """Four clients ask for discoveries without pause. Returns their goodput, both p99 and the mean of open connections."""
+def probe_under_load(bench, seconds, live, metrics, connections):
+    """Returns the goodput of four clients that ask for discoveries without pause. Appends what the probes see to the lists."""
     load = bench.start_wrk(bench.port, "/v1/discover?use_cache=false&fallback=none", 4, seconds, JSON)
-    live, metrics, connections = [], [], []
     while load.poll() is None:
         began = time.perf_counter()
         assert call(bench.port, "/health/live")[0] == 200
@@ -71,32 +72,45 @@ def probe_under_load(bench, seconds):
             connections.append(bench.metric("troupe_http_connections"))
             metrics.append(time.perf_counter() - began)
         time.sleep(0.04)
-    p99 = [f"{1000 * statistics.quantiles(times, n=100, method='inclusive')[98]:.1f}" for times in (live, metrics)]
-    return wrk_result(load)["rate"], p99, statistics.mean(connections)
+    return wrk_result(load)["rate"]
+
+
+@contextlib.contextmanager
+def paused(*processes):
+    for process in processes:
+        process.send_signal(signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        for process in processes:
+            process.send_signal(signal.SIGCONT)
+
+
+def p99_ms(times):
+    return f"{1000 * statistics.quantiles(times, n=100, method='inclusive')[98]:.1f}"
 
 
 def slow(arguments):
     seconds = arguments.seconds or 60
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     heading("kind", "clients", "open on average", "live p99 ms", "metrics p99 ms", "goodput", "without them", "ratio", "KiB each")
-
-    def goodput_alone():
-        with Bench() as bench:
-            return probe_under_load(bench, min(seconds, 15))[0]
-
-    # The speed of a machine drifts, so each row is compared with the runs before and after it.
-    baselines = [goodput_alone()]
     for count, kind in itertools.product(arguments.clients, arguments.kinds):
-        with Bench() as bench:
+        with Bench() as bench, Bench() as undisturbed:
             memory = bench.metric("process_resident_memory_bytes")
-            clients = bench.start(sys.executable, "-B", slow_clients.__file__, bench.port, kind, count, seconds)
+            clients = bench.start(sys.executable, "-B", slow_clients.__file__, bench.port, kind, count, 2 * seconds)
             assert clients.stdout.readline()
             memory = bench.metric("process_resident_memory_bytes") - memory
-            goodput, p99, connections = probe_under_load(bench, seconds)
+            live, metrics, connections, rounds = [], [], [], []
+            # The speed of a shared machine drifts by 20 % within a minute, so a node without slow clients takes turns.
+            # What the paused processes miss meanwhile, they make up for in their own turn.
+            for _ in range(math.ceil(seconds / 4)):
+                goodput = probe_under_load(bench, 4, live, metrics, connections)
+                with paused(bench.node, clients):
+                    rounds.append((goodput, probe_under_load(undisturbed, 1, [], [], [])))
             assert clients.poll() is None
-        baselines.append(goodput_alone())
-        alone = statistics.mean(baselines[-2:])
-        row(kind, f"{count:,}", f"{connections:,.0f}", *p99, f"{goodput:.0f}/s", f"{alone:.0f}/s", f"{goodput / alone:.0%}",
+        goodput, alone = map(statistics.mean, zip(*rounds))
+        row(kind, f"{count:,}", f"{statistics.mean(connections):,.0f}", p99_ms(live), p99_ms(metrics),
+            f"{goodput:.0f}/s", f"{alone:.0f}/s", f"{goodput / alone:.0%}",
             f"{memory / count / 1024:.1f}")
 
 

@@ -47,7 +47,10 @@ running_tree::running_tree(const node_section& settings, logger log)
     : stop_time_(settings.stop_time),
       log_(std::move(log)),
       lifecycle_(std::make_shared<node_lifecycle>()),
-      world_(std::make_unique<actor_world>(settings)) {}
+      world_(std::make_unique<actor_world>(settings)) {
+  // Creating the actor system has used it as well. `start` may never be called, if a port is in use.
+  const foreign_thread_guard guard;
+}
 
 void running_tree::start(supervision::supervisor_plan plan,
                          supervision::tree_environment environment) {

@@ -1,4 +1,5 @@
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <filesystem>
@@ -32,6 +33,10 @@ double cpu_seconds() {
 }
 
 double open_files() {
+  // From Linux 6.2 on, the size of the folder is their number. Listing 10,000 delays a scrape by 40 ms.
+  struct stat folder {};
+  if (stat("/proc/self/fd", &folder) == 0 && folder.st_size > 0)
+    return static_cast<double>(folder.st_size);
   std::error_code error_code;
   const std::filesystem::directory_iterator entries("/proc/self/fd", error_code);
   if (error_code) return 0;

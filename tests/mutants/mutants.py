@@ -100,11 +100,11 @@ def ranked(seed, file, changes):
         yield hashlib.sha256(f"{text} {seen[text]}".encode()).digest(), file, change
 
 
-def choose(work, seed, count):
+def choose(work, seed, count, only):
     """Draws `count` mutants that do not overlap. Returns the texts of all files and the mutants by number."""
     files = [file for folder in FOLDERS for file in run(["git", "-C", str(work), "ls-files", folder]).stdout.split()
              if file.endswith((".cpp", ".hpp")) and "/wire/" not in file]  # conversions only
-    texts = {file: original(work, file) for file in files + FILES}
+    texts = {file: original(work, file) for file in files + FILES if file.startswith(only)}
     places = [place for file, text in texts.items() for place in ranked(seed, file, mutation.changes_of(text))]
     places.sort(key=lambda place: place[0])
     chosen = {}
@@ -132,7 +132,7 @@ def write(work, texts, chosen, previous):
                 os.utime(path, ns=(old_time, old_time))
 
 
-def build(work, jobs, texts, chosen, previous, with_tests):
+def build(work, jobs, texts, chosen, previous, finders, only):
     """Builds the copy. Takes back the mutants that do not compile."""
     folder = work / "build" / "release"
     if not (folder / "build.ninja").exists():
@@ -142,8 +142,10 @@ def build(work, jobs, texts, chosen, previous, with_tests):
             sys.exit(f"mutants: {process.stdout}{process.stderr}")
     # What can notice a mutant. The other tests do not execute the code of these folders.
     known = re.findall(r"^(\S+/all):", run(["ninja", "-C", str(folder), "-t", "targets", "all"]).stdout, re.MULTILINE)
-    tested = tuple(f"tests/{part}/" for part in [*FOLDERS, "runtime/http", "chaos"])
-    targets = ["troupe-chaos", *(target for target in known if with_tests and target.startswith(tested))]
+    tested = tuple(f"tests/{part}/" for part in [*FOLDERS, "runtime/http", "chaos"] if part.startswith(only))
+    targets = [target for target in known if "tests" in finders and target.startswith(tested)]
+    if finders != ["tests"]:
+        targets.append("troupe-chaos")
     while True:
         write(work, texts, chosen, previous)
         process = run(["ninja", "-C", str(folder), "-j", str(jobs), "-k", "0", *targets])
@@ -280,6 +282,8 @@ def main():
     parser.add_argument("--count", type=int, default=1000, help="how many mutants (1000)")
     parser.add_argument("--swarm-seeds", type=int, default=60, help="how many random scenarios and services (60)")
     parser.add_argument("--try", type=int, dest="tried", help="try only the first of them (all)")
+    parser.add_argument("--only", choices=[*FOLDERS, "runtime/http"], default="", metavar="FOLDER",
+                        help="change only this folder, and build only its own tests")
     parser.add_argument("--minutes", type=float, default=float("inf"), help="begin no further mutant after this time")
     parser.add_argument("--finders", default=",".join(FINDERS), help="who tries them (%(default)s)")
     parser.add_argument("--jobs", type=int, default=2, help="how many processes at the same time (2)")
@@ -289,8 +293,8 @@ def main():
     tree, work = arguments.tree.resolve(), arguments.work.resolve()
     start = time.monotonic()
     previous = prepare_copy(tree, work)
-    texts, chosen = choose(work, arguments.seed, arguments.count)
-    build(work, arguments.jobs, texts, chosen, previous, "tests" in finders)
+    texts, chosen = choose(work, arguments.seed, arguments.count, arguments.only)
+    build(work, arguments.jobs, texts, chosen, previous, finders, arguments.only)
     say(f"{len(chosen)} mutants built after {time.monotonic() - start:.0f} s")
 
     with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:

@@ -8,6 +8,7 @@
 #include <troupe/protobuf.hpp>
 
 #include "messages/discovery.pb.h"
+#include "runtime/telemetry/memory_log.hpp"
 #include "tests/runtime/http/raw_client.hpp"
 #include "tests/support/contains.hpp"
 #include "tests/support/token_file.hpp"
@@ -83,6 +84,15 @@ TEST_F(operated_node, a_request_that_a_full_service_rejects_counts_as_failed) {
   EXPECT_EQ(busy.call(2, 1min).error().code, errc::overloaded);
   EXPECT_TRUE(contains(node_.metrics_text(), "{outcome=\"failed\",service=\"services/busy\"} 1\n"));
   release.set_value();
+}
+
+TEST_F(operated_node, a_node_whose_port_is_in_use_leaves_no_actor_system_behind) {
+  const auto log = std::make_shared<telemetry::memory_log>();
+  auto settings = serving();
+  settings.http.port = node_.http_port();
+  settings.log.sink = log;
+  EXPECT_THROW(node{settings}, std::runtime_error);
+  EXPECT_EQ(log->lines(), (texts{"info node_stopping open_requests=0", "info node_stopped"}));
 }
 
 TEST_F(operated_node, health_checks_of_the_program_are_components) {
