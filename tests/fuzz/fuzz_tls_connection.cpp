@@ -2,6 +2,7 @@
 // handshake, encrypted after it, or unencrypted after it. It also says whether the client then waits for
 // the end or resets the connection. The server must end each connection and go on serving.
 #include <arpa/inet.h>
+#include <netinet/tcp.h>
 #include <openssl/ssl.h>
 
 #include <boost/asio/ssl/context.hpp>
@@ -31,6 +32,11 @@ std::shared_ptr<boost::asio::ssl::context> self_signed_context() {
 struct running_server {
   running_server() {
     std::signal(SIGPIPE, SIG_IGN);
+    // The timer of libFuzzer would make the client's system calls fail.
+    struct sigaction timer {};
+    sigaction(SIGALRM, nullptr, &timer);
+    timer.sa_flags |= SA_RESTART;
+    sigaction(SIGALRM, &timer, nullptr);
     const auto repeat = [](const http_request& request, const http_responder& respond) {
       respond({.body = request.body});
     };
@@ -68,13 +74,18 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                             .sin_addr = {htonl(INADDR_LOOPBACK)},
                             .sin_zero = {}};
   const int descriptor = socket(AF_INET, SOCK_STREAM, 0);
-  if (connect(descriptor, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0)
-    std::abort();
+  const int enabled = 1;
+  setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &enabled, sizeof enabled);
+  if (connect(descriptor, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
+    throw std::system_error(errno, std::generic_category(), "connect");
+  }
   const std::unique_ptr<SSL, decltype(&SSL_free)> tls(SSL_new(target.client.native_handle()),
                                                       SSL_free);
   SSL_set_fd(tls.get(), descriptor);
   const int chosen = data[0] % 3;
-  if (chosen != before_handshake && SSL_connect(tls.get()) != 1) std::abort();
+  if (chosen != before_handshake && SSL_connect(tls.get()) != 1) {
+    throw std::system_error(errno, std::generic_category(), "handshake");
+  }
   // The server may close at any byte, so these may fail.
   if (chosen == encrypted) {
     SSL_write(tls.get(), data + 1, static_cast<int>(size - 1));
