@@ -107,7 +107,7 @@ def slow(arguments):
                 goodput = probe_under_load(bench, 4, live, metrics, connections)
                 with paused(bench.node, clients):
                     rounds.append((goodput, probe_under_load(undisturbed, 1, [], [], [])))
-            assert clients.poll() is None
+            assert clients.poll() is None, f"the slow clients have ended early, with code {clients.returncode}"
         goodput, alone = map(statistics.mean, zip(*rounds))
         row(kind, f"{count:,}", f"{statistics.mean(connections):,.0f}", p99_ms(live), p99_ms(metrics),
             f"{goodput:.0f}/s", f"{alone:.0f}/s", f"{goodput / alone:.0%}",

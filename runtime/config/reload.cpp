@@ -9,6 +9,8 @@
 namespace troupe {
 namespace {
 
+std::string_view or_none(std::string_view value) { return value.empty() ? "none" : value; }
+
 void compare_objectives(const std::vector<objective>& current, const std::vector<objective>& wanted,
                         std::vector<std::string>& changed) {
   for (const auto& before : current) {
@@ -46,8 +48,7 @@ result<reload_plan> plan_reload(const options& current, const options& wanted) {
     const auto before = text_of(key, current);
     const auto after = text_of(key, wanted);
     if (before == after) continue;
-    const auto line = concat(
-        {key.name, ": ", before.empty() ? "none" : before, " -> ", after.empty() ? "none" : after});
+    const auto line = concat({key.name, ": ", or_none(before), " -> ", or_none(after)});
     const bool is_tls = key.name == "http.certificate_file" || key.name == "http.key_file";
     const bool applies = is_reloadable(key) && !(is_tls && switches_tls);
     (applies ? changed : needs_restart).push_back(line);

@@ -49,7 +49,7 @@ void connection::read(time_point now) {
   if (state == progress::head) {
     if (auto rejected = check_head()) {
       keeps_alive_ = reader_.keeps_alive() && !reader_.has_body();
-      return respond(*std::move(rejected), now);
+      return respond(*rejected, now);
     }
     state = reader_.read(server_.settings.body_limit_bytes);
   }
@@ -150,17 +150,17 @@ void connection::broken(time_point now) {
   if (phase_ != phase::closed) enter(phase::closed, now);
 }
 
-void connection::responded(http_response response, time_point now) {
+void connection::responded(const http_response& response, time_point now) {
   // If the server has responded in place of the handler, the connection serves no further request.
   if (phase_ != phase::handling) return;
-  if (!request_->stop.stop_requested()) return respond(std::move(response), now);
+  if (!request_->stop.stop_requested()) return respond(response, now);
   interrupt({errc::cancelled,
              "the client seems to have left; one that closes its sending side and "
              "still waits has to send `Connection: close`"},
             now);
 }
 
-void connection::respond(http_response response, time_point now) {
+void connection::respond(const http_response& response, time_point now) {
   keeps_alive_ = keeps_alive_ && server_.phase == server_phase::serving;
   auto bytes = response_head(response, {summary().ids.request, summary().ids.trace, keeps_alive_});
   if (summary().method != "HEAD") bytes += response.body;

@@ -32,7 +32,7 @@ class connection {
   void received(std::string_view bytes, time_point now);
   void input_ended(time_point now);
   void sent(time_point now);
-  void responded(http_response response, time_point now);
+  void responded(const http_response& response, time_point now);
   /// Nothing can be sent any more.
   void broken(time_point now);
 
@@ -70,7 +70,7 @@ class connection {
   [[nodiscard]] std::optional<http_response> check_head();
   request_summary& summary();
   void dispatch(time_point now);
-  void respond(http_response response, time_point now);
+  void respond(const http_response& response, time_point now);
   void record(int status, time_point now);
   [[nodiscard]] time_point deadline() const;
   void enter(phase next, time_point now);

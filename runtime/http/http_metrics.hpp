@@ -27,10 +27,11 @@ class http_metrics {
   /// Creates the series on which alerts depend. Prometheus does not see the first increase of a
   /// series that did not exist before.
   void define(const http_route& route) const {
-    responses_of(route.name, 200);
+    static_cast<void>(responses_of(route.name, 200));
     if (route.executor != http_executor::work) return;
-    for (const int status : {429, 500, 503, 504}) responses_of(route.name, status);
-    seconds_of(route.name);
+    for (const int status : {429, 500, 503, 504})
+      static_cast<void>(responses_of(route.name, status));
+    static_cast<void>(seconds_of(route.name));
   }
 
   /// `route` is null for a request that has none.
@@ -62,11 +63,11 @@ class http_metrics {
     return metrics.counter("troupe_http_dropped_connections_total",
                            "Connections that the server has ended early", {{"reason", reason}});
   }
-  prometheus::Counter& responses_of(const std::string& endpoint, int status) const {
+  [[nodiscard]] prometheus::Counter& responses_of(const std::string& endpoint, int status) const {
     return metrics_.counter("troupe_http_requests_total", "Requests answered over HTTP",
                             {{"endpoint", endpoint}, {"status", std::to_string(status)}});
   }
-  prometheus::Histogram& seconds_of(const std::string& endpoint) const {
+  [[nodiscard]] prometheus::Histogram& seconds_of(const std::string& endpoint) const {
     const std::vector<double> bounds{0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 2, 10};
     return prometheus::BuildHistogram()
         .Name("troupe_http_request_seconds")

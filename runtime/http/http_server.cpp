@@ -91,8 +91,8 @@ class http_server::event_loop final : public server_io {
   void end_output(connection_id id) override { sockets_.at(id)->end_output(); }
   void close(connection_id id) override { sockets_.extract(id).mapped()->close(); }
   void execute(connection_id id, const route_ptr& route, http_request request) override {
-    const auto responded = [this, id](http_response response) {
-      state_.responded(id, std::move(response), clock::now());
+    const auto responded = [this, id](const http_response& response) {
+      state_.responded(id, response, clock::now());
     };
     const auto expire_at = [this, id](time_point deadline) { state_.expire_at(id, deadline); };
     handlers_.run(route, std::move(request), {responded, expire_at});

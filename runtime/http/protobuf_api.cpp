@@ -136,7 +136,7 @@ schema_map json_schemas_of(const protobuf::Descriptor& type) {
   return schemas;
 }
 
-http_route detail::protobuf_route(const std::string& name, protobuf_service target,
+http_route detail::protobuf_route(const std::string& name, const protobuf_service& target,
                                   duration max_time) {
   const auto& request_type = *target.request_prototype->GetDescriptor();
   auto schemas = json_schemas_of(request_type);

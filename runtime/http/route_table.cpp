@@ -18,6 +18,12 @@ bool is_path_character(char c) {
          std::string_view("/-._~").find(c) != std::string_view::npos;
 }
 
+std::string parameter_names(const http_route& route) {
+  if (route.parameters.empty()) return "none";
+  return join(route.parameters, ", ",
+              [](const http_parameter& parameter) { return parameter.name; });
+}
+
 // Returns an empty text if the route is valid.
 std::string defect_of(const http_route& route) {
   constexpr std::array methods{"GET", "POST", "PUT", "PATCH", "DELETE"};
@@ -81,10 +87,10 @@ error check_parameters(const http_route& route, const http_request& request) {
   const auto& known = route.parameters;
   for (const auto& [name, value] : request.parameters) {
     const auto parameter = std::ranges::find(known, name, &http_parameter::name);
+    // Monitors append parameters to get past caches.
+    if (parameter == known.end() && route.method == "GET") continue;
     if (parameter == known.end()) {
-      if (route.method == "GET") continue;  // monitors append parameters to get past caches
-      const auto names = join(known, ", ", [](const auto& each) { return each.name; });
-      return reject(name, "it is not known; there are " + (names.empty() ? "none" : names));
+      return reject(name, "it is not known; there are " + parameter_names(route));
     }
     const auto& choices = parameter->choices;
     if (!choices.empty() && std::ranges::find(choices, value) == choices.end()) {

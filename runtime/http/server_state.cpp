@@ -77,8 +77,8 @@ void server_state::broken(connection_id id, time_point now) {
   apply(id, [&](connection& target) { target.broken(now); });
 }
 
-void server_state::responded(connection_id id, http_response response, time_point now) {
-  apply(id, [&](connection& target) { target.responded(std::move(response), now); });
+void server_state::responded(connection_id id, const http_response& response, time_point now) {
+  apply(id, [&](connection& target) { target.responded(response, now); });
   limit_bytes(id, now);  // its client has had no chance to read yet
 }
 

@@ -23,7 +23,7 @@ class server_state {
   void input_ended(connection_id id, time_point now);
   void sent(connection_id id, time_point now);
   void broken(connection_id id, time_point now);
-  void responded(connection_id id, http_response response, time_point now);
+  void responded(connection_id id, const http_response& response, time_point now);
   /// See `http_responder::expire_at`.
   void expire_at(connection_id id, time_point deadline);
   /// Enforces the time limit of one connection. Returns false if none is overdue. Thousands may be at the

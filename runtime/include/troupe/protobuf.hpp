@@ -34,7 +34,7 @@ struct protobuf_service {
   const google::protobuf::Message& (*view_response)(const any_value&) = nullptr;
 };
 
-[[nodiscard]] http_route protobuf_route(const std::string& name, protobuf_service target,
+[[nodiscard]] http_route protobuf_route(const std::string& name, const protobuf_service& target,
                                         duration max_time);
 
 }  // namespace detail

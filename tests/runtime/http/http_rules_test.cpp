@@ -95,6 +95,20 @@ TEST(traceparent, that_is_invalid_gives_an_empty_trace_id) {
             trace_id{});
 }
 
+TEST(traceparent, with_a_wrong_character_anywhere_is_invalid) {
+  for (std::size_t offset = 0; offset < 55; ++offset) {
+    auto header = traceparent_of({1, 2}, {3});
+    header.at(offset) = 'x';
+    EXPECT_EQ(parse_traceparent(header), trace_id{}) << header;
+  }
+}
+
+TEST(http_token, a_key_equals_only_itself) {
+  EXPECT_TRUE(constant_time_equal("key", "key"));
+  for (const auto* other : {"", "ke", "keys", "Key", "keY"})
+    EXPECT_FALSE(constant_time_equal(other, "key")) << other;
+}
+
 TEST(http_request_id, is_a_decimal_number_or_empty) {
   EXPECT_EQ(parse_request_id(" 42 "), request_id{42});
   EXPECT_EQ(parse_request_id("18446744073709551615"), request_id{UINT64_MAX});
@@ -115,6 +129,7 @@ TEST(http_responses, gzip_is_used_for_large_bodies_if_the_client_allows_it) {
 }
 
 TEST(http_responses, a_response_that_would_confuse_the_client_is_a_defect) {
+  EXPECT_FALSE(check_response({.status = 204}));
   EXPECT_FALSE(check_response({.status = 599, .headers = {{"Location", "/"}}}));
   for (const auto& response :
        std::vector<http_response>{{.status = 199},

@@ -74,11 +74,13 @@ TEST_F(http_requests, an_empty_line_after_a_body_begins_no_request) {
 
 TEST_F(http_requests, a_connection_stays_open_unless_the_client_wants_otherwise) {
   EXPECT_EQ(call(head("GET /live")).header("Connection"), "keep-alive");
+  EXPECT_EQ(call("GET /live HTTP/1.0\r\n\r\n").status, 200);
   EXPECT_EQ(call("GET /live HTTP/1.0\r\n\r\n").header("Connection"), "close");
   const auto id = connect(head("GET /live", "Connection: close\r\n") + head("GET /live"));
   finish(id);
   EXPECT_TRUE(peers[id].is_output_ended);
   EXPECT_FALSE(peers[id].at_handler);
+  EXPECT_EQ(metrics.buffered_bytes.Value(), 0);
   advance(connection::linger_time - 1ns);
   write(id, "more");
   write(id, "and more");
@@ -145,6 +147,7 @@ TEST_F(http_requests, invalid_requests_get_their_status_as_json_and_end_the_conn
     EXPECT_EQ(last_response(id).status, status) << bytes.substr(0, 100);
     EXPECT_TRUE(last_response(id).body.starts_with("{\"error\""));
     EXPECT_TRUE(peers[id].is_output_ended);
+    EXPECT_EQ(metrics.buffered_bytes.Value(), 0);
   }
 }
 
@@ -160,6 +163,7 @@ TEST_F(http_requests, request_line_head_and_number_of_headers_have_exact_limits)
   };
   EXPECT_EQ(call(head_of(16384)).status, 200);
   EXPECT_EQ(call(head_of(16385)).status, 431);
+  EXPECT_EQ(call(head_of(16385).substr(0, 16384)).status, 431);
   const auto in_two_parts = connect(head_of(16385).substr(0, 100));
   write(in_two_parts, head_of(16385).substr(100));
   EXPECT_EQ(last_response(in_two_parts).status, 431);
