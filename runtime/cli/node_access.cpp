@@ -41,12 +41,15 @@ result<options> load_node_settings(const settings_request& request, const consol
   return settings;
 }
 
-std::string local_url(const http_section& settings, std::uint16_t port) {
-  auto address = settings.address;
-  if (address == "0.0.0.0") address = "127.0.0.1";
-  if (address == "::") address = "::1";
+std::string url_of(const http_section& settings, std::uint16_t port) {
   return (settings.certificate_file.empty() ? "http://" : "https://") +
-         http::format_address(address, port);
+         http::format_address(settings.address, port);
+}
+
+std::string local_url(http_section settings) {
+  if (settings.address == "0.0.0.0") settings.address = "127.0.0.1";
+  if (settings.address == "::") settings.address = "::1";
+  return url_of(settings, settings.port);
 }
 
 result<std::string> token_for(const std::string& url, const std::string& file, const console& io) {

@@ -17,8 +17,11 @@ namespace troupe::cli {
 [[nodiscard]] result<options> load_node_settings(const settings_request& request,
                                                  const console& io);
 
-/// The address at which a client on this machine reaches the node: "http://127.0.0.1:8080".
-[[nodiscard]] std::string local_url(const http_section& settings, std::uint16_t port);
+/// The URL of a node with these settings on `port`: "http://127.0.0.1:8080".
+[[nodiscard]] std::string url_of(const http_section& settings, std::uint16_t port);
+
+/// The same for a client on this machine, which uses loopback if the node listens on all addresses.
+[[nodiscard]] std::string local_url(http_section settings);
 
 /// Reads the token for the node at `url` from `file`. Without a file, it reads the default one if that
 /// exists and the node is on this machine. Otherwise it returns an empty token.

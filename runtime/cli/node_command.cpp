@@ -5,7 +5,6 @@
 #include <troupe/discovery.hpp>
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/node_access.hpp"
-#include "runtime/http/http_rules.hpp"
 #include "runtime/node/node_core.hpp"
 
 namespace troupe::cli {
@@ -47,8 +46,7 @@ exit_code serve(const settings_request& request, console& io) {
   try {
     discovery_node running(settings);
     io.out << "troupe node " << settings.node.name << " listens on "
-           << (settings.http.certificate_file.empty() ? "http://" : "https://")
-           << http::format_address(settings.http.address, running.http_port()) << '\n'
+           << url_of(settings.http, running.http_port()) << '\n'
            << std::flush;
     const auto is_live = [&running] { return running.live(); };
     auto signal = io.wait_for_signal(is_live);

@@ -112,7 +112,7 @@ error open_page(const open_request& request, console& io) {
   const auto settings = load_node_settings(request.settings, io);
   if (!settings) return settings.error();
   const auto& own = settings->http;
-  auto url = request.url.empty() ? local_url(own, own.port) : request.url;
+  auto url = request.url.empty() ? local_url(own) : request.url;
   if (!url.starts_with("http://") && !url.starts_with("https://")) {
     return {errc::bad_input, "the address of a node begins with http:// or https://"};
   }

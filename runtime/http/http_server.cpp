@@ -83,6 +83,7 @@ class http_server::event_loop final : public server_io {
   static constexpr duration tick_period = std::chrono::milliseconds(100);
   // After this many new or overdue connections, the others get their turn.
   static constexpr int batch_size = 16;
+  static constexpr duration batch_pause = std::chrono::milliseconds(2);
 
   void receive(connection_id id) override { sockets_.at(id)->receive(); }
   void send(connection_id id, std::string bytes) override {
@@ -134,7 +135,7 @@ class http_server::event_loop final : public server_io {
     int expired = 0;
     while (expired < batch_size && state_.expire_next(clock::now())) ++expired;
     if (std::exchange(is_accept_paused_, false)) accept_clients();
-    ticker_.expires_after(expired == batch_size ? std::chrono::milliseconds(2) : tick_period);
+    ticker_.expires_after(expired == batch_size ? batch_pause : tick_period);
     ticker_.async_wait([this](const auto&) { tick(); });
   }
 

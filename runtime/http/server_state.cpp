@@ -41,7 +41,7 @@ void server_state::apply_where(Condition condition, Event event) {
 void server_state::accepted(connection_id id, const std::string& address, time_point now) {
   connections_.try_emplace(id, id, address, context_, now);
   table_.add(id, address);
-  apply(id, [](connection&) {});
+  apply(id, [](connection&) {});  // enters its deadline into the table, and updates the gauges
   const auto& limits = context_.settings;
   const auto excess =
       table_.excess_connection(address, limits.client_connections, limits.max_connections);
