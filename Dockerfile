@@ -14,6 +14,7 @@ USER 65532:65532
 VOLUME /var/lib/troupe
 # Containers have many names. All of them may be allowed, because on this address all data needs a token.
 ENV TROUPE__HTTP__ADDRESS=0.0.0.0 TROUPE__HTTP__ALLOWED_HOSTS=* TROUPE__HTTP__TOKEN_FILE=/var/lib/troupe/token
+ENV TROUPE__STORE__FILE=/var/lib/troupe/store.sqlite
 EXPOSE 8080
 ENTRYPOINT ["troupe"]
 CMD ["node", "--environment", "production"]

@@ -12,6 +12,8 @@ troupe_bench(stage_costs)
 troupe_bench(scheduler)
 troupe_bench(service)
 troupe_bench(service_crashes)
+troupe_bench(remote_call)
+target_link_libraries(bench_remote_call PRIVATE CAF::openssl)
 troupe_bench(simulator)
 target_link_libraries(bench_simulator PRIVATE troupe_simulation)
 

@@ -32,10 +32,12 @@ troupe_actor_library(troupe_simulation
           services/simulation_api.cpp cli/chaos_main.cpp cli/explain.cpp
   LIBRARIES troupe_chaos CLI11::CLI11)
 
+add_subdirectory(cluster)
+
 troupe_program(troupe-chaos
   SOURCES cli/main.cpp cli/html.cpp cli/json.cpp cli/run_command.cpp cli/simulate_command.cpp
-          cli/request_timeline.cpp cli/summary.cpp cli/swarm_command.cpp cli/table_command.cpp
-  LIBRARIES troupe_simulation troupe_report CLI11::CLI11 nlohmann_json::nlohmann_json)
+          cli/request_timeline.cpp cli/summary.cpp cli/swarm_command.cpp cli/table_command.cpp cli/cluster_command.cpp
+  LIBRARIES troupe_simulation troupe_cluster_simulation troupe_report CLI11::CLI11 nlohmann_json::nlohmann_json)
 # Their local names are also those of other files, so they are not compiled in a group with them.
 set_source_files_properties(live/http_client.cpp live/own_process_node.cpp simulator/simulated_world.cpp simulator/cost_table.cpp
   PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -16,7 +16,9 @@ if(TROUPE_RUNTIME_ONLY)
   return()
 endif()
 
-# Protocol discovery, simulation and the programs
+# Clusters, protocol discovery, simulation and the programs
+find_package(SQLiteCpp REQUIRED)              # libsqlitecpp-dev, libsqlite3-dev: the store of a single host
+find_package(PostgreSQL REQUIRED)             # libpq-dev: the store of a cluster; unlike libpqxx it can wait with a deadline
 find_package(Protobuf REQUIRED)               # libprotobuf-dev: what can leave the process, and its JSON
 find_package(Eigen3 REQUIRED NO_MODULE)       # libeigen3-dev: linear algebra of the models
 find_package(CLI11 REQUIRED)                  # libcli11-dev: the command line

@@ -56,6 +56,7 @@ function(troupe_test name)
   endif()
   troupe_executable(${name} SOURCES ${arg_SOURCES} LIBRARIES ${arg_LIBRARIES} GTest::gtest_main)
   target_precompile_headers(${name} REUSE_FROM troupe_test_packets)
+  target_compile_options(${name} PRIVATE ${troupe_test_optimization})
   target_compile_definitions(${name} PRIVATE TROUPE_SOURCE_DIR="${PROJECT_SOURCE_DIR}"
     TROUPE_BINARY_DIR="${PROJECT_BINARY_DIR}")
   foreach(label IN LISTS arg_LABELS)  # `ninja troupe_tests_unit` builds what `ctest -L unit` runs
@@ -86,4 +87,24 @@ function(troupe_embed target function)
     COMMAND ${CMAKE_COMMAND} -DOUTPUT=${source} -DFUNCTION=${function} "-DFILES=${ARGN}" -P ${script})
   target_sources(${target} PRIVATE ${source})
   set_source_files_properties(${source} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
+endfunction()
+
+# troupe_proto_library(NAME PATH)
+# The code that protoc generates from PATH.proto, included as "PATH.pb.h". The warnings of the project do not apply to it.
+function(troupe_proto_library name path)
+  set(generated "${PROJECT_BINARY_DIR}/generated/${path}.pb")
+  add_custom_command(
+    OUTPUT ${generated}.cc ${generated}.h
+    COMMAND ${CMAKE_COMMAND} -E make_directory ${PROJECT_BINARY_DIR}/generated
+    COMMAND protobuf::protoc --proto_path=${PROJECT_SOURCE_DIR} --cpp_out=${PROJECT_BINARY_DIR}/generated ${path}.proto
+    WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
+    DEPENDS ${PROJECT_SOURCE_DIR}/${path}.proto protobuf::protoc
+    COMMENT "Generating ${path}.pb.{h,cc}"
+    VERBATIM)
+  add_library(${name} STATIC ${generated}.cc ${generated}.h)
+  target_include_directories(${name} SYSTEM PUBLIC $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/generated>)
+  target_compile_options(${name} PRIVATE -w)
+  target_link_libraries(${name} PUBLIC protobuf::libprotobuf)
+  set_target_properties(${name} PROPERTIES CXX_CLANG_TIDY "")
+  set_property(GLOBAL APPEND PROPERTY TROUPE_LIBRARIES ${name})
 endfunction()

@@ -11,20 +11,5 @@ troupe_library(troupe_discovery_messages
 troupe_library(troupe_conversations SOURCES caf.cpp LIBRARIES troupe_messages CAF::core)
 target_precompile_headers(troupe_conversations PRIVATE <caf/all.hpp>)  # shared, see troupe_actor_library
 
-# The generated code is a target of its own, so that the warnings of the project do not apply to it.
-# Its headers are included as SYSTEM headers.
-set(generated "${PROJECT_BINARY_DIR}/generated/messages/discovery.pb")
-add_custom_command(
-  OUTPUT ${generated}.cc ${generated}.h
-  COMMAND ${CMAKE_COMMAND} -E make_directory ${PROJECT_BINARY_DIR}/generated
-  COMMAND protobuf::protoc --proto_path=${PROJECT_SOURCE_DIR} --cpp_out=${PROJECT_BINARY_DIR}/generated
-          messages/discovery.proto
-  WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
-  DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/discovery.proto protobuf::protoc
-  COMMENT "Generating messages/discovery.pb.{h,cc}"
-  VERBATIM)
-add_library(troupe_proto STATIC ${generated}.cc ${generated}.h)
-target_include_directories(troupe_proto SYSTEM PUBLIC $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/generated>)
-target_compile_options(troupe_proto PRIVATE -w)
-target_link_libraries(troupe_proto PUBLIC protobuf::libprotobuf)
-set_property(GLOBAL APPEND PROPERTY TROUPE_LIBRARIES troupe_proto)
+troupe_proto_library(troupe_proto messages/discovery)
+troupe_proto_library(troupe_cluster_proto messages/cluster)

@@ -21,6 +21,7 @@ std::string_view to_string(errc code) noexcept {
     case errc::parser_failed: return "parser_failed";
     case errc::classifier_failed: return "classifier_failed";
     case errc::validator_failed: return "validator_failed";
+    case errc::fenced: return "fenced";
     case errc::internal: return "internal";
   }
   return "unknown";
@@ -40,6 +41,7 @@ bool is_retryable(errc code) noexcept {
     case errc::bad_input:
     case errc::too_large:
     case errc::bad_config:
+    case errc::fenced:
     case errc::statistics_failed:
     case errc::grammar_failed:
     case errc::parser_failed:
@@ -69,6 +71,7 @@ bool is_input_error(errc code) noexcept {
     case errc::stopping:
     case errc::cancelled:
     case errc::bad_config:
+    case errc::fenced:
     case errc::internal: return false;
   }
   return false;
@@ -81,6 +84,7 @@ responsibility responsible_for(errc code) noexcept {
     case errc::cancelled:
     case errc::rate_limited:
     case errc::bad_input:
+    case errc::fenced:
     case errc::too_large: return responsibility::caller;
     case errc::overloaded:
     case errc::unavailable:

@@ -9,7 +9,7 @@ foreach(folder ingest pipeline/statistics pipeline/grammar pipeline/grammar_trai
                pipeline/validator pipeline/formats pipeline/worker breaker cache coordinator)
   add_subdirectory(actors/discovery/${folder})
 endforeach()
-foreach(folder supervision routing config telemetry http report sla_report node service discovery discovery/wire discovery/store cli)
+foreach(folder supervision routing config telemetry http report sla_report node service discovery discovery/wire discovery/cache cli)
   add_subdirectory(runtime/${folder})
 endforeach()
 add_subdirectory(bench)

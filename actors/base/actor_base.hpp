@@ -37,6 +37,19 @@ struct crash_report {
 /// that threw.
 [[nodiscard]] std::optional<crash_report> crash_in(const caf::error& error);
 
+/// Debian's CAF is not instrumented for ThreadSanitizer. These functions tell it that a mailbox
+/// orders the sender before the receiver, and that the scheduler orders the runs of an actor.
+inline void hand_over([[maybe_unused]] void* actor) {
+#if defined(__SANITIZE_THREAD__)
+  __tsan_release(actor);
+#endif
+}
+inline void take_over([[maybe_unused]] void* actor) {
+#if defined(__SANITIZE_THREAD__)
+  __tsan_acquire(actor);
+#endif
+}
+
 /// Counts the messages in an actor's mailbox. It can be read from any thread. The value is exact
 /// only while no messages arrive or are handled.
 class mailbox_gauge {
@@ -144,7 +157,7 @@ class actor_base : public State::handle::base, public mailbox_gauge, public reso
         [this](std::exception_ptr& thrown) { return describe_crash(thrown); });
     if constexpr (detail::lists_resources<State>) this->set_default_handler(detail::answer_held);
     state_.emplace(this, std::forward<Args>(args)...);
-    hand_over();
+    hand_over(this);
   }
 
   void on_exit() override { state_.reset(); }
@@ -163,27 +176,27 @@ class actor_base : public State::handle::base, public mailbox_gauge, public reso
   }
 
   void enqueue(caf::mailbox_element_ptr element, caf::execution_unit* unit) override {
-    hand_over();
+    hand_over(this);
     arrived();
     base::enqueue(std::move(element), unit);
   }
 
   caf::invoke_message_result consume(caf::mailbox_element& element) override {
-    take_over();
+    take_over(this);
     const auto result = base::consume(element);
     if (result != caf::invoke_message_result::skipped) taken();
-    hand_over();  // when the mailbox is empty, another thread may run the next message
+    hand_over(this);  // when the mailbox is empty, another thread may run the next message
     return result;
   }
 
 #if defined(__SANITIZE_THREAD__)
   caf::resumable::resume_result resume(caf::execution_unit* unit, std::size_t throughput) override {
-    take_over();
+    take_over(this);
     return base::resume(unit, throughput);
   }
 
   bool cleanup(caf::error&& reason, caf::execution_unit* unit) override {
-    take_over();
+    take_over(this);
     return base::cleanup(std::move(reason), unit);
   }
 #endif
@@ -198,19 +211,6 @@ class actor_base : public State::handle::base, public mailbox_gauge, public reso
     const auto killer =
         detail::request_in(element->content(), typename State::handle::signatures{});
     return crash_error(thrown, killer, element->mid.is_request());
-  }
-
-  // Debian's CAF is not instrumented for ThreadSanitizer. These functions tell it that a mailbox
-  // orders the sender before the receiver, and that the scheduler orders the runs of an actor.
-  void hand_over() {
-#if defined(__SANITIZE_THREAD__)
-    __tsan_release(this);
-#endif
-  }
-  void take_over() {
-#if defined(__SANITIZE_THREAD__)
-    __tsan_acquire(this);
-#endif
   }
 
   std::optional<State> state_;

@@ -6,6 +6,7 @@
 #include <iostream>
 #include <string>
 
+#include "chaos/cli/cluster_command.hpp"
 #include "chaos/cli/commands.hpp"
 
 namespace troupe::chaos {
@@ -42,6 +43,28 @@ CLI::Validator seed_validator() {
             return digits ? "" : "'" + text + "' is no seed: it is a number from 0 on";
           },
           "", "seed"};
+}
+
+CLI::App& add_cluster_subcommand(CLI::App& program, cluster_request& request) {
+  auto& command = *program.add_subcommand(
+      "cluster", "Break the membership, calls and leases of simulated clusters");
+  command.add_option("--seeds", request.seeds, "How many clusters (100)")
+      ->check(CLI::PositiveNumber);
+  command.add_option("--first", request.first, "The first seed (1)")->check(seed_validator());
+  command.add_option("--rounds", request.rounds, "Scenarios for each cluster (5)")
+      ->check(CLI::PositiveNumber);
+  command.add_option("--only", request.scenarios, "Only these scenarios")
+      ->delimiter(',')
+      ->check(CLI::IsMember(request.scenarios));
+  command.add_flag("--log", request.shows_log, "Print the logs of all nodes");
+  command.add_option("--scale", request.scale, "Measure clusters of these sizes instead")
+      ->delimiter(',')
+      ->check(CLI::Range(2, 2000));
+  command.footer(
+      "Examples:\n  troupe-chaos cluster --seeds 2000 --only partition,one-way,isolate\n"
+      "  troupe-chaos cluster --seeds 1 --rounds 1 --only pause --log\n  troupe-chaos cluster "
+      "--scale 10,100");
+  return command;
 }
 
 int run(int count, char** values) {
@@ -134,6 +157,10 @@ int run(int count, char** values) {
                               "Folder for failures, shrunk and replayable (chaos-failures)");
   swarm_subcommand.footer("Example:\n  troupe-chaos swarm --seeds 1000 --jobs 2");
 
+  cluster_request cluster_args;
+  cluster_args.shows_progress = terminal.progress;
+  const auto& cluster_subcommand = add_cluster_subcommand(program, cluster_args);
+
   table_request table_args;
   auto& table_subcommand =
       *program.add_subcommand("table", "What clients see in each scenario, as a Markdown table");
@@ -163,6 +190,7 @@ int run(int count, char** values) {
   if (simulate_subcommand.parsed()) return simulate_command(simulate_args, terminal);
   if (run_subcommand.parsed()) return run_command(live_args, terminal);
   if (swarm_subcommand.parsed()) return swarm_command(swarm_args, terminal);
+  if (cluster_subcommand.parsed()) return cluster_command(cluster_args, terminal.out, terminal.err);
   if (table_subcommand.parsed()) return table_command(table_args, terminal);
   if (validate_subcommand.parsed()) return validate_command(files, terminal);
   if (list_subcommand.parsed()) return list_command(terminal);

@@ -4,3 +4,5 @@ http:
 # The log goes to the journal. With these lines it goes to a file, which logrotate rotates:
 # log:
 #   file: /var/log/troupe/troupe.log
+store:
+  file: /var/lib/troupe/store.sqlite

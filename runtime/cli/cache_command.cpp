@@ -4,7 +4,7 @@
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/console.hpp"
 #include "runtime/cli/node_access.hpp"
-#include "runtime/discovery/store/saved_answers.hpp"
+#include "runtime/discovery/cache/saved_answers.hpp"
 #include "runtime/http/http_get.hpp"
 
 namespace troupe::cli {
@@ -30,8 +30,8 @@ exit_code save(const save_request& request, console& io) {
     print_error(io, token.error().text);
     return exit_code::usage;
   }
-  const auto result = store::save_answers(request.to, [&](std::uint64_t from) {
-    return http::http_get(store::page_url(request.from, from), *token);
+  const auto result = cache::save_answers(request.to, [&](std::uint64_t from) {
+    return http::http_get(cache::page_url(request.from, from), *token);
   });
   if (!result) {
     print_error(io, result.error().text);

@@ -35,6 +35,9 @@ exit_code run(const std::vector<std::string>& arguments, console& io) {
   add_diff_command(program, chosen);
   add_classify_command(program, chosen);
   add_node_command(program, chosen);
+  add_cluster_command(program, chosen);
+  add_audit_command(program, chosen);
+  add_store_command(program, chosen);
   add_open_command(program, chosen);
   add_token_command(program, chosen);
   add_config_command(program, chosen);

@@ -35,6 +35,9 @@ result<options> load_node_settings(const settings_request& request, const consol
   auto settings = std::move(loaded->values);
   settings.http.enabled = true;
   if (settings.http.token_file.empty()) settings.http.token_file = default_token_file(io);
+  // With --join alone, any number of nodes can start on one machine.
+  const bool only_joins = settings.cluster.listen.empty() && !settings.cluster.join.empty();
+  if (only_joins && has_default(*loaded, "http.port")) settings.http.port = 0;
   auto& cache = settings.cache;
   if (cache.warm_token_file.empty())
     cache.warm_token_file = default_token_file_for(cache.warm_from, io);

@@ -13,6 +13,7 @@ namespace {
 constexpr const char* node_examples =
     "Examples:\n"
     "  troupe node\n"
+    "  troupe node --cluster 127.0.0.1:7000      and then      troupe node --join 127.0.0.1:7000\n"
     "  troupe node --set http.port=0 --set log.format=json\n"
     "  troupe node --warm-from answers.cache --set cache.save_to=answers.cache\n"
     "  troupe node --warm-from http://127.0.0.1:9000\n"
@@ -23,8 +24,8 @@ constexpr const char* node_examples =
     "Runs until SIGTERM or SIGINT, then answers what it has accepted and ends. SIGHUP reloads the\n"
     "configuration and reopens the log. `troupe open` shows the node in a browser, and\n"
     "`troupe help operations` says how to run it as a service.\n\n"
-    "Exit codes: 0 stopped by a signal, 1 gave up after too many failures, 2 usage or "
-    "configuration.";
+    "Exit codes: 0 stopped by a signal or has left its cluster, 1 gave up after too many\n"
+    "failures, 2 usage or configuration.";
 
 // Only the user or the service manager can start the node again: nothing inside this process can.
 exit_code report_node_failure(const std::string& name, console& io) {
@@ -45,17 +46,26 @@ exit_code serve(const settings_request& request, console& io) {
   const auto& settings = *loaded;
   try {
     discovery_node running(settings);
-    io.out << "troupe node " << settings.node.name << " listens on "
-           << url_of(settings.http, running.http_port()) << '\n'
-           << std::flush;
-    const auto is_live = [&running] { return running.live(); };
+    const auto view = running.view();
+    io.out << "troupe node " << view.self << " listens on "
+           << url_of(settings.http, running.http_port()) << '\n';
+    if (!view.address.empty())
+      io.out << "other nodes join it with: troupe node --join " << view.address << '\n';
+    io.out << std::flush;
+    const auto is_live = [&running] {
+      return running.live() && running.view().state != member_state::left;
+    };
     auto signal = io.wait_for_signal(is_live);
     for (; signal == "SIGHUP"; signal = io.wait_for_signal(is_live)) {
       // The node logs what has changed, or why nothing has.
       static_cast<void>(detail::core_of(running).reload(load_node_settings(request, io)));
     }
-    if (!signal) return report_node_failure(settings.node.name, io);
-    io.out << "stopping on " << *signal << '\n' << std::flush;
+    if (!signal && !running.live()) return report_node_failure(view.self, io);
+    if (!signal && !running.view().draining)
+      throw std::runtime_error("an older node of the cluster is named " + view.self +
+                               "; set node.name");
+    io.out << "stopping on " << signal.value_or("the order to leave the cluster") << '\n'
+           << std::flush;
     running.stop();
   } catch (const std::runtime_error& error) {
     print_error(io, error.what());
@@ -71,14 +81,18 @@ void add_node_command(CLI::App& program, chosen_command& chosen) {
   auto& command = *program.add_subcommand("node", "Serve discovery, metrics and health over HTTP");
   command.footer(node_examples);
   add_settings_options(command, *request);
-  command
-      .add_option_function<std::string>(
-          "--warm-from",
-          [request](const std::string& from) {
-            request->overrides.push_back("cache.warm_from=" + from);
-          },
-          "Begin with saved answers, or with those of a running node")
-      ->type_name("FILE|URL");
+  const auto add_shortcut = [&](const char* option, const std::string& key, const char* type,
+                                const char* description) {
+    const auto set = [request, key](const std::string& value) {
+      request->overrides.push_back(key + "=" + value);
+    };
+    command.add_option_function<std::string>(option, set, description)->type_name(type);
+  };
+  add_shortcut("--warm-from", "cache.warm_from", "FILE|URL",
+               "Begin with saved answers, or with those of a running node");
+  add_shortcut("--cluster", "cluster.listen", "ADDRESS:PORT", "Listen here for other nodes");
+  add_shortcut("--join", "cluster.join", "HOST:PORT,...",
+               "Join these nodes; without --cluster, both ports are any free ones");
   command.callback(
       [request, &chosen] { chosen = [request](console& io) { return serve(*request, io); }; });
 }

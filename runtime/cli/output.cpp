@@ -28,7 +28,7 @@ result<output> output::open(const std::string& target, const std::vector<std::st
   std::error_code code;
   const fs::path path(target);
   if (target.back() == '/') fs::create_directories(path, code);
-  if (code) return store::write_error(path, code.message());
+  if (code) return cache::write_error(path, code.message());
   if (fs::is_directory(path, code)) {
     out.folder_ = resolved(path);
     for (const auto& input : inputs) out.used_paths_.insert(resolved(file_of(input)));
@@ -43,7 +43,7 @@ result<output> output::open(const std::string& target, const std::vector<std::st
                                          *same_file + ": name another one"};
     }
   }
-  auto opened = store::output_file::open(path);
+  auto opened = cache::output_file::open(path);
   if (!opened) return opened.error();
   out.file_ = *std::move(opened);
   return out;
@@ -60,7 +60,7 @@ fs::path output::unused_path(const std::string& stem, const std::string& extensi
 
 std::ostream& output::stream_for(const std::string& stem, const std::string& extension) {
   if (folder_.empty()) return file_ ? file_->stream() : io_->out;
-  auto opened = store::output_file::open(unused_path(stem, extension));
+  auto opened = cache::output_file::open(unused_path(stem, extension));
   if (!opened) {
     if (!first_error_) first_error_ = opened.error();
     file_.reset();
@@ -76,7 +76,7 @@ error output::flush() {
   if (is_folder()) return {};
   io_->out.flush();
   if (io_->out || abandoned()) return {};
-  return store::write_error("the output", "the disk may be full, or the place not writable");
+  return cache::write_error("the output", "the disk may be full, or the place not writable");
 }
 
 void output::end_part() {

@@ -7,7 +7,7 @@
 
 #include <troupe/result.hpp>
 #include "runtime/cli/console.hpp"
-#include "runtime/discovery/store/output_file.hpp"
+#include "runtime/discovery/cache/output_file.hpp"
 
 namespace troupe::cli {
 
@@ -48,7 +48,7 @@ class output {
 
   console* io_;
   std::filesystem::path folder_;
-  std::unique_ptr<store::output_file> file_;
+  std::unique_ptr<cache::output_file> file_;
   std::ofstream null_stream_;                   // never opened: discards what is written
   std::set<std::filesystem::path> used_paths_;  // in the folder, inputs included
   error first_error_;

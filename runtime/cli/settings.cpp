@@ -42,15 +42,19 @@ result<loaded_options> load_settings(const settings_request& request, const cons
 void make_embedded(loaded_options& settings) {
   auto& values = settings.values;
   values.http.enabled = false;
-  // Only `troupe node` loads and saves the cache.
+  // Only `troupe node` loads and saves the cache, and joins a cluster.
   values.cache.warm_from.clear();
   values.cache.save_to.clear();
-  for (const auto& source : settings.sources) {
-    const bool shipped = source.origin == "built in" || source.origin.starts_with("default.yaml");
-    if (!shipped) continue;
-    if (source.key == "log.level") values.log.level = "error";
-    if (source.key == "compute.priority") values.compute.priority = "normal";
-  }
+  values.cluster = {};
+  if (has_default(settings, "log.level")) values.log.level = "error";
+  if (has_default(settings, "compute.priority")) values.compute.priority = "normal";
+}
+
+bool has_default(const loaded_options& settings, std::string_view key) {
+  return std::ranges::any_of(settings.sources, [&](const auto& source) {
+    return source.key == key &&
+           (source.origin == "built in" || source.origin.starts_with("default.yaml"));
+  });
 }
 
 }  // namespace troupe::cli

@@ -34,4 +34,7 @@ void add_settings_options(CLI::App& command, settings_request& request);
 /// as they are if the user's file, variables or overrides set them.
 void make_embedded(loaded_options& settings);
 
+/// Whether the user has not set the key.
+[[nodiscard]] bool has_default(const loaded_options& settings, std::string_view key);
+
 }  // namespace troupe::cli

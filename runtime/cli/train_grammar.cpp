@@ -10,7 +10,7 @@
 
 #include <troupe/result.hpp>
 #include "actors/discovery/pipeline/grammar_training/training_evaluation.hpp"
-#include "runtime/discovery/store/output_file.hpp"
+#include "runtime/discovery/cache/output_file.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -51,7 +51,7 @@ result<protocols> split_off(const std::vector<std::string>& files, protocols& fr
 }
 
 error save(const std::string& text, const std::string& path) {
-  auto opened = store::output_file::open(path);
+  auto opened = cache::output_file::open(path);
   if (!opened) return opened.error();
   auto& out = **opened;
   out.stream() << text;

@@ -3,83 +3,18 @@
 #include <algorithm>
 #include <array>
 
+#include "runtime/config/cluster_keys.hpp"
+#include "runtime/config/key_makers.hpp"
+
 namespace troupe {
 namespace {
 
-/// Returns a pointer to one member of one section. A plain function, so that the table can hold it.
-template <auto Section, auto Member>
-option_slot slot_of(options& o) {
-  return &((o.*Section).*Member);
-}
-
-using measure = config_key::measure;
-
-constexpr double ms = 1e6;  // nanoseconds
-constexpr double second = 1e9;
-constexpr double hour = 3600e9;
-constexpr double kib = 1024;
-constexpr double mib = 1024 * kib;
-constexpr double gib = 1024 * mib;
-
-config_key text(std::string_view name, option_slot (*slot)(options&), std::string_view meaning,
-                std::vector<std::string_view> choices = {}) {
-  return {.name = name,
-          .slot = slot,
-          .unit = measure::none,
-          .minimum = 0,
-          .maximum = 0,
-          .choices = std::move(choices),
-          .meaning = meaning};
-}
-
-config_key flag(std::string_view name, option_slot (*slot)(options&), std::string_view meaning) {
-  return {.name = name,
-          .slot = slot,
-          .unit = measure::none,
-          .minimum = 0,
-          .maximum = 1,
-          .choices = {"true", "false"},
-          .meaning = meaning};
-}
-
-config_key number(std::string_view name, option_slot (*slot)(options&), double minimum,
-                  double maximum, std::string_view meaning) {
-  return {.name = name,
-          .slot = slot,
-          .unit = measure::none,
-          .minimum = minimum,
-          .maximum = maximum,
-          .choices = {},
-          .meaning = meaning};
-}
-
-config_key time(std::string_view name, option_slot (*slot)(options&), double minimum,
-                double maximum, std::string_view meaning) {
-  return {.name = name,
-          .slot = slot,
-          .unit = measure::time,
-          .minimum = minimum,
-          .maximum = maximum,
-          .choices = {},
-          .meaning = meaning};
-}
-
-config_key size(std::string_view name, option_slot (*slot)(options&), double minimum,
-                double maximum, std::string_view meaning) {
-  return {.name = name,
-          .slot = slot,
-          .unit = measure::bytes,
-          .minimum = minimum,
-          .maximum = maximum,
-          .choices = {},
-          .meaning = meaning};
-}
-
 std::vector<config_key> make_keys() {
+  using namespace key_makers;
   using o = options;
-  return {
+  std::vector<config_key> keys{
       text("node.name", slot_of<&o::node, &node_section::name>,
-           "name of this node in logs and answers"),
+           "name in logs and in a cluster, where the default stands for its host and cluster port"),
       number("node.scheduler_threads", slot_of<&o::node, &node_section::scheduler_threads>, 1, 256,
              "threads of the actor pool: 1 when embedded, 2 or more for a server"),
       number("node.max_throughput", slot_of<&o::node, &node_section::max_throughput>, 1, 1000,
@@ -327,6 +262,8 @@ std::vector<config_key> make_keys() {
       text("chaos.key_file", slot_of<&o::chaos, &chaos_section::key_file>,
            "file with the key that troupe-chaos must send"),
   };
+  std::ranges::move(cluster_keys(), std::back_inserter(keys));
+  return keys;
 }
 
 /// Edit distance in which swapping two neighbours is one edit (optimal string alignment). The cost

@@ -46,6 +46,19 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
   void start() {
     if (auto error = decode()) return respond_(error_response(error));
     if (auto error = check_deadline()) return respond_(error_response(error));
+    if (!cluster_) return run_locally();
+    respond_.expire_at(deadline_ + stuck_node_grace);
+    cluster_->forward(request_, body_, deadline_,
+                      [self = shared_from_this()](std::optional<http_response> response) {
+                        if (response) return self->send(*std::move(response));
+                        self->respond_.resume([self] { self->run_locally(); });
+                      });
+  }
+
+ private:
+  using clock = std::chrono::steady_clock;
+
+  void run_locally() {
     if (auto error = read_input()) return respond_(error_response(error));
     select_groups();
     if (answer_.groups.empty()) return respond();
@@ -54,8 +67,13 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
     for (std::size_t count = 0; count < max_parallel_groups; ++count) discover_next_group();
   }
 
- private:
-  using clock = std::chrono::steady_clock;
+  void send(http_response response) const {
+    for (auto& header : cluster_ ? cluster_->headers() : http_fields()) {
+      if (std::ranges::count(response.headers, header.first, &http_fields::value_type::first) == 0)
+        response.headers.push_back(std::move(header));
+    }
+    respond_(std::move(response));
+  }
 
   error check_deadline() {
     const auto& rules = settings_->discovery;
@@ -168,10 +186,10 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
     if (!answer_.error) answer_.error = error;
     const bool binary =
         request_.header("Accept").value_or("").find("protobuf") != std::string::npos;
-    respond_({.status = http_status_of(error.code),
-              .content_type = binary ? "application/x-protobuf" : "application/json",
-              .body = binary ? wire::to_protobuf(answer_) : wire::to_json(answer_, false),
-              .retry_after = error.retry_after});
+    send({.status = http_status_of(error.code),
+          .content_type = binary ? "application/x-protobuf" : "application/json",
+          .body = binary ? wire::to_protobuf(answer_) : wire::to_json(answer_, false),
+          .retry_after = error.retry_after});
   }
 
   // Returns no error, so that the status is 200, if any group has a result. Otherwise returns the
@@ -187,6 +205,7 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
 
   const std::shared_ptr<const discovery_backend> node_;
   const std::shared_ptr<const options> settings_;
+  const std::shared_ptr<const discovery_cluster> cluster_ = node_->cluster();
   http_request request_;
   const http_responder respond_;
   const time_point started_ = clock::now();

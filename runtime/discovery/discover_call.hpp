@@ -10,7 +10,20 @@
 #include <optional>
 #include <string>
 
+#include "runtime/discovery/wire/discover_body.hpp"
+
 namespace troupe::detail {
+
+/// What the HTTP handlers use of the other nodes of a cluster. Callbacks are called on any thread.
+struct discovery_cluster {
+  // The callback gets `nullopt` if this node must handle the request itself.
+  std::function<void(const http_request&, const wire::discover_body&, time_point deadline,
+                     std::function<void(std::optional<http_response>)>)>
+      forward;
+  std::function<void(std::optional<std::uint64_t> model_version, std::function<void(error)>)>
+      invalidate_others;
+  std::function<http_fields()> headers;  // They name this node, and say if it is partitioned.
+};
 
 /// The functions and settings of the discovery module that its HTTP handlers use.
 struct discovery_backend {
@@ -19,6 +32,8 @@ struct discovery_backend {
   std::function<void()> count_rejection;
   std::function<void(std::optional<std::uint64_t> model_version)> invalidate;
   std::function<result<std::string>(std::uint64_t from)> cache_page;
+  // Returns null outside of a cluster, and for requests that another node has forwarded.
+  std::function<std::shared_ptr<const discovery_cluster>()> cluster = [] { return nullptr; };
 };
 
 /// Handles POST /v1/discover. It reads the capture on the calling thread, and returns without waiting

@@ -13,7 +13,8 @@ namespace troupe::detail {
 class discovery_core final : public node_core {
  public:
   discovery_core(options settings, const node_parts& parts,
-                 std::vector<module_factory> further_modules = {});
+                 std::vector<module_factory> further_modules = {},
+                 system_extension extend_system = {});
 
   [[nodiscard]] pending_answer discover(discovery_request request) {
     return discovery().discover(std::move(request));

@@ -83,13 +83,27 @@ module_children discovery_module::children() {
   return discovery_children(parts_);
 }
 
+void discovery_module::join(discovery_cluster others) {
+  const std::lock_guard hold(settings_lock_);
+  cluster_ = std::make_shared<const discovery_cluster>(std::move(others));
+}
+
 std::vector<http_route> discovery_module::routes() {
-  return discovery_routes(
-      {.settings = [this] { return current_settings(); },
-       .discover = std::bind_front(&request_dispatcher::discover, &requests_),
-       .count_rejection = [this] { requests_.count_rejection(); },
-       .invalidate = [this](std::optional<std::uint64_t> version) { cache_.invalidate(version); },
-       .cache_page = [this](std::uint64_t from) { return cache_.page(from); }});
+  auto backend = local_backend();
+  backend.cluster = [this] {
+    const std::lock_guard hold(settings_lock_);
+    return cluster_;
+  };
+  return discovery_routes(std::move(backend));
+}
+
+discovery_backend discovery_module::local_backend() {
+  return {
+      .settings = [this] { return current_settings(); },
+      .discover = std::bind_front(&request_dispatcher::discover, &requests_),
+      .count_rejection = [this] { requests_.count_rejection(); },
+      .invalidate = [this](std::optional<std::uint64_t> version) { cache_.invalidate(version); },
+      .cache_page = [this](std::uint64_t from) { return cache_.page(from); }};
 }
 
 std::shared_ptr<const options> discovery_module::current_settings() const {

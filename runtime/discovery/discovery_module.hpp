@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "runtime/discovery/breaker_registry.hpp"
+#include "runtime/discovery/discover_call.hpp"
 #include "runtime/discovery/discovery_parts.hpp"
 #include "runtime/discovery/node_cache.hpp"
 #include "runtime/discovery/node_parts.hpp"
@@ -31,6 +32,9 @@ class discovery_module final : public node_module {
     requests_.discover(std::move(request), std::move(done));
   }
   [[nodiscard]] pending_answer discover(discovery_request request);
+  [[nodiscard]] discovery_backend local_backend();
+  /// From now on, requests over HTTP are shared with the other nodes.
+  void join(discovery_cluster others);
   [[nodiscard]] node_cache& cache() noexcept { return cache_; }
   [[nodiscard]] const node_directory& directory() const noexcept { return *parts_.directory; }
 
@@ -56,6 +60,7 @@ class discovery_module final : public node_module {
 
   mutable std::mutex settings_lock_;
   std::shared_ptr<const options> settings_;  // as of the last reload
+  std::shared_ptr<const discovery_cluster> cluster_;
   std::shared_ptr<stage_availability> availability_;
   std::string model_note_;  // see node_parts
   discovery_parts parts_;

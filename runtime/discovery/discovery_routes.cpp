@@ -21,7 +21,11 @@ void invalidate_cache(const backend_ptr& node, const http_request& request,
         error_response({errc::bad_input, "parameter \"model\": expected a decimal number"}));
   }
   node->invalidate(version);
-  respond({.body = "{\"invalidated\":true}\n"});
+  const auto finish = [respond](const error& problem) {
+    respond(problem ? error_response(problem) : http_response{.body = "{\"invalidated\":true}\n"});
+  };
+  if (const auto others = node->cluster()) return others->invalidate_others(version, finish);
+  finish({});
 }
 
 void send_cache_page(const backend_ptr& node, const http_request& request,
@@ -102,7 +106,7 @@ std::vector<http_route> discovery_routes(discovery_backend backend) {
       {.method = "POST",
        .path = "/v1/cache/invalidate",
        .name = "cache",
-       .description = "Removes results from all caches of the node.",
+       .description = "Removes results from all caches of the node and of its cluster.",
        .access = http_access::operator_,
        .executor = http_executor::control,
        .parameters = {{.name = "model",

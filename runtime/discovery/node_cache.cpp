@@ -3,8 +3,8 @@
 #include <array>
 #include <utility>
 
+#include "runtime/discovery/cache/saved_answers.hpp"
 #include "runtime/discovery/shard_page.hpp"
-#include "runtime/discovery/store/saved_answers.hpp"
 #include "runtime/node/blocking_query.hpp"
 
 namespace troupe::detail {
@@ -42,7 +42,7 @@ result<std::string> node_cache::read(std::uint64_t from) const {
   if (shards.empty() || shards.size() < settings_.shards) {
     return error{errc::unavailable, "a part of the cache is not there: try again"};
   }
-  const auto written = store::stamp_now();
+  const auto written = cache::stamp_now();
   shard_page page(from, shards.size());
   for (std::size_t shard = 0; shard < shards.size(); ++shard) {
     auto sample =
@@ -63,7 +63,7 @@ void node_cache::save(bool was_ready) const {
     return;
   }
   const auto until = clock::now() + save_limit;
-  const auto saved_all = store::save_answers(file, [&](std::uint64_t from) -> result<std::string> {
+  const auto saved_all = cache::save_answers(file, [&](std::uint64_t from) -> result<std::string> {
     if (clock::now() < until) return read(from);
     return error{errc::deadline_exceeded, "the disk is too slow to save the cache"};
   });

@@ -5,9 +5,9 @@
 #include <utility>
 #include <variant>
 
+#include "runtime/discovery/cache/redis_io.hpp"
+#include "runtime/discovery/cache/saved_answers.hpp"
 #include "runtime/discovery/models.hpp"
-#include "runtime/discovery/store/redis_io.hpp"
-#include "runtime/discovery/store/saved_answers.hpp"
 #include "runtime/http/http_get.hpp"
 #include "runtime/http/http_rules.hpp"
 
@@ -15,7 +15,7 @@ namespace troupe::detail {
 
 store_io_factory connect_store(const cache_section& settings) {
   if (!settings.enabled || settings.tier == "memory") return {};
-  store::redis_options connection;
+  cache::redis_options connection;
   connection.address = settings.redis_address;
   connection.port = settings.redis_port;
   if (!settings.redis_password_file.empty()) {
@@ -23,14 +23,14 @@ store_io_factory connect_store(const cache_section& settings) {
     if (!read) throw std::runtime_error(read.error().text);
     connection.password = *std::move(read);
   }
-  return [connection] { return store::make_redis_io(connection); };
+  return [connection] { return cache::make_redis_io(connection); };
 }
 
 warm_source connect_warm_source(const cache_section& settings) {
   const auto& source = settings.warm_from;
   if (!settings.enabled || source.empty()) return {};
   if (!source.starts_with("http://") && !source.starts_with("https://")) {
-    return store::warm_from_file(source, source == settings.save_to);
+    return cache::warm_from_file(source, source == settings.save_to);
   }
   if (http::has_credentials(source)) {
     throw std::runtime_error(
@@ -46,7 +46,7 @@ warm_source connect_warm_source(const cache_section& settings) {
   // The warmer blocks during each request, so it cannot react to a stop of the node before that
   // ends.
   constexpr duration max_request_time = std::chrono::seconds(2);
-  return store::warm_from_node(source, std::move(token),
+  return cache::warm_from_node(source, std::move(token),
                                std::min<duration>(settings.warm_time, max_request_time));
 }
 

@@ -120,6 +120,7 @@ void connection::dispatch(time_point now) {
   request.trace = summary().ids.trace;
   request.client = request_->client;
   request.received = now;
+  request.user = summary().user;
   request.stop = request_->stop.get_token();
   enter(phase::handling, now);
   server_.io.execute(id_, route, std::move(request));

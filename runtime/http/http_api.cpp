@@ -37,6 +37,7 @@ int http_status_of(errc code) noexcept {
     case errc::bad_input: return 400;
     case errc::too_large: return 413;
     case errc::poisoned: return 422;
+    case errc::fenced: return 409;
     // The node itself failed.
     case errc::crashed:
     case errc::bad_config:

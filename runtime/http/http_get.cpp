@@ -32,9 +32,7 @@ std::optional<std::string> part_of(const std::string& url, CURLUPart wanted) {
   return std::unique_ptr<char, decltype(&curl_free)>(text, &curl_free).get();
 }
 
-}  // namespace
-
-result<std::string> http_get(const std::string& url, const std::string& token,
+result<std::string> transfer(const char* method, const std::string& url, const std::string& token,
                              const http_get_limits& limits) {
   if (has_credentials(url)) {
     return error{errc::bad_input,
@@ -51,6 +49,7 @@ result<std::string> http_get(const std::string& url, const std::string& token,
   response_buffer response{{}, limits.max_bytes};
   const auto& body = response.body;
   const auto timeout_ms = std::chrono::ceil<std::chrono::milliseconds>(limits.timeout).count();
+  curl_easy_setopt(request.get(), CURLOPT_CUSTOMREQUEST, method);
   curl_easy_setopt(request.get(), CURLOPT_URL, url.c_str());
   curl_easy_setopt(request.get(), CURLOPT_PROTOCOLS_STR, "http,https");
   curl_easy_setopt(request.get(), CURLOPT_TIMEOUT_MS, static_cast<long>(timeout_ms));
@@ -73,6 +72,17 @@ result<std::string> http_get(const std::string& url, const std::string& token,
                  url + " answered status " + std::to_string(status) + ": " + body.substr(0, 200)};
   }
   return body;
+}
+
+}  // namespace
+
+result<std::string> http_get(const std::string& url, const std::string& token,
+                             const http_get_limits& limits) {
+  return transfer("GET", url, token, limits);
+}
+
+result<std::string> http_post(const std::string& url, const std::string& token) {
+  return transfer("POST", url, token, {});
 }
 
 std::string host_in_url(const std::string& url) {

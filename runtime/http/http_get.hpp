@@ -21,6 +21,9 @@ struct http_get_limits {
 [[nodiscard]] result<std::string> http_get(const std::string& url, const std::string& token,
                                            const http_get_limits& limits = {});
 
+/// The same for an order: a POST request without a body.
+[[nodiscard]] result<std::string> http_post(const std::string& url, const std::string& token);
+
 /// The host of a URL, with brackets if it is an IPv6 address. Empty if the text is no URL.
 [[nodiscard]] std::string host_in_url(const std::string& url);
 

@@ -7,11 +7,14 @@
 
 namespace troupe::detail {
 
+/// Loads further modules of CAF. May be empty.
+using system_extension = std::function<void(caf::actor_system_config&)>;
+
 /// The configuration of the actor system. It is set in code only and never read from a file in the
 /// working directory.
 class system_config : public caf::actor_system_config {
  public:
-  explicit system_config(const node_section& settings);
+  explicit system_config(const node_section& settings, const system_extension& extend = {});
 };
 
 /// Must exist while a thread outside the actor system spawns actors or sends requests. CAF leaves a
@@ -27,7 +30,8 @@ class foreign_thread_guard {
 
 /// An actor system and its configuration. The destructor waits for every actor.
 struct actor_world {
-  explicit actor_world(const node_section& settings) : config(settings), system(config) {}
+  explicit actor_world(const node_section& settings, const system_extension& extend = {})
+      : config(settings, extend), system(config) {}
 
   system_config config;
   caf::actor_system system;

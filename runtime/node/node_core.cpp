@@ -29,7 +29,7 @@ node_core::node_core(options settings, const std::vector<module_factory>& module
              .node_metrics = telemetry_.metrics,
              .objectives = std::make_shared<objective_registry>(),
              .log = telemetry_.log},
-      tree_(parts_.settings.node, telemetry_.log),
+      tree_(parts_.settings.node, telemetry_.log, hooks.extend_system),
       supervision_([this] { return tree_.counters(); }, [] { return clock::now(); }) {
   try {
     for (const auto& make : modules) modules_.push_back(make({parts_, tree_}));
@@ -169,6 +169,7 @@ void node_core::stop() {
     }
     log.info("node_stopping", {{"open_requests", std::to_string(open_requests())}});
     const auto drained = clock::now() + parts_.settings.node.drain_time;
+    for (const auto& module : modules_) module->prepare_stop(drained);
     // Requests that the server has accepted may not have reached their modules yet.
     auto* const server = http_.server();
     if (server != nullptr) server->drain(drained);

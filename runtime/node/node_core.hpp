@@ -18,13 +18,14 @@
 
 namespace troupe::detail {
 
-/// What tests and fault injection observe and replace in the supervision tree of a node.
+/// What modules, tests and fault injection observe and replace in the supervision tree of a node.
 struct tree_hooks {
   // Replaces handles to inject faults, see supervision::tree_environment.
   std::function<caf::actor(const std::string& path, caf::actor)> decorate = {};
   // Called for each lifecycle event of the tree, after it was logged. Runs on the threads of the
   // supervisors.
   std::function<void(const supervision::lifecycle_event&)> on_lifecycle_event = {};
+  system_extension extend_system = {};
 };
 
 /// Joins the parts of a node and its modules, and starts and stops them in order. `node` documents

@@ -28,7 +28,7 @@ struct node_context {
 /// node.
 ///
 /// The functions are called in this order: `children` and `routes` while the node starts;
-/// `close`, `save` and `release` while it stops. The others may be called at any time between, on
+/// `prepare_stop`, `close`, `save` and `release` while it stops. The others may be called at any time between, on
 /// any thread.
 class node_module : public interface {
  public:
@@ -50,6 +50,8 @@ class node_module : public interface {
   }
 
   [[nodiscard]] virtual std::uint64_t open_requests() const { return 0; }
+  /// Passes its work on to others, by `until` at the latest. All modules still accept requests.
+  virtual void prepare_stop(time_point /*until*/) {}
   /// Waits until all requests are answered or `until` is reached, and answers the others with
   /// `stopping`. No request is accepted any more.
   virtual void close(time_point /*until*/) {}

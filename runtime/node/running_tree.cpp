@@ -43,11 +43,11 @@ caf::error send_order(caf::actor_system& system, const supervision::supervisor& 
 
 }  // namespace
 
-running_tree::running_tree(const node_section& settings, logger log)
+running_tree::running_tree(const node_section& settings, logger log, const system_extension& extend)
     : stop_time_(settings.stop_time),
       log_(std::move(log)),
       lifecycle_(std::make_shared<node_lifecycle>()),
-      world_(std::make_unique<actor_world>(settings)) {
+      world_(std::make_unique<actor_world>(settings, extend)) {
   // Creating the actor system has used it as well. `start` may never be called, if a port is in use.
   const foreign_thread_guard guard;
 }

@@ -20,7 +20,7 @@ namespace troupe::detail {
 /// functions are thread-safe.
 class running_tree {
  public:
-  running_tree(const node_section& settings, logger log);
+  running_tree(const node_section& settings, logger log, const system_extension& extend = {});
 
   /// Spawns the tree and waits until all its actors have started; the node is then ready. Logs the
   /// events of the tree. Throws std::runtime_error if the tree does not start.

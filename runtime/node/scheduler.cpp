@@ -10,6 +10,7 @@ namespace troupe::detail {
 namespace {
 
 thread_local caf::execution_unit* unit_of_this_thread = nullptr;
+thread_local bool is_marked_shared = false;
 
 /// The interface that CAF's `coordinator` and `worker` expect of a policy.
 class local_first : public caf::policy::unprofiled {
@@ -66,6 +67,8 @@ caf::execution_unit* current_unit(const caf::actor_system& system) noexcept {
   return unit != nullptr && &unit->system() == &system ? unit : nullptr;
 }
 
-bool on_shared_thread() noexcept { return unit_of_this_thread != nullptr; }
+bool on_shared_thread() noexcept { return unit_of_this_thread != nullptr || is_marked_shared; }
+
+void mark_thread_as_shared() noexcept { is_marked_shared = true; }
 
 }  // namespace troupe::detail

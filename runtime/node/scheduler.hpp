@@ -16,4 +16,7 @@ void use_own_scheduler(caf::actor_system_config& config);
 /// all of them could then wait for each other.
 [[nodiscard]] bool on_shared_thread() noexcept;
 
+/// Makes `on_shared_thread` true on the calling thread, which is not of the pool but must not block either.
+void mark_thread_as_shared() noexcept;
+
 }  // namespace troupe::detail

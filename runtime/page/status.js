@@ -1,6 +1,7 @@
 // The view "Status".
 import { request, requestJson } from './api.js';
 import { sparkline } from './chart.js';
+import { showCluster } from './cluster.js';
 import { badge, byId, element, muted, table, update } from './dom.js';
 import { increase, labelValues, parseMetrics, quantile, sum } from './metrics.js';
 import { duration, percent, rounded } from './numbers.js';
@@ -86,13 +87,22 @@ function showHealth({ node, status, components }, isReady) {
     .map(component => element('li', {}, element('strong', {}, component.name), `: ${component.why}`)));
 }
 
+// A node that cannot join a cluster does not have the path, and is asked only once.
+let hasCluster = true;
+const requestCluster = () => !hasCluster ? undefined : requestJson('v1/cluster').catch(error => {
+  if (error.status !== 404) throw error;
+  hasCluster = false;
+});
+
 export async function refreshStatus() {
   try {
-    const [metrics, health, tree, sla, breakers] = await Promise.all([
+    const [metrics, health, tree, sla, breakers, cluster] = await Promise.all([
       request('metrics').then(response => response.text()),
-      ...['health', 'v1/tree', 'v1/sla', 'v1/breakers'].map(path => requestJson(path))]);
+      ...['health', 'v1/tree', 'v1/sla', 'v1/breakers'].map(path => requestJson(path)),
+      requestCluster()]);
     const samples = parseMetrics(metrics);
-    showHealth(health, sum(samples, 'troupe_ready') === 1);
+    if (cluster) showCluster(cluster);
+    showHealth({ ...health, node: cluster?.self ?? health.node }, sum(samples, 'troupe_ready') === 1);
     showTraffic(samples);
     showBreakers(breakers);
     update(byId('objectives'), objectivesTable(sla.objectives));

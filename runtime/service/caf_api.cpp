@@ -35,8 +35,8 @@ caf::strong_actor_ptr make(caf::actor_system& system, address::receive_function 
                                                          &system, config, std::move(receive));
 }
 
-const detail::routed_service_client& routed(const detail::service_client& client) {
-  return dynamic_cast<const detail::routed_service_client&>(client);
+const detail::hosted_client& hosted(const detail::service_client& client) {
+  return dynamic_cast<const detail::hosted_client&>(client);
 }
 
 supervision::restart_type restart_type_of(restart_rule rule) {
@@ -121,7 +121,7 @@ void waiting_sender::respond(caf::message response) const {
 caf::strong_actor_ptr make_address(
     const service_client& client,
     std::function<void(const caf::type_erased_tuple&, const waiting_sender&)> receive) {
-  const auto& host = routed(client).host();
+  const auto& host = hosted(client).host();
   const auto permit = host.enter();
   if (!permit) throw std::runtime_error(permit.error().text);
   return make(host.system(), [receive = std::move(receive)](caf::mailbox_element_ptr message,
@@ -130,7 +130,7 @@ caf::strong_actor_ptr make_address(
   });
 }
 
-duration deadline_of(const service_client& client) { return routed(client).deadline(); }
+duration deadline_of(const service_client& client) { return hosted(client).deadline(); }
 
 }  // namespace detail
 

@@ -2,8 +2,6 @@
 
 #include <troupe/node.hpp>
 
-#include <algorithm>
-#include <array>
 #include <memory>
 #include <utility>
 
@@ -14,29 +12,25 @@ namespace troupe {
 
 namespace {
 
-// Most of the built-in objectives watch protocol discovery. Without that module their metrics would
-// be missing, so only those that the program has changed stay.
-options without_discovery(options settings) {
-  constexpr std::array general{std::string_view("restarts"), std::string_view("memory")};
-  std::erase_if(settings.objectives, [&](const objective& watched) {
-    const bool is_general = std::ranges::find(general, watched.name) != general.end();
-    const auto& built_in = built_in_objectives();
-    return !is_general && std::ranges::find(built_in, watched) != built_in.end();
-  });
-  return settings;
+std::unique_ptr<detail::node_core> make_service_core(options settings) {
+  if (settings.cluster.enabled()) {
+    throw std::runtime_error(
+        "cluster.listen or cluster.join is set, but a troupe::node stays alone: use "
+        "troupe::cluster_node of <troupe/cluster.hpp>");
+  }
+  return std::make_unique<detail::node_core>(
+      detail::without_discovery(std::move(settings)),
+      std::vector<detail::module_factory>{detail::make_service_module});
 }
 
 }  // namespace
 
-node::node(options settings)
-    : node(std::make_unique<detail::node_core>(
-          without_discovery(std::move(settings)),
-          std::vector<detail::module_factory>{detail::make_service_module})) {
-  has_only_services_ = true;
-}
+node::node(options settings) : node(make_service_core(std::move(settings)), true) {}
 
-node::node(std::unique_ptr<detail::node_core> core)
-    : group(core->find_module<detail::service_module>().root()), core_(std::move(core)) {}
+node::node(std::unique_ptr<detail::node_core> core, bool has_only_services)
+    : group(core->find_module<detail::service_module>().root()),
+      core_(std::move(core)),
+      has_only_services_(has_only_services) {}
 
 node::~node() = default;
 
@@ -91,7 +85,7 @@ void node::add_health_check(std::string name, std::function<error()> check) {
 }
 
 result<reload_report> node::reload(options settings) {
-  return core_->reload(has_only_services_ ? without_discovery(std::move(settings))
+  return core_->reload(has_only_services_ ? detail::without_discovery(std::move(settings))
                                           : std::move(settings));
 }
 

@@ -55,12 +55,10 @@ void deliver(Delivery delivery) {
 
 }  // namespace
 
-void routed_service_client::send(outgoing_request request, std::function<void(any_result)> done) {
+void hosted_client::send(outgoing_request request, std::function<void(any_result)> done) {
   const bool is_outermost = !std::exchange(early.sending, true);
   if (auto problem = try_send(request, done)) {
-    deliver([done = std::move(done), problem = std::move(problem), log = deps_.log] {
-      invoke(done, problem, log);
-    });
+    deliver_response(std::move(done), std::move(problem), log_);
   }
   if (!is_outermost) return;
   while (!early.waiting.empty()) {
@@ -71,7 +69,12 @@ void routed_service_client::send(outgoing_request request, std::function<void(an
   early.sending = false;
 }
 
-// Takes over `done` unless it returns an error.
+void deliver_response(std::function<void(any_result)> done, any_result response, logger log) {
+  deliver([done = std::move(done), response = std::move(response), log = std::move(log)] {
+    invoke(done, response, log);
+  });
+}
+
 error routed_service_client::try_send(outgoing_request& request,
                                       std::function<void(any_result)>& done) {
   auto& host = *deps_.host;
@@ -119,8 +122,8 @@ error routed_service_client::try_send(outgoing_request& request,
 }
 
 // The response is only stored, so it may arrive at any moment, also while this thread delivers others.
-any_result routed_service_client::call(outgoing_request request) {
-  if (auto problem = deps_.host->check_blocking()) return problem;
+any_result hosted_client::call(outgoing_request request) {
+  if (auto problem = host_->check_blocking()) return problem;
   const auto deadline = request.deadline;
   const auto response = std::make_shared<awaited_value<any_result>>();
   std::function<void(any_result)> done = [response](any_result value) {
@@ -128,7 +131,7 @@ any_result routed_service_client::call(outgoing_request request) {
   };
   const bool was_sending = std::exchange(early.sending, false);
   auto problem = try_send(request, done);
-  auto value = problem ? std::nullopt : wait_for(*deps_.host, *response, deadline + router_grace);
+  auto value = problem ? std::nullopt : wait_for(*host_, *response, deadline + router_grace);
   early.sending = was_sending;
   if (problem) return problem;
   if (value) return *std::move(value);

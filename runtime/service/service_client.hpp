@@ -33,8 +33,36 @@ class actor_slot {
   caf::actor_addr address_;
 };
 
+/// Calls a callback of the program, and logs its exception. If this thread is sending a request, that
+/// happens afterwards.
+void deliver_response(std::function<void(any_result)> done, any_result response, logger log);
+
+/// What all clients in a node have in common: how they wait, and how they deliver a rejection.
+class hosted_client : public service_client {
+ public:
+  /// `deadline` is for the requests of other actors.
+  hosted_client(std::shared_ptr<service_host> host, duration deadline, logger log)
+      : host_(std::move(host)), deadline_(deadline), log_(std::move(log)) {}
+
+  [[nodiscard]] time_point now() const final { return host_->now(); }
+  void send(outgoing_request request, std::function<void(any_result)> done) final;
+  [[nodiscard]] any_result call(outgoing_request request) final;
+
+  [[nodiscard]] duration deadline() const noexcept { return deadline_; }
+  [[nodiscard]] service_host& host() const noexcept { return *host_; }
+
+ private:
+  /// Takes over `done` unless it returns an error.
+  [[nodiscard]] virtual error try_send(outgoing_request& request,
+                                       std::function<void(any_result)>& done) = 0;
+
+  const std::shared_ptr<service_host> host_;
+  const duration deadline_;
+  const logger log_;
+};
+
 /// Sends requests to the router of one service.
-class routed_service_client final : public service_client {
+class routed_service_client final : public hosted_client {
  public:
   struct dependencies {
     std::string name;
@@ -50,24 +78,22 @@ class routed_service_client final : public service_client {
     std::shared_ptr<breaker_gate> gate;  // null for a direct service
   };
 
-  explicit routed_service_client(dependencies deps) : deps_(std::move(deps)) {}
+  explicit routed_service_client(dependencies deps)
+      : hosted_client(deps.host, deps.deadline, deps.log), deps_(std::move(deps)) {}
 
-  [[nodiscard]] time_point now() const override { return deps_.host->now(); }
-  void send(outgoing_request request, std::function<void(any_result)> done) override;
-  [[nodiscard]] any_result call(outgoing_request request) override;
   void count_rejection() override {
     if (const auto permit = deps_.host->enter()) count_failure();
   }
 
-  [[nodiscard]] duration deadline() const noexcept { return deps_.deadline; }
-  [[nodiscard]] service_host& host() const noexcept { return *deps_.host; }
+  [[nodiscard]] std::uint64_t open_requests() const noexcept { return open_in_service_->value(); }
 
  private:
   // The metrics belong to the node, so this needs a permit.
   void count_failure() const {
     if (deps_.gate) deps_.gate->count_failure();
   }
-  [[nodiscard]] error try_send(outgoing_request& request, std::function<void(any_result)>& done);
+  [[nodiscard]] error try_send(outgoing_request& request,
+                               std::function<void(any_result)>& done) override;
 
   const dependencies deps_;
   const std::shared_ptr<open_request_count> open_in_service_ =

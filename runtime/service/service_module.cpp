@@ -1,5 +1,7 @@
 #include "runtime/service/service_module.hpp"
 
+#include <algorithm>
+#include <array>
 #include <chrono>
 #include <random>
 
@@ -52,8 +54,12 @@ class threaded_host final : public service_host {
 
 }  // namespace
 
+std::shared_ptr<service_host> make_threaded_host(const node_context& node) {
+  return std::make_shared<threaded_host>(node);
+}
+
 service_module::service_module(const node_context& node)
-    : root_(make_root_group(std::make_shared<threaded_host>(node))) {}
+    : root_(make_root_group(make_threaded_host(node))) {}
 
 module_children service_module::children() {
   module_children out;
@@ -104,6 +110,16 @@ std::optional<error> service_module::order_breaker(std::string_view dependency,
 
 std::unique_ptr<node_module> make_service_module(const node_context& node) {
   return std::make_unique<service_module>(node);
+}
+
+options without_discovery(options settings) {
+  constexpr std::array general{std::string_view("restarts"), std::string_view("memory")};
+  std::erase_if(settings.objectives, [&](const objective& watched) {
+    const bool is_general = std::ranges::find(general, watched.name) != general.end();
+    const auto& built_in = built_in_objectives();
+    return !is_general && std::ranges::find(built_in, watched) != built_in.end();
+  });
+  return settings;
 }
 
 }  // namespace troupe::detail

@@ -40,4 +40,11 @@ class service_module final : public node_module {
 
 [[nodiscard]] std::unique_ptr<node_module> make_service_module(const node_context& node);
 
+/// The node as its services and their clients see it.
+[[nodiscard]] std::shared_ptr<service_host> make_threaded_host(const node_context& node);
+
+/// Most of the built-in objectives watch protocol discovery. Without that module their metrics would
+/// be missing, so only those that the program has changed stay.
+[[nodiscard]] options without_discovery(options settings);
+
 }  // namespace troupe::detail

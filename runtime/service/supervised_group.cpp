@@ -164,7 +164,7 @@ std::shared_ptr<service_client> supervised_group::add_service(service_definition
         *connections.started);
   const auto& options = definition.options;
   const std::uint64_t running = options.blocking ? 1 : options.concurrent;
-  return std::make_shared<routed_service_client>(routed_service_client::dependencies{
+  auto client = std::make_shared<routed_service_client>(routed_service_client::dependencies{
       .name = path,
       .deadline = options.deadline,
       .work_id = definition.work_id,
@@ -176,6 +176,8 @@ std::shared_ptr<service_client> supervised_group::add_service(service_definition
       .max_open = running * options.workers + options.waiting_limit,
       .log = parts.log,
       .gate = connections.gate});
+  if (const auto& notify = environment_.observer->service_added) notify(path, definition, client);
+  return client;
 }
 
 void supervised_group::every(duration period, const std::string& name, std::function<void()> task,
@@ -278,6 +280,7 @@ void supervised_group::remove(const std::string& name) {
     }
   }
   if (const auto problem = stop_member(name)) throw std::runtime_error(problem.text);
+  if (const auto& notify = environment_.observer->member_removed) notify(path_ + "/" + name);
 }
 
 void supervised_group::visit_breakers(

@@ -14,10 +14,20 @@
 
 namespace troupe::detail {
 
+/// Learns which members the groups of a node have. It is called on the threads that add and remove them.
+struct group_observer {
+  std::function<void(const std::string& path, const service_definition&,
+                     std::shared_ptr<routed_service_client>)>
+      service_added;
+  std::function<void(const std::string& path)> member_removed;
+};
+
 /// What all groups of a node share.
 struct service_environment {
   std::shared_ptr<service_host> host;
   std::shared_ptr<open_request_count> open_requests = std::make_shared<open_request_count>();
+  // Its functions are set before the first member is added, or stay empty.
+  std::shared_ptr<group_observer> observer = std::make_shared<group_observer>();
 };
 
 /// Whether the first incarnations of a new member's actors have started: no error, or the reason why

@@ -1,2 +1,3 @@
 add_subdirectory(exports)
 add_subdirectory(operations)
+add_subdirectory(cluster)

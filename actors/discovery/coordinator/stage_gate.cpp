@@ -127,6 +127,7 @@ call_outcome outcome_of(errc code, duration elapsed, duration predicted) noexcep
     case errc::cancelled:
     case errc::bad_input:
     case errc::too_large:
+    case errc::fenced:
     case errc::bad_config: return call_outcome::ignored;
     case errc::none:
     case errc::statistics_failed:

@@ -1,7 +1,7 @@
 #pragma once
 
+#include <troupe/cluster.hpp>
 #include <troupe/discovery/request.hpp>
-#include <troupe/node.hpp>
 #include <troupe/result.hpp>
 
 #include <functional>
@@ -52,8 +52,11 @@ class pending_answer {
 ///   if (!outcome) return report(outcome.error());
 ///   use((*outcome)->found);
 ///
+/// With `cluster.listen` or `cluster.join`, it shares the requests that it gets over HTTP with the other
+/// nodes; `discover` always runs here. Without them, only `view` and `store` of `cluster_node` work.
+///
 /// Thread-safe. The constructor also throws std::runtime_error if a model is missing or damaged.
-class discovery_node : public node {
+class discovery_node : public cluster_node {
  public:
   explicit discovery_node(options settings);
 

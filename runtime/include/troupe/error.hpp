@@ -28,6 +28,7 @@ enum class errc : std::uint8_t {
   parser_failed,      // the format cannot be executed: report it without parse results
   classifier_failed,  // no protocol was determined: report "unknown"
   validator_failed,   // nothing could be validated: report the parse results alone
+  fenced,             // the lease belongs to another owner: stop the work that needed it
   internal,           // a defect in Troupe: restart clean and report it
 };
 

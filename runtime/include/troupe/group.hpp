@@ -1,5 +1,6 @@
 #pragma once
 
+#include <troupe/codec.hpp>
 #include <troupe/handler.hpp>
 #include <troupe/service.hpp>
 #include <troupe/service_options.hpp>
@@ -42,6 +43,7 @@ struct service_definition {
   service_options options;
   std::function<std::unique_ptr<any_worker>(worker_context&)> make_worker;
   std::uint64_t (*work_id)(const any_value& request) = nullptr;
+  service_codecs codecs = {};
 };
 
 class supervised_group;
@@ -95,7 +97,8 @@ class group {
                            worker_context& context) mutable -> std::unique_ptr<detail::any_worker> {
           return std::make_unique<detail::typed_worker<worker>>(make, context);
         },
-        .work_id = &detail::work_id_of<worker>};
+        .work_id = &detail::work_id_of<worker>,
+        .codecs = detail::codecs_of<detail::service_of<worker>>()};
     return detail::service_of<worker>(add_service(std::move(definition)));
   }
 

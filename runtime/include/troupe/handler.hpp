@@ -104,8 +104,10 @@ class any_worker : public interface {
 template <class Worker>
 class typed_worker final : public any_worker {
  public:
-  template <class Make>
-  typed_worker(Make& make, worker_context& context) : worker_(make(context)) {}
+  template <class Make, class Argument>
+  typed_worker(Make& make, Argument& argument) : worker_(make(argument)) {}
+
+  [[nodiscard]] Worker& worker() noexcept { return worker_; }
 
   [[nodiscard]] std::optional<any_result> handle(const any_value& content, call_context& context,
                                                  const make_late_response& later) override {

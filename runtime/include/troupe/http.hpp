@@ -43,6 +43,7 @@ struct http_request {
   client_id client = {};      // stands for the client's address, or for `http.client_header`
   time_point received = {};   // when its last byte arrived, by std::chrono::steady_clock
   std::stop_token stop = {};  // signals that nobody waits for the response any more
+  std::string user = {};      // the name of its token; empty if it needed none
 
   /// Return the first value with this name, which refers to the request. The case of a header's
   /// name does not matter.

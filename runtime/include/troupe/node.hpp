@@ -128,7 +128,7 @@ class node : public group {
   void stop();
 
  protected:
-  explicit node(std::unique_ptr<detail::node_core> core);
+  node(std::unique_ptr<detail::node_core> core, bool has_only_services);
 
  private:
   friend detail::node_core& detail::core_of(node& running);

@@ -212,6 +212,41 @@ struct chaos_section {
   std::string key_file;
 };
 
+/// Makes a `cluster_node` a member of a cluster, see docs/cluster.md.
+struct cluster_section {
+  std::string listen = {};  // the address and port for other nodes, such as "127.0.0.1:7000"
+  std::string join = {};    // the seeds: hosts and ports of other nodes, with commas between them
+  std::string advertise = {};  // the host and port by which others reach this node; empty: `listen`
+  std::string name = "troupe";   // nodes of clusters with different names reject each other
+  std::uint32_t capacity = 100;  // nodes get keys in proportion to this number
+  // All time-outs of the membership are multiples of this interval.
+  std::chrono::nanoseconds heartbeat_interval = std::chrono::milliseconds(200);
+  // A singleton whose node has failed runs elsewhere after this time.
+  std::chrono::nanoseconds lease_time = std::chrono::seconds(5);
+  std::uint32_t max_members = 256;
+  std::uint32_t max_calls = 10'000;                // open calls to other nodes, and again from them
+  std::uint32_t message_limit_bytes = 16U << 20U;  // of one request or response
+  // These three files in PEM format are needed beyond loopback.
+  std::string certificate_file = {};
+  std::string key_file = {};
+  std::string ca_file = {};
+
+  [[nodiscard]] bool enabled() const noexcept { return !listen.empty() || !join.empty(); }
+};
+
+/// The database of a `durable_store`, see docs/store.md.
+struct store_section {
+  std::string postgresql = {};  // a connection string without a password; empty: SQLite is used
+  std::string password_file = {};
+  // The SQLite database. Empty: store.sqlite in $XDG_STATE_HOME/troupe or ~/.local/state/troupe.
+  std::string file = {};
+  std::string outbox_file = {};   // for writes that wait for the database; empty: beside `file`
+  std::uint32_t connections = 4;  // to PostgreSQL
+  std::chrono::nanoseconds timeout = std::chrono::seconds(2);  // for each call
+  std::uint64_t snapshot_bytes = 16ULL
+                                 << 20U;  // values that can be read while the database is down
+};
+
 /// The objectives that a node watches without any configuration, the same as in default.yaml. The
 /// reference stays valid until the program ends. Thread-safe.
 [[nodiscard]] const std::vector<objective>& built_in_objectives();
@@ -248,6 +283,8 @@ struct options {
   ingest_section ingest;
   models_section models;
   chaos_section chaos;
+  cluster_section cluster;
+  store_section store;
   std::vector<objective> objectives = built_in_objectives();  // only the enabled ones
   std::vector<service_setting> services;  // in the order of their sources; the last one counts
   // Folder of default.yaml, where the models are looked up. This is not a key: the loader sets it.

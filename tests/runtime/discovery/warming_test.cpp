@@ -7,7 +7,7 @@
 #include <iterator>
 
 #include "bench/support/traffic.hpp"
-#include "runtime/discovery/store/saved_answers.hpp"
+#include "runtime/discovery/cache/saved_answers.hpp"
 #include "runtime/http/http_get.hpp"
 #include "tests/runtime/discovery/node_requests.hpp"
 #include "tests/runtime/http/raw_client.hpp"

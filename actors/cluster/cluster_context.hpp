@@ -1,0 +1,163 @@
+#pragma once
+
+#include <troupe/interface.hpp>
+#include <troupe/log.hpp>
+#include <troupe/options.hpp>
+#include <troupe/result.hpp>
+#include <troupe/rng.hpp>
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "messages/cluster.pb.h"
+
+// What the decision classes of a cluster know of the world. A real node implements the three interfaces
+// with sockets, services and a database, and the simulator with events in virtual time. No function of
+// them blocks, and none calls back before it has returned.
+
+namespace troupe::cluster {
+
+using connection_id = std::uint64_t;
+
+class network : public interface {
+ public:
+  /// Begins to connect to "host:port". If that fails, the connection is reported as closed.
+  [[nodiscard]] virtual connection_id connect(const std::string& address) = 0;
+  virtual void send(connection_id connection, std::string_view bytes) = 0;
+  /// Nothing more is reported about the connection. Only a few last bytes still reach the peer.
+  virtual void close(connection_id connection) = 0;
+  /// Whether the peer may use this name: its certificate says so, or the node does not use TLS.
+  [[nodiscard]] virtual bool may_use_name(connection_id connection,
+                                          const std::string& name) const = 0;
+};
+
+/// What one key of a keyed service has between two requests.
+struct key_state {
+  std::optional<std::string> bytes = {};  // `nullopt` for a new key
+  std::shared_ptr<void> worker = {};      // If it is null, a worker is made from the bytes.
+};
+
+class local_services : public interface {
+ public:
+  using callback = std::function<void(wire::Reply, key_state)>;
+
+  /// Calls `done` exactly once. After a success of a keyed service it gets the new state.
+  virtual void execute(wire::Call call, time_point deadline, key_state state, callback done) = 0;
+  /// The singleton may run until this time. The fencing number 0 stops it.
+  virtual void set_lease(const std::string& service, std::uint64_t fencing,
+                         time_point valid_until) = 0;
+  /// The number of open requests, also of those that never left the node.
+  [[nodiscard]] virtual std::uint32_t load() const = 0;
+};
+
+struct store_request {
+  enum class action : std::uint8_t {
+    identify,  // returns the id of the database as the value
+    acquire,   // returns a new fencing number, or `fenced` while another owner has the lease
+    renew,
+    release,
+    claim_key,  // takes the lease from any owner, and returns the state of the key as the value
+    write_key
+  };
+  action kind = action::identify;
+  std::string lease = {};
+  std::uint64_t fencing = 0;
+  std::string value = {};
+};
+
+struct store_response {
+  std::uint64_t fencing = 0;
+  std::optional<std::string> value = {};
+};
+
+class lease_store : public interface {
+ public:
+  using callback = std::function<void(result<store_response>)>;
+
+  /// Calls `done` exactly once. After an error other than `fenced`, the request may have taken effect.
+  virtual void execute(store_request request, callback done) = 0;
+};
+
+/// Why a connection was rejected. These are the labels of `troupe_cluster_rejections_total`.
+enum class rejection : std::uint8_t {
+  tls,
+  wrong_name,
+  duplicate_name,
+  wrong_cluster,
+  version,
+  malformed,
+  too_large,
+  handshake_timeout,
+  limit,
+  by_peer
+};
+inline constexpr std::array rejection_names{
+    "tls",       "wrong_name", "duplicate_name",    "wrong_cluster", "version",
+    "malformed", "too_large",  "handshake_timeout", "limit",         "by_peer"};
+
+/// What else is counted. These are the labels of `troupe_cluster_events_total`.
+enum class event : std::uint8_t {
+  suspected,
+  declared_down,
+  evicted,
+  stalled,
+  connect_failed,
+  link_lost,
+  own_seed,
+  clock_skew,
+  unknown_frame,
+  call_sent,
+  call_served,
+  call_relayed,
+  call_failed,
+  retry,
+  hedge,
+  key_moved,
+  lease_acquired,
+  lease_lost
+};
+inline constexpr std::array event_names{
+    "suspected",   "declared_down", "evicted",       "stalled",   "connect_failed", "link_lost",
+    "own_seed",    "clock_skew",    "unknown_frame", "call_sent", "call_served",    "call_relayed",
+    "call_failed", "retry",         "hedge",         "key_moved", "lease_acquired", "lease_lost"};
+
+struct cluster_counters {
+  std::array<std::uint64_t, rejection_names.size()> rejections = {};
+  std::array<std::uint64_t, event_names.size()> events = {};
+};
+
+/// The versions of messages/cluster.proto that a node speaks. Two nodes need one in common.
+struct protocol_range {
+  std::uint32_t min = 1;
+  std::uint32_t max = 1;
+};
+
+/// What all decision classes of one node share.
+struct cluster_context {
+  cluster_section settings;
+  network& peers;
+  local_services& services;
+  lease_store& store;
+  logger log;
+  rng random;
+  time_point now;                 // The driver sets it before each call.
+  duration wall_clock_offset{0};  // `now` plus this is the time since 1970
+  protocol_range protocol = {};
+  // The unit of all time-outs. It is longer than the configured one in a large cluster.
+  duration interval = settings.heartbeat_interval;
+  cluster_counters counters = {};
+  std::optional<time_point> leave_deadline = {};  // Once it is set, the node leaves by then.
+
+  void count(event kind) { ++counters.events[static_cast<std::size_t>(kind)]; }
+  [[nodiscard]] std::int64_t wall_clock_ms() const {
+    return std::chrono::floor<std::chrono::milliseconds>(now.time_since_epoch() + wall_clock_offset)
+        .count();
+  }
+};
+
+}  // namespace troupe::cluster

@@ -1,0 +1,15 @@
+#pragma once
+
+#include "actors/cluster/outgoing_calls.hpp"
+
+namespace troupe::cluster {
+
+/// What the services of a node use of its cluster.
+struct cluster_parts {
+  cluster_context& context;
+  membership& members;
+  service_directory& directory;
+  outgoing_calls& calls;
+};
+
+}  // namespace troupe::cluster

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "actors/cluster/member_table.hpp"
+
+namespace troupe::cluster {
+
+/// Decides when to connect to which address. A node connects to each member to which it has no link, also
+/// to those that are down, and to each seed behind which it knows no linked member. So the sides of a
+/// partition find each other again however long it has lasted.
+class dial_schedule {
+ public:
+  /// The pause doubles up to this many intervals, and half of it is random.
+  static constexpr int max_pause_intervals = 5;
+
+  dial_schedule(cluster_context& context, member_table& members)
+      : context_(context), members_(members) {}
+
+  /// Numeric addresses with their ports. They change when DNS does.
+  void set_seeds(const std::vector<std::string>& addresses);
+  /// Returns the addresses to which to connect now. None is returned again before `ended` was called.
+  [[nodiscard]] std::vector<std::string> take_due();
+  /// The member with this name listens at the address.
+  void identified(const std::string& address, const std::string& name);
+  /// The handshake is over. Returns whether a failure should be logged, which gets rarer with each.
+  bool ended(const std::string& address);
+
+  /// Whether there are seeds, and all have turned out to be this node.
+  [[nodiscard]] bool is_own_only_seed() const;
+
+ private:
+  struct attempts {
+    std::optional<time_point> next;  // `nullopt` while one is under way
+    std::uint32_t count = 0;
+  };
+
+  cluster_context& context_;
+  member_table& members_;
+  std::map<std::string, std::string>
+      seeds_;  // the names of their members by address; empty if unknown
+  std::map<std::string, attempts> attempts_;
+};
+
+}  // namespace troupe::cluster

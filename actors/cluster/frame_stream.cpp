@@ -1,0 +1,93 @@
+#include "actors/cluster/frame_stream.hpp"
+
+#include "messages/text.hpp"
+
+namespace troupe::cluster {
+namespace {
+
+constexpr std::size_t header_bytes = 5;
+
+error foreign_bytes() { return {errc::bad_input, "it does not speak the protocol of the cluster"}; }
+
+}  // namespace
+
+void frame_stream::write(segment kind, std::string_view content) {
+  output_.reserve(output_.size() + header_bytes + content.size());
+  for (const unsigned shift : {24U, 16U, 8U, 0U})
+    output_ += static_cast<char>(content.size() >> shift);
+  output_ += static_cast<char>(kind);
+  output_ += content;
+}
+
+void frame_stream::send(std::string message) {
+  if (message.size() <= piece_bytes) {
+    unconfirmed_bytes_ += message.size();
+    return write(segment::message, message);
+  }
+  waiting_bytes_ += message.size();
+  waiting_.push_back(std::move(message));
+  send_pieces();
+}
+
+void frame_stream::send_pieces() {
+  for (; !waiting_.empty() && unconfirmed_pieces_ < window; ++unconfirmed_pieces_) {
+    const auto piece = std::string_view(waiting_.front()).substr(waiting_offset_, piece_bytes);
+    waiting_offset_ += piece.size();
+    waiting_bytes_ -= piece.size();
+    const bool is_last = waiting_offset_ == waiting_.front().size();
+    write(is_last ? segment::last_piece : segment::piece, piece);
+    if (!is_last) continue;
+    waiting_.pop_front();
+    waiting_offset_ = 0;
+  }
+}
+
+void frame_stream::receive(std::string_view bytes) {
+  input_.erase(0, std::exchange(input_offset_, 0));
+  input_ += bytes;
+}
+
+result<std::optional<std::string>> frame_stream::next(std::size_t max_bytes) {
+  while (input_.size() - input_offset_ >= header_bytes) {
+    const auto unread = std::string_view(input_).substr(input_offset_);
+    if (unread.starts_with("\x16\x03"))
+      return error{errc::bad_input, "it uses TLS, and this node does not"};
+    std::size_t size = 0;
+    for (const auto byte : as_bytes(unread.substr(0, 4))) size = size << 8U | byte;
+    const auto kind = static_cast<segment>(unread[4]);
+    if (kind < segment::message || kind > segment::messages_read) return foreign_bytes();
+    const auto total = size + (kind == segment::message ? 0 : assembled_.size());
+    if (size > piece_bytes || total > max_bytes) {
+      return error{errc::too_large, concat({"it announces ", std::to_string(total),
+                                            " bytes, which is more than it may send"})};
+    }
+    if (unread.size() < header_bytes + size) break;
+    const auto content = unread.substr(header_bytes, size);
+    input_offset_ += header_bytes + size;
+    switch (kind) {
+      case segment::message:
+        bytes_to_confirm_ += size;
+        for (; bytes_to_confirm_ >= piece_bytes; bytes_to_confirm_ -= piece_bytes)
+          write(segment::messages_read);
+        return std::string(content);
+      case segment::piece:
+      case segment::last_piece:
+        assembled_ += content;
+        write(segment::piece_read);
+        if (kind == segment::last_piece) return std::exchange(assembled_, {});
+        break;
+      case segment::piece_read:
+        if (unconfirmed_pieces_ == 0) return foreign_bytes();
+        --unconfirmed_pieces_;
+        send_pieces();
+        break;
+      case segment::messages_read:
+        if (unconfirmed_bytes_ < piece_bytes) return foreign_bytes();
+        unconfirmed_bytes_ -= piece_bytes;
+        break;
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace troupe::cluster

@@ -1,0 +1,63 @@
+#pragma once
+
+#include <troupe/result.hpp>
+
+#include <cstdint>
+#include <list>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace troupe::cluster {
+
+/// Carries messages over one byte stream, so that large ones do not hold up small ones.
+///
+///   segment = 4 bytes size, big endian | 1 byte kind | at most `piece_bytes` of content
+///
+/// A small message is one segment and is sent at once. A large one is cut into pieces, of which only
+/// `window` are sent before the peer confirms one. So a small message waits behind 128 KiB at most, in
+/// this process and in the kernel together. Small messages keep their order, and so do large ones.
+class frame_stream {
+ public:
+  static constexpr std::size_t piece_bytes = 32U << 10U;
+  static constexpr std::size_t window = 4;
+
+  void send(std::string message);
+  /// The bytes that are ready for the socket.
+  [[nodiscard]] std::string take_output() { return std::exchange(output_, {}); }
+  /// The size of the messages that the peer has not read yet, exact to one piece.
+  [[nodiscard]] std::size_t backlog_bytes() const noexcept {
+    return waiting_bytes_ + unconfirmed_bytes_;
+  }
+
+  void receive(std::string_view bytes);
+  /// Returns the next message, or `nullopt` if it has not arrived completely. After `bad_input` or
+  /// `too_large` the stream is useless. Memory is used only for bytes that have arrived.
+  [[nodiscard]] result<std::optional<std::string>> next(std::size_t max_bytes);
+
+ private:
+  enum class segment : std::uint8_t {
+    message = 1,
+    piece,
+    last_piece,
+    piece_read,    // confirms one piece
+    messages_read  // confirms `piece_bytes` of small messages
+  };
+
+  void write(segment kind, std::string_view content = {});
+  void send_pieces();
+
+  std::string output_;
+  std::list<std::string> waiting_;  // large messages
+  std::size_t waiting_offset_ = 0;  // in the first of them
+  std::size_t waiting_bytes_ = 0;
+  std::size_t unconfirmed_pieces_ = 0;
+  std::size_t unconfirmed_bytes_ = 0;  // of small messages
+
+  std::string input_;
+  std::size_t input_offset_ = 0;
+  std::string assembled_;
+  std::size_t bytes_to_confirm_ = 0;
+};
+
+}  // namespace troupe::cluster

@@ -1,0 +1,120 @@
+#include "actors/cluster/incoming_calls.hpp"
+
+#include <algorithm>
+
+#include "messages/text.hpp"
+
+namespace troupe::cluster {
+
+void incoming_calls::offer(wire::Offer added, key_limits limits) {
+  const auto& name = added.service();
+  if (parts_.directory.own_offer(name) != nullptr) return;
+  const bool is_singleton = added.kind() == wire::Offer::SINGLETON;
+  added.set_standby(is_singleton);
+  if (is_keyed(added))
+    key_tables_.try_emplace(name, parts_, name).first->second.configure(added, limits);
+  if (is_singleton) singletons_.try_emplace(name, parts_, name);
+  parts_.members.update_self([&](wire::Member& record) { *record.add_offers() = added; });
+  if (is_singleton || added.kind() == wire::Offer::KEYED_IN_STORE) identify_store();
+}
+
+void incoming_calls::withdraw(const std::string& service) {
+  if (parts_.directory.own_offer(service) == nullptr) return;
+  parts_.members.update_self([&](wire::Member& record) {
+    auto& offers = *record.mutable_offers();
+    offers.erase(std::ranges::find(offers, service, &wire::Offer::service));
+  });
+  tick();
+}
+
+void incoming_calls::identify_store() {
+  next_identification_ = time_point::max();
+  if (!parts_.members.self().record.store_id().empty()) return;
+  parts_.context.store.execute(
+      {.kind = store_request::action::identify}, [this](const result<store_response>& response) {
+        if (response) {
+          parts_.members.update_self(
+              [&](wire::Member& record) { record.set_store_id(response->value.value()); });
+        } else {
+          next_identification_ = parts_.context.now + std::chrono::seconds(1);
+        }
+      });
+}
+
+// Returns the reply if the call is not executed.
+std::optional<wire::Reply> incoming_calls::check(const wire::Call& call) {
+  const auto& self = parts_.members.self();
+  const auto* offer = parts_.directory.own_offer(call.service());
+  if (offer == nullptr ||
+      (offer->kind() == wire::Offer::SINGLETON && !singletons_.at(call.service()).is_active())) {
+    return misrouted(concat({"the service no longer runs on ", self.name()}));
+  }
+  if (offer->signature() != call.signature()) {
+    return failure({errc::bad_input, concat({"the service '", call.service(), "' on ", self.name(),
+                                             " has the types ", offer->signature(),
+                                             ", and its caller ", call.signature()})});
+  }
+  if (call.key().size() > max_key_bytes)
+    return failure({errc::too_large, "a key has at most 512 bytes"});
+  if (call.handover_version() != 0 && !is_keyed(*offer))
+    return misrouted("the service has no keys");
+  if (!call.extra_attempt()) {
+    budget_.first_attempt(parts_.context.now);
+  } else if (!budget_.try_take(resilience::retry_budget::extra::retry, parts_.context.now)) {
+    return failure(
+        {errc::overloaded, concat({self.name(), " gets more retries than its budget allows"})});
+  }
+  return std::nullopt;
+}
+
+void incoming_calls::serve(wire::Call call, reply_callback done) {
+  auto& context = parts_.context;
+  const auto deadline =
+      context.now + std::clamp<duration>(duration(call.remaining_ns()), {}, std::chrono::years(1));
+  if (call.target() != parts_.members.self().name()) {
+    context.count(event::call_relayed);
+    return parts_.calls.start({.call = std::move(call),
+                               .deadline = deadline,
+                               .done = std::move(done),
+                               .has_one_attempt = true,
+                               .may_be_relayed = false});
+  }
+  if (auto reply = check(call)) return done(*std::move(reply));
+  if (const auto problem = slots_.acquire(call)) return done(failure(problem));
+  context.count(event::call_served);
+  auto respond = [this, bytes = call.payload().size(), done = std::move(done)](
+                     wire::Reply reply, const key_state& = {}) {
+    slots_.release(bytes);
+    done(std::move(reply));
+  };
+  if (!is_keyed(*parts_.directory.own_offer(call.service()))) {
+    return context.services.execute(std::move(call), deadline, {}, std::move(respond));
+  }
+  auto& table = key_tables_.at(call.service());
+  table.submit(std::move(call), deadline, std::move(respond));
+}
+
+void incoming_calls::follow_placement() {
+  for (auto& [name, table] : key_tables_) table.follow_placement();
+}
+
+void incoming_calls::tick() {
+  if (parts_.context.now >= next_identification_) identify_store();
+  for (auto& [name, table] : key_tables_) table.tick();
+  for (auto& [name, lease] : singletons_) lease.tick();
+}
+
+std::size_t incoming_calls::keys() const {
+  std::size_t total = 0;
+  for (const auto& [name, table] : key_tables_) total += table.size();
+  return total;
+}
+
+bool incoming_calls::has_handed_over() const {
+  return std::ranges::all_of(key_tables_,
+                             [](const auto& named) { return named.second.has_settled(); }) &&
+         std::ranges::all_of(singletons_,
+                             [](const auto& named) { return named.second.has_handed_over(); });
+}
+
+}  // namespace troupe::cluster

@@ -1,0 +1,45 @@
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "actors/cluster/key_table.hpp"
+#include "actors/cluster/singleton.hpp"
+
+namespace troupe::cluster {
+
+/// Offers the services of this node to the cluster, and brings calls to them.
+class incoming_calls {
+ public:
+  static constexpr std::size_t max_key_bytes = 512;
+
+  explicit incoming_calls(cluster_parts parts) : parts_(parts), slots_(parts.context.settings) {}
+
+  void offer(wire::Offer added, key_limits limits = {});
+  void withdraw(const std::string& service);
+
+  /// May call `done` before it returns.
+  void serve(wire::Call call, reply_callback done);
+  /// To be called after records have changed.
+  void follow_placement();
+  void tick();
+
+  [[nodiscard]] std::size_t size() const noexcept { return slots_.size(); }
+  [[nodiscard]] std::size_t keys() const;
+  /// Whether the node has no lease and no key that another node can take.
+  [[nodiscard]] bool has_handed_over() const;
+
+ private:
+  [[nodiscard]] std::optional<wire::Reply> check(const wire::Call& call);
+  void identify_store();
+
+  cluster_parts parts_;
+  call_slots slots_;
+  resilience::retry_budget budget_{call_retry_budget};
+  // These stay when their service is withdrawn, because callbacks may still refer to them.
+  std::map<std::string, key_table> key_tables_;
+  std::map<std::string, singleton> singletons_;
+  time_point next_identification_ = time_point::max();
+};
+
+}  // namespace troupe::cluster

@@ -1,0 +1,88 @@
+#pragma once
+
+#include <list>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+
+#include "actors/cluster/cluster_parts.hpp"
+
+namespace troupe::cluster {
+
+struct key_limits {
+  std::uint32_t max_keys = 100'000;
+  duration idle_time{0};  // A key without requests is dropped after this time; 0 means never.
+};
+
+/// The keys of one keyed service on this node. The requests of a key are executed one at a time, and only
+/// a success changes its state.
+///
+/// In memory: when the owners change, each node hands over the keys that are no longer its own, and then
+/// announces that it has settled. A node begins a new key only when all others have settled, so a key
+/// whose state is on its way never starts empty.
+///
+/// In the store: the first request claims the key, which raises its fencing number. Each response waits
+/// for a write with that number, so a former owner can neither change the state nor serve a stale one.
+class key_table {
+ public:
+  key_table(cluster_parts parts, std::string service)
+      : parts_(parts), service_(std::move(service)) {}
+
+  /// Drops all keys, and follows this offer from now on.
+  void configure(const wire::Offer& offer, key_limits limits);
+  void submit(wire::Call call, time_point deadline, reply_callback done);
+  /// To be called after records have changed.
+  void follow_placement();
+  /// Drops idle keys and repeats handovers that have failed.
+  void tick();
+
+  [[nodiscard]] std::size_t size() const noexcept { return entries_.size(); }
+  [[nodiscard]] bool has_settled() const noexcept { return leaving_.empty(); }
+
+ private:
+  struct waiting_request {
+    wire::Call call;
+    time_point deadline;
+    reply_callback done;
+  };
+  struct entry {
+    std::string key;
+    key_state state = {};
+    std::uint64_t version = 0;  // grows with each request and each handover
+    std::uint64_t fencing = 0;  // 0: not claimed in the store
+    std::list<waiting_request> waiting = {};
+    bool is_busy = false;         // with a request, the store or a handover
+    bool may_have_moved = false;  // A handover has begun, so another node may have a newer state.
+    bool is_dropped = false;
+    time_point used = {};
+    std::list<std::shared_ptr<entry>>::iterator position = {};  // in `by_use_`
+  };
+  using entry_ptr = std::shared_ptr<entry>;
+
+  [[nodiscard]] const member* owner(const std::string& key);
+  [[nodiscard]] error check_serving(const entry& key);
+  [[nodiscard]] entry_ptr use(const std::string& key);
+  [[nodiscard]] wire::Reply adopt(entry& key, wire::Call& call);
+  void advance(const entry_ptr& key);
+  void claim(const entry_ptr& key);
+  void execute(const entry_ptr& key);
+  void commit(const entry_ptr& key, wire::Reply reply, key_state state, const reply_callback& done);
+  [[nodiscard]] wire::Reply uncommitted(const std::string& reason) const;
+  void hand_over();
+  void drop(entry_ptr key);
+  [[nodiscard]] std::string lease_of(const entry& key) const;
+
+  cluster_parts parts_;
+  std::string service_;
+  bool is_stored_ = false;
+  key_limits limits_;
+  std::map<std::string, entry_ptr> entries_;
+  std::list<entry_ptr> by_use_;    // the least recently used one first
+  std::set<std::string> leaving_;  // keys in memory that belong to other nodes
+  std::size_t handovers_ = 0;      // under way
+  std::uint64_t placement_hash_ = 0;
+  std::uint64_t evictions_ = 0;
+};
+
+}  // namespace troupe::cluster

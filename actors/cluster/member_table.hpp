@@ -1,0 +1,88 @@
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "actors/cluster/cluster_context.hpp"
+#include "actors/cluster/failure_detector.hpp"
+
+namespace troupe::cluster {
+
+/// What this node hears from a member over their link.
+struct contact {
+  std::uint64_t node_id =
+      0;  // differs from that in the record until a successor has taken over the name
+  failure_detector detector;
+  wire::Heartbeat heartbeat = {};  // the latest one
+  bool is_overdue = false;
+};
+
+/// One node of the cluster. Only `record` is shared with others.
+struct member {
+  wire::Member record;
+  time_point since;  // when it got its state or its incarnation
+  bool is_self = false;
+  std::optional<contact> link = {};
+  bool is_suspect = false;
+  std::optional<time_point> accused_since = {};  // since when a majority suspects it
+
+  [[nodiscard]] const std::string& name() const { return record.name(); }
+  [[nodiscard]] bool is_up() const { return record.state() == wire::Member::UP; }
+  [[nodiscard]] bool has_left() const { return record.state() == wire::Member::LEFT; }
+  /// Whether it is down or has left.
+  [[nodiscard]] bool is_gone() const { return record.state() >= wire::Member::DOWN; }
+  [[nodiscard]] bool is_reachable() const {
+    return is_self || (link && !link->is_overdue && link->node_id == record.node_id());
+  }
+  /// Whether its last heartbeat said that it does not hear `other`.
+  [[nodiscard]] bool suspects(const member& other) const;
+};
+
+/// Whether the name begins with a letter or digit, has only these and `-_.:`, and at most 255 of them.
+[[nodiscard]] bool is_member_name(std::string_view name);
+/// Whether a record from another node can be stored and shown.
+[[nodiscard]] bool is_valid(const wire::Member& record);
+/// A total order on which all nodes agree, even if their clocks are wrong.
+[[nodiscard]] bool is_older(const wire::Member& a, const wire::Member& b);
+
+/// The records of all members, this node included. Of two records with one name, the greater one by
+/// (incarnation, state, node id, revision) counts. So tables that have seen the same records are equal,
+/// in whatever order these came.
+class member_table {
+ public:
+  /// A member that is gone is remembered for this long, so that late gossip does not bring it back.
+  static constexpr duration retention = std::chrono::minutes(10);
+  static constexpr std::size_t max_gone = 128;
+
+  member_table(cluster_context& context, wire::Member self);
+
+  /// Takes the record of another node, if it is newer and there is room.
+  void merge(const wire::Member& record);
+  void replace_self(wire::Member record) { store(*self_, std::move(record)); }
+  void forget_gone_members();
+
+  [[nodiscard]] const member& self() const noexcept { return *self_; }
+  [[nodiscard]] member* find(const std::string& name);
+  [[nodiscard]] std::map<std::string, member>& all() noexcept { return members_; }
+  /// The number of members that are not gone, and a hash of their records.
+  [[nodiscard]] std::size_t size() const noexcept { return size_; }
+  [[nodiscard]] std::uint64_t digest() const noexcept { return digest_; }
+  /// Grows with each change of a record.
+  [[nodiscard]] std::uint64_t version() const noexcept { return version_; }
+  void add_to(wire::View& view, const member& listed) const;
+
+ private:
+  member& add(const std::string& name);
+  void store(member& target, wire::Member record);
+
+  cluster_context& context_;
+  std::map<std::string, member> members_;
+  member* self_;
+  std::size_t size_ = 0;
+  std::uint64_t digest_ = 0;
+  std::uint64_t version_ = 0;
+};
+
+}  // namespace troupe::cluster

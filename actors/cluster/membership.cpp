@@ -1,0 +1,275 @@
+#include "actors/cluster/membership.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "messages/text.hpp"
+
+namespace troupe::cluster {
+namespace {
+
+// Each member gets this much of an interval, so that a node sends at most 500 heartbeats a second.
+constexpr duration interval_per_member = std::chrono::milliseconds(2);
+constexpr int intervals_to_connect = 6;  // before a member that is known by gossip only is suspect
+constexpr int intervals_of_doubt = 10;
+
+// A node takes over its name with such a step that older gossip about its predecessor cannot reach it. If
+// the other node outbids it again and again, that node is alive.
+constexpr std::uint64_t takeover_step = 1000;
+constexpr int max_rival_claims = 4;
+
+}  // namespace
+
+membership::membership(cluster_context& context, wire::Member self, sender send)
+    : context_(context), table_(context, std::move(self)), send_(std::move(send)) {}
+
+void membership::link_up(const wire::Member& peer) {
+  table_.merge(peer);
+  auto* known = table_.find(peer.name());
+  if (known == nullptr) return;  // There is no room, and the link ends for want of heartbeats.
+  known->link = contact{peer.node_id(), failure_detector(context_.now, context_.interval)};
+  known->link->heartbeat.set_view_digest(table_.digest());
+  // The peer learns before any call whether it was declared down or has a predecessor.
+  wire::Frame frame;
+  table_.add_to(*frame.mutable_view(), *known);
+  table_.add_to(*frame.mutable_view(), self());
+  send_(peer.name(), frame);
+  update_suspicion(*known);
+  if (has_view_) return;
+  auto heartbeat = make_heartbeat();
+  heartbeat.mutable_heartbeat()->set_wants_view(true);
+  send_(peer.name(), heartbeat);
+}
+
+void membership::link_down(const std::string& name) {
+  auto* peer = table_.find(name);
+  if (peer == nullptr || !peer->link) return;
+  peer->link->is_overdue = true;
+  update_suspicion(*peer);
+  peer->link.reset();
+}
+
+void membership::receive(const std::string& name, wire::Heartbeat heartbeat) {
+  auto* peer = table_.find(name);
+  if (peer == nullptr || !peer->link) return;
+  if (heartbeat.wants_view()) {
+    wire::Frame frame;
+    // Nodes that start together must not found a cluster of their own before they have tried all seeds.
+    frame.mutable_view()->set_complete(has_view_ || context_.now - self().since >
+                                                        intervals_to_connect * context_.interval);
+    for (const auto& [listed_name, listed] : table_.all())
+      table_.add_to(*frame.mutable_view(), listed);
+    send_(name, frame);
+  }
+  peer->link->detector.heartbeat(context_.now);
+  peer->link->heartbeat = std::move(heartbeat);
+  peer->link->is_overdue = false;
+  update_suspicion(*peer);
+}
+
+void membership::receive(const wire::View& view) {
+  for (const auto& record : view.members()) {
+    if (!is_valid(record)) {
+      context_.count(event::unknown_frame);
+    } else if (record.name() == self().name()) {
+      receive_own_name(record);
+    } else {
+      table_.merge(record);
+    }
+  }
+  if (!view.complete()) return;
+  has_view_ = true;
+  update_majority();
+}
+
+void membership::receive_own_name(const wire::Member& record) {
+  const auto& own = self().record;
+  if (record.incarnation() < own.incarnation() || own.state() == wire::Member::LEFT) return;
+  if (record.node_id() == own.node_id()) {
+    if (record.state() != wire::Member::DOWN || self().is_gone()) return;
+    context_.count(event::evicted);
+    return update_self([](wire::Member& next) { next.set_state(wire::Member::DOWN); });
+  }
+  rival_claims_ =
+      std::exchange(rival_id_, record.node_id()) == record.node_id() ? rival_claims_ + 1 : 1;
+  if (rival_claims_ >= max_rival_claims && is_older(record, own) &&
+      record.state() != wire::Member::LEFT) {
+    ++context_.counters.rejections[static_cast<std::size_t>(rejection::duplicate_name)];
+    context_.log.error("name_in_use", {{"by", record.address()},
+                                       {"advice", "this node leaves; give it another node.name"}});
+    return update_self([](wire::Member& next) { next.set_state(wire::Member::LEFT); });
+  }
+  update_self(
+      [&](wire::Member& next) { next.set_incarnation(record.incarnation() + takeover_step); });
+}
+
+void membership::tick(duration stall) {
+  const auto now = context_.now;
+  context_.interval = std::max<duration>(context_.settings.heartbeat_interval,
+                                         interval_per_member * static_cast<int>(table_.size()));
+  // As in Lifeguard (Dadgar, Phillips, Currey, 2018), a node that was slow itself gives others more time.
+  if (stall > duration{0}) doubts_itself_until_ = now + intervals_of_doubt * context_.interval;
+  const int stretch = now < doubts_itself_until_ ? 2 : 1;
+  for (auto& [name, peer] : table_.all()) {
+    if (stall > duration{0}) peer.accused_since.reset();
+    if (peer.link) {
+      auto& detector = peer.link->detector;
+      detector.excuse(stall, now);
+      peer.link->is_overdue |=
+          now - detector.last_heartbeat() > stretch * detector.timeout(context_.interval);
+    }
+    update_suspicion(peer);
+  }
+  update_majority();
+  for (auto& [name, peer] : table_.all()) update_accusation(peer);
+  if (now < next_heartbeat_) return;
+  table_.forget_gone_members();
+  send_heartbeats();
+}
+
+void membership::update_suspicion(member& peer) {
+  const bool had_time = peer.is_suspect || (peer.link && peer.link->is_overdue) ||
+                        context_.now - peer.since > intervals_to_connect * context_.interval;
+  const bool is_suspect = !peer.is_gone() && !self().has_left() && !peer.is_reachable() && had_time;
+  if (std::exchange(peer.is_suspect, is_suspect) == is_suspect) return;
+  next_heartbeat_ = context_.now;
+  if (!is_suspect) return context_.log.info("member_heard_again", {{"member", peer.name()}});
+  context_.count(event::suspected);
+  context_.log.warn("member_suspect", {{"member", peer.name()}});
+}
+
+// The voters are this node and the members that are up. Exactly half of them are a majority if the oldest
+// voter is among them; otherwise a cluster that splits evenly would stop on both sides.
+bool membership::is_majority(const std::function<bool(const member&)>& agrees) {
+  int lead = 0;
+  const member* oldest = &self();
+  for (const auto& [name, voter] : table_.all()) {
+    if (!voter.is_up() && !voter.is_self) continue;
+    lead += agrees(voter) ? 1 : -1;
+    if (is_older(voter.record, oldest->record)) oldest = &voter;
+  }
+  return lead > 0 || (lead == 0 && agrees(*oldest));
+}
+
+void membership::update_majority() {
+  if (!has_view_ || self().has_left()) return;
+  if (!self().is_up() && is_majority(&member::is_reachable)) {
+    has_majority_ = true;
+    update_self([](wire::Member& next) {
+      if (next.state() == wire::Member::DOWN) next.set_incarnation(next.incarnation() + 1);
+      next.set_state(wire::Member::UP);
+    });
+  }
+  // Members that have just come up get time to connect, so that many at once cause no partition.
+  const bool has_majority = self().is_up() && is_majority([&](const member& voter) {
+                              return has_majority_ ? !voter.is_suspect : voter.is_reachable();
+                            });
+  if (std::exchange(has_majority_, has_majority) != has_majority) {
+    context_.log.warn(has_majority ? "majority_regained" : "partitioned");
+  }
+  const wire::Member* oldest = nullptr;
+  for (const auto& [name, peer] : table_.all()) {
+    if (peer.is_gone() || peer.record.store_id().empty()) continue;
+    if (oldest == nullptr || is_older(peer.record, *oldest)) oldest = &peer.record;
+  }
+  store_id_ = oldest == nullptr ? std::string() : oldest->store_id();
+}
+
+void membership::update_accusation(member& suspect) {
+  const bool is_accused =
+      suspect.is_suspect && self().is_up() && is_majority([&](const member& voter) {
+        return voter.is_reachable() && voter.suspects(suspect);
+      });
+  if (!is_accused) return suspect.accused_since.reset();
+  if (!suspect.accused_since) suspect.accused_since = context_.now;
+  if (context_.now - *suspect.accused_since >= stable_intervals * context_.interval)
+    declare_down(suspect);
+}
+
+void membership::declare_down(member& suspect) {
+  auto record = suspect.record;
+  record.set_state(wire::Member::DOWN);
+  table_.merge(record);
+  context_.count(event::declared_down);
+  broadcast(suspect);
+}
+
+error membership::remove(const std::string& name) {
+  auto* peer = table_.find(name);
+  if (peer == nullptr)
+    return {errc::bad_input, "there is no member of that name; see `troupe cluster status`"};
+  if (peer->is_gone()) return {};
+  if (!peer->is_suspect)
+    return {errc::bad_input, concat({name, " still responds: let it leave instead"})};
+  declare_down(*peer);
+  return {};
+}
+
+void membership::found_cluster() {
+  if (!std::exchange(has_view_, true)) update_majority();
+}
+
+void membership::update_self(const std::function<void(wire::Member&)>& change) {
+  auto record = self().record;
+  change(record);
+  record.set_revision(record.revision() + 1);
+  table_.replace_self(std::move(record));
+  broadcast(self());
+}
+
+void membership::broadcast(const member& changed) {
+  wire::Frame frame;
+  table_.add_to(*frame.mutable_view(), changed);
+  for (const auto& [name, peer] : table_.all()) {
+    if (peer.link) send_(name, frame);
+  }
+}
+
+wire::Frame membership::make_heartbeat() {
+  wire::Frame frame;
+  auto& heartbeat = *frame.mutable_heartbeat();
+  heartbeat.set_view_digest(table_.digest());
+  heartbeat.set_load(context_.services.load());
+  for (const auto& [name, peer] : table_.all()) {
+    if (peer.is_suspect) heartbeat.add_suspects(peer.record.node_id());
+  }
+  std::sort(heartbeat.mutable_suspects()->begin(), heartbeat.mutable_suspects()->end());
+  return frame;
+}
+
+void membership::send_heartbeats() {
+  next_heartbeat_ = context_.now + context_.interval * 3 / 4;  // the tick after the next one
+  std::vector<const member*> differing;
+  for (const auto& [name, peer] : table_.all()) {
+    if (!peer.link || peer.link->is_overdue) continue;
+    if (!has_view_ || peer.link->heartbeat.view_digest() != table_.digest())
+      differing.push_back(&peer);
+  }
+  const auto* source =
+      differing.empty() ? nullptr : differing[context_.random.below(differing.size())];
+  auto frame = make_heartbeat();
+  for (const auto& [name, peer] : table_.all()) {
+    frame.mutable_heartbeat()->set_wants_view(&peer == source);
+    if (peer.link) send_(name, frame);
+  }
+}
+
+bool membership::is_partitioned() const {
+  return self().record.state() == wire::Member::DOWN || (self().is_up() && !has_majority_);
+}
+
+error membership::check_writing() const {
+  const auto reject = [&](std::string_view reason) {
+    return error{errc::unavailable, concat({self().name(), reason})};
+  };
+  if (is_partitioned()) return reject(" is partitioned from the majority of its cluster");
+  if (self().has_left()) return reject(" has left its cluster");
+  if (!self().is_up())
+    return reject(" has not joined its cluster yet; is a seed of cluster.join reachable?");
+  const auto& own_store = self().record.store_id();
+  if (own_store.empty() || store_id_.empty() || own_store == store_id_) return {};
+  return reject(
+      " uses another store than the oldest member; give all nodes the same store.postgresql");
+}
+
+}  // namespace troupe::cluster

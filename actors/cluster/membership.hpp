@@ -1,0 +1,83 @@
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "actors/cluster/member_table.hpp"
+
+namespace troupe::cluster {
+
+/// Decides who belongs to the cluster, and keeps the views of all members equal.
+///
+///   joining --it hears a majority--> up --it says so--> left
+///                                   |  ^
+///        a majority has suspected   |  |  it hears a majority again,
+///        it for 14 intervals        v  |  and begins a new incarnation
+///                                   down
+///
+/// Suspicion is local and ends with the next heartbeat. Each heartbeat names the suspects of its sender.
+/// So every member probes every other on behalf of all, and one bad link evicts nobody. A heartbeat also
+/// has a digest of the view; a node asks one of the members whose digest differs for all records.
+///
+/// This is no consensus: for a short time two sides can both believe that they are the majority. Only
+/// the fencing numbers of the store exclude two writers.
+class membership {
+ public:
+  using sender = std::function<void(const std::string& member, const wire::Frame&)>;
+
+  /// Suspicion takes at most 8 intervals, so a member is down within 23, and a pause of 10 is harmless.
+  static constexpr int stable_intervals = 14;
+
+  membership(cluster_context& context, wire::Member self, sender send);
+
+  void link_up(const wire::Member& peer);
+  void link_down(const std::string& name);
+  void receive(const std::string& name, wire::Heartbeat heartbeat);
+  void receive(const wire::View& view);
+  /// To be called twice in each interval. `stall` is the time for which this node did not run.
+  void tick(duration stall);
+
+  /// The node has no other seed than itself, so it does not wait for the view of another.
+  void found_cluster();
+  /// Changes the record of this node, and sends it to all members.
+  void update_self(const std::function<void(wire::Member&)>& change);
+  /// Declares a member down without a majority, because an operator knows that it will not return.
+  [[nodiscard]] error remove(const std::string& name);
+
+  [[nodiscard]] member_table& table() noexcept { return table_; }
+  [[nodiscard]] const member& self() const noexcept { return table_.self(); }
+  /// Whether this node has been up, and now does not hear a majority or was declared down.
+  [[nodiscard]] bool is_partitioned() const;
+  /// How often this node has learned that it was declared down.
+  [[nodiscard]] std::uint64_t evictions() const {
+    return context_.counters.events[static_cast<std::size_t>(event::evicted)];
+  }
+  /// Returns why this node must not write shared state, if there is a reason.
+  [[nodiscard]] error check_writing() const;
+  /// The store of the oldest member that has used one. It is the store of the cluster.
+  [[nodiscard]] const std::string& store_id() const noexcept { return store_id_; }
+
+ private:
+  void receive_own_name(const wire::Member& record);
+  void update_suspicion(member& peer);
+  void update_majority();
+  void update_accusation(member& suspect);
+  void declare_down(member& suspect);
+  [[nodiscard]] bool is_majority(const std::function<bool(const member&)>& agrees);
+  [[nodiscard]] wire::Frame make_heartbeat();
+  void send_heartbeats();
+  void broadcast(const member& changed);
+
+  cluster_context& context_;
+  member_table table_;
+  sender send_;
+  bool has_view_ = false;
+  bool has_majority_ = false;
+  std::string store_id_;
+  time_point next_heartbeat_;
+  time_point doubts_itself_until_;
+  std::uint64_t rival_id_ = 0;  // the last other node that had this name
+  int rival_claims_ = 0;
+};
+
+}  // namespace troupe::cluster

@@ -1,0 +1,299 @@
+#include "actors/cluster/outgoing_calls.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/resilience/retry_backoff.hpp"
+#include "messages/text.hpp"
+
+namespace troupe::cluster {
+namespace {
+
+using extra = resilience::retry_budget::extra;
+
+constexpr duration first_pause = std::chrono::milliseconds(2);
+constexpr double max_load_ratio = 1.25;
+// Fewer open requests than this differ between members by chance, and are no reason to move a key.
+constexpr double min_load_to_move = 32;
+
+/// Keeps the candidates that have the property, if there are any.
+template <class Property>
+void prefer(std::vector<provider>& candidates, Property has_property) {
+  if (std::ranges::any_of(candidates, has_property))
+    std::erase_if(candidates, std::not_fn(has_property));
+}
+
+}  // namespace
+
+// Ids begin at a random number, so that a reply to a predecessor of this node matches no call.
+outgoing_calls::outgoing_calls(cluster_context& context, membership& members,
+                               service_directory& directory, sender send)
+    : context_(context),
+      members_(members),
+      directory_(directory),
+      send_(std::move(send)),
+      slots_(context.settings),
+      last_id_(context.random() / 2) {}
+
+void outgoing_calls::start(call_request request) {
+  if (const auto problem = slots_.acquire(request.call)) {
+    context_.count(event::call_failed);
+    return request.done(failure(problem));
+  }
+  auto& open = calls_[++last_id_] = {.request = std::move(request)};
+  auto& call = *open.frame.mutable_call() = std::move(open.request.call);
+  call.set_id(last_id_);
+  open.fixed_target = call.target();
+  budget_.first_attempt(context_.now);
+  if (open.request.local_rejection) {
+    open.failed_at.push_back(members_.self().name());
+    if (!choose(open)) return finish(open, failure(open.request.local_rejection));
+  }
+  dispatch(open);
+}
+
+// The call has no attempt under way.
+void outgoing_calls::dispatch(open_call& open) {
+  const auto& request = open.request;
+  const auto& service = open.frame.call().service();
+  if (context_.now >= request.deadline) return set_due(open, request.deadline);
+  const auto chosen = choose(open);
+  if (!chosen) {
+    const bool is_unknown =
+        directory_.find(service) == nullptr && members_.self().is_up() && !request.has_one_attempt;
+    if (is_unknown || members_.self().has_left() || chosen.error().code != errc::unavailable) {
+      return finish(open, failure(chosen.error()));
+    }
+    return pause(open, chosen.error().text);
+  }
+  if (request.only_elsewhere && chosen->hop->is_self)
+    return finish(open, failure({errc::cancelled, {}}));
+  if (const auto problem = send(open, *chosen)) return finish(open, failure(problem));
+  const bool hedges =
+      request.hedge_after > duration{0} && request.hedge_after < request.deadline - context_.now;
+  set_due(open, hedges ? context_.now + request.hedge_after : request.deadline);
+}
+
+bool outgoing_calls::try_extra_attempt(open_call& open, extra kind) {
+  if (!open.is_repeatable) return false;
+  const auto chosen = choose(open);
+  if (!chosen || !budget_.try_take(kind, context_.now)) return false;
+  context_.count(kind == extra::hedge ? event::hedge : event::retry);
+  open.frame.mutable_call()->set_extra_attempt(true);
+  return !send(open, *chosen);
+}
+
+error outgoing_calls::send(open_call& open, const route& chosen) {
+  auto& call = *open.frame.mutable_call();
+  call.set_target(chosen.target.node->name());
+  call.set_remaining_ns((open.request.deadline - context_.now).count());
+  if (auto problem = send_(chosen.hop->name(), open.frame)) return problem;
+  if (!chosen.hop->is_self) context_.count(event::call_sent);
+  open.is_repeatable = chosen.target.offer->repeatable() && !is_keyed(*chosen.target.offer) &&
+                       !open.request.has_one_attempt;
+  open.attempts.push_back({chosen.hop->name(), call.target()});
+  calls_by_hop_[chosen.hop->name()].insert(call.id());
+  return {};
+}
+
+result<outgoing_calls::route> outgoing_calls::choose(const open_call& open) {
+  const auto& call = open.frame.call();
+  const auto reject = [&](errc code, std::string_view reason) {
+    return error{code, concat({"the service '", call.service(), "' ", reason,
+                               members_.is_partitioned() ? "; this node is partitioned" : ""})};
+  };
+  const auto* placement = directory_.find(call.service());
+  if (placement == nullptr)
+    return reject(errc::unavailable, "runs on no member that this node knows");
+  auto candidates = placement->providers;
+  // While the types of a service change in an upgrade, each caller stays with its own.
+  prefer(candidates, [&](const provider& candidate) {
+    return candidate.offer->signature() == call.signature();
+  });
+  if (!open.fixed_target.empty()) {
+    std::erase_if(candidates, [&](const provider& candidate) {
+      return candidate.node->name() != open.fixed_target;
+    });
+  } else if (is_keyed(*candidates.front().offer)) {
+    if (call.key().empty()) return reject(errc::bad_input, "needs a key: call it through for_key");
+    if (members_.self().record.state() == wire::Member::JOINING)
+      return reject(errc::unavailable, "has no known owners before this node has joined");
+    const auto* owner = owner_of(call.key(), placement->owners);
+    if (owner == nullptr)
+      return reject(errc::unavailable,
+                    "has no member that is up and has reached the store that it needs");
+    candidates = {*owner};
+  }
+  const auto is_in_use = [&](const member& node) {
+    return std::ranges::any_of(open.attempts, [&](const attempt& sent) {
+      return sent.hop == node.name() || sent.target == node.name();
+    });
+  };
+  std::erase_if(candidates, [&](const provider& candidate) {
+    return candidate.offer->standby() || is_in_use(*candidate.node) ||
+           std::ranges::count(open.failed_at, candidate.node->name()) > 0;
+  });
+  if (candidates.empty()) return reject(errc::unavailable, "runs nowhere at the moment");
+  prefer(candidates, [](const provider& candidate) { return candidate.node->is_reachable(); });
+  prefer(candidates, [](const provider& candidate) { return !candidate.node->record.draining(); });
+  if (open.request.prefers_local)
+    prefer(candidates, [](const provider& candidate) { return candidate.node->is_self; });
+  const auto target = balance(call.key(), std::move(candidates));
+  const auto* hop = hop_to(*target.node);
+  if (hop == nullptr || is_in_use(*hop) || (!open.request.may_be_relayed && hop != target.node)) {
+    return reject(errc::unavailable,
+                  concat({"runs on ", target.node->name(), ", which does not respond"}));
+  }
+  return route{hop, target};
+}
+
+provider outgoing_calls::balance(const std::string& key, std::vector<provider> candidates) {
+  if (candidates.size() == 1) return candidates.front();
+  // The load in a heartbeat is old. The open calls of this node show at once that a member is stuck.
+  const auto load_of = [&](const member& node) {
+    if (node.is_self) return static_cast<double>(context_.services.load());
+    const auto sent = calls_by_hop_.find(node.name());
+    return static_cast<double>(
+        std::max<std::size_t>(node.link ? node.link->heartbeat.load() : 0,
+                              sent == calls_by_hop_.end() ? 0 : sent->second.size()));
+  };
+  if (key.empty()) {
+    std::swap(candidates[0], candidates[context_.random.below(candidates.size())]);
+    std::swap(candidates[1], candidates[1 + context_.random.below(candidates.size() - 1)]);
+    return std::ranges::min(candidates[0], candidates[1], {}, [&](const provider& candidate) {
+      return load_of(*candidate.node) / candidate.node->record.capacity();
+    });
+  }
+  double total_load = 0;
+  double total_capacity = 0;
+  for (const auto& candidate : candidates) {
+    total_load += load_of(*candidate.node);
+    total_capacity += candidate.node->record.capacity();
+  }
+  prefer(candidates, [&](const provider& candidate) {
+    const double fair_load = total_load * candidate.node->record.capacity() / total_capacity;
+    return load_of(*candidate.node) <= std::max(min_load_to_move, max_load_ratio * fair_load);
+  });
+  return *owner_of(key, candidates);
+}
+
+// Returns null if no member can relay.
+const member* outgoing_calls::hop_to(const member& target) {
+  if (target.is_reachable()) return &target;
+  std::vector<const member*> relays;
+  for (const auto& [name, peer] : members_.table().all()) {
+    if (!peer.is_self && peer.is_up() && !peer.record.draining() && peer.is_reachable() &&
+        !peer.suspects(target))
+      relays.push_back(&peer);
+  }
+  return relays.empty() ? nullptr : relays[context_.random.below(relays.size())];
+}
+
+std::optional<outgoing_calls::attempt> outgoing_calls::end_attempt(open_call& open,
+                                                                   const std::string& hop) {
+  const auto found = std::ranges::find(open.attempts, hop, &attempt::hop);
+  if (found == open.attempts.end()) return std::nullopt;
+  const auto sent = calls_by_hop_.find(hop);
+  sent->second.erase(open.frame.call().id());
+  if (sent->second.empty()) calls_by_hop_.erase(sent);
+  auto ended = std::move(*found);
+  open.attempts.erase(found);
+  return ended;
+}
+
+void outgoing_calls::receive(const std::string& name, wire::Reply reply) {
+  const auto found = calls_.find(reply.id());
+  if (found == calls_.end()) return;  // Its deadline has passed, or another attempt was faster.
+  auto& open = found->second;
+  const auto ended = end_attempt(open, name);
+  if (!ended) return;
+  const auto code = error_in(reply).code;
+  if (code != errc::unavailable && code != errc::overloaded && code != errc::stopping)
+    return finish(open, std::move(reply));
+  if (!reply.misrouted()) open.failed_at.push_back(ended->target);
+  if (!open.attempts.empty()) return;
+  if (reply.misrouted()) return pause(open, reply.error_text());
+  if (!try_extra_attempt(open, extra::retry)) finish(open, std::move(reply));
+}
+
+void outgoing_calls::link_down(const std::string& name) {
+  const auto reason =
+      concat({"the link to ", name, " was lost, and the request may have been executed"});
+  while (calls_by_hop_.contains(name)) {
+    auto& open = calls_.at(*calls_by_hop_.at(name).begin());
+    end_attempt(open, name);
+    if (!open.attempts.empty()) continue;
+    if (open.is_repeatable && budget_.try_take(extra::retry, context_.now)) {
+      context_.count(event::retry);
+      open.frame.mutable_call()->set_extra_attempt(true);
+      pause(open, reason);
+    } else {
+      finish(open, failure({errc::unavailable, reason}));
+    }
+  }
+}
+
+void outgoing_calls::avoid_suspects() {
+  const auto is_stuck = [&](const std::string& hop) {
+    const auto* peer = members_.table().find(hop);
+    return peer == nullptr || !peer->is_reachable();
+  };
+  for (const auto& [hop, ids] : calls_by_hop_) {
+    if (!is_stuck(hop)) continue;
+    for (const auto id : ids) {
+      auto& open = calls_.at(id);
+      if (std::ranges::all_of(open.attempts, is_stuck, &attempt::hop))
+        try_extra_attempt(open, extra::retry);
+    }
+  }
+}
+
+void outgoing_calls::wake() {
+  while (next_due() <= context_.now) {
+    auto& open = calls_.at(due_.begin()->second);
+    const bool has_time = context_.now < open.request.deadline;
+    if (has_time && open.attempts.empty()) {
+      dispatch(open);
+    } else if (has_time) {
+      try_extra_attempt(open, extra::hedge);
+      set_due(open, open.request.deadline);
+    } else if (!open.attempts.empty()) {
+      finish(open, failure({errc::deadline_exceeded,
+                            concat({open.attempts.front().target, " did not respond in time"})}));
+    } else if (open.pauses > 0) {
+      finish(open, failure({errc::unavailable, open.wait_reason}));
+    } else {
+      finish(open, failure({errc::deadline_exceeded,
+                            "the deadline had passed before the call was sent"}));
+    }
+  }
+}
+
+void outgoing_calls::pause(open_call& open, std::string reason) {
+  if (open.request.has_one_attempt) return finish(open, misrouted(std::move(reason)));
+  open.wait_reason = std::move(reason);
+  const auto max_pause =
+      resilience::exponential_backoff(first_pause, context_.interval, ++open.pauses);
+  set_due(open, context_.now + context_.random.between(max_pause / 2, max_pause));
+}
+
+void outgoing_calls::set_due(open_call& open, time_point due) {
+  const auto id = open.frame.call().id();
+  due_.erase({open.due, id});
+  open.due = std::min(due, open.request.deadline);
+  due_.emplace(open.due, id);
+}
+
+void outgoing_calls::finish(open_call& open, wire::Reply reply) {
+  while (!open.attempts.empty()) end_attempt(open, std::string(open.attempts.back().hop));
+  if (is_retryable(error_in(reply).code) && !open.request.has_one_attempt)
+    context_.count(event::call_failed);
+  const auto id = open.frame.call().id();
+  const auto done = std::move(open.request.done);
+  slots_.release(open.frame.call().payload().size());
+  due_.erase({open.due, id});
+  calls_.erase(id);
+  done(std::move(reply));
+}
+
+}  // namespace troupe::cluster

@@ -1,0 +1,102 @@
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "actors/cluster/replies.hpp"
+#include "actors/cluster/service_directory.hpp"
+
+namespace troupe::cluster {
+
+struct call_request {
+  wire::Call call;  // If it has a target, no other member is chosen.
+  time_point deadline;
+  reply_callback done;
+  duration hedge_after{0};  // 0: no hedge
+  // The caller does the work itself if this node is the first choice, and gets `cancelled` then.
+  bool only_elsewhere = false;
+  bool has_one_attempt = false;  // It neither waits for a member nor is it repeated.
+  bool may_be_relayed = true;
+  bool prefers_local = false;  // This node has a free worker for it.
+  // The service on this node has rejected it. That is the reply if no other member can take it.
+  error local_rejection = {};
+};
+
+/// Brings each call to a member that runs its service, and gives it exactly one reply by its deadline.
+///
+/// - A key of a keyed service goes to its owner.
+/// - Other calls with a key go to the same member, unless that has 25 % more than its part of the load
+///   (Mirrokni, Thorup, Zadimoghaddam, "Consistent Hashing with Bounded Loads", 2018).
+/// - Calls without one go to the less loaded of two members (Mitzenmacher, 2001).
+///
+/// If only others hear the chosen member, one of them relays the call. If nobody can take it now, it
+/// waits. It is sent again after it may have been executed only if its service allows that.
+class outgoing_calls {
+ public:
+  /// Sends a frame to a member, which may be this node. The reply must not come before it has returned.
+  using sender = std::function<error(const std::string& member, const wire::Frame&)>;
+
+  outgoing_calls(cluster_context& context, membership& members, service_directory& directory,
+                 sender send);
+
+  /// May call `done` before it returns.
+  void start(call_request request);
+  void receive(const std::string& name, wire::Reply reply);
+  void link_down(const std::string& name);
+  /// Gives calls that wait for a suspect another attempt elsewhere.
+  void avoid_suspects();
+  /// To be called at `next_due`.
+  void wake();
+
+  [[nodiscard]] time_point next_due() const {
+    return due_.empty() ? time_point::max() : due_.begin()->first;
+  }
+  [[nodiscard]] std::size_t size() const noexcept { return calls_.size(); }
+
+ private:
+  struct attempt {
+    std::string hop;  // the target, or the member that relays
+    std::string target;
+  };
+  struct open_call {
+    call_request request;  // Its call has moved into the frame.
+    wire::Frame frame = {};
+    std::string fixed_target = {};
+    std::vector<attempt> attempts = {};       // those without a reply
+    std::vector<std::string> failed_at = {};  // members whose service has rejected it
+    bool is_repeatable = false;
+    std::uint32_t pauses = 0;
+    std::string wait_reason = {};
+    time_point due = {};
+  };
+  struct route {
+    const member* hop = nullptr;
+    provider target;
+  };
+
+  void dispatch(open_call& open);
+  bool try_extra_attempt(open_call& open, resilience::retry_budget::extra kind);
+  [[nodiscard]] error send(open_call& open, const route& chosen);
+  [[nodiscard]] result<route> choose(const open_call& open);
+  [[nodiscard]] provider balance(const std::string& key, std::vector<provider> candidates);
+  [[nodiscard]] const member* hop_to(const member& target);
+  std::optional<attempt> end_attempt(open_call& open, const std::string& hop);
+  void pause(open_call& open, std::string reason);
+  void set_due(open_call& open, time_point due);
+  void finish(open_call& open, wire::Reply reply);
+
+  cluster_context& context_;
+  membership& members_;
+  service_directory& directory_;
+  sender send_;
+  call_slots slots_;
+  resilience::retry_budget budget_{call_retry_budget};
+  std::uint64_t last_id_;
+  std::map<std::uint64_t, open_call> calls_;
+  std::set<std::pair<time_point, std::uint64_t>> due_;
+  std::map<std::string, std::set<std::uint64_t>> calls_by_hop_;
+};
+
+}  // namespace troupe::cluster

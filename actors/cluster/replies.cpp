@@ -1,0 +1,46 @@
+#include "actors/cluster/replies.hpp"
+
+namespace troupe::cluster {
+
+wire::Reply failure(const error& reason) {
+  wire::Reply reply;
+  reply.set_error_code(std::string(to_string(reason.code)));
+  reply.set_error_text(reason.text);
+  reply.set_retry_after_ns(reason.retry_after.count());
+  return reply;
+}
+
+wire::Reply misrouted(std::string reason) {
+  auto reply = failure({errc::unavailable, std::move(reason)});
+  reply.set_misrouted(true);
+  return reply;
+}
+
+error error_in(const wire::Reply& reply) {
+  if (reply.error_code().empty()) return {};
+  auto code = errc::crashed;  // the first one after `none`
+  while (code != errc::internal && to_string(code) != reply.error_code()) {
+    code = static_cast<errc>(static_cast<int>(code) + 1);
+  }
+  return {code, reply.error_text(), duration(reply.retry_after_ns())};
+}
+
+error call_slots::acquire(const wire::Call& call) {
+  std::uint64_t tenths = 9;
+  if (call.priority() == wire::Call::BACKGROUND) tenths = 5;
+  if (call.priority() == wire::Call::URGENT) tenths = 10;
+  if (10 * calls_ >= tenths * max_calls_ || 10 * bytes_ >= tenths * max_bytes_) {
+    return {errc::overloaded, "as many calls between nodes are open as may (cluster.max_calls)",
+            std::chrono::milliseconds(100)};
+  }
+  ++calls_;
+  bytes_ += call.payload().size();
+  return {};
+}
+
+void call_slots::release(std::size_t payload_bytes) {
+  --calls_;
+  bytes_ -= payload_bytes;
+}
+
+}  // namespace troupe::cluster

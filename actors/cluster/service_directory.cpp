@@ -1,0 +1,90 @@
+#include "actors/cluster/service_directory.hpp"
+
+#include <xxhash.h>
+
+#include <algorithm>
+#include <cmath>
+
+#include "messages/mix.hpp"
+
+namespace troupe::cluster {
+
+bool is_keyed(const wire::Offer& offer) {
+  return offer.kind() == wire::Offer::KEYED_IN_MEMORY ||
+         offer.kind() == wire::Offer::KEYED_IN_STORE;
+}
+
+std::uint64_t stable_hash(std::string_view bytes) {
+  return XXH3_64bits(bytes.data(), bytes.size());
+}
+
+const provider* owner_of(std::string_view key, std::span<const provider> candidates) {
+  const auto key_hash = stable_hash(key);
+  const provider* owner = nullptr;
+  double max_score = 0;
+  for (const auto& candidate : candidates) {
+    const double uniform =
+        (static_cast<double>(mix(key_hash, candidate.name_hash) >> 12U) + 0.5) * 0x1p-52;
+    const double score = candidate.node->record.capacity() / -std::log(uniform);
+    if (score <= max_score) continue;
+    max_score = score;
+    owner = &candidate;
+  }
+  return owner;
+}
+
+const service_placement* service_directory::find(const std::string& service) {
+  if (version_ != members_.table().version() || store_id_ != members_.store_id()) {
+    version_ = members_.table().version();
+    store_id_ = members_.store_id();
+    services_.clear();
+    for (const auto& [name, node] : members_.table().all()) {
+      // A node that was declared down still serves its own callers.
+      if (node.is_gone() && !node.is_self) continue;
+      for (const auto& offer : node.record.offers()) {
+        if (!wire::Offer::Kind_IsValid(offer.kind())) continue;
+        services_[offer.service()].providers.push_back({&node, &offer, stable_hash(name)});
+      }
+    }
+    for (auto& [name, placement] : services_) choose_owners(placement);
+  }
+  const auto found = services_.find(service);
+  return found == services_.end() ? nullptr : &found->second;
+}
+
+void service_directory::choose_owners(service_placement& placement) const {
+  auto& owners = placement.owners;
+  for (const auto& candidate : placement.providers) {
+    const auto& store_id = candidate.node->record.store_id();
+    const bool lacks_store = candidate.offer->kind() == wire::Offer::KEYED_IN_STORE &&
+                             (store_id.empty() || store_id != store_id_);
+    if (is_keyed(*candidate.offer) && candidate.node->is_up() && !lacks_store)
+      owners.push_back(candidate);
+  }
+  const auto holders = owners;
+  const auto drains = [](const provider& candidate) { return candidate.node->record.draining(); };
+  if (!std::ranges::all_of(owners, drains)) std::erase_if(owners, drains);
+  for (const auto& owner : owners) {
+    placement.hash ^= mix(owner.node->record.node_id(), owner.node->record.incarnation());
+  }
+  placement.others_have_settled = std::ranges::all_of(holders, [&](const provider& holder) {
+    return holder.node->is_self || holder.offer->settled_placement() == placement.hash;
+  });
+}
+
+const wire::Offer* service_directory::own_offer(const std::string& service) const {
+  const auto& offers = members_.self().record.offers();
+  const auto found = std::ranges::find(offers, service, &wire::Offer::service);
+  return found == offers.end() ? nullptr : &*found;
+}
+
+void service_directory::update_own_offer(const std::string& service,
+                                         const std::function<void(wire::Offer&)>& change) {
+  members_.update_self([&](wire::Member& record) {
+    for (auto& offer : *record.mutable_offers()) {
+      if (offer.service() == service) change(offer);
+    }
+  });
+}
+
+}  // namespace troupe::cluster

@@ -1,0 +1,185 @@
+#include "chaos/cluster/simulated_member.hpp"
+
+#include <utility>
+
+#include "messages/number_text.hpp"
+#include "messages/text.hpp"
+#include "runtime/cluster/store_requests.hpp"
+#include "runtime/store/migrations.hpp"
+#include "runtime/store/sqlite.hpp"
+
+namespace troupe::chaos {
+namespace {
+
+using namespace std::chrono_literals;
+
+// The table `history` is for the checker. The product does not know it.
+std::unique_ptr<store::sql_connection> open_recorded_store(const event_queue& events) {
+  auto connection = store::open_sqlite(":memory:", 1s,
+                                       [&events] { return events.now().time_since_epoch() / 1ms; });
+  store::upgrade(*connection);
+  connection->execute_script("CREATE TABLE history (lease, value, fencing, time_ms)");
+  for (const auto* change : {"INSERT", "UPDATE"}) {
+    connection->execute_script(concat({"CREATE TRIGGER record_", change, " AFTER ", change,
+                                       " ON troupe_values BEGIN INSERT INTO history VALUES "
+                                       "(NEW.lease, NEW.value, NEW.fencing, troupe_now()); END"}));
+  }
+  return connection;
+}
+
+class member_log final : public log_sink {
+ public:
+  member_log(cluster_world& world, std::string name) : world_(world), name_(std::move(name)) {}
+
+  [[nodiscard]] bool wants(log_level) const noexcept override { return world_.keeps_log; }
+  void write(log_level, std::string_view event, std::span<const log_field> fields,
+             const log_context&) noexcept override {
+    world_.write_log(name_, concat({event, " ", join(fields, " ", [](const log_field& field) {
+                                      return concat({field.key, "=", field.value});
+                                    })}));
+  }
+
+ private:
+  cluster_world& world_;
+  std::string name_;
+};
+
+cluster_section settings_of(const member_options& options) {
+  auto settings = options.settings;
+  settings.join = join(options.seeds, ",", simulated_network::address_of);
+  return settings;
+}
+
+}  // namespace
+
+cluster_world::cluster_world(std::uint64_t seed)
+    : random(seed),
+      network(events, random()),
+      tables({.connect = [this] { return open_recorded_store(events); }}) {}
+
+void cluster_world::write_log(std::string_view source, std::string_view text) {
+  const auto seconds = in_milliseconds(events.now() - event_queue().now()) / 1000;
+  log.push_back(concat({fixed_number(seconds, 3), " ", source, " ", text}));
+}
+
+void cluster_world::require(bool holds, std::string_view rule) {
+  if (holds) return;
+  write_log("VIOLATED:", rule);
+  violations.push_back(log.back());
+}
+
+simulated_member::simulated_member(cluster_world& world, std::size_t host,
+                                   const member_options& options)
+    : world_(world),
+      host_(host),
+      name_(options.name.empty() ? concat({"node-", std::to_string(host)}) : options.name),
+      owner_(concat({name_, "#", std::to_string(world.random())})),
+      state_({.settings = settings_of(options),
+              .peers = *this,
+              .services = *this,
+              .store = *this,
+              .log = logger(std::make_shared<member_log>(world, name_)),
+              .random = rng(world.random()),
+              .now = world.events.now(),
+              .wall_clock_offset = options.clock_error,
+              .protocol = options.protocol},
+             {name_, simulated_network::address_of(host), "simulated"}) {
+  std::vector<std::string> seeds;
+  std::ranges::transform(options.seeds, std::back_inserter(seeds), simulated_network::address_of);
+  state_.links().schedule().set_seeds(seeds);
+}
+
+void simulated_member::run(event_queue::action work) {
+  if (is_paused_) return postponed_.push_back(std::move(work));
+  state_.run(world_.events.now(), work);
+  const auto due = state_.next_due();
+  if (!alarms_.empty() && *alarms_.begin() <= due) return;
+  alarms_.insert(due);
+  run_after(due - world_.events.now(), [this, due] { alarms_.erase(due); });
+}
+
+void simulated_member::run_after(duration delay, event_queue::action work) {
+  world_.events.after(delay, [process = weak_from_this(), work = std::move(work)]() mutable {
+    if (const auto alive = process.lock()) alive->run(std::move(work));
+  });
+}
+
+void simulated_member::resume() {
+  if (!std::exchange(is_paused_, false)) return;
+  resumed_ = world_.events.now();
+  for (auto& work : std::exchange(postponed_, {})) run(std::move(work));
+}
+
+void simulated_member::accepted(std::uint64_t socket, const std::string& address) {
+  run([this, socket, address] { state_.links().accepted(socket, address); });
+}
+
+void simulated_member::received(std::uint64_t socket, std::string bytes) {
+  run([this, socket, bytes = std::move(bytes)] { state_.links().received(socket, bytes); });
+}
+
+void simulated_member::closed(std::uint64_t socket) {
+  run([this, socket] { state_.links().closed(socket, "the connection was closed"); });
+}
+
+void simulated_member::execute(cluster::wire::Call call, time_point, cluster::key_state key,
+                               local_services::callback done) {
+  const auto& offers = state_.members().self().record.offers();
+  cluster::wire::Reply reply;
+  if (const auto problem = world_.on_execution(host_, call)) {
+    reply = cluster::failure(problem);
+    key = {};
+  } else if (cluster::is_keyed(
+                 *std::ranges::find(offers, call.service(), &cluster::wire::Offer::service))) {
+    key.bytes = std::to_string(std::stoull(key.bytes.value_or("0")) + 1);
+    reply.set_payload(*key.bytes);
+  } else {
+    reply.set_payload(name_ + call.payload());
+  }
+  ++open_requests_;
+  run_after(world_.random.between(max_cost / 2, max_cost),
+            [this, done = std::move(done), reply, key] {
+              --open_requests_;
+              done(reply, key);
+            });
+}
+
+void simulated_member::set_lease(const std::string& service, std::uint64_t fencing,
+                                 time_point valid_until) {
+  valid_until_ = valid_until;
+  if (std::exchange(fencing_, fencing) != fencing && fencing != 0)
+    write_as_singleton(service, fencing);
+}
+
+// The write follows its check much later, as it does in a thread that is paused between the two.
+void simulated_member::write_as_singleton(const std::string& service, std::uint64_t fencing) {
+  if (fencing != fencing_) return;
+  run_after(200ms, [this, service, fencing] {
+    execute({.kind = cluster::store_request::action::write_key,
+             .lease = service,
+             .fencing = fencing,
+             .value = owner_},
+            [this, service, fencing](const auto&) { write_as_singleton(service, fencing); });
+  });
+}
+
+// The database executes a request even if its client has ended since. While it is down, half of the
+// requests take effect without a response.
+void simulated_member::execute(cluster::store_request request, lease_store::callback done) {
+  if (request.kind != cluster::store_request::action::identify) ++store_writes;
+  world_.events.after(
+      world_.random.between(100us, 5ms),
+      [&world = world_, process = weak_from_this(), owner = owner_,
+       lease_time = state_.context().settings.lease_time, request = std::move(request),
+       done = std::move(done)] {
+        const error down{errc::unavailable, "the store is down"};
+        const bool is_lost = world.is_store_down && world.random.chance(0.5);
+        auto response =
+            is_lost ? down : cluster::execute_in(world.tables, request, owner, lease_time);
+        if (world.is_store_down) response = down;
+        if (const auto alive = process.lock())
+          alive->run_after(world.random.between(100us, 5ms), std::bind_front(done, response));
+      });
+}
+
+}  // namespace troupe::chaos

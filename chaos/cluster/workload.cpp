@@ -1,0 +1,144 @@
+#include "chaos/cluster/workload.hpp"
+
+#include <utility>
+
+#include "messages/text.hpp"
+
+namespace troupe::chaos {
+namespace {
+
+constexpr duration call_time = std::chrono::seconds(2);
+constexpr duration mean_call_gap = std::chrono::milliseconds(15);
+constexpr int keys_per_service = 6;
+
+}  // namespace
+
+workload::workload(simulated_cluster& target) : cluster_(target), world_(target.world) {
+  using cluster::wire::Offer;
+  cluster_.add_service("repeatable", Offer::STATELESS, true);
+  cluster_.add_service("once", Offer::STATELESS);
+  cluster_.add_service("in-memory", Offer::KEYED_IN_MEMORY);
+  cluster_.add_service("in-store", Offer::KEYED_IN_STORE, true);
+  cluster_.add_service("singleton", Offer::SINGLETON);
+  world_.on_execution = [this](std::size_t host, const cluster::wire::Call& call) {
+    world_.require(call.service() == "repeatable" || call.service() == "in-store" ||
+                       executed_.insert(call.request_id()).second,
+                   "a request that must not be repeated is executed once at most");
+    world_.require(call.service() != "singleton" || cluster_[host].runs_singleton(),
+                   "only the owner of the lease serves a singleton");
+    return error{};
+  };
+}
+
+std::vector<workload::target_key> workload::targets() const {
+  std::vector<target_key> out{{"repeatable"}, {"repeatable", "key"}, {"once"}, {"singleton"}};
+  for (int index = 0; index < keys_per_service; ++index) {
+    out.push_back({"in-store", std::to_string(index)});
+    out.push_back({"in-memory", concat({std::to_string(period_), "/", std::to_string(index)})});
+  }
+  return out;
+}
+
+void workload::expect_success(bool is_expected) {
+  if (std::exchange(expects_success_, is_expected) != is_expected) ++period_;
+}
+
+void workload::begin() {
+  if (!is_running_) return;
+  world_.events.after(world_.random.exponential(mean_call_gap), [this] { begin(); });
+  const auto& members = cluster_.members;
+  const auto owners = std::ranges::count_if(
+      members, [](const auto& entry) { return entry.second->runs_singleton(); });
+  world_.require(owners <= 1, "no two members run the singleton at the same time");
+  if (members.empty()) return;
+  const auto& [host, caller] =
+      *std::next(members.begin(), static_cast<int>(world_.random.below(members.size())));
+  // A load balancer sends nothing to a node that drains.
+  if (caller->is_paused() || caller->state().members().self().record.draining()) return;
+  const auto choices = targets();
+  call(host, choices[world_.random.below(choices.size())], [](bool) {});
+}
+
+void workload::call(std::size_t host, const target_key& target, std::function<void(bool)> done) {
+  auto& caller = cluster_[host];
+  const auto id = ++last_call_;
+  const auto deadline = world_.events.now() + call_time;
+  auto& counts = counts_.try_emplace(target.key, std::set<std::uint64_t>{0}).first->second;
+  ++calls_by_key_[target.key];
+  open_calls_[id] = caller.weak_from_this();
+  cluster::call_request request{
+      .call = {}, .deadline = deadline, .done = {}, .hedge_after = std::chrono::milliseconds(50)};
+  request.call.set_service(target.service);
+  request.call.set_key(target.key);
+  request.call.set_request_id(id);
+  request.done = [=, this, &caller, &counts, count_before = *counts.rbegin(), period = period_,
+                  done = std::move(done)](const cluster::wire::Reply& reply) {
+    world_.require(open_calls_.erase(id) == 1, "no call gets two replies");
+    world_.require(world_.events.now() <= std::max(deadline, caller.resumed()),
+                   "each call gets its reply in time");
+    const auto problem = cluster::error_in(reply);
+    const bool is_planned = expects_success_ && period == period_;
+    if (problem) {
+      world_.require(!is_planned, concat({"planned changes cost no call: ", target.service,
+                                          " from ", caller.name(), ": ", problem.text}));
+    } else if (target.service == "in-store" || (target.service == "in-memory" && is_planned)) {
+      const auto count = std::stoull(reply.payload());
+      world_.require(count <= calls_by_key_[target.key], "no request changes a key twice");
+      world_.require(counts.insert(count).second && count > count_before,
+                     concat({"no key of ", target.service, " loses a change"}));
+    }
+    done(!problem);
+  };
+  caller.run([&caller, request] { caller.state().outgoing().start(request); });
+}
+
+void workload::call_until_success(std::size_t host, const target_key& target,
+                                  const std::shared_ptr<int>& missing) {
+  if (!is_running_ || !cluster_.members.contains(host)) return;
+  call(host, target, [=, this](bool succeeded) {
+    if (succeeded) {
+      --*missing;
+    } else {
+      world_.events.after(mean_call_gap, [=, this] { call_until_success(host, target, missing); });
+    }
+  });
+}
+
+std::function<bool()> workload::call_everything(const host_set& callers) {
+  const auto missing = std::make_shared<int>(0);
+  for (const auto host : callers) {
+    for (const auto& target : targets()) {
+      ++*missing;
+      call_until_success(host, target, missing);
+    }
+  }
+  return [missing] { return *missing == 0; };
+}
+
+void workload::finish() {
+  is_running_ = false;
+  world_.events.run_for(2 * call_time);
+  for (const auto& [id, caller] : open_calls_)
+    world_.require(caller.expired(), "each call gets a reply");
+  for (const auto& [host, process] : cluster_.members) {
+    const auto view = process->state().view();
+    world_.require(view.open_calls == 0, "a node at rest holds no call");
+    world_.require(view.connections == cluster_.members.size() - 1,
+                   "a node at rest has one connection for each other member");
+  }
+  check_history();
+}
+
+// The value of a singleton's write is the name of its writer.
+void workload::check_history() {
+  const auto rows = world_.tables.query([](store::sql_connection& connection) {
+    return connection.execute(R"(
+        SELECT count(*), total(fencing < earlier_fencing OR (lease = 'singleton' AND fencing = earlier_fencing AND value != earlier_value))
+        FROM (SELECT *, lag(fencing) OVER by_time AS earlier_fencing, lag(value) OVER by_time AS earlier_value
+              FROM history WINDOW by_time AS (PARTITION BY lease ORDER BY time_ms, rowid)))");
+  });
+  accepted_writes_ = std::stoull(rows->at(0).at(0));
+  world_.require(std::stod(rows->at(0).at(1)) == 0, "no former owner writes after a later one");
+}
+
+}  // namespace troupe::chaos

@@ -1,0 +1,56 @@
+#pragma once
+
+#include "chaos/cluster/simulated_cluster.hpp"
+
+namespace troupe::chaos {
+
+/// Calls each kind of service from all members, and checks what must hold whatever the faults are:
+///
+/// - Each call gets exactly one reply, by its deadline unless its caller was paused.
+/// - A request that must not be repeated is executed once at most.
+/// - The counter of a key in the store never repeats a number or goes back.
+/// - The same holds for a key in memory, as long as members come and go as planned.
+/// - No two members run the singleton at the same time, and no former owner writes after a later one.
+class workload {
+ public:
+  /// Adds the services, so it must exist before the members start.
+  explicit workload(simulated_cluster& target);
+
+  void begin();
+  /// From now on every call must succeed, or none has to.
+  void expect_success(bool is_expected);
+  /// Calls each service and key from each of the hosts, again and again until that succeeds. The
+  /// function that it returns says whether all have.
+  [[nodiscard]] std::function<bool()> call_everything(const host_set& callers);
+  /// Stops the calls, waits for the open ones, and reads the history of the database.
+  void finish();
+
+  [[nodiscard]] std::uint64_t calls() const noexcept { return last_call_; }
+  [[nodiscard]] std::uint64_t accepted_writes() const noexcept { return accepted_writes_; }
+
+ private:
+  struct target_key {
+    std::string service;
+    std::string key = {};
+  };
+
+  [[nodiscard]] std::vector<target_key> targets() const;
+  void call(std::size_t host, const target_key& target, std::function<void(bool)> done);
+  void call_until_success(std::size_t host, const target_key& target,
+                          const std::shared_ptr<int>& missing);
+  void check_history();
+
+  simulated_cluster& cluster_;
+  cluster_world& world_;
+  bool is_running_ = true;
+  bool expects_success_ = false;
+  int period_ = 0;  // Each change of the expectation begins a period with new keys in memory.
+  std::uint64_t last_call_ = 0;
+  std::uint64_t accepted_writes_ = 0;
+  std::map<std::uint64_t, std::weak_ptr<simulated_member>> open_calls_;
+  std::set<std::uint64_t> executed_;
+  std::map<std::string, std::uint64_t> calls_by_key_;
+  std::map<std::string, std::set<std::uint64_t>> counts_;  // that callers have received, by key
+};
+
+}  // namespace troupe::chaos

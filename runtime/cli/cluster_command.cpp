@@ -1,0 +1,231 @@
+#include <poll.h>
+
+#include <CLI/CLI.hpp>
+#include <nlohmann/json.hpp>
+#include <ostream>
+
+#include "actors/cluster/member_table.hpp"
+#include "messages/text.hpp"
+#include "runtime/cli/command_line.hpp"
+#include "runtime/cli/node_access.hpp"
+#include "runtime/cli/report/table.hpp"
+#include "runtime/cluster/certificates.hpp"
+#include "runtime/discovery/cache/output_file.hpp"
+#include "runtime/http/http_get.hpp"
+#include "runtime/http/http_rules.hpp"
+
+namespace troupe::cli {
+namespace {
+
+struct cluster_call {
+  std::string order;  // "status", or the last part of the path of an order
+  std::string node = "http://127.0.0.1:8080";
+  std::string token_file;
+  std::string member;
+  bool as_json = false;
+};
+
+void print_members(const nlohmann::json& view, console& io) {
+  table members(
+      {{"member"}, {"state"}, {"address"}, {"version"}, {"load", true}, {"services", false, true}});
+  for (const auto& member : view.at("members")) {
+    const std::string state = member.at("state");
+    const auto tone = state == "up" ? ink::good : state == "down" ? ink::bad : ink::doubtful;
+    members.add(
+        {{member.at("name"), member.at("name") == view.at("self") ? ink::strong : ink::plain},
+         {member.at("draining") ? state + ", draining" : state, tone},
+         {member.at("address")},
+         {member.at("version")},
+         {member.at("load").dump()},
+         {join(member.at("services").get<std::vector<std::string>>(), ", ")}});
+  }
+  io.out << "The cluster as " << view.value("self", "") << " sees it:\n\n"
+         << members.text(style_for(io, "auto"), 2);
+  if (view.value("address", "").empty())
+    io.out << "\nThis node was started without --cluster and --join, so it stays alone.\n";
+  if (const auto problem = view.value("problem", ""); !problem.empty())
+    io.out << '\n' << problem << '\n';
+}
+
+exit_code report_unreachable(const error& problem, console& io) {
+  print_error(io, problem.text);
+  return exit_code::bad_input;
+}
+
+exit_code wait_for_drain(const std::string& url, const std::string& token, console& io) {
+  constexpr int pause_ms = 100;
+  for (int waited_ms = 0; waited_ms < 60'000 && !io.poll_signal(); waited_ms += pause_ms) {
+    const auto page = http::http_get(url, token);
+    if (!page) return report_unreachable(page.error(), io);
+    const auto view = nlohmann::json::parse(*page);
+    if (view.at("drained")) {
+      io.out << view.value("self", "")
+             << " is drained. `troupe cluster resume` gives it work again.\n";
+      return exit_code::done;
+    }
+    if (waited_ms % 2000 == 1000)
+      io.err << view.at("keys") << " keys and " << view.at("open_calls") << " calls are left\n";
+    ::poll(nullptr, 0, pause_ms);
+  }
+  print_error(io,
+              "the node is not drained yet, and goes on; `troupe cluster status` shows whether "
+              "others can take its work");
+  return exit_code::too_late;
+}
+
+exit_code call_node(const cluster_call& call, console& io) try {
+  const auto token = token_for(call.node, call.token_file, io);
+  if (!token) {
+    print_error(io, token.error().text);
+    return exit_code::usage;
+  }
+  const auto url = call.node.substr(0, call.node.find_last_not_of('/') + 1) + "/v1/cluster";
+  auto page = http::http_get(url, *token);
+  if (page && call.order != "status") {
+    const bool is_alone = nlohmann::json::parse(*page).value("address", "").empty();
+    page = is_alone
+               ? error{errc::bad_input,
+                       "the node is in no cluster: it was started without --cluster and --join"}
+               : http::http_post(
+                     url + "/" + call.order + (call.member.empty() ? "" : "?member=" + call.member),
+                     *token);
+  }
+  if (!page) return report_unreachable(page.error(), io);
+  if (call.order == "drain") return wait_for_drain(url, *token, io);
+  const auto view = nlohmann::json::parse(*page);
+  if (call.order == "leave") {
+    io.out << view.value("self", "") << " hands over its work and leaves.\n";
+  } else if (call.as_json) {
+    io.out << *page;
+  } else {
+    print_members(view, io);
+  }
+  return call.order == "status" && !view.value("problem", "").empty() ? exit_code::some_rejected
+                                                                      : exit_code::done;
+} catch (const nlohmann::json::exception& failure) {
+  return report_unreachable(
+      {errc::bad_input, call.node + " is no node of Troupe: " + failure.what()}, io);
+}
+
+struct certificates_request {
+  std::vector<std::string> names;
+  std::string folder = "certs";
+  int days = 365;
+};
+
+error write_text(const std::string& path, const std::string& text, mode_t mode) {
+  const auto file = cache::output_file::open(path, mode);
+  if (!file) return file.error();
+  (*file)->stream() << text;
+  return (*file)->commit();
+}
+
+error write_pair(const std::string& stem, const result<cluster::key_pair>& pair) {
+  if (!pair) return pair.error();
+  auto problem = write_text(stem + ".key", pair->key, 0600);
+  return problem ? problem : write_text(stem + ".pem", pair->certificate, 0644);
+}
+
+error write_certificates(const certificates_request& request, console& io) {
+  if (std::ranges::count(request.names, "ca") > 0)
+    return {errc::bad_input, "'ca' is the name of the authority's files; choose another"};
+  std::error_code failure;
+  std::filesystem::create_directories(request.folder, failure);
+  if (failure) return cache::write_error(request.folder, failure.message());
+  const auto folder = std::filesystem::canonical(request.folder, failure);
+  const std::string authority = folder / "ca";
+  if (!std::filesystem::exists(authority + ".pem", failure) &&
+      !std::filesystem::exists(authority + ".key", failure)) {
+    if (auto problem = write_pair(authority, cluster::make_authority())) return problem;
+    io.out << request.folder
+           << "/ca.key admits any node to the cluster. Keep it away from the nodes.\n";
+  }
+  const auto certificate = http::read_small_file(authority + ".pem", "--to");
+  const auto key = http::read_small_file(authority + ".key", "--to");
+  if (!certificate || !key) return certificate ? key.error() : certificate.error();
+  for (const auto& name : request.names) {
+    const std::string stem = folder / name;
+    if (auto problem =
+            write_pair(stem, cluster::issue_certificate({*certificate, *key}, name,
+                                                        std::chrono::days(request.days))))
+      return problem;
+    const auto quoted = [](const std::string& text) { return nlohmann::json(text).dump(); };
+    const auto overlay = "node:\n  name: " + quoted(name) +
+                         "\ncluster:\n  certificate_file: " + quoted(stem + ".pem") +
+                         "\n  key_file: " + quoted(stem + ".key") +
+                         "\n  ca_file: " + quoted(authority + ".pem") + "\n";
+    if (!std::filesystem::exists(stem + ".yaml", failure)) {
+      if (auto problem = write_text(stem + ".yaml", overlay, 0644)) return problem;
+    }
+    io.out << name << ": valid for " << request.days << " days; use it with --config "
+           << request.folder << '/' << name << ".yaml\n";
+  }
+  return {};
+}
+
+std::string check_member_name(const std::string& name) {
+  return cluster::is_member_name(name) ? "" : "the name of a node has letters, digits and -_.:";
+}
+
+void add_certificates_command(CLI::App& parent, chosen_command& chosen) {
+  const auto request = std::make_shared<certificates_request>();
+  auto& command =
+      *parent.add_subcommand("certs", "Make a small CA, and make or renew certificates for nodes");
+  command.add_option("names", request->names, "the names of the nodes")
+      ->required()
+      ->check(check_member_name);
+  command.add_option("--to", request->folder, "a CA in this folder is used again")
+      ->type_name("FOLDER")
+      ->capture_default_str();
+  command.add_option("--days", request->days, "how long they are valid")
+      ->check(CLI::Range(1, 3650))
+      ->capture_default_str();
+  command.footer(
+      "Example:\n  troupe cluster certs alpha beta\n  troupe node --config certs/alpha.yaml "
+      "--cluster 10.0.0.1:7000");
+  command.callback([request, &chosen] {
+    chosen = [request](console& io) {
+      const auto problem = write_certificates(*request, io);
+      if (problem) print_error(io, problem.text);
+      return problem ? exit_code::usage : exit_code::done;
+    };
+  });
+}
+
+}  // namespace
+
+void add_cluster_command(CLI::App& program, chosen_command& chosen) {
+  auto& parent = *program.add_subcommand("cluster", "Show and change the members of a cluster");
+  parent.require_subcommand(1);
+  parent.footer(
+      "Example:\n  troupe node --cluster 127.0.0.1:7000\n  troupe node --join 127.0.0.1:7000\n  "
+      "troupe cluster status\n\n`troupe help cluster` is the guide.");
+  const auto call = std::make_shared<cluster_call>();
+  const auto add = [&](const std::string& order, const char* description) {
+    auto* command = parent.add_subcommand(order, description);
+    command->add_option("--node", call->node, "the node")->type_name("URL")->capture_default_str();
+    command->add_option("--token-file", call->token_file, "file with its bearer token")
+        ->type_name("FILE");
+    command->footer("Example:\n  troupe cluster " + order + (order == "remove" ? " beta" : "") +
+                    " --node http://127.0.0.1:9000\n\nExit codes: 0 done, 1 the node is "
+                    "partitioned or has not joined, 2 usage, 3 no node there\nor it has rejected "
+                    "the order, 4 not drained within a minute.");
+    command->callback([call, order, &chosen] {
+      call->order = order;
+      chosen = [call](console& io) { return call_node(*call, io); };
+    });
+    return command;
+  };
+  add("status", "List the members as one node sees them")
+      ->add_flag("--json", call->as_json, "print the response of the node");
+  add("drain", "Move the work of a node to the others, and wait for that");
+  add("resume", "Give a drained node work again");
+  add("leave", "Drain a node and let it leave; `troupe node` then ends");
+  add("remove", "Declare a lost member down, when no majority is left to do so")
+      ->add_option("member", call->member, "its name")
+      ->required()
+      ->check(check_member_name);
+  add_certificates_command(parent, chosen);
+}
+
+}  // namespace troupe::cli

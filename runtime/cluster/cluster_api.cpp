@@ -1,0 +1,160 @@
+// The functions of the public interface (runtime/include/troupe/cluster.hpp).
+
+#include <troupe/cluster.hpp>
+
+#include "messages/text.hpp"
+#include "runtime/cluster/cluster_actor.hpp"
+#include "runtime/cluster/cluster_client.hpp"
+#include "runtime/cluster/cluster_module.hpp"
+#include "runtime/node/node_core.hpp"
+#include "runtime/service/service_module.hpp"
+
+namespace troupe {
+namespace {
+
+using cluster::wire::Offer;
+
+std::unique_ptr<detail::node_core> make_cluster_core(options settings) {
+  return std::make_unique<detail::node_core>(
+      detail::without_discovery(std::move(settings)),
+      std::vector<detail::module_factory>{detail::make_service_module,
+                                          cluster::make_cluster_module},
+      detail::tree_hooks{.extend_system = cluster::load_io_module});
+}
+
+const std::shared_ptr<cluster::cluster_hub>& running_hub(const cluster::cluster_module& module) {
+  if (!module.is_enabled())
+    throw std::logic_error("a discovery_node needs cluster.listen or cluster.join for this");
+  return module.hub();
+}
+
+// The workers are added without codecs, so the service is not offered before its caller has completed it.
+cluster::local_service add_runners(group& root, const cluster::cluster_hub& hub,
+                                   detail::service_definition definition,
+                                   const detail::service_codecs& codecs, Offer::Kind kind) {
+  const auto name = definition.name;
+  definition.work_id = [](const detail::any_value&) { return std::uint64_t{0}; };
+  root.implementation()->add_service(std::move(definition));
+  auto added = *hub.orders.get()->services.at(name);
+  added.codecs = codecs;
+  added.offer.set_kind(kind);
+  added.offer.set_signature(codecs.signature());
+  return added;
+}
+
+}  // namespace
+
+std::shared_ptr<detail::service_client> detail::client_for_key(const service_client& client,
+                                                               std::string key) {
+  return dynamic_cast<const cluster::cluster_client&>(client).for_key(std::move(key));
+}
+
+cluster_node::cluster_node(options settings)
+    : cluster_node(make_cluster_core(std::move(settings)), true) {}
+
+cluster_node::cluster_node(std::unique_ptr<detail::node_core> core, bool has_only_services)
+    : node(std::move(core), has_only_services),
+      module_(detail::core_of(*this).find_module<cluster::cluster_module>()) {
+  module_.start(*this);
+}
+
+std::shared_ptr<detail::service_client> cluster_node::make_client(const std::string& name,
+                                                                  detail::service_codecs codecs,
+                                                                  const call_options& calls) const {
+  const auto& hub = running_hub(module_);
+  const auto orders = hub->orders.get();
+  const auto* local = orders->find(name);
+  if (local == nullptr && !codecs.is_serializable()) {
+    throw std::invalid_argument(
+        concat({"the service '", name,
+                "' does not run on this node, and its types cannot be sent to another: use "
+                "Protobuf messages, or give them to_proto and from_proto"}));
+  }
+  if (local != nullptr && !cluster::have_same_types(local->codecs, codecs) &&
+      local->offer.signature() != codecs.signature()) {
+    throw std::invalid_argument(
+        concat({"the service '", name, "' has other types for its request or its response"}));
+  }
+  using target = cluster::cluster_client::target;
+  return std::make_shared<cluster::cluster_client>(std::make_shared<target>(
+      target{.hub = hub, .service = name, .codecs = std::move(codecs), .calls = calls}));
+}
+
+void cluster_node::add_keyed_service(const std::string& name, const keyed_options& settings,
+                                     const detail::service_codecs& codecs,
+                                     detail::keyed_factory make) {
+  if (settings.max_keys == 0) throw std::invalid_argument("max_keys: at least 1");
+  auto& hub = *running_hub(module_);
+  const auto make_runner = [make = std::move(make)](worker_context&) {
+    return cluster::make_key_runner(make);
+  };
+  auto added = add_runners(
+      *this, hub, {name, settings.service, make_runner}, codecs,
+      settings.recovery == key_recovery::store ? Offer::KEYED_IN_STORE : Offer::KEYED_IN_MEMORY);
+  added.limits = {settings.max_keys, settings.idle_time};
+  hub.offer(std::move(added));
+}
+
+void cluster_node::add_singleton_service(const std::string& name, service_options settings,
+                                         const detail::service_codecs& codecs,
+                                         detail::singleton_factory make) {
+  auto& hub = *running_hub(module_);
+  const auto slot = std::make_shared<cluster::lease_slot>(name, hub.store);
+  const auto make_runner = [make = std::move(make), slot](worker_context&) {
+    return cluster::make_singleton_runner(make, slot);
+  };
+  settings.blocking = true;
+  settings.breaker.enabled = false;  // It would also reject the notice that the lease has ended.
+  auto added = add_runners(*this, hub, {name, settings, make_runner}, codecs, Offer::SINGLETON);
+  if (added.concurrency != 1) {  // The configuration may have changed the options.
+    remove(name);
+    throw std::invalid_argument(
+        concat({"the singleton '", name, "' must have one worker, which is blocking"}));
+  }
+  added.lease = slot;
+  hub.offer(std::move(added));
+}
+
+void cluster_node::every_in_cluster(duration period, const std::string& name,
+                                    std::function<void(const lease&)> task) {
+  auto& hub = *running_hub(module_);
+  const auto slot = std::make_shared<cluster::lease_slot>(name, hub.store);
+  // Each run takes a second lease that lasts for the period, so the database decides when the next is due.
+  auto run_if_due = [period, slot, shared = hub.store, host = hub.host, task = std::move(task),
+                     due = time_point()]() mutable {
+    const auto held = host->now() < due ? nullptr : slot->use();
+    if (!held) return;
+    const auto run_id = concat({std::to_string(held->fencing()), "-",
+                                std::to_string(host->now().time_since_epoch().count())});
+    if (!shared.acquire(concat({held->name(), ":period"}), run_id, period)) return;
+    due = host->now() + period;
+    task(*held);
+  };
+  every(std::min<duration>(period / 20, std::chrono::seconds(1)), name, std::move(run_if_due));
+  cluster::local_service added{.offer = {}, .lease = slot};
+  added.offer.set_service(name);
+  added.offer.set_kind(Offer::SINGLETON);
+  added.offer.set_signature("of a periodic task");
+  hub.offer(std::move(added));
+}
+
+cluster_view cluster_node::view() const { return *module_.hub()->view->get(); }
+
+bool cluster_node::wait_until(const std::function<bool(const cluster_view&)>& condition,
+                              duration max_time) const {
+  const auto& hub = *module_.hub();
+  return hub.view->wait_until(detail::deadline_after(hub.host->now(), max_time), condition);
+}
+
+void cluster_node::drain() {
+  running_hub(module_)->order([](cluster::cluster_orders& orders) { orders.draining = true; });
+}
+
+void cluster_node::resume() {
+  running_hub(module_)->order(
+      [](cluster::cluster_orders& orders) { orders.draining = orders.leave_deadline.has_value(); });
+}
+
+durable_store cluster_node::store() const { return module_.hub()->store; }
+
+}  // namespace troupe

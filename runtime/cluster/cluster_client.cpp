@@ -1,0 +1,91 @@
+#include "runtime/cluster/cluster_client.hpp"
+
+#include "messages/text.hpp"
+
+namespace troupe::cluster {
+namespace {
+
+using response_callback = std::function<void(detail::any_result)>;
+
+void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target,
+                     const std::string& key, const detail::outgoing_request& request,
+                     response_callback done, bool prefers_local, error local_rejection = {}) {
+  auto payload = encode(target->codecs.request, request.content);
+  if (!payload) return detail::deliver_response(std::move(done), payload.error(), target->hub->log);
+  auto call = make_call(target->service, target->codecs, {request.id, request.trace},
+                        target->calls.priority);
+  call.set_key(key);
+  call.set_payload(*std::move(payload));
+  auto respond = [target, done = std::move(done)](const wire::Reply& reply) mutable {
+    auto problem = error_in(reply);
+    detail::deliver_response(
+        std::move(done),
+        problem ? std::move(problem) : decode(target->codecs.response, reply.payload()),
+        target->hub->log);
+  };
+  target->hub->call({.call = std::move(call),
+                     .deadline = request.deadline,
+                     .done = std::move(respond),
+                     .hedge_after = target->calls.hedge_after,
+                     .prefers_local = prefers_local,
+                     .local_rejection = std::move(local_rejection)});
+}
+
+}  // namespace
+
+bool have_same_types(const detail::service_codecs& a, const detail::service_codecs& b) {
+  return a.request.type != nullptr && b.request.type != nullptr &&
+         *a.request.type == *b.request.type && *a.response.type == *b.response.type;
+}
+
+wire::Call make_call(const std::string& service, const detail::service_codecs& codecs,
+                     const log_context& ids, call_priority priority) {
+  wire::Call call;
+  call.set_service(service);
+  call.set_signature(codecs.signature());
+  call.set_request_id(ids.request.value);
+  call.set_trace_high(ids.trace.high);
+  call.set_trace_low(ids.trace.low);
+  if (priority == call_priority::background) call.set_priority(wire::Call::BACKGROUND);
+  if (priority == call_priority::urgent) call.set_priority(wire::Call::URGENT);
+  return call;
+}
+
+error cluster_client::try_send(detail::outgoing_request& request, response_callback& done) {
+  if (const auto permit = request.id ? host().enter_nested() : host().enter(); !permit)
+    return permit.error();
+  host().assign_ids(request.id, request.trace);
+  const auto orders = target_->hub->orders.get();
+  const auto* local = orders->find(target_->service);
+  const bool runs_locally = local != nullptr && local->offer.kind() == wire::Offer::STATELESS &&
+                            have_same_types(local->codecs, target_->codecs);
+  if (!target_->codecs.is_serializable()) {
+    if (!runs_locally)
+      return {errc::unavailable, concat({"the service '", target_->service, "' was removed"})};
+    local->client->send(std::move(request), std::move(done));
+    return {};
+  }
+  const bool stays_local = runs_locally && key_.empty() && !orders->draining &&
+                           local->client->open_requests() < local->concurrency;
+  if (!stays_local || target_->calls.hedge_after > duration{0}) {
+    send_to_cluster(target_, key_, request, std::move(done), stays_local);
+    return {};
+  }
+  local->client->send(request, [target = target_, request, repeats = local->offer.repeatable(),
+                                done = std::move(done)](detail::any_result response) mutable {
+    // An open breaker says when to come back.
+    const bool is_rejected = !response && response.error().code == errc::unavailable &&
+                             response.error().retry_after > duration{0};
+    if (!is_rejected || !repeats) return done(std::move(response));
+    send_to_cluster(target, {}, request, std::move(done), false, response.error());
+  });
+  return {};
+}
+
+void cluster_client::count_rejection() {
+  const auto orders = target_->hub->orders.get();
+  if (const auto* local = orders->find(target_->service); local != nullptr && local->client)
+    local->client->count_rejection();
+}
+
+}  // namespace troupe::cluster

@@ -1,0 +1,65 @@
+#pragma once
+
+#include <map>
+
+#include "runtime/cluster/blocking_pool.hpp"
+#include "runtime/cluster/local_service.hpp"
+#include "runtime/cluster/node_addresses.hpp"
+#include "runtime/cluster/tls.hpp"
+
+namespace troupe::cluster {
+
+/// The only message that the cluster's actor gets from within its node.
+struct cluster_task {
+  std::function<void(cluster_state&)> run;
+};
+
+/// What the node wants of the cluster's actor. An actor that is restarted finds it all again.
+struct cluster_orders {
+  std::map<std::string, std::shared_ptr<const local_service>> services;
+  std::vector<std::string> seeds;
+  tls_credentials credentials;
+  bool draining = false;
+  std::optional<time_point> leave_deadline;
+
+  /// Returns null if the node has no such service.
+  [[nodiscard]] const local_service* find(const std::string& name) const {
+    const auto found = services.find(name);
+    return found == services.end() ? nullptr : found->second.get();
+  }
+};
+
+/// Where the cluster's actor and the other threads of its node meet. Clients may keep it after the node
+/// has ended. Thread-safe once the actor runs.
+struct cluster_hub {
+  cluster_hub(const detail::tree_parts& parts, std::shared_ptr<detail::service_host> node);
+
+  /// Returns false if the actor does not run. The task is destroyed without a call if the actor ends first.
+  bool post(cluster_task task) const;
+  /// Changes the orders, and wakes the actor up.
+  void order(const std::function<void(cluster_orders&)>& change);
+  /// Adds a service to the orders, or replaces the one with its name.
+  void offer(local_service service);
+  /// Calls `request.done` exactly once: on the actor, or at once with a rejection.
+  void call(call_request request) const;
+
+  const cluster_section settings;
+  const std::shared_ptr<detail::service_host> host;
+  const logger log;
+  const durable_store store;
+  node_addresses addresses;
+  node_identity identity;
+  // Renewals have a thread of their own, so that no load on the store costs a lease.
+  blocking_pool lease_threads;
+  blocking_pool store_threads;
+  blocking_pool dns_threads;
+  detail::actor_slot actor;
+  published<cluster_orders> orders;
+  const std::shared_ptr<published<cluster_view>> view = std::make_shared<published<cluster_view>>();
+  const std::shared_ptr<detail::open_request_count> open_calls =
+      std::make_shared<detail::open_request_count>();
+};
+
+}  // namespace troupe::cluster
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::cluster::cluster_task)

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <troupe/cluster_view.hpp>
+#include <troupe/store.hpp>
+
+#include <map>
+#include <memory>
+
+#include "actors/cluster/cluster_context.hpp"
+#include "runtime/telemetry/metrics.hpp"
+
+namespace troupe::cluster {
+
+/// The metrics of one incarnation of the cluster's actor. The series of a member are removed when it has
+/// left or is forgotten, so that nodes which come and go do not fill the memory.
+class cluster_metrics {
+ public:
+  explicit cluster_metrics(std::shared_ptr<telemetry::metrics> metrics);
+  ~cluster_metrics();
+  cluster_metrics(const cluster_metrics&) = delete;
+  cluster_metrics& operator=(const cluster_metrics&) = delete;
+
+  void update(const cluster_view& view, const cluster_counters& counters);
+
+ private:
+  struct member_series;
+
+  std::shared_ptr<telemetry::metrics> metrics_;
+  std::optional<cluster_counters> reported_;
+  std::map<std::string, std::unique_ptr<member_series>> members_;
+};
+
+void define_store_metrics(telemetry::metrics& metrics, const durable_store& store);
+[[nodiscard]] prometheus::Gauge& certificate_expiry(telemetry::metrics& metrics);
+
+}  // namespace troupe::cluster

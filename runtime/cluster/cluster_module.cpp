@@ -1,0 +1,176 @@
+#include "runtime/cluster/cluster_module.hpp"
+
+#include "messages/text.hpp"
+#include "runtime/cluster/cluster_actor.hpp"
+#include "runtime/cluster/cluster_metrics.hpp"
+#include "runtime/cluster/cluster_routes.hpp"
+#include "runtime/node/tree_helpers.hpp"
+#include "runtime/service/service_module.hpp"
+
+namespace troupe::cluster {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr duration goodbye_time = 500ms;  // for the members to confirm that this node has left
+
+// Existing links keep their sessions, so nothing is interrupted. After an error the old files stay in use.
+error read_certificate(cluster_hub& hub, telemetry::metrics& metrics) {
+  const auto loaded = load_credentials(hub.settings, hub.identity.name);
+  if (!loaded) return loaded.error();
+  if (loaded->hash == hub.orders.get()->credentials.hash) return {};
+  hub.orders.update([&](cluster_orders& orders) { orders.credentials = *loaded; });
+  certificate_expiry(metrics).Set(static_cast<double>(loaded->expiry_seconds));
+  hub.log.info("certificate_loaded", {{"file", hub.settings.certificate_file}});
+  return {};
+}
+
+void throw_if(const error& problem) {
+  if (problem) throw std::runtime_error(problem.text);
+}
+
+// "services/shop/pricing" is known as "shop/pricing".
+std::string service_name_of(const std::string& path) { return path.substr(path.find('/') + 1); }
+
+void add_service(const std::shared_ptr<cluster_hub>& hub, const std::string& path,
+                 const detail::service_definition& definition,
+                 std::shared_ptr<detail::routed_service_client> client) {
+  const auto& options = definition.options;
+  local_service added{
+      .offer = {},
+      .codecs = definition.codecs,
+      .client = std::move(client),
+      .concurrency = std::uint64_t{options.workers} * (options.blocking ? 1 : options.concurrent)};
+  added.offer.set_service(service_name_of(path));
+  added.offer.set_repeatable(options.retries.attempts > 1);
+  if (definition.codecs.is_serializable()) added.offer.set_signature(definition.codecs.signature());
+  hub->offer(std::move(added));
+}
+
+void remove_member(const std::shared_ptr<cluster_hub>& hub, const std::string& path) {
+  const auto prefix = concat({service_name_of(path), "/"});
+  hub->order([&](cluster_orders& orders) {
+    std::erase_if(orders.services, [&](const auto& named) {
+      return concat({named.first, "/"}).starts_with(prefix);
+    });
+  });
+}
+
+}  // namespace
+
+cluster_module::cluster_module(const detail::node_context& node)
+    : parts_(node.parts),
+      is_enabled_(node.tree.system().has_middleman()),
+      hub_(std::make_shared<cluster_hub>(node.parts, detail::make_threaded_host(node))) {
+  auto addresses = read_addresses(parts_.settings);
+  if (!addresses) throw std::runtime_error(addresses.error().text);
+  if (addresses->listen) {
+    socket_ = std::make_shared<listening_socket>(*addresses->listen);
+    addresses->listen = socket_->address();
+  }
+  hub_->addresses = *addresses;
+  const auto& identity = hub_->identity = identity_of(parts_.settings, addresses->listen);
+  if (socket_) throw_if(read_certificate(*hub_, *parts_.node_metrics));
+  const bool joins = !addresses->seeds.empty();
+  const auto state = joins ? member_state::joining : member_state::up;
+  hub_->view->set({.self = identity.name,
+                   .address = identity.address,
+                   .state = state,
+                   .problem = joins ? "the node is starting" : "",
+                   .members = {{.name = identity.name,
+                                .state = state,
+                                .address = identity.address,
+                                .version = identity.version}}});
+}
+
+void cluster_module::start(group& root) {
+  if (!is_enabled_) return;
+  const auto hub = hub_;
+  const auto metrics = parts_.node_metrics;
+  define_store_metrics(*metrics, hub->store);
+  auto own = root.add_group("cluster");
+  hub->lease_threads = blocking_pool(own, "leases", 1);
+  hub->store_threads =
+      blocking_pool(own, "store", std::max(2U, parts_.settings.store.connections) - 1);
+  if (socket_) hub->dns_threads = blocking_pool(own, "dns", 2);
+
+  auto links = detail::leaf_child(
+      parts_, "links", [hub, metrics, socket = socket_](supervision::spawn_context& context) {
+        auto actor = spawn_cluster_actor(context.system, hub, metrics, socket.get());
+        hub->actor.set(actor);
+        return actor;
+      });
+  links.spec.restart_backoff.base = 100ms;  // The port is free again by then.
+  own.implementation()->add_actor(std::move(links));
+  has_started_ = true;
+
+  // The store logs and counts its failures itself.
+  own.every(1s, "outbox", [hub] { static_cast<void>(hub->store.recover()); });
+  if (hub->orders.get()->credentials.context)
+    own.every(10s, "certificate", [hub, metrics] { throw_if(read_certificate(*hub, *metrics)); });
+  if (!hub->addresses.seeds.empty()) {
+    const auto look_up = [hub] {
+      hub->order([seeds = resolve_seeds(hub->addresses)](cluster_orders& orders) {
+        orders.seeds = seeds;
+      });
+    };
+    own.every(2s, "seeds", look_up, {.first_after = 1ms});
+  }
+  *root.implementation()->environment().observer = {std::bind_front(add_service, hub),
+                                                    std::bind_front(remove_member, hub)};
+  if (socket_)
+    hub->log.info("cluster_listening",
+                  {{"name", hub->identity.name}, {"address", hub->identity.address}});
+}
+
+std::vector<http_route> cluster_module::routes() { return cluster_routes(hub_); }
+
+void cluster_module::reload(const options&) {
+  if (const auto problem = socket_ ? read_certificate(*hub_, *parts_.node_metrics) : error{}) {
+    hub_->log.error("certificate_not_renewed", {{"reason", problem.text}});
+  }
+}
+
+error cluster_module::check_readiness() const {
+  return hub_->orders.get()->draining ? error{errc::stopping, "the node drains"} : error{};
+}
+
+std::vector<component_health> cluster_module::health_report() const {
+  if (!is_enabled_) return {};
+  const auto view = hub_->view->get();
+  auto problem = view->problem;
+  for (const auto& shown : view->members) {
+    if (problem.empty() && shown.state == member_state::suspect)
+      problem = concat({shown.name, " does not respond"});
+  }
+  const auto component = [](const char* name, const std::string& reason) {
+    return component_health{name, reason.empty() ? health::healthy : health::degraded, reason};
+  };
+  return {component("cluster", problem), component("store", hub_->store.status().problem)};
+}
+
+void cluster_module::prepare_stop(time_point until) {
+  if (!has_started_) return;
+  hub_->order([](cluster_orders& orders) { orders.draining = true; });
+  // The node accepts requests meanwhile, and those need the other half of the time.
+  const auto now = hub_->host->now();
+  hub_->view->wait_until(now + (until - now) / 2,
+                         [](const cluster_view& view) { return view.drained; });
+}
+
+void cluster_module::close(time_point until) {
+  if (!has_started_) return;
+  hub_->open_calls->wait_for_none(until);
+  hub_->order([&](cluster_orders& orders) { orders.leave_deadline = until; });
+  const auto has_left = [](const cluster_view& view) { return view.state == member_state::left; };
+  hub_->view->wait_until(until, has_left);
+  hub_->view->wait_until(hub_->host->now() + goodbye_time, [&](const cluster_view& view) {
+    return has_left(view) && view.connections == 0;
+  });
+}
+
+std::unique_ptr<detail::node_module> make_cluster_module(const detail::node_context& node) {
+  return std::make_unique<cluster_module>(node);
+}
+
+}  // namespace troupe::cluster

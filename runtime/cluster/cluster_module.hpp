@@ -1,0 +1,43 @@
+#pragma once
+
+#include "runtime/cluster/cluster_hub.hpp"
+#include "runtime/node/node_module.hpp"
+
+namespace troupe::cluster {
+
+class listening_socket;
+
+/// Makes a node a member of a cluster. Its actors are the group "services/cluster", so it must come after
+/// the service module. In a node without CAF's I/O module it starts nothing, and only reports that.
+class cluster_module final : public detail::node_module {
+ public:
+  /// Binds the port and reads the certificate. Throws std::runtime_error if that fails.
+  explicit cluster_module(const detail::node_context& node);
+
+  /// To be called when the tree runs.
+  void start(group& root);
+  [[nodiscard]] bool is_enabled() const noexcept { return is_enabled_; }
+  [[nodiscard]] const std::shared_ptr<cluster_hub>& hub() const noexcept { return hub_; }
+
+  [[nodiscard]] detail::module_children children() override { return {}; }
+  [[nodiscard]] std::vector<http_route> routes() override;
+  void reload(const options&) override;
+  [[nodiscard]] error check_readiness() const override;
+  [[nodiscard]] std::vector<component_health> health_report() const override;
+  [[nodiscard]] std::uint64_t open_requests() const override { return hub_->open_calls->value(); }
+  void prepare_stop(time_point until) override;
+  void close(time_point until) override;
+  void release() override { hub_->actor.set(nullptr); }
+
+ private:
+  const detail::tree_parts& parts_;
+  const bool is_enabled_;
+  bool has_started_ = false;
+  const std::shared_ptr<cluster_hub> hub_;
+  std::shared_ptr<listening_socket> socket_;
+};
+
+[[nodiscard]] std::unique_ptr<detail::node_module> make_cluster_module(
+    const detail::node_context& node);
+
+}  // namespace troupe::cluster

@@ -1,0 +1,162 @@
+#include "runtime/cluster/local_service.hpp"
+
+#include <atomic>
+
+#include "actors/base/actor_base.hpp"
+#include "messages/text.hpp"
+
+namespace troupe::cluster {
+namespace {
+
+using detail::any_result;
+using detail::any_value;
+
+struct keyed_request {
+  std::string key;
+  any_value request;
+  key_state state;
+  // Only the first attempt may use the worker, because one that has crashed may have changed it.
+  mutable std::atomic<bool> is_worker_taken = false;
+};
+
+struct keyed_response {
+  any_value response;
+  key_state state;
+};
+
+class key_runner final : public detail::any_worker {
+ public:
+  explicit key_runner(detail::keyed_factory make) : make_(std::move(make)) {}
+
+  [[nodiscard]] std::optional<any_result> handle(const any_value& content, call_context& context,
+                                                 const make_late_response&) override {
+    const auto& job = *static_cast<const keyed_request*>(content.get());
+    auto worker = std::static_pointer_cast<detail::any_keyed_worker>(job.state.worker);
+    if (job.is_worker_taken.exchange(true) || !worker) {
+      worker = make_(job.key);
+      if (job.state.bytes) worker->restore(*job.state.bytes);
+    }
+    auto response = worker->handle(job.request, context);
+    if (!response) return response;
+    return detail::to_any(keyed_response{*std::move(response), {worker->save(), worker}});
+  }
+
+ private:
+  detail::keyed_factory make_;
+};
+
+/// A null request only makes it look at the lease. Without the lease, its response is null.
+class singleton_runner final : public detail::any_worker {
+ public:
+  singleton_runner(detail::singleton_factory make, std::shared_ptr<lease_slot> slot)
+      : make_(std::move(make)), slot_(std::move(slot)) {
+    follow_lease();
+  }
+
+  [[nodiscard]] std::optional<any_result> handle(const any_value& request, call_context& context,
+                                                 const make_late_response& later) override {
+    follow_lease();
+    if (!request || !worker_) return any_value();
+    return worker_->handle(request, context, later);
+  }
+
+ private:
+  void follow_lease() {
+    if (lease_ && !lease_->has_ended()) return;
+    worker_.reset();
+    lease_ = slot_->use();
+    if (lease_) worker_ = make_(*lease_);
+  }
+
+  detail::singleton_factory make_;
+  std::shared_ptr<lease_slot> slot_;
+  std::shared_ptr<const lease> lease_;
+  std::unique_ptr<detail::any_worker> worker_;
+};
+
+}  // namespace
+
+bool lease_slot::set(std::uint64_t fencing, time_point valid_until) {
+  const bool is_new = term_.get()->fencing != fencing;
+  term_.set({fencing, valid_until});
+  return is_new;
+}
+
+std::uint64_t lease_slot::valid_fencing() const {
+  const auto current = term_.get();
+  return std::chrono::steady_clock::now() < current->valid_until ? current->fencing : 0;
+}
+
+std::shared_ptr<const lease> lease_slot::use() {
+  // It counts the user first, so that whoever ends the lease and then waits cannot miss one.
+  users_.add();
+  const auto self = shared_from_this();
+  const auto fencing = valid_fencing();
+  auto held = std::make_shared<lease>(store_.implementation(), name_, fencing,
+                                      [self, fencing] { return self->valid_fencing() == fencing; });
+  std::shared_ptr<const lease> counted(held.get(),
+                                       [self, held](const lease*) { self->users_.remove(); });
+  return fencing == 0 ? nullptr : counted;
+}
+
+result<std::string> encode(const detail::codec& type, const any_value& value) try {
+  return type.encode(value);
+} catch (...) {
+  return error{errc::bad_input, concat({"to_proto threw: ", text_of(std::current_exception())})};
+}
+
+any_result decode(const detail::codec& type, const std::string& bytes) try {
+  if (auto value = type.decode(bytes)) return value;
+  return error{errc::bad_input, concat({"the message is no valid ", type.message_name})};
+} catch (...) {
+  return error{errc::bad_input, concat({"from_proto threw: ", text_of(std::current_exception())})};
+}
+
+void local_service::execute(wire::Call call, time_point deadline, key_state state,
+                            local_services::callback done) const {
+  if (!client) return done(failure({errc::bad_input, "a periodic task cannot be called"}), {});
+  auto content = decode(codecs.request, call.payload());
+  if (!content) return done(failure(content.error()), {});
+  if (is_keyed(offer)) {
+    auto job = std::make_shared<keyed_request>();
+    job->key = std::move(*call.mutable_key());
+    job->request = *content;
+    job->state = std::move(state);
+    content = std::move(job);
+  }
+  const auto respond = [has_keys = is_keyed(offer), type = codecs.response,
+                        done = std::move(done)](const any_result& response) {
+    if (!response) return done(failure(response.error()), {});
+    if (!*response) return done(misrouted("the singleton is moving to another node"), {});
+    auto outcome = has_keys ? *static_cast<const keyed_response*>(response->get())
+                            : keyed_response{*response, {}};
+    auto payload = encode(type, outcome.response);
+    if (!payload) return done(failure(payload.error()), {});
+    wire::Reply reply;
+    reply.set_payload(*std::move(payload));
+    done(std::move(reply), std::move(outcome.state));
+  };
+  client->send({.content = *std::move(content),
+                .deadline = deadline,
+                .id = {call.request_id()},
+                .trace = {call.trace_high(), call.trace_low()}},
+               respond);
+}
+
+void local_service::set_lease(std::uint64_t fencing, time_point valid_until) const {
+  if (!lease || !lease->set(fencing, valid_until) || !client) return;
+  // If this request fails, the next one or the restart of the worker has the same effect.
+  client->send({.content = {}, .deadline = client->now() + std::chrono::hours(1)},
+               [](const any_result&) {});
+}
+
+std::unique_ptr<detail::any_worker> make_key_runner(detail::keyed_factory make) {
+  return std::make_unique<key_runner>(std::move(make));
+}
+
+std::unique_ptr<detail::any_worker> make_singleton_runner(detail::singleton_factory make,
+                                                          std::shared_ptr<lease_slot> slot) {
+  return std::make_unique<singleton_runner>(std::move(make), std::move(slot));
+}
+
+}  // namespace troupe::cluster

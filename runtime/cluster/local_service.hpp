@@ -1,0 +1,65 @@
+#pragma once
+
+#include <troupe/cluster.hpp>
+
+#include "actors/cluster/key_table.hpp"
+#include "runtime/cluster/published.hpp"
+#include "runtime/service/service_client.hpp"
+
+namespace troupe::cluster {
+
+/// Passes the lease of a singleton from the cluster's actor to the thread that uses it. Thread-safe.
+class lease_slot : public std::enable_shared_from_this<lease_slot> {
+ public:
+  lease_slot(std::string name, durable_store store)
+      : name_(std::move(name)), store_(std::move(store)) {}
+
+  /// Returns whether the fencing number has changed.
+  bool set(std::uint64_t fencing, time_point valid_until);
+  /// Returns null unless the node has the lease. It counts as used for as long as the result exists.
+  [[nodiscard]] std::shared_ptr<const lease> use();
+  /// Returns false if it is still used at the deadline.
+  bool wait_until_unused(time_point deadline) { return users_.wait_for_none(deadline); }
+
+ private:
+  struct term {
+    std::uint64_t fencing = 0;
+    time_point valid_until = {};
+  };
+
+  [[nodiscard]] std::uint64_t valid_fencing() const;
+
+  const std::string name_;
+  const durable_store store_;
+  published<term> term_;
+  detail::open_request_count users_;
+};
+
+/// A service of this node, as the cluster knows it.
+struct local_service {
+  wire::Offer
+      offer;  // It has no signature if its types are not serializable, and is not offered then.
+  detail::service_codecs codecs = {};
+  std::shared_ptr<detail::routed_service_client> client = {};  // null for a periodic task
+  std::uint64_t concurrency = 0;  // requests that it handles at the same time
+  key_limits limits = {};
+  std::shared_ptr<lease_slot> lease = {};  // of a singleton
+
+  /// Decodes the request, sends it to a worker, and encodes the response. `done` is called on any thread.
+  void execute(wire::Call call, time_point deadline, key_state state,
+               local_services::callback done) const;
+  /// Makes or destroys the worker of a singleton.
+  void set_lease(std::uint64_t fencing, time_point valid_until) const;
+};
+
+/// Return the error of a conversion that the program has written, instead of its exception.
+[[nodiscard]] result<std::string> encode(const detail::codec& type, const detail::any_value& value);
+[[nodiscard]] detail::any_result decode(const detail::codec& type, const std::string& bytes);
+
+/// The supervised worker behind a keyed service. Each request brings the worker of its key along.
+[[nodiscard]] std::unique_ptr<detail::any_worker> make_key_runner(detail::keyed_factory make);
+/// The supervised worker behind a singleton. It has the program's worker while the node has the lease.
+[[nodiscard]] std::unique_ptr<detail::any_worker> make_singleton_runner(
+    detail::singleton_factory make, std::shared_ptr<lease_slot> slot);
+
+}  // namespace troupe::cluster

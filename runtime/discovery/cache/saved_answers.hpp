@@ -1,0 +1,40 @@
+#pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <string>
+
+#include <troupe/error.hpp>
+#include <troupe/result.hpp>
+#include "actors/discovery/cache/saved_page.hpp"
+
+namespace troupe::cache {
+
+/// Returns the current time of this machine's clocks and the id of its last boot.
+[[nodiscard]] page_stamp stamp_now();
+
+/// Returns a source that reads a file of `save_answers` page by page. Each call blocks while the
+/// disk is read. If `may_be_missing` is true, it is no error if the file does not exist yet.
+[[nodiscard]] warm_source warm_from_file(std::string path, bool may_be_missing);
+
+/// Returns a source that reads the cache of a running node page by page. Each call blocks for at
+/// most `timeout`. The duration of the request is added to the age of the entries.
+[[nodiscard]] warm_source warm_from_node(std::string url, std::string token, duration timeout);
+
+/// Returns the URL of the page of a node's cache that begins at `from`.
+[[nodiscard]] std::string page_url(std::string node, std::uint64_t from);
+
+struct saved_totals {
+  std::uint64_t entries = 0;
+  std::uint64_t bytes = 0;
+};
+
+/// Writes the pages of a cache to a file, from the first to the last. `fetch_page` returns the page
+/// that begins at `from`. The file is replaced only when all pages are written; after an error, an
+/// earlier file is unchanged.
+[[nodiscard]] result<saved_totals> save_answers(
+    const std::filesystem::path& file,
+    const std::function<result<std::string>(std::uint64_t from)>& fetch_page);
+
+}  // namespace troupe::cache

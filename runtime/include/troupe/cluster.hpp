@@ -1,0 +1,166 @@
+#pragma once
+
+#include <troupe/cluster_view.hpp>
+#include <troupe/keyed.hpp>
+#include <troupe/node.hpp>
+#include <troupe/store.hpp>
+
+// Services on several hosts. A program that includes this header links the target troupe::cluster.
+// docs/cluster.md leads from two terminals to production.
+
+namespace troupe {
+
+/// Decides whose calls are rejected first when too many are open between nodes.
+enum class call_priority : std::uint8_t { background, normal, urgent };
+
+struct call_options {
+  // A call without a response after this time is also sent to another node, if its service allows a second
+  // attempt. At most 5 % of the calls are. 0 means never.
+  duration hedge_after{0};
+  call_priority priority = call_priority::normal;
+  duration deadline = std::chrono::seconds(1);  // for requests of CAF actors, which name none
+};
+
+namespace cluster {
+class cluster_module;
+}  // namespace cluster
+
+namespace detail {
+
+using singleton_factory = std::function<std::unique_ptr<any_worker>(const lease&)>;
+
+[[nodiscard]] std::shared_ptr<service_client> client_for_key(const service_client& client,
+                                                             std::string key);
+
+/// Creates a worker from the argument if it takes one, and else without.
+template <class Worker>
+struct construct {
+  template <class Argument>
+  Worker operator()([[maybe_unused]] const Argument& argument) const {
+    if constexpr (!std::is_aggregate_v<Worker> &&
+                  std::is_constructible_v<Worker, const Argument&>) {
+      return Worker(argument);
+    } else {
+      return Worker();
+    }
+  }
+};
+
+}  // namespace detail
+
+/// Calls a service wherever it runs. Besides the errors of a `service`, a call gets `unavailable` if no
+/// member could take it in time, `too_large`, or `bad_input` if the service has other types.
+///
+/// A call whose node fails is sent to another, so it may be executed twice. It is not if the service is
+/// keyed or has `retries.attempts = 1`; the caller then gets an error, and cannot know whether it was.
+template <class Request, class Response>
+class cluster_service : public service<Request, Response> {
+ public:
+  using service<Request, Response>::service;
+
+  /// Calls with the same key, of 1 to 512 bytes, go to the same node while it lives. A keyed service needs
+  /// one. Other services may use it for their caches, and move it when their node is much busier than others.
+  [[nodiscard]] service<Request, Response> for_key(std::string key) const {
+    return service<Request, Response>(detail::client_for_key(*this->client(), std::move(key)));
+  }
+};
+
+/// A node that joins others as `settings.cluster` says. Without `listen` and `join` it is a cluster of one.
+///
+///   troupe::options settings;
+///   settings.cluster.join = "127.0.0.1:7000";
+///   troupe::cluster_node node(settings);
+///   auto prices = node.service<shop::Order, shop::Price>("pricing");
+///   troupe::result<shop::Price> price = prices.call(order, 1s);
+///
+/// Other nodes can call each service that is added to it and has `serializable` types; one in a group has
+/// a name like "shop/pricing". The handle that `add` returns stays local.
+///
+/// The constructor does not wait for the cluster; calls do. It also throws if the node would listen beyond
+/// loopback without TLS. `stop` hands over keys and singletons within `node.drain_time`, and leaves. The
+/// functions that add something throw like those of `group`. Thread-safe.
+class cluster_node : public node {
+ public:
+  explicit cluster_node(options settings = options());
+
+  /// Calls go to this node if it has a free worker, and else to the less loaded of two. The service need
+  /// not exist yet. Throws std::invalid_argument if it runs here with other types, or if it does not and
+  /// the types are not serializable.
+  template <class Request, class Response>
+  [[nodiscard]] cluster_service<Request, Response> service(const std::string& name,
+                                                           const call_options& calls = {}) const {
+    using handle = cluster_service<Request, Response>;
+    return handle(make_client(name, detail::codecs_of<handle>(), calls));
+  }
+
+  /// Adds a service with one worker for each key in the whole cluster. A worker is made at the first
+  /// request for its key: by `make(key)`, which must be thread-safe, or by a constructor with the key or
+  /// without. It moves with its state when nodes join, drain or leave.
+  template <keyed_worker Worker, class Make = detail::construct<Worker>>
+  auto add_keyed(const std::string& name, const keyed_options& settings = {}, Make make = {}) {
+    add_keyed_service(name, settings, codecs_for<Worker>(),
+                      [make = std::move(make)](const std::string& key) {
+                        return std::make_shared<detail::typed_keyed_worker<Worker>>(make, key);
+                      });
+    return service<typename detail::handler_of<Worker>::request,
+                   typename detail::handler_of<Worker>::response>(name);
+  }
+
+  /// Adds a service with one `blocking` worker in the whole cluster, on one of the nodes that add it. The
+  /// worker is made when its node gets the lease `name`: by `make(lease)`, or by a constructor with the
+  /// lease or without. It is destroyed when the lease ends, so no callback may refer to it.
+  template <detail::service_worker Worker, class Make = detail::construct<Worker>>
+  auto add_singleton(const std::string& name, const service_options& settings = {},
+                     Make make = {}) {
+    add_singleton_service(name, settings, codecs_for<Worker>(),
+                          [make = std::move(make)](const lease& held) {
+                            return std::make_unique<detail::typed_worker<Worker>>(make, held);
+                          });
+    return service<typename detail::handler_of<Worker>::request,
+                   typename detail::handler_of<Worker>::response>(name);
+  }
+
+  /// Like `every`, but on one node of the cluster, under the lease `name`. The first run begins at once.
+  /// At least `period` passes between the beginnings of two runs, also if the node changes or all restart.
+  /// A run that its node does not survive is not repeated.
+  void every_in_cluster(duration period, const std::string& name,
+                        std::function<void(const lease&)> task);
+
+  /// It is at most half a heartbeat interval old. Does not block.
+  [[nodiscard]] cluster_view view() const;
+  /// Blocks until the view meets the condition. Returns false after `max_time`.
+  bool wait_until(const std::function<bool(const cluster_view&)>& condition,
+                  duration max_time) const;
+
+  /// A node that drains hands over its keys and singletons, gets no calls that another can take, and is
+  /// not ready for HTTP clients. These two do not wait; see `cluster_view::drained`.
+  void drain();
+  void resume();
+
+  /// The store of `settings.store`. It rejects writes while the node is partitioned.
+  [[nodiscard]] durable_store store() const;
+
+ protected:
+  cluster_node(std::unique_ptr<detail::node_core> core, bool has_only_services);
+
+ private:
+  template <class Worker>
+  static detail::service_codecs codecs_for() {
+    using handler = detail::handler_of<Worker>;
+    static_assert(
+        serializable<typename handler::request> && serializable<typename handler::response>,
+        "request and response must be Protobuf messages, or have to_proto and from_proto");
+    return detail::codecs_of<detail::service_of<Worker>>();
+  }
+
+  [[nodiscard]] std::shared_ptr<detail::service_client> make_client(
+      const std::string& name, detail::service_codecs codecs, const call_options& calls) const;
+  void add_keyed_service(const std::string& name, const keyed_options& settings,
+                         const detail::service_codecs& codecs, detail::keyed_factory make);
+  void add_singleton_service(const std::string& name, service_options settings,
+                             const detail::service_codecs& codecs, detail::singleton_factory make);
+
+  cluster::cluster_module& module_;
+};
+
+}  // namespace troupe

@@ -1,0 +1,147 @@
+#pragma once
+
+#include <troupe/log.hpp>
+#include <troupe/options.hpp>
+#include <troupe/result.hpp>
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+// The durable state of a node or a cluster, in SQLite or PostgreSQL. See docs/store.md.
+//
+//   troupe::durable_store store({.file = "shop.sqlite"});
+//   auto lease = store.acquire("billing", "host-1", 10s);
+//   if (lease) report(lease->put("last_invoice", "42"));
+//
+// All functions that use the database block, for about `store.timeout` at most, so they are for
+// `blocking` workers, tasks and the program's own threads. They return `unavailable` if the database
+// cannot be used. A write may then have taken effect or not, but never in part. Names and keys are
+// text of at most 2,000 bytes together, and values are any bytes.
+
+namespace troupe {
+
+namespace store {
+struct shared_state;
+}  // namespace store
+
+struct stored_value {
+  std::optional<std::string> value = {};  // `nullopt` if there is none
+  bool stale = false;  // The database is down, and this is what the process has last seen of it.
+  duration age{0};     // of a stale value
+};
+
+/// The right to write the values of one name. The database accepts a write only while no later fencing
+/// number has been given out for that name. Copies are the same lease. Thread-safe.
+class lease {
+ public:
+  /// Only the store and the cluster create leases.
+  lease(std::shared_ptr<store::shared_state> state, std::string name, std::uint64_t fencing,
+        std::function<bool()> is_held = {});
+
+  [[nodiscard]] const std::string& name() const noexcept { return name_; }
+  /// Grows with each new owner. Pass it to other systems that can reject former owners.
+  [[nodiscard]] std::uint64_t fencing() const noexcept { return fencing_; }
+  /// Whether the cluster has ended this lease of a singleton. Long work checks it. Does not block.
+  [[nodiscard]] bool has_ended() const { return is_held_ && !is_held_(); }
+
+  /// Never returns a stale value, because an owner writes on the basis of what it reads.
+  [[nodiscard]] result<std::optional<std::string>> get(const std::string& key) const;
+  /// These return `fenced` if the lease has had another owner since, or was released. The cluster renews
+  /// and releases the lease of a singleton itself.
+  [[nodiscard]] error put(const std::string& key, const std::string& value) const;
+  [[nodiscard]] error renew(duration time) const;
+  [[nodiscard]] error release() const;
+
+ private:
+  std::shared_ptr<store::shared_state> state_;
+  std::string name_;
+  std::uint64_t fencing_;
+  std::function<bool()> is_held_;
+};
+
+/// What becomes of a write while the database is down or the node is partitioned.
+enum class when_down : std::uint8_t {
+  reject,
+  queue  // It waits in `store.outbox_file`, also over a restart, and is applied exactly once.
+};
+
+struct audit_entry {
+  std::string user;
+  std::string action;
+  std::string detail = {};
+};
+
+struct audit_record {
+  std::uint64_t sequence = 0;  // from 1, without gaps
+  std::int64_t time_ms = 0;    // since 1970, by the clock of its writer
+  std::string id = {};         // random
+  audit_entry entry = {};
+  std::string previous_hash = {};
+  std::string hash = {};  // SHA-256 of all of the above
+};
+
+struct audit_verdict {
+  std::uint64_t records = 0;  // that are intact
+  std::string last_hash = {};
+  std::string problem = {};  // empty if the whole log is intact
+};
+
+struct store_status {
+  std::string problem = {};  // of the last call to the database; empty if it worked
+  std::uint64_t failures = 0;
+  std::uint64_t fenced_writes = 0;
+  std::uint64_t stale_reads = 0;
+  std::uint64_t queued_writes = 0;  // that wait now
+};
+
+/// Connects at its first use and again after failures, and creates or upgrades its tables. Copies are the
+/// same store. Thread-safe.
+class durable_store {
+ public:
+  /// Throws std::runtime_error if `store.postgresql` is no connection string or contains a password.
+  explicit durable_store(const store_section& settings, logger log = {});
+
+  /// Returns `fenced` while another owner has the lease. `time` is measured by the database's clock.
+  [[nodiscard]] result<lease> acquire(const std::string& name, const std::string& owner,
+                                      duration time) const;
+  /// Reads what the owners of a lease have written.
+  [[nodiscard]] result<stored_value> get(const std::string& lease_name,
+                                         const std::string& key) const;
+
+  /// Settings have no owner: the write that is applied last counts. Each is recorded in the audit log,
+  /// without its value.
+  [[nodiscard]] result<stored_value> setting(const std::string& name) const;
+  [[nodiscard]] error set_setting(const std::string& name, const std::string& value,
+                                  const std::string& user,
+                                  when_down policy = when_down::reject) const;
+
+  [[nodiscard]] error audit(audit_entry entry, when_down policy = when_down::reject) const;
+  /// Returns up to 1,000 records after the one with this sequence number.
+  [[nodiscard]] result<std::vector<audit_record>> audit_records(std::uint64_t after) const;
+  /// Finds each edit, deletion and reordering. Whoever computes all later hashes anew is found only with
+  /// `known_hash`, a `last_hash` of an earlier day that was kept outside of the database.
+  [[nodiscard]] result<audit_verdict> verify_audit(const std::string& known_hash = {}) const;
+
+  /// Applies queued writes, and tries a database that was down. A `cluster_node` does so once a second.
+  [[nodiscard]] error recover() const;
+  /// Upgrades or downgrades the tables; `nullopt` is the latest version, and 0 removes them all. A
+  /// downgrade deletes what the later versions held. Returns the version.
+  [[nodiscard]] result<std::uint32_t> migrate(std::optional<std::uint32_t> version = {}) const;
+  /// Creates and upgrades nothing. It is 0 if there are no tables.
+  [[nodiscard]] result<std::uint32_t> schema_version() const;
+  /// Does not block.
+  [[nodiscard]] store_status status() const;
+
+  [[nodiscard]] const std::shared_ptr<store::shared_state>& implementation() const noexcept {
+    return state_;
+  }
+
+ private:
+  std::shared_ptr<store::shared_state> state_;
+};
+
+}  // namespace troupe

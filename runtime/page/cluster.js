@@ -1,0 +1,20 @@
+// The section "Cluster" of the status: members, links and where services run.
+import { badge, byId, muted, table, update } from './dom.js';
+import { rounded } from './numbers.js';
+
+const tones = { up: 'good', down: 'bad' };
+const size = bytes => bytes < 1 << 20 ? `${rounded(bytes / 1024)} KiB` : `${rounded(bytes / (1 << 20))} MiB`;
+
+function linkText({ name, link }, self) {
+  if (name === self) return muted('this node');
+  return link ? `${size(link.sent_bytes)} sent, ${size(link.received_bytes)} received` : muted('none');
+}
+
+export function showCluster({ self, address, members }) {
+  byId('cluster').hidden = !address;
+  update(byId('members'), table(['Member', 'State', 'Address', 'Version', 'Open requests', 'Link', 'Services'], members.map(member => [
+    member.name,
+    [badge(member.state, tones[member.state] ?? 'warn'), ' ', member.draining && badge('draining', 'warn')],
+    member.address, member.version, member.load, linkText(member, self), member.services.join(', '),
+  ])));
+}

@@ -1,0 +1,27 @@
+#pragma once
+
+#include "runtime/store/database.hpp"
+
+// The audit log, and the settings whose changes it records. Each record has the hash of the one before it.
+// One more row has the number and the hash of the last record, which shows a deletion at the end.
+
+namespace troupe::store {
+
+struct audited_write {
+  std::string id;
+  std::int64_t time_ms = 0;
+  audit_entry entry;
+  std::optional<std::string> setting_value = {};  // for the setting that `entry.detail` names
+};
+
+/// Appends the record and changes the setting together. Does nothing if the log has the id already.
+void apply_write(sql_connection& connection, const audited_write& write);
+
+[[nodiscard]] std::optional<std::string> read_setting(sql_connection& connection,
+                                                      const std::string& name);
+
+/// See `durable_store::audit_records` and `verify_audit`.
+[[nodiscard]] std::vector<audit_record> read_audit(sql_connection& connection, std::int64_t after);
+[[nodiscard]] result<audit_verdict> verify_audit(database& source, const std::string& known_hash);
+
+}  // namespace troupe::store

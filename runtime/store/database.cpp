@@ -1,0 +1,57 @@
+#include "runtime/store/database.hpp"
+
+#include <utility>
+
+namespace troupe::store {
+
+error database::run(const std::function<void(sql_connection&)>& work) {
+  const auto deadline = std::chrono::steady_clock::now() + settings_.timeout;
+  std::unique_lock hold(lock_);
+  if (!has_room_.wait_until(hold, deadline,
+                            [this] { return in_use_ < settings_.max_connections; })) {
+    ++status_.failures;
+    return {errc::unavailable, "no connection to the database was free within store.timeout"};
+  }
+  ++in_use_;
+  std::unique_ptr<sql_connection> connection;
+  if (!idle_.empty()) {
+    connection = std::move(idle_.back());
+    idle_.pop_back();
+  }
+  hold.unlock();
+
+  error outcome;
+  try {
+    if (!connection || !connection->prepare(deadline)) connection = settings_.connect();
+    work(*connection);
+  } catch (const sql_error& failure) {
+    outcome = {failure.code, failure.what()};
+  } catch (const std::exception& failure) {
+    outcome = {errc::unavailable,
+               std::string("the database has unexpected content: ").append(failure.what())};
+  }
+  if (outcome && outcome.code != errc::fenced) connection.reset();
+
+  hold.lock();
+  --in_use_;
+  if (connection) idle_.push_back(std::move(connection));
+  record(outcome);
+  has_room_.notify_one();
+  return outcome;
+}
+
+void database::record(const error& outcome) {
+  if (outcome.text == fenced_message) ++status_.fenced_writes;
+  const bool is_down = outcome.code == errc::unavailable;
+  if (is_down) ++status_.failures;
+  const bool was_down = !std::exchange(status_.problem, is_down ? outcome.text : "").empty();
+  if (is_down && !was_down) settings_.log.error("store_down", {{"reason", outcome.text}});
+  if (was_down && !is_down) settings_.log.info("store_back");
+}
+
+store_status database::status() const {
+  const std::lock_guard hold(lock_);
+  return status_;
+}
+
+}  // namespace troupe::store

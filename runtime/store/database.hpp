@@ -1,0 +1,52 @@
+#pragma once
+
+#include <troupe/service.hpp>
+#include <troupe/store.hpp>
+
+#include <condition_variable>
+#include <mutex>
+#include <type_traits>
+
+#include "runtime/store/sql_connection.hpp"
+
+namespace troupe::store {
+
+/// A pool of connections to one database. It connects when one is needed, closes one that has failed, and
+/// logs when the database goes down and comes back. Thread-safe.
+class database {
+ public:
+  struct options {
+    connector connect;
+    std::uint32_t max_connections = 1;
+    duration timeout = std::chrono::seconds(2);
+    logger log = {};
+  };
+
+  explicit database(options settings) : settings_(std::move(settings)) {}
+
+  /// Calls `work` with a connection, and returns the `sql_error` that it throws.
+  [[nodiscard]] error run(const std::function<void(sql_connection&)>& work);
+
+  /// The same for work with a result.
+  template <class Work>
+  [[nodiscard]] auto query(const Work& work) {
+    using value_type = std::invoke_result_t<Work, sql_connection&>;
+    value_type value{};
+    auto problem = run([&](sql_connection& connection) { value = work(connection); });
+    return problem ? result<value_type>(std::move(problem)) : result<value_type>(std::move(value));
+  }
+
+  [[nodiscard]] store_status status() const;
+
+ private:
+  void record(const error& outcome);
+
+  const options settings_;
+  mutable std::mutex lock_;
+  std::condition_variable has_room_;
+  std::vector<std::unique_ptr<sql_connection>> idle_;
+  std::uint32_t in_use_ = 0;
+  store_status status_;
+};
+
+}  // namespace troupe::store

@@ -1,0 +1,30 @@
+#pragma once
+
+#include <optional>
+
+#include "runtime/store/sql_connection.hpp"
+
+// Leases and their values. Each function is a single statement, so that a client that is paused holds no
+// lock in PostgreSQL. Those that need the lease throw `fenced` without it.
+
+namespace troupe::store {
+
+struct lease_term {
+  std::string name;
+  std::uint64_t fencing = 0;
+};
+
+/// Returns a new fencing number, also if `owner` has the lease already. With the time 0, anybody may take
+/// the lease at any moment.
+[[nodiscard]] std::uint64_t acquire_lease(sql_connection& connection, const std::string& name,
+                                          const std::string& owner, duration time);
+void renew_lease(sql_connection& connection, const lease_term& term, duration time);
+void release_lease(sql_connection& connection, const lease_term& term);
+
+void write_value(sql_connection& connection, const lease_term& term, const std::string& key,
+                 const std::string& value);
+[[nodiscard]] std::optional<std::string> read_value(sql_connection& connection,
+                                                    const std::string& lease,
+                                                    const std::string& key);
+
+}  // namespace troupe::store

@@ -1,0 +1,155 @@
+#include "runtime/store/postgresql.hpp"
+
+#include <libpq-fe.h>
+#include <poll.h>
+
+#include <array>
+
+#include "messages/hex.hpp"
+#include "messages/text.hpp"
+#include "runtime/http/http_rules.hpp"
+
+namespace troupe::store {
+namespace {
+
+using result_handle = std::unique_ptr<PGresult, decltype(&PQclear)>;
+
+sql_rows rows_of(const PGresult* response) {
+  constexpr Oid bytea = 17;  // Its values arrive as \x and hexadecimal digits.
+  sql_rows rows;
+  for (int index = 0; index < PQntuples(response); ++index) {
+    auto& row = rows.emplace_back();
+    for (int column = 0; column < PQnfields(response); ++column) {
+      const std::string_view text = PQgetvalue(response, index, column);
+      std::size_t error_offset = 0;
+      const bool is_binary = PQftype(response, column) == bytea && text.starts_with("\\x");
+      row.push_back(is_binary ? from_hex(text.substr(2), error_offset).value() : std::string(text));
+    }
+  }
+  return rows;
+}
+
+/// Uses the asynchronous functions of libpq, because the others wait for ever for a server that hangs.
+class postgresql_connection final : public sql_connection {
+ public:
+  postgresql_connection(const store_section& settings, const std::string& password) {
+    const auto seconds =
+        std::to_string(std::chrono::ceil<std::chrono::seconds>(settings.timeout).count());
+    const std::array<const char*, 6> keys{"connect_timeout",
+                                          "fallback_application_name",
+                                          "target_session_attrs",
+                                          "password",
+                                          "dbname",
+                                          nullptr};
+    const std::array<const char*, 6> values{
+        seconds.c_str(), "troupe", "read-write", password.c_str(), settings.postgresql.c_str(),
+        nullptr};
+    handle_.reset(PQconnectdbParams(keys.data(), values.data(), 1));
+    if (PQstatus(handle_.get()) != CONNECTION_OK || PQsetnonblocking(handle_.get(), 1) != 0) fail();
+    PQsetNoticeProcessor(
+        handle_.get(), [](void*, const char*) {}, nullptr);  // The default prints them.
+    // A client that is paused must not keep its locks.
+    deadline_ = std::chrono::steady_clock::now() + settings.timeout;
+    execute_script(concat(
+        {"SET statement_timeout = '", seconds, "s'; SET idle_in_transaction_session_timeout = '",
+         seconds,
+         "s'; SET bytea_output = hex; SET default_transaction_isolation = 'read committed'"}));
+  }
+
+  [[nodiscard]] dialect language() const noexcept override { return dialect::postgresql; }
+
+  // A server sends nothing to an idle client unless it ends the connection.
+  [[nodiscard]] bool prepare(time_point deadline) override {
+    deadline_ = deadline;
+    pollfd watched{PQsocket(handle_.get()), POLLIN, 0};
+    return ::poll(&watched, 1, 0) == 0;
+  }
+
+  sql_rows execute(const std::string& statement, std::initializer_list<sql_value> values) override {
+    std::vector<std::string> texts;
+    std::vector<const char*> pointers;
+    texts.reserve(values.size());
+    for (const auto& value : values) {
+      if (const auto* binary = std::get_if<blob>(&value)) {
+        texts.push_back(concat({"\\x", to_hex(binary->bytes)}));
+      } else if (const auto* integer = std::get_if<std::int64_t>(&value)) {
+        texts.push_back(std::to_string(*integer));
+      } else {
+        texts.push_back(std::get<std::string>(value));
+      }
+      pointers.push_back(texts.back().c_str());
+    }
+    const auto count = static_cast<int>(pointers.size());
+    if (PQsendQueryParams(handle_.get(), statement.c_str(), count, nullptr, pointers.data(),
+                          nullptr, nullptr, 0) == 0)
+      fail();
+    return rows_of(last_result().get());
+  }
+
+  void execute_script(const std::string& statements) override {
+    if (PQsendQuery(handle_.get(), statements.c_str()) == 0) fail();
+    last_result();
+  }
+
+ private:
+  [[noreturn]] void fail() const {
+    const std::string_view text = PQerrorMessage(handle_.get());
+    if (text.find(fenced_message) != std::string_view::npos)
+      throw sql_error(errc::fenced, std::string(fenced_message));
+    throw sql_error(errc::unavailable, concat({"PostgreSQL: ", text.substr(0, text.find('\n'))}));
+  }
+
+  void wait_for(short events) const {
+    const auto remaining_ms = in_milliseconds(deadline_ - std::chrono::steady_clock::now());
+    if (remaining_ms <= 0)
+      throw sql_error(errc::unavailable, "PostgreSQL did not respond within store.timeout");
+    pollfd watched{PQsocket(handle_.get()), events, 0};
+    ::poll(&watched, 1, static_cast<int>(remaining_ms) + 1);
+    if (PQconsumeInput(handle_.get()) == 0) fail();
+  }
+
+  // The server executes nothing after a statement that has failed.
+  result_handle last_result() {
+    while (PQflush(handle_.get()) == 1) wait_for(POLLIN | POLLOUT);
+    result_handle last(nullptr, PQclear);
+    for (;;) {
+      while (PQisBusy(handle_.get()) != 0) wait_for(POLLIN);
+      auto* next = PQgetResult(handle_.get());
+      if (next == nullptr) break;
+      last.reset(next);
+    }
+    const auto status = PQresultStatus(last.get());
+    if (status != PGRES_COMMAND_OK && status != PGRES_TUPLES_OK) fail();
+    return last;
+  }
+
+  std::unique_ptr<PGconn, decltype(&PQfinish)> handle_{nullptr, PQfinish};
+  time_point deadline_;
+};
+
+}  // namespace
+
+error check_connection_string(const std::string& text) {
+  const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> parsed(
+      PQconninfoParse(text.c_str(), nullptr), PQconninfoFree);
+  if (!parsed)
+    return {errc::bad_config,
+            "store.postgresql: expected a text like postgresql://user@host/database"};
+  for (const auto* option = parsed.get(); option->keyword != nullptr; ++option) {
+    if (option->val != nullptr && std::string_view(option->keyword).ends_with("password")) {
+      return {errc::bad_config,
+              "store.postgresql contains a password: move it to store.password_file"};
+    }
+  }
+  return {};
+}
+
+std::unique_ptr<sql_connection> open_postgresql(const store_section& settings) {
+  const auto password = settings.password_file.empty()
+                            ? std::string()
+                            : http::read_small_file(settings.password_file, "store.password_file");
+  if (!password) throw sql_error(errc::unavailable, password.error().text);
+  return std::make_unique<postgresql_connection>(settings, std::string(trimmed(*password)));
+}
+
+}  // namespace troupe::store

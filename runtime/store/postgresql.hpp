@@ -1,0 +1,16 @@
+#pragma once
+
+#include <troupe/options.hpp>
+
+#include "runtime/store/sql_connection.hpp"
+
+namespace troupe::store {
+
+/// Returns `bad_config` if the text is no connection string or has a password, which the log and
+/// `troupe config show` would reveal. The error does not repeat the text.
+[[nodiscard]] error check_connection_string(const std::string& text);
+
+/// Reads the password file each time, so that a password can change while the node runs.
+[[nodiscard]] std::unique_ptr<sql_connection> open_postgresql(const store_section& settings);
+
+}  // namespace troupe::store

@@ -1,0 +1,120 @@
+#include "runtime/store/sqlite.hpp"
+
+#include <SQLiteCpp/SQLiteCpp.h>
+#include <sqlite3.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <map>
+
+#include "messages/text.hpp"
+
+namespace troupe::store {
+namespace {
+
+[[noreturn]] void throw_for(const SQLite::Exception& failure, const std::string& file) {
+  if (failure.what() == fenced_message) throw sql_error(errc::fenced, failure.what());
+  throw sql_error(errc::unavailable, concat({"SQLite, ", file, ": ", failure.what()}));
+}
+
+int whole_milliseconds(duration time) {
+  return std::max(1, static_cast<int>(in_milliseconds(time)));
+}
+
+class sqlite_connection final : public sql_connection {
+ public:
+  sqlite_connection(const std::string& file, duration timeout,
+                    std::function<std::int64_t()> clock_ms)
+      : clock_ms_(std::move(clock_ms)),
+        database_(file, SQLite::OPEN_READWRITE | SQLite::OPEN_CREATE, whole_milliseconds(timeout)) {
+    // SQLite does not wait for a process that switches a new file to WAL at the same moment. The empty
+    // transaction does.
+    const auto deadline = std::chrono::steady_clock::now() + timeout;
+    while (database_.tryExec("PRAGMA journal_mode = WAL") == SQLITE_BUSY &&
+           std::chrono::steady_clock::now() < deadline) {
+      database_.exec("BEGIN IMMEDIATE; COMMIT");
+    }
+    database_.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL");
+    database_.createFunction(
+        "troupe_now", 0, false, this, [](sqlite3_context* call, int, sqlite3_value**) {
+          sqlite3_result_int64(
+              call, static_cast<sqlite_connection*>(sqlite3_user_data(call))->clock_ms_());
+        });
+  }
+
+  [[nodiscard]] dialect language() const noexcept override { return dialect::sqlite; }
+
+  [[nodiscard]] bool prepare(time_point deadline) override {
+    database_.setBusyTimeout(whole_milliseconds(deadline - std::chrono::steady_clock::now()));
+    return true;
+  }
+
+  sql_rows execute(const std::string& text, std::initializer_list<sql_value> values) override try {
+    auto& statement = compiled(text);
+    statement.tryReset();  // It would only repeat the error of the last execution.
+    int number = 0;
+    for (const auto& value : values) {
+      if (const auto* binary = std::get_if<blob>(&value)) {
+        statement.bind(++number, binary->bytes.data(), static_cast<int>(binary->bytes.size()));
+      } else if (const auto* integer = std::get_if<std::int64_t>(&value)) {
+        statement.bind(++number, *integer);
+      } else {
+        statement.bind(++number, std::get<std::string>(value));
+      }
+    }
+    sql_rows rows;
+    while (statement.executeStep()) {
+      auto& row = rows.emplace_back();
+      for (int column = 0; column < statement.getColumnCount(); ++column)
+        row.push_back(statement.getColumn(column).getString());
+    }
+    return rows;
+  } catch (const SQLite::Exception& failure) {
+    throw_for(failure, database_.getFilename());
+  }
+
+  void execute_script(const std::string& statements) override try {
+    database_.exec(statements);
+  } catch (const SQLite::Exception& failure) {
+    throw_for(failure, database_.getFilename());
+  }
+
+ private:
+  SQLite::Statement& compiled(const std::string& text) {
+    if (const auto found = statements_.find(text); found != statements_.end()) return found->second;
+    auto numbered = text;
+    std::ranges::replace(numbered, '$', '?');
+    return statements_.try_emplace(text, database_, numbered).first->second;
+  }
+
+  std::function<std::int64_t()> clock_ms_;
+  SQLite::Database database_;
+  std::map<std::string, SQLite::Statement> statements_;
+};
+
+}  // namespace
+
+std::int64_t system_milliseconds() {
+  return std::chrono::floor<std::chrono::milliseconds>(
+             std::chrono::system_clock::now().time_since_epoch())
+      .count();
+}
+
+std::unique_ptr<sql_connection> open_sqlite(const std::string& file, duration timeout,
+                                            std::function<std::int64_t()> clock_ms) {
+  if (file != ":memory:") {
+    // If these two fail, SQLite says so. Opening and closing the file would drop the locks that other
+    // connections of this process have on it.
+    std::error_code failure;
+    std::filesystem::create_directories(std::filesystem::path(file).parent_path(), failure);
+    ::mknod(file.c_str(), S_IFREG | S_IRUSR | S_IWUSR, 0);
+  }
+  try {
+    return std::make_unique<sqlite_connection>(file, timeout, std::move(clock_ms));
+  } catch (const SQLite::Exception& failure) {
+    throw_for(failure, file);
+  }
+}
+
+}  // namespace troupe::store
