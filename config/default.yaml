@@ -4,7 +4,7 @@
 # prints the result. Durations have the unit ns, us, ms, s, m or h, sizes B, KiB, MiB or GiB.
 
 node:
-  # name of this node in logs and answers
+  # name in logs and in a cluster, where the default stands for its host and cluster port
   name: troupe
   # threads of the actor pool: 1 when embedded, 2 or more for a server
   scheduler_threads: 1
@@ -242,6 +242,50 @@ chaos:
   allowed: false
   # file with the key that troupe-chaos must send
   key_file: ""
+
+cluster:
+  # address and port for other nodes, such as 127.0.0.1:7000; beyond loopback it needs TLS
+  listen: ""
+  # hosts and ports of other nodes, with commas; all addresses of a DNS name are used
+  join: ""
+  # host and port by which others reach this node, if they differ from cluster.listen
+  advertise: ""
+  # nodes of clusters with different names reject each other
+  name: troupe
+  # nodes get keys in proportion to this number
+  capacity: 100
+  # a member is suspect after about 6 intervals, and down after 20
+  heartbeat_interval: 200ms
+  # a singleton whose node has failed runs elsewhere after this time
+  lease_time: 5s
+  # further nodes are rejected
+  max_members: 256
+  # open calls to other nodes, and again from them; further ones get `overloaded`
+  max_calls: 10000
+  # larger requests and responses get `too_large`
+  message_limit_bytes: 16MiB
+  # certificate for the name of this node, in PEM format; it is read again every 10 s
+  certificate_file: ""
+  # private key of that certificate
+  key_file: ""
+  # certificates of the authorities that sign for the nodes of this cluster, and no others
+  ca_file: ""
+
+store:
+  # connection string of PostgreSQL, without a password; if it is empty, SQLite is used
+  postgresql: ""
+  # file with the password for PostgreSQL
+  password_file: ""
+  # SQLite database; empty means store.sqlite in ~/.local/state/troupe
+  file: ""
+  # file for writes that wait until the database is back; empty means beside store.file
+  outbox_file: ""
+  # connections to PostgreSQL
+  connections: 4
+  # time for each call to the database
+  timeout: 2s
+  # values that are kept in memory, to be read while the database is down
+  snapshot_bytes: 16MiB
 
 # Objectives that the node watches; docs/sla.md explains the fields.
 objectives:

@@ -151,7 +151,6 @@ struct cluster_context {
   // The unit of all time-outs. It is longer than the configured one in a large cluster.
   duration interval = settings.heartbeat_interval;
   cluster_counters counters = {};
-  std::optional<time_point> leave_deadline = {};  // Once it is set, the node leaves by then.
 
   void count(event kind) { ++counters.events[static_cast<std::size_t>(kind)]; }
   [[nodiscard]] std::int64_t wall_clock_ms() const {

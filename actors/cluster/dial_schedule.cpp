@@ -53,6 +53,15 @@ bool dial_schedule::ended(const std::string& address) {
   return std::has_single_bit(count) && std::countr_zero(count) % 3 == 0;  // 1, 8, 64, ...
 }
 
+bool dial_schedule::reaches_most_seeds() const {
+  return 2 * std::ranges::count_if(seeds_,
+                                   [&](const auto& seed) {
+                                     const auto* peer = members_.find(seed.second);
+                                     return peer != nullptr && peer->is_reachable();
+                                   }) >
+         std::ssize(seeds_);
+}
+
 bool dial_schedule::is_own_only_seed() const {
   return !seeds_.empty() && std::ranges::all_of(seeds_, [&](const auto& seed) {
     return seed.second == members_.self().name();

@@ -31,6 +31,8 @@ class dial_schedule {
 
   /// Whether there are seeds, and all have turned out to be this node.
   [[nodiscard]] bool is_own_only_seed() const;
+  /// Whether more than half of the seeds are this node or linked to it.
+  [[nodiscard]] bool reaches_most_seeds() const;
 
  private:
   struct attempts {

@@ -23,7 +23,7 @@ void failure_detector::excuse(duration stall, time_point now) {
 duration failure_detector::timeout(duration interval) const {
   const double deviation =
       std::max(std::sqrt(variance_), 0.4 * static_cast<double>(interval.count()));
-  return std::min(duration(std::llround(mean_ns_ + 5.61 * deviation)) + 3 * interval, 8 * interval);
+  return std::min(duration(std::llround(mean_ns_ + 5.61 * deviation)) + 2 * interval, 7 * interval);
 }
 
 }  // namespace troupe::cluster

@@ -9,9 +9,9 @@ namespace troupe::cluster {
 /// distributed, and phi is -log10 of the probability that one comes even later. It reaches 8 at 5.61
 /// standard deviations:
 ///
-///   timeout = mean + 3 intervals + 5.61 * max(deviation, 0.4 intervals), at most 8 intervals
+///   timeout = mean + 2 intervals + 5.61 * max(deviation, 0.4 intervals), at most 7 intervals
 ///
-/// The three intervals let TCP send a lost segment twice more. The upper limit keeps a bad past from
+/// That is at least 5.2 intervals, in which TCP sends a lost segment twice more. The upper limit keeps a bad past from
 /// delaying the notice of a crash.
 class failure_detector {
  public:

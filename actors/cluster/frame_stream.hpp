@@ -30,6 +30,8 @@ class frame_stream {
     return waiting_bytes_ + unconfirmed_bytes_;
   }
 
+  [[nodiscard]] bool has_unsent_pieces() const noexcept { return !waiting_.empty(); }
+
   void receive(std::string_view bytes);
   /// Returns the next message, or `nullopt` if it has not arrived completely. After `bad_input` or
   /// `too_large` the stream is useless. Memory is used only for bytes that have arrived.

@@ -15,7 +15,7 @@ void incoming_calls::offer(wire::Offer added, key_limits limits) {
     key_tables_.try_emplace(name, parts_, name).first->second.configure(added, limits);
   if (is_singleton) singletons_.try_emplace(name, parts_, name);
   parts_.members.update_self([&](wire::Member& record) { *record.add_offers() = added; });
-  if (is_singleton || added.kind() == wire::Offer::KEYED_IN_STORE) identify_store();
+  if (is_singleton || added.kind() == wire::Offer::KEYED_IN_STORE) announce_store();
 }
 
 void incoming_calls::withdraw(const std::string& service) {
@@ -27,9 +27,12 @@ void incoming_calls::withdraw(const std::string& service) {
   tick();
 }
 
+void incoming_calls::announce_store() {
+  if (!next_identification_) identify_store();
+}
+
 void incoming_calls::identify_store() {
   next_identification_ = time_point::max();
-  if (!parts_.members.self().record.store_id().empty()) return;
   parts_.context.store.execute(
       {.kind = store_request::action::identify}, [this](const result<store_response>& response) {
         if (response) {
@@ -49,10 +52,11 @@ std::optional<wire::Reply> incoming_calls::check(const wire::Call& call) {
       (offer->kind() == wire::Offer::SINGLETON && !singletons_.at(call.service()).is_active())) {
     return misrouted(concat({"the service no longer runs on ", self.name()}));
   }
-  if (offer->signature() != call.signature()) {
-    return failure({errc::bad_input, concat({"the service '", call.service(), "' on ", self.name(),
-                                             " has the types ", offer->signature(),
-                                             ", and its caller ", call.signature()})});
+  if (offer->signature() != call.signature() && call.handover_version() == 0) {
+    return failure(
+        {errc::bad_input,
+         concat({"the service '", call.service(), "' on ", self.name(), " has the types ",
+                 offer->signature(), ", and its caller ", call.signature().substr(0, 500)})});
   }
   if (call.key().size() > max_key_bytes)
     return failure({errc::too_large, "a key has at most 512 bytes"});
@@ -94,12 +98,12 @@ void incoming_calls::serve(wire::Call call, reply_callback done) {
   table.submit(std::move(call), deadline, std::move(respond));
 }
 
-void incoming_calls::follow_placement() {
-  for (auto& [name, table] : key_tables_) table.follow_placement();
+void incoming_calls::apply_placement() {
+  for (auto& [name, table] : key_tables_) table.apply_placement();
 }
 
 void incoming_calls::tick() {
-  if (parts_.context.now >= next_identification_) identify_store();
+  if (next_identification_ && parts_.context.now >= *next_identification_) identify_store();
   for (auto& [name, table] : key_tables_) table.tick();
   for (auto& [name, lease] : singletons_) lease.tick();
 }

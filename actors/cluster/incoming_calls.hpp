@@ -17,11 +17,13 @@ class incoming_calls {
 
   void offer(wire::Offer added, key_limits limits = {});
   void withdraw(const std::string& service);
+  /// Puts the id of the store into the record of this node, so that a wrong store is noticed.
+  void announce_store();
 
   /// May call `done` before it returns.
   void serve(wire::Call call, reply_callback done);
   /// To be called after records have changed.
-  void follow_placement();
+  void apply_placement();
   void tick();
 
   [[nodiscard]] std::size_t size() const noexcept { return slots_.size(); }
@@ -39,7 +41,7 @@ class incoming_calls {
   // These stay when their service is withdrawn, because callbacks may still refer to them.
   std::map<std::string, key_table> key_tables_;
   std::map<std::string, singleton> singletons_;
-  time_point next_identification_ = time_point::max();
+  std::optional<time_point> next_identification_;  // `nullopt` until the store is needed
 };
 
 }  // namespace troupe::cluster

@@ -8,7 +8,10 @@
 namespace troupe::cluster {
 namespace {
 
-constexpr std::size_t max_handovers = 128;
+// Up to 128 small keys are on their way at once, or one large one.
+constexpr std::size_t max_handover_bytes = 1U << 20U;
+constexpr std::size_t min_key_bytes = max_handover_bytes / 128;
+constexpr duration handover_time_per_byte = std::chrono::microseconds(1);
 constexpr int handover_intervals = 10;
 
 }  // namespace
@@ -27,16 +30,16 @@ const member* key_table::owner(const std::string& key) {
 
 error key_table::check_serving(const entry& key) {
   const error moving{errc::unavailable, "the key is on its way to another node"};
-  if (owner(key.key) != &parts_.members.self()) return moving;
+  if (owner(key.name) != &parts_.members.self()) return moving;
   if (is_stored_) return parts_.members.check_writing();
-  const bool has_only_state = key.state.bytes && !key.may_have_moved;
-  return has_only_state || parts_.directory.find(service_)->others_have_settled ? error{} : moving;
+  const bool has_only_copy = key.state.bytes && !key.may_have_moved;
+  return has_only_copy || parts_.directory.find(service_)->others_have_settled ? error{} : moving;
 }
 
 key_table::entry_ptr key_table::use(const std::string& key) {
   auto& found = entries_[key];
   if (!found) {
-    found = std::make_shared<entry>(entry{.key = key});
+    found = std::make_shared<entry>(entry{.name = key});
     found->position = by_use_.insert(by_use_.end(), found);
   }
   by_use_.splice(by_use_.end(), by_use_, found->position);
@@ -46,7 +49,7 @@ key_table::entry_ptr key_table::use(const std::string& key) {
 
 void key_table::submit(wire::Call call, time_point deadline, reply_callback done) {
   const bool is_handover = call.handover_version() != 0;
-  // A handover is always accepted, or its state would be lost. The cluster as a whole stays bounded.
+  // The limit does not hold for a handover, or its state would be lost. The cluster as a whole stays bounded.
   if (!is_handover && entries_.size() >= limits_.max_keys && !entries_.contains(call.key())) {
     if (!is_stored_ || by_use_.front()->is_busy) {
       return done(failure({errc::overloaded, concat({"the service '", service_,
@@ -66,28 +69,28 @@ void key_table::submit(wire::Call call, time_point deadline, reply_callback done
 // If this node is handing over the same key, both would drop it. So it accepts none that is busy.
 wire::Reply key_table::adopt(entry& key, wire::Call& call) {
   if (call.handover_version() < key.version || is_stored_) return {};
-  if (key.is_busy || owner(key.key) != &parts_.members.self())
+  if (key.is_busy || owner(key.name) != &parts_.members.self())
     return misrouted("the new owner is not ready");
   key.state = {.bytes = std::move(*call.mutable_payload())};
-  key.version = call.handover_version() + 1;
-  key.may_have_moved = false;
+  key.version = call.handover_version();
+  key.may_have_moved = call.handover_repeated();
   return {};
 }
 
 void key_table::advance(const entry_ptr& key) {
   if (key->is_busy || key->is_dropped) return;
-  const auto obstacle = check_serving(*key);
+  const auto problem = check_serving(*key);
   for (; !key->waiting.empty(); key->waiting.pop_front()) {
     const auto& next = key->waiting.front();
-    if (!obstacle && next.deadline > parts_.context.now) {
+    if (!problem && next.deadline > parts_.context.now) {
       key->is_busy = true;
       return is_stored_ && key->fencing == 0 ? claim(key) : execute(key);
     }
-    next.done(obstacle ? misrouted(obstacle.text)
-                       : failure({errc::deadline_exceeded,
-                                  "earlier requests for the key took too long"}));
+    next.done(
+        problem ? misrouted(problem.text)
+                : failure({errc::deadline_exceeded, "earlier requests for the key took too long"}));
   }
-  if (!key->state.bytes || (is_stored_ && obstacle)) drop(key);
+  if (!key->state.bytes || (is_stored_ && problem)) drop(key);
 }
 
 void key_table::claim(const entry_ptr& key) {
@@ -132,8 +135,8 @@ void key_table::commit(const entry_ptr& key, wire::Reply reply, key_state state,
         failure({errc::too_large,
                  "the state of the key would exceed half of cluster.message_limit_bytes"}));
   }
-  if (const auto obstacle = is_stored_ ? parts_.members.check_writing() : error{})
-    return respond(uncommitted(obstacle.text));
+  if (const auto problem = is_stored_ ? parts_.members.check_writing() : error{})
+    return respond(uncommitted(problem.text));
   key->state = std::move(state);
   ++key->version;
   if (!is_stored_) return respond(std::move(reply));
@@ -159,7 +162,7 @@ wire::Reply key_table::uncommitted(const std::string& reason) const {
                                                  : failure({errc::unavailable, reason});
 }
 
-void key_table::follow_placement() {
+void key_table::apply_placement() {
   const auto& self = parts_.members.self();
   const bool was_evicted =
       std::exchange(evictions_, parts_.members.evictions()) != parts_.members.evictions();
@@ -176,46 +179,55 @@ void key_table::follow_placement() {
   if (std::exchange(placement_hash_, placement->hash) != placement->hash) {
     leaving_.clear();
     for (const auto& key : std::list(by_use_)) {
-      if (owner(key->key) == &self) continue;
-      if (!is_stored_) leaving_.insert(key->key);
+      if (owner(key->name) == &self) continue;
+      if (!is_stored_) leaving_.insert(key->name);
       advance(key);
     }
   }
-  hand_over();
+  continue_handovers();
 }
 
-void key_table::hand_over() {
+void key_table::hand_over(const entry_ptr& key, const member& successor, std::size_t bytes) {
+  wire::Call call;
+  call.set_service(service_);
+  call.set_key(key->name);
+  call.set_payload(*key->state.bytes);
+  call.set_handover_version(key->version);
+  call.set_handover_repeated(std::exchange(key->may_have_moved, true));
+  call.set_target(successor.name());
+  call.set_priority(wire::Call::URGENT);
+  key->is_busy = true;
+  handover_bytes_ += bytes;
+  const auto finish = [this, key, bytes](const wire::Reply& reply) {
+    handover_bytes_ -= bytes;
+    key->is_busy = false;
+    if (error_in(reply) || key->is_dropped) return advance(key);
+    parts_.context.count(event::key_moved);
+    drop(key);
+    continue_handovers();
+  };
+  const auto max_time = handover_intervals * parts_.context.interval +
+                        static_cast<std::int64_t>(handover_bytes_) * handover_time_per_byte;
+  parts_.calls.start({.call = std::move(call),
+                      .deadline = parts_.context.now + max_time,
+                      .done = finish,
+                      .has_one_attempt = true});
+}
+
+void key_table::continue_handovers() {
   const auto* offer = parts_.directory.own_offer(service_);
   if (offer == nullptr || is_stored_) return;
-  auto& context = parts_.context;
-  auto room = max_handovers - handovers_;
-  for (auto name = leaving_.begin(); name != leaving_.end() && room > 0; ++name) {
-    const auto key = entries_.at(*name);
-    const auto* successor = key->is_busy ? nullptr : owner(*name);
+  // A handover that fails at once counts as well, so that one turn stays short.
+  for (auto spent = handover_bytes_, turns = leaving_.size();
+       spent < max_handover_bytes && turns > 0; --turns) {
+    const auto next = leaving_.upper_bound(last_handover_);
+    last_handover_ = next == leaving_.end() ? *leaving_.begin() : *next;
+    const auto key = entries_.at(last_handover_);
+    const auto* successor = key->is_busy ? nullptr : owner(key->name);
     if (successor == nullptr) continue;
-    wire::Call call;
-    call.set_service(service_);
-    call.set_signature(offer->signature());
-    call.set_key(*name);
-    call.set_payload(*key->state.bytes);
-    call.set_handover_version(key->version);
-    call.set_target(successor->name());
-    call.set_priority(wire::Call::URGENT);
-    key->is_busy = key->may_have_moved = true;
-    ++handovers_;
-    --room;
-    const auto finish = [this, key](const wire::Reply& reply) {
-      --handovers_;
-      key->is_busy = false;
-      if (error_in(reply) || key->is_dropped) return advance(key);
-      parts_.context.count(event::key_moved);
-      drop(key);
-      hand_over();
-    };
-    parts_.calls.start({.call = std::move(call),
-                        .deadline = context.now + handover_intervals * context.interval,
-                        .done = finish,
-                        .has_one_attempt = true});
+    const auto bytes = std::max(min_key_bytes, key->state.bytes->size());
+    spent += bytes;
+    hand_over(key, *successor, bytes);
   }
   const auto settled = leaving_.empty() ? placement_hash_ : 0;
   if (offer->settled_placement() == settled) return;
@@ -228,15 +240,15 @@ void key_table::tick() {
          parts_.context.now - by_use_.front()->used >= limits_.idle_time) {
     drop(by_use_.front());
   }
-  follow_placement();
+  apply_placement();
 }
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the argument may be an element that is erased
 void key_table::drop(entry_ptr key) {
   key->is_dropped = true;
   by_use_.erase(key->position);
-  entries_.erase(key->key);
-  leaving_.erase(key->key);
+  entries_.erase(key->name);
+  leaving_.erase(key->name);
   for (const auto& request : std::exchange(key->waiting, {}))
     request.done(misrouted("the key has moved"));
 }
@@ -244,7 +256,7 @@ void key_table::drop(entry_ptr key) {
 // A key may have any bytes, and the name of a lease is text.
 std::string key_table::lease_of(const entry& key) const {
   auto name = concat({service_, ":"});
-  for (const auto byte : as_bytes(key.key)) {
+  for (const auto byte : as_bytes(key.name)) {
     if (is_printable(byte) && byte != '%') {
       name += static_cast<char>(byte);
     } else {

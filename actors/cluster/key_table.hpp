@@ -33,7 +33,7 @@ class key_table {
   void configure(const wire::Offer& offer, key_limits limits);
   void submit(wire::Call call, time_point deadline, reply_callback done);
   /// To be called after records have changed.
-  void follow_placement();
+  void apply_placement();
   /// Drops idle keys and repeats handovers that have failed.
   void tick();
 
@@ -47,9 +47,9 @@ class key_table {
     reply_callback done;
   };
   struct entry {
-    std::string key;
+    std::string name;
     key_state state = {};
-    std::uint64_t version = 0;  // grows with each request and each handover
+    std::uint64_t version = 0;  // counts the changes of the state
     std::uint64_t fencing = 0;  // 0: not claimed in the store
     std::list<waiting_request> waiting = {};
     bool is_busy = false;         // with a request, the store or a handover
@@ -69,7 +69,8 @@ class key_table {
   void execute(const entry_ptr& key);
   void commit(const entry_ptr& key, wire::Reply reply, key_state state, const reply_callback& done);
   [[nodiscard]] wire::Reply uncommitted(const std::string& reason) const;
-  void hand_over();
+  void continue_handovers();
+  void hand_over(const entry_ptr& key, const member& successor, std::size_t bytes);
   void drop(entry_ptr key);
   [[nodiscard]] std::string lease_of(const entry& key) const;
 
@@ -78,9 +79,11 @@ class key_table {
   bool is_stored_ = false;
   key_limits limits_;
   std::map<std::string, entry_ptr> entries_;
-  std::list<entry_ptr> by_use_;    // the least recently used one first
-  std::set<std::string> leaving_;  // keys in memory that belong to other nodes
-  std::size_t handovers_ = 0;      // under way
+  std::list<entry_ptr> by_use_;     // the least recently used one first
+  std::set<std::string> leaving_;   // keys in memory that belong to other nodes
+  std::size_t handover_bytes_ = 0;  // under way
+  std::string
+      last_handover_;  // The keys take turns, so that one owner that fails holds up no other.
   std::uint64_t placement_hash_ = 0;
   std::uint64_t evictions_ = 0;
 };

@@ -8,7 +8,7 @@
 namespace troupe::cluster {
 namespace {
 
-constexpr std::size_t max_hello_bytes = 128U << 10U;
+constexpr std::size_t max_hello_bytes = max_record_bytes + 1024;
 constexpr std::size_t max_backlog_messages = 4;  // of the largest size
 constexpr resilience::token_rate rejection_log_rate{
     .tokens = 1, .period = std::chrono::seconds(5), .burst = 10};
@@ -74,7 +74,8 @@ void link_table::handle(connection& source, wire::Frame frame) {
   if (source.state == phase::linked) {
     return listener_.receive(std::string(source.hello.member().name()), std::move(frame));
   }
-  const bool is_expected = source.state == phase::offered ? frame.has_welcome() : frame.has_hello();
+  const bool is_expected =
+      source.state == phase::awaiting_welcome ? frame.has_welcome() : frame.has_hello();
   if (!is_expected)
     return reject(source.id, {rejection::malformed, "it sent a frame before its handshake"});
   if (frame.has_welcome()) return establish(source);
@@ -96,17 +97,18 @@ void link_table::handle_hello(connection& source) {
   if (self.has_left() || peer.state() == wire::Member::LEFT) return end(source.id, {});
   schedule_.identified(source.address, peer.name());
   if (const auto found = by_name_.find(peer.name()); found != by_name_.end()) {
-    // If two nodes connect to each other at the same time, both keep the connection that the younger one
-    // has dialed. Otherwise a peer connects only because it has lost the link.
+    // If two nodes connect to each other at the same time, both keep the connection of the one with the
+    // higher id. Otherwise a peer connects only because it has lost the link.
     const auto& earlier = *found->second;
-    const bool wins_race = earlier.is_outgoing && is_older(peer, self.record) &&
-                           context_.now - earlier.opened < handshake_intervals * context_.interval;
+    const bool keeps_earlier =
+        earlier.is_outgoing && peer.node_id() < self.record.node_id() &&
+        context_.now - earlier.opened < handshake_intervals * context_.interval;
     const bool is_same_node = earlier.hello.member().node_id() == peer.node_id();
-    if (is_same_node && (source.is_outgoing || wins_race)) return end(source.id, {});
+    if (is_same_node && (source.is_outgoing || keeps_earlier)) return end(source.id, {});
     end(earlier.id, earlier.state == phase::linked ? "the member has connected again" : "");
   }
   by_name_[peer.name()] = &source;
-  source.state = phase::offered;
+  source.state = phase::awaiting_welcome;
   if (source.is_outgoing) return write(source, make_hello(context_, self));
   wire::Frame welcome;
   welcome.mutable_welcome();
@@ -130,14 +132,14 @@ error link_table::send(const std::string& name, const wire::Frame& frame) {
   auto& link = *found->second;
   const std::size_t limit =
       std::min(context_.settings.message_limit_bytes, link.hello.message_limit_bytes());
-  if (const auto size = frame.ByteSizeLong(); size > limit) {
+  const auto size = frame.ByteSizeLong();
+  if (size > limit) {
     return {errc::too_large,
             concat({"the message for ", name, " has ", std::to_string(size),
                     " bytes, and cluster.message_limit_bytes allows ", std::to_string(limit)})};
   }
-  const bool has_payload =
-      frame.has_call() || !frame.reply().payload().empty() || frame.view().complete();
-  if (has_payload && link.stream.backlog_bytes() > max_backlog_messages * limit) {
+  if ((frame.has_call() || size > frame_stream::piece_bytes) &&
+      link.stream.backlog_bytes() > max_backlog_messages * limit) {
     return {errc::overloaded, concat({"too much waits for the link to ", name})};
   }
   write(link, frame);
@@ -192,7 +194,7 @@ void link_table::closed(connection_id id, const std::string& reason) {
   const auto& ended = removed.mapped();
   const auto& name = ended.hello.member().name();
   unidentified_.erase(id);
-  if (ended.state >= phase::offered) by_name_.erase(name);
+  if (ended.state >= phase::awaiting_welcome) by_name_.erase(name);
   const bool is_failure = !reason.empty() && !members_.self().has_left();
   if (ended.state == phase::linked) {
     if (is_failure) {
@@ -228,9 +230,10 @@ void link_table::tick(duration stall) {
   }
 }
 
-bool link_table::awaits_welcome() const {
-  return std::ranges::any_of(
-      by_name_, [](const auto& named) { return named.second->state == phase::offered; });
+bool link_table::is_quiet() const {
+  return std::ranges::all_of(by_name_, [](const auto& named) {
+    return named.second->state == phase::linked && !named.second->stream.has_unsent_pieces();
+  });
 }
 
 link_traffic link_table::traffic(const std::string& name) const {

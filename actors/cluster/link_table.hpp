@@ -28,8 +28,8 @@ struct link_traffic {
 
 /// The connections of a node. After its handshake, a connection is the only link to its member.
 ///
-///   dialed   --Hello--> offered --Welcome--> linked
-///   accepted --Hello-----------------------> linked
+///   dialed   --Hello--> awaiting_welcome --Welcome--> linked
+///   accepted --Hello--------------------------------> linked
 class link_table {
  public:
   static constexpr int handshake_intervals = 10;
@@ -51,17 +51,17 @@ class link_table {
   void disconnect(const std::string& name);
 
   /// Returns `unavailable` without a link, `too_large` beyond the limit of either side, and `overloaded`
-  /// if too much waits for the peer. Frames without a payload are never rejected for overload.
+  /// if too much waits for the peer. Small frames other than calls are never rejected for overload.
   error send(const std::string& name, const wire::Frame& frame);
 
   [[nodiscard]] dial_schedule& schedule() noexcept { return schedule_; }
   [[nodiscard]] std::size_t connections() const noexcept { return connections_.size(); }
-  /// Whether a peer may use a link of which this node does not know yet.
-  [[nodiscard]] bool awaits_welcome() const;
+  /// Whether all that was sent is on its way, and no peer has a link of which this node does not know yet.
+  [[nodiscard]] bool is_quiet() const;
   [[nodiscard]] link_traffic traffic(const std::string& name) const;
 
  private:
-  enum class phase : std::uint8_t { dialed, accepted, offered, linked };
+  enum class phase : std::uint8_t { dialed, accepted, awaiting_welcome, linked };
   struct connection {
     connection_id id = 0;
     phase state = phase::dialed;
@@ -87,7 +87,7 @@ class link_table {
   link_listener& listener_;
   dial_schedule schedule_;
   std::map<connection_id, connection> connections_;
-  std::unordered_map<std::string, connection*> by_name_;  // those that are offered or linked
+  std::unordered_map<std::string, connection*> by_name_;  // those whose Hello has arrived
   std::set<connection_id> unidentified_;                  // Ids grow, so the first is the oldest.
   std::map<rejection, resilience::token_bucket> log_limits_;
 };

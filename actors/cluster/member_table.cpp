@@ -42,16 +42,19 @@ bool is_member_name(std::string_view name) {
 }
 
 bool is_valid(const wire::Member& record) {
-  // The limit of the incarnation leaves the member room to contradict the record.
-  return is_member_name(record.name()) && wire::Member::State_IsValid(record.state()) &&
-         record.incarnation() > 0 && record.incarnation() < (1ULL << 53U) &&
+  return record.ByteSizeLong() <= max_record_bytes && is_member_name(record.name()) &&
+         wire::Member::State_IsValid(record.state()) && record.incarnation() > 0 &&
          record.capacity() > 0 && is_short_text(record.address()) &&
          is_short_text(record.version()) &&
          std::ranges::all_of(record.offers(), is_short_text, &wire::Offer::service);
 }
 
 bool is_older(const wire::Member& a, const wire::Member& b) {
-  return std::pair(a.started_ms(), a.node_id()) < std::pair(b.started_ms(), b.node_id());
+  const auto age_of = [](const wire::Member& record) {
+    return std::tuple(record.join_number() == 0, record.join_number(), record.started_ms(),
+                      record.node_id());
+  };
+  return age_of(a) < age_of(b);
 }
 
 member_table::member_table(cluster_context& context, wire::Member self)

@@ -42,9 +42,10 @@ struct member {
 
 /// Whether the name begins with a letter or digit, has only these and `-_.:`, and at most 255 of them.
 [[nodiscard]] bool is_member_name(std::string_view name);
+inline constexpr std::size_t max_record_bytes = 60U << 10U;  // 256 of them fit into one message.
 /// Whether a record from another node can be stored and shown.
 [[nodiscard]] bool is_valid(const wire::Member& record);
-/// A total order on which all nodes agree, even if their clocks are wrong.
+/// Whether `a` has joined before `b`. It is a total order that wrong clocks do not disturb.
 [[nodiscard]] bool is_older(const wire::Member& a, const wire::Member& b);
 
 /// The records of all members, this node included. Of two records with one name, the greater one by

@@ -10,7 +10,6 @@ namespace {
 
 // Each member gets this much of an interval, so that a node sends at most 500 heartbeats a second.
 constexpr duration interval_per_member = std::chrono::milliseconds(2);
-constexpr int intervals_to_connect = 6;  // before a member that is known by gossip only is suspect
 constexpr int intervals_of_doubt = 10;
 
 // A node takes over its name with such a step that older gossip about its predecessor cannot reach it. If
@@ -24,6 +23,9 @@ membership::membership(cluster_context& context, wire::Member self, sender send)
     : context_(context), table_(context, std::move(self)), send_(std::move(send)) {}
 
 void membership::link_up(const wire::Member& peer) {
+  // After so long a time, the others may have declared this node down and forgotten that.
+  if (self().is_up() && !has_majority_ && context_.now - last_majority_ > member_table::retention)
+    accept_eviction();
   table_.merge(peer);
   auto* known = table_.find(peer.name());
   if (known == nullptr) return;  // There is no room, and the link ends for want of heartbeats.
@@ -54,9 +56,7 @@ void membership::receive(const std::string& name, wire::Heartbeat heartbeat) {
   if (peer == nullptr || !peer->link) return;
   if (heartbeat.wants_view()) {
     wire::Frame frame;
-    // Nodes that start together must not found a cluster of their own before they have tried all seeds.
-    frame.mutable_view()->set_complete(has_view_ || context_.now - self().since >
-                                                        intervals_to_connect * context_.interval);
+    frame.mutable_view()->set_complete(has_view_);
     for (const auto& [listed_name, listed] : table_.all())
       table_.add_to(*frame.mutable_view(), listed);
     send_(name, frame);
@@ -86,9 +86,8 @@ void membership::receive_own_name(const wire::Member& record) {
   const auto& own = self().record;
   if (record.incarnation() < own.incarnation() || own.state() == wire::Member::LEFT) return;
   if (record.node_id() == own.node_id()) {
-    if (record.state() != wire::Member::DOWN || self().is_gone()) return;
-    context_.count(event::evicted);
-    return update_self([](wire::Member& next) { next.set_state(wire::Member::DOWN); });
+    if (record.state() == wire::Member::DOWN && !self().is_gone()) accept_eviction();
+    return;
   }
   rival_claims_ =
       std::exchange(rival_id_, record.node_id()) == record.node_id() ? rival_claims_ + 1 : 1;
@@ -103,10 +102,16 @@ void membership::receive_own_name(const wire::Member& record) {
       [&](wire::Member& next) { next.set_incarnation(record.incarnation() + takeover_step); });
 }
 
+void membership::accept_eviction() {
+  context_.count(event::evicted);
+  update_self([](wire::Member& next) { next.set_state(wire::Member::DOWN); });
+}
+
 void membership::tick(duration stall) {
   const auto now = context_.now;
   context_.interval = std::max<duration>(context_.settings.heartbeat_interval,
                                          interval_per_member * static_cast<int>(table_.size()));
+  if (stall > member_table::retention && self().is_up() && table_.size() > 1) accept_eviction();
   // As in Lifeguard (Dadgar, Phillips, Currey, 2018), a node that was slow itself gives others more time.
   if (stall > duration{0}) doubts_itself_until_ = now + intervals_of_doubt * context_.interval;
   const int stretch = now < doubts_itself_until_ ? 2 : 1;
@@ -128,9 +133,9 @@ void membership::tick(duration stall) {
 }
 
 void membership::update_suspicion(member& peer) {
-  const bool had_time = peer.is_suspect || (peer.link && peer.link->is_overdue) ||
-                        context_.now - peer.since > intervals_to_connect * context_.interval;
-  const bool is_suspect = !peer.is_gone() && !self().has_left() && !peer.is_reachable() && had_time;
+  const bool is_late = peer.is_suspect || (peer.link && peer.link->is_overdue) ||
+                       context_.now - peer.since > intervals_to_connect * context_.interval;
+  const bool is_suspect = !peer.is_gone() && !self().has_left() && !peer.is_reachable() && is_late;
   if (std::exchange(peer.is_suspect, is_suspect) == is_suspect) return;
   next_heartbeat_ = context_.now;
   if (!is_suspect) return context_.log.info("member_heard_again", {{"member", peer.name()}});
@@ -155,7 +160,11 @@ void membership::update_majority() {
   if (!has_view_ || self().has_left()) return;
   if (!self().is_up() && is_majority(&member::is_reachable)) {
     has_majority_ = true;
-    update_self([](wire::Member& next) {
+    std::uint64_t last_number = 0;
+    for (const auto& [name, peer] : table_.all())
+      last_number = std::max(last_number, peer.record.join_number());
+    update_self([&](wire::Member& next) {
+      if (next.join_number() == 0) next.set_join_number(last_number + 1);
       if (next.state() == wire::Member::DOWN) next.set_incarnation(next.incarnation() + 1);
       next.set_state(wire::Member::UP);
     });
@@ -167,6 +176,7 @@ void membership::update_majority() {
   if (std::exchange(has_majority_, has_majority) != has_majority) {
     context_.log.warn(has_majority ? "majority_regained" : "partitioned");
   }
+  if (has_majority_) last_majority_ = context_.now;
   const wire::Member* oldest = nullptr;
   for (const auto& [name, peer] : table_.all()) {
     if (peer.is_gone() || peer.record.store_id().empty()) continue;
@@ -205,7 +215,7 @@ error membership::remove(const std::string& name) {
   return {};
 }
 
-void membership::found_cluster() {
+void membership::form_new_cluster() {
   if (!std::exchange(has_view_, true)) update_majority();
 }
 

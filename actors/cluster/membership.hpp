@@ -25,8 +25,10 @@ class membership {
  public:
   using sender = std::function<void(const std::string& member, const wire::Frame&)>;
 
-  /// Suspicion takes at most 8 intervals, so a member is down within 23, and a pause of 10 is harmless.
+  /// Suspicion takes at most 7 intervals, so a member is down within 22, and a pause of 10 is harmless.
   static constexpr int stable_intervals = 14;
+  /// The time for a new link. A member that is known by gossip only is suspect after it.
+  static constexpr int intervals_to_connect = 6;
 
   membership(cluster_context& context, wire::Member self, sender send);
 
@@ -37,8 +39,8 @@ class membership {
   /// To be called twice in each interval. `stall` is the time for which this node did not run.
   void tick(duration stall);
 
-  /// The node has no other seed than itself, so it does not wait for the view of another.
-  void found_cluster();
+  /// No cluster exists that this node could join, so it does not wait for the view of another.
+  void form_new_cluster();
   /// Changes the record of this node, and sends it to all members.
   void update_self(const std::function<void(wire::Member&)>& change);
   /// Declares a member down without a majority, because an operator knows that it will not return.
@@ -59,6 +61,7 @@ class membership {
 
  private:
   void receive_own_name(const wire::Member& record);
+  void accept_eviction();
   void update_suspicion(member& peer);
   void update_majority();
   void update_accusation(member& suspect);
@@ -73,6 +76,7 @@ class membership {
   sender send_;
   bool has_view_ = false;
   bool has_majority_ = false;
+  time_point last_majority_;
   std::string store_id_;
   time_point next_heartbeat_;
   time_point doubts_itself_until_;

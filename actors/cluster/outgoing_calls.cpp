@@ -16,13 +16,6 @@ constexpr double max_load_ratio = 1.25;
 // Fewer open requests than this differ between members by chance, and are no reason to move a key.
 constexpr double min_load_to_move = 32;
 
-/// Keeps the candidates that have the property, if there are any.
-template <class Property>
-void prefer(std::vector<provider>& candidates, Property has_property) {
-  if (std::ranges::any_of(candidates, has_property))
-    std::erase_if(candidates, std::not_fn(has_property));
-}
-
 }  // namespace
 
 // Ids begin at a random number, so that a reply to a predecessor of this node matches no call.
@@ -46,7 +39,7 @@ void outgoing_calls::start(call_request request) {
   open.fixed_target = call.target();
   budget_.first_attempt(context_.now);
   if (open.request.local_rejection) {
-    open.failed_at.push_back(members_.self().name());
+    open.rejected_by.push_back(members_.self().name());
     if (!choose(open)) return finish(open, failure(open.request.local_rejection));
   }
   dispatch(open);
@@ -66,7 +59,7 @@ void outgoing_calls::dispatch(open_call& open) {
     }
     return pause(open, chosen.error().text);
   }
-  if (request.only_elsewhere && chosen->hop->is_self)
+  if (request.cancels_if_local && chosen->hop->is_self)
     return finish(open, failure({errc::cancelled, {}}));
   if (const auto problem = send(open, *chosen)) return finish(open, failure(problem));
   const bool hedges =
@@ -106,10 +99,6 @@ result<outgoing_calls::route> outgoing_calls::choose(const open_call& open) {
   if (placement == nullptr)
     return reject(errc::unavailable, "runs on no member that this node knows");
   auto candidates = placement->providers;
-  // While the types of a service change in an upgrade, each caller stays with its own.
-  prefer(candidates, [&](const provider& candidate) {
-    return candidate.offer->signature() == call.signature();
-  });
   if (!open.fixed_target.empty()) {
     std::erase_if(candidates, [&](const provider& candidate) {
       return candidate.node->name() != open.fixed_target;
@@ -124,6 +113,10 @@ result<outgoing_calls::route> outgoing_calls::choose(const open_call& open) {
                     "has no member that is up and has reached the store that it needs");
     candidates = {*owner};
   }
+  // While the types of a service change in an upgrade, each caller stays with its own.
+  prefer(candidates, [&](const provider& candidate) {
+    return candidate.offer->signature() == call.signature();
+  });
   const auto is_in_use = [&](const member& node) {
     return std::ranges::any_of(open.attempts, [&](const attempt& sent) {
       return sent.hop == node.name() || sent.target == node.name();
@@ -131,11 +124,12 @@ result<outgoing_calls::route> outgoing_calls::choose(const open_call& open) {
   };
   std::erase_if(candidates, [&](const provider& candidate) {
     return candidate.offer->standby() || is_in_use(*candidate.node) ||
-           std::ranges::count(open.failed_at, candidate.node->name()) > 0;
+           std::ranges::count(open.rejected_by, candidate.node->name()) > 0;
   });
   if (candidates.empty()) return reject(errc::unavailable, "runs nowhere at the moment");
   prefer(candidates, [](const provider& candidate) { return candidate.node->is_reachable(); });
   prefer(candidates, [](const provider& candidate) { return !candidate.node->record.draining(); });
+  prefer(candidates, [](const provider& candidate) { return !candidate.node->record.leaving(); });
   if (open.request.prefers_local)
     prefer(candidates, [](const provider& candidate) { return candidate.node->is_self; });
   const auto target = balance(call.key(), std::move(candidates));
@@ -210,7 +204,7 @@ void outgoing_calls::receive(const std::string& name, wire::Reply reply) {
   const auto code = error_in(reply).code;
   if (code != errc::unavailable && code != errc::overloaded && code != errc::stopping)
     return finish(open, std::move(reply));
-  if (!reply.misrouted()) open.failed_at.push_back(ended->target);
+  if (!reply.misrouted()) open.rejected_by.push_back(ended->target);
   if (!open.attempts.empty()) return;
   if (reply.misrouted()) return pause(open, reply.error_text());
   if (!try_extra_attempt(open, extra::retry)) finish(open, std::move(reply));

@@ -16,7 +16,7 @@ struct call_request {
   reply_callback done;
   duration hedge_after{0};  // 0: no hedge
   // The caller does the work itself if this node is the first choice, and gets `cancelled` then.
-  bool only_elsewhere = false;
+  bool cancels_if_local = false;
   bool has_one_attempt = false;  // It neither waits for a member nor is it repeated.
   bool may_be_relayed = true;
   bool prefers_local = false;  // This node has a free worker for it.
@@ -64,8 +64,8 @@ class outgoing_calls {
     call_request request;  // Its call has moved into the frame.
     wire::Frame frame = {};
     std::string fixed_target = {};
-    std::vector<attempt> attempts = {};       // those without a reply
-    std::vector<std::string> failed_at = {};  // members whose service has rejected it
+    std::vector<attempt> attempts = {};         // those without a reply
+    std::vector<std::string> rejected_by = {};  // members whose service has rejected it
     bool is_repeatable = false;
     std::uint32_t pauses = 0;
     std::string wait_reason = {};

@@ -61,15 +61,15 @@ void service_directory::choose_owners(service_placement& placement) const {
     if (is_keyed(*candidate.offer) && candidate.node->is_up() && !lacks_store)
       owners.push_back(candidate);
   }
-  const auto holders = owners;
-  const auto drains = [](const provider& candidate) { return candidate.node->record.draining(); };
-  if (!std::ranges::all_of(owners, drains)) std::erase_if(owners, drains);
-  for (const auto& owner : owners) {
-    placement.hash ^= mix(owner.node->record.node_id(), owner.node->record.incarnation());
+  for (const auto& candidate : owners) {
+    const auto& record = candidate.node->record;
+    placement.hash ^= mix(mix(record.node_id(), record.incarnation()), record.drain_changes());
   }
-  placement.others_have_settled = std::ranges::all_of(holders, [&](const provider& holder) {
-    return holder.node->is_self || holder.offer->settled_placement() == placement.hash;
+  placement.others_have_settled = std::ranges::all_of(owners, [&](const provider& candidate) {
+    return candidate.node->is_self || candidate.offer->settled_placement() == placement.hash;
   });
+  prefer(owners, [](const provider& candidate) { return !candidate.node->record.leaving(); });
+  prefer(owners, [](const provider& candidate) { return !candidate.node->record.draining(); });
 }
 
 const wire::Offer* service_directory::own_offer(const std::string& service) const {

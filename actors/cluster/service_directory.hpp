@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <span>
 #include <string>
@@ -19,11 +20,18 @@ struct provider {
 /// Where one service runs, as far as this node knows.
 struct service_placement {
   std::vector<provider> providers = {};  // all that are not gone; never empty
-  // The other members are for keyed services. Suspects keep their keys, because suspicion is local.
+  // The rest is for keyed services. Suspects keep their keys, because suspicion is local.
   std::vector<provider> owners = {};  // those among which the keys are divided
-  std::uint64_t hash = 0;             // of the owners
-  bool others_have_settled = true;    // No other member holds a key that belongs to this node.
+  std::uint64_t hash = 0;           // differs after each change of the owners, also after one back
+  bool others_have_settled = true;  // No other member holds a key that belongs to this node.
 };
+
+/// Keeps the candidates that have the property, if there are any.
+template <class Property>
+void prefer(std::vector<provider>& candidates, Property has_property) {
+  if (std::ranges::any_of(candidates, has_property))
+    std::erase_if(candidates, std::not_fn(has_property));
+}
 
 [[nodiscard]] bool is_keyed(const wire::Offer& offer);
 /// The same on all machines and in all versions.

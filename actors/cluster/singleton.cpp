@@ -8,11 +8,11 @@ namespace troupe::cluster {
 void singleton::tick() {
   using action = store_request::action;
   const auto& self = parts_.members.self().record;
-  const auto obstacle = parts_.members.check_writing();
-  if (fencing_ != 0 && (obstacle || !is_active()))
-    stop(obstacle ? obstacle.text : "it was not renewed in time");
+  const auto problem = parts_.members.check_writing();
+  if (fencing_ != 0 && (problem || !is_active()))
+    stop(problem ? problem.text : "it was not renewed in time");
   // Before the stores were compared, each node might be granted the lease by a store of its own.
-  if (obstacle || self.store_id().empty() || self.store_id() != parts_.members.store_id()) return;
+  if (problem || self.store_id().empty() || self.store_id() != parts_.members.store_id()) return;
   if (should_give_up()) {
     if (fencing_ == 0) return;
     const auto fencing = fencing_;
@@ -26,11 +26,15 @@ void singleton::tick() {
 
 // A node that drains keeps the singleton for as long as no other could run it.
 bool singleton::should_give_up() const {
-  if (parts_.context.leave_deadline || parts_.directory.own_offer(service_) == nullptr) return true;
+  if (parts_.members.self().record.leaving() || parts_.directory.own_offer(service_) == nullptr)
+    return true;
   return parts_.members.self().record.draining() &&
-         std::ranges::any_of(parts_.directory.find(service_)->providers, [](const provider& other) {
-           return other.node->is_up() && !other.node->record.draining();
-         });
+         std::ranges::any_of(parts_.directory.find(service_)->providers,
+                             [&](const provider& other) {
+                               return other.node->is_up() &&
+                                      other.node->record.store_id() == parts_.members.store_id() &&
+                                      !other.node->record.draining();
+                             });
 }
 
 bool singleton::hears_owner() const {

@@ -17,7 +17,9 @@ class round_player {
   }
 
   void play(const std::string& scenario) {
-    load_.expect_success(scenario == "planned");
+    load_.expect(scenario == "planned"  ? expectation::success
+                 : scenario == "resets" ? expectation::no_lost_change
+                                        : expectation::nothing);
     world_.events.run_for(random_.between(0s, 1s));
     world_.write_log("SCENARIO", scenario);
     if (scenario == "restart") {
@@ -32,6 +34,8 @@ class round_player {
       world_.events.run_for(random_.between(100ms, 8s));
     } else if (scenario == "planned") {
       change_as_planned();
+    } else if (scenario == "resets") {
+      reset_links_during_handovers();
     } else if (scenario == "storm") {
       for (int step = 0; step < 25; ++step) disturb();
     } else {
@@ -118,16 +122,23 @@ class round_player {
                        scenario != "one-way" || !outgoing);
 
     const auto began = world_.events.now();
+    std::map<std::size_t, std::uint64_t> evictions;
+    for (const auto host : majority) evictions[host] = cluster_[host].state().members().evictions();
+    // The minority notices it within 2 s, and a singleton's last write follows 200 ms later.
+    world_.events.after(2200ms, [this] {
+      for (const auto& [host, process] : cluster_.members) process->store_writes = 0;
+    });
     await("the failure is noticed", began, 2s,
           [&] { return all_see(majority, minority, &cluster::member::is_suspect); });
     const auto served = load_.call_everything(majority);
     await("the members are declared down", began, 5s,
           [&] { return all_see(majority, minority, &cluster::member::is_gone); });
-    for (const auto& [host, process] : cluster_.members) process->store_writes = 0;
     await("all is served elsewhere", began, 10s, served);
     world_.events.run_for(random_.between(0s, 3s));
-    world_.require(all_see(majority, majority, &cluster::member::is_up),
-                   "no member of the majority is evicted");
+    for (const auto& [host, count] : evictions) {
+      world_.require(cluster_[host].state().members().evictions() == count,
+                     "no member of the majority is evicted");
+    }
     if (!is_partition) return;
     world_.require(all_see(minority, majority, &cluster::member::is_up),
                    "a minority declares nobody down");
@@ -151,9 +162,9 @@ class round_player {
     const auto from = any_host();
     world_.network.cut(from, (from + 1 + random_.below(size_ - 1)) % size_);
     world_.events.run_for(2s);
-    load_.expect_success(true);
+    load_.expect(expectation::success);
     world_.events.run_for(8s);
-    load_.expect_success(false);
+    load_.expect(expectation::nothing);
     world_.require(cluster_.count(cluster::event::declared_down) == declared,
                    "one broken link evicts nobody");
   }
@@ -196,6 +207,18 @@ class round_player {
       end_departed();
     }
     await("a member leaves", world_.events.now(), 3s, end_departed);
+  }
+
+  // A link that ends before the reply to a handover leaves the key on two nodes.
+  void reset_links_during_handovers() {
+    for (int step = 0; step < 30; ++step) {
+      const auto host = any_host();
+      set_draining(host, !cluster_[host].state().view().draining);
+      world_.events.run_for(random_.between(0ms, 2 * world_.network.max_latency));
+      cluster_[host].run(
+          [&] { cluster_[host].state().links().disconnect(cluster_[any_host()].name()); });
+      world_.events.run_for(random_.exponential(100ms));
+    }
   }
 
   void disturb() {

@@ -20,9 +20,10 @@ std::unique_ptr<store::sql_connection> open_recorded_store(const event_queue& ev
   store::upgrade(*connection);
   connection->execute_script("CREATE TABLE history (lease, value, fencing, time_ms)");
   for (const auto* change : {"INSERT", "UPDATE"}) {
-    connection->execute_script(concat({"CREATE TRIGGER record_", change, " AFTER ", change,
-                                       " ON troupe_values BEGIN INSERT INTO history VALUES "
-                                       "(NEW.lease, NEW.value, NEW.fencing, troupe_now()); END"}));
+    connection->execute_script(
+        concat({"CREATE TRIGGER record_", change, " AFTER ", change,
+                " ON troupe_values BEGIN INSERT INTO history VALUES "
+                "(NEW.lease, substr(NEW.value, 1, 40), NEW.fencing, troupe_now()); END"}));
   }
   return connection;
 }
@@ -131,8 +132,13 @@ void simulated_member::execute(cluster::wire::Call call, time_point, cluster::ke
     key = {};
   } else if (cluster::is_keyed(
                  *std::ranges::find(offers, call.service(), &cluster::wire::Offer::service))) {
-    key.bytes = std::to_string(std::stoull(key.bytes.value_or("0")) + 1);
-    reply.set_payload(*key.bytes);
+    // The state is the list of the requests that have changed it.
+    const auto change = concat({"<", std::to_string(call.request_id()), ">"});
+    const auto changes = key.bytes.value_or("");
+    world_.require(call.request_id() == 0 || changes.find(change) == std::string::npos,
+                   "no request changes a key twice");
+    key.bytes = changes + change;
+    reply.set_payload(std::to_string(std::ranges::count(*key.bytes, '>')));
   } else {
     reply.set_payload(name_ + call.payload());
   }

@@ -3,6 +3,7 @@
 #include <set>
 #include <utility>
 
+#include "messages/number_text.hpp"
 #include "messages/text.hpp"
 
 namespace troupe::chaos {
@@ -35,7 +36,9 @@ bool simulated_network::drops(std::size_t from, std::size_t to) {
 
 std::uint64_t simulated_network::connect(std::size_t host, const std::string& address) {
   const auto socket = last_socket_ += 2;
-  sockets_[socket] = {host, std::stoul(address.substr(host_prefix.size()))};
+  const auto name = address.substr(0, address.find(':'));
+  sockets_[socket] = {
+      host, parse_number<std::size_t>(name.substr(name.find('-') + 1)).value_or(SIZE_MAX)};
   events_.after(latency() * 3, [this, socket] { try_connect(socket); });
   return socket;
 }

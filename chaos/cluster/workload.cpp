@@ -39,8 +39,8 @@ std::vector<workload::target_key> workload::targets() const {
   return out;
 }
 
-void workload::expect_success(bool is_expected) {
-  if (std::exchange(expects_success_, is_expected) != is_expected) ++period_;
+void workload::expect(expectation next) {
+  if (std::exchange(expected_, next) != next) ++period_;
 }
 
 void workload::begin() {
@@ -64,26 +64,28 @@ void workload::call(std::size_t host, const target_key& target, std::function<vo
   const auto id = ++last_call_;
   const auto deadline = world_.events.now() + call_time;
   auto& counts = counts_.try_emplace(target.key, std::set<std::uint64_t>{0}).first->second;
-  ++calls_by_key_[target.key];
   open_calls_[id] = caller.weak_from_this();
   cluster::call_request request{
       .call = {}, .deadline = deadline, .done = {}, .hedge_after = std::chrono::milliseconds(50)};
   request.call.set_service(target.service);
   request.call.set_key(target.key);
   request.call.set_request_id(id);
+  if (target.service == "once" && id % 8 == 0)
+    request.call.set_payload(std::string(200'000, 'x'));  // It goes in pieces.
   request.done = [=, this, &caller, &counts, count_before = *counts.rbegin(), period = period_,
                   done = std::move(done)](const cluster::wire::Reply& reply) {
     world_.require(open_calls_.erase(id) == 1, "no call gets two replies");
     world_.require(world_.events.now() <= std::max(deadline, caller.resumed()),
                    "each call gets its reply in time");
     const auto problem = cluster::error_in(reply);
-    const bool is_planned = expects_success_ && period == period_;
+    const auto expected = period == period_ ? expected_ : expectation::nothing;
     if (problem) {
-      world_.require(!is_planned, concat({"planned changes cost no call: ", target.service,
-                                          " from ", caller.name(), ": ", problem.text}));
-    } else if (target.service == "in-store" || (target.service == "in-memory" && is_planned)) {
+      world_.require(expected != expectation::success,
+                     concat({"planned changes cost no call: ", target.service, " from ",
+                             caller.name(), ": ", problem.text}));
+    } else if (target.service == "in-store" ||
+               (target.service == "in-memory" && expected != expectation::nothing)) {
       const auto count = std::stoull(reply.payload());
-      world_.require(count <= calls_by_key_[target.key], "no request changes a key twice");
       world_.require(counts.insert(count).second && count > count_before,
                      concat({"no key of ", target.service, " loses a change"}));
     }

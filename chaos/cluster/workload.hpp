@@ -4,6 +4,13 @@
 
 namespace troupe::chaos {
 
+/// What must hold in a scenario, besides the rules that always do. Each includes those before it.
+enum class expectation : std::uint8_t {
+  nothing,
+  no_lost_change,  // of a key in memory
+  success          // of every call
+};
+
 /// Calls each kind of service from all members, and checks what must hold whatever the faults are:
 ///
 /// - Each call gets exactly one reply, by its deadline unless its caller was paused.
@@ -17,8 +24,7 @@ class workload {
   explicit workload(simulated_cluster& target);
 
   void begin();
-  /// From now on every call must succeed, or none has to.
-  void expect_success(bool is_expected);
+  void expect(expectation next);
   /// Calls each service and key from each of the hosts, again and again until that succeeds. The
   /// function that it returns says whether all have.
   [[nodiscard]] std::function<bool()> call_everything(const host_set& callers);
@@ -43,13 +49,12 @@ class workload {
   simulated_cluster& cluster_;
   cluster_world& world_;
   bool is_running_ = true;
-  bool expects_success_ = false;
+  expectation expected_ = expectation::nothing;
   int period_ = 0;  // Each change of the expectation begins a period with new keys in memory.
   std::uint64_t last_call_ = 0;
   std::uint64_t accepted_writes_ = 0;
   std::map<std::uint64_t, std::weak_ptr<simulated_member>> open_calls_;
   std::set<std::uint64_t> executed_;
-  std::map<std::string, std::uint64_t> calls_by_key_;
   std::map<std::string, std::set<std::uint64_t>> counts_;  // that callers have received, by key
 };
 

@@ -18,8 +18,9 @@ class prediction {
   /// `kept_for`: how long a node keeps an answer at least; 0 if it keeps none.
   explicit prediction(duration kept_for) : kept_for_(kept_for) {}
 
-  /// Takes the requests in the order in which they were sent. Returns how the answer differs from the
-  /// prediction, or an empty text.
+  /// Takes all requests before any is compared, because one that crosses a link may be overtaken.
+  void add(const request_record& request);
+  /// Returns how the answer differs from the prediction, or an empty text.
   [[nodiscard]] std::string compare(const request_record& request);
 
  private:

@@ -60,6 +60,19 @@ void check_request(const request_record& request, const run_measurements& measur
   }
 }
 
+// If a coordinator ends, its router gives the open requests to another, which makes their jobs anew.
+std::uint32_t max_plans_of(std::uint64_t number, const run_history& history) {
+  const auto request = std::ranges::find(history.requests, number, &request_record::number);
+  if (request == history.requests.end()) return 1;
+  return 1 + static_cast<std::uint32_t>(
+                 std::ranges::count_if(history.events, [&](const event_record& event) {
+                   return event.kind == event_record::event_kind::ended &&
+                          event.path.starts_with("gateway/coordinators/") &&
+                          event.node == request->served_by && event.time >= request->sent &&
+                          event.time <= request->answered;
+                 }));
+}
+
 // A request may have two jobs for one stage: the job of its mode and, if that one is poisonous, a
 // fallback in mode FAST or for this stage alone.
 void check_poison(const run_history& history, const run_measurements& measurements,
@@ -69,9 +82,12 @@ void check_poison(const run_history& history, const run_measurements& measuremen
   for (const auto& event : history.events) {
     if (event.kind != event_record::event_kind::ended || event.request == 0) continue;
     const auto stage = event.path.substr(0, event.path.rfind('/'));
-    const std::uint32_t jobs = stage.starts_with("compute/") ? 2 : 1;
-    if (++kills[{event.request, stage}] != jobs * measurements.settings.compute.kills_limit + 1)
-      continue;
+    const auto limit = measurements.settings.compute.kills_limit;
+    const auto count = ++kills[{event.request, stage}];
+    if (count <= limit) continue;
+    const std::uint32_t jobs =
+        stage.starts_with("compute/") ? 2 * max_plans_of(event.request, history) : 1;
+    if (count != jobs * limit + 1) continue;
     violations.add("poison_stops",
                    concat({"request ", std::to_string(event.request), " killed below ", stage,
                            " once more than makes its jobs poisonous"}),
@@ -85,6 +101,7 @@ void check_predictions(const run_history& history, const options& settings,
   const std::chrono::duration<double, std::nano> kept_for =
       cache.enabled ? cache.time_to_live * (1 - cache.jitter) : duration{0};
   prediction expected(std::chrono::duration_cast<duration>(kept_for));
+  for (const auto& request : history.requests) expected.add(request);
   for (const auto& request : history.requests) {
     const auto surprise = expected.compare(request);
     if (surprise.empty()) continue;

@@ -48,3 +48,17 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: The configuration was not reloaded. The next start may fail too.}
+      - alert: TroupePartitioned
+        expr: troupe_cluster_partitioned == 1
+        for: 1m
+        labels: {severity: page}
+        annotations: {summary: The node does not hear a majority of its cluster.}
+      - alert: TroupeStoreDown
+        expr: troupe_database_up == 0
+        for: 1m
+        labels: {severity: page}
+        annotations: {summary: The node cannot use its database.}
+      - alert: TroupeCertificateExpires
+        expr: troupe_cluster_certificate_expiry_seconds - time() < 7 * 86400
+        labels: {severity: ticket}
+        annotations: {summary: The certificate for the cluster ends within a week.}

@@ -3,7 +3,7 @@
 cmake_minimum_required(VERSION 3.22)
 project(troupe_examples LANGUAGES CXX)
 
-find_package(troupe REQUIRED COMPONENTS discovery simulation)
+find_package(troupe REQUIRED COMPONENTS cluster discovery simulation)
 find_package(GTest REQUIRED)
 
 foreach(example first_service nested_calls caf_actors)
@@ -17,3 +17,8 @@ target_link_libraries(pricing_test PRIVATE troupe::simulation GTest::gtest_main)
 add_executable(discovery discovery.cpp)
 target_link_libraries(discovery PRIVATE troupe::discovery)
 target_compile_definitions(discovery PRIVATE TROUPE_CONFIG_FOLDER="${troupe_CONFIG_FOLDER}")
+
+add_executable(cluster cluster.cpp shop.proto)
+protobuf_generate(TARGET cluster)
+target_include_directories(cluster PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+target_link_libraries(cluster PRIVATE troupe::cluster)

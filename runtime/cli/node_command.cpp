@@ -60,7 +60,8 @@ exit_code serve(const settings_request& request, console& io) {
       // The node logs what has changed, or why nothing has.
       static_cast<void>(detail::core_of(running).reload(load_node_settings(request, io)));
     }
-    if (!signal && !running.live()) return report_node_failure(view.self, io);
+    if (!signal && running.view().state != member_state::left)
+      return report_node_failure(view.self, io);
     if (!signal && !running.view().draining)
       throw std::runtime_error("an older node of the cluster is named " + view.self +
                                "; set node.name");

@@ -39,7 +39,7 @@ class cluster_driver final : private local_services, private lease_store {
                hub_->identity) {}
 
   ~cluster_driver() override {
-    for (const auto& [name, service] : orders_->services) service->set_lease(0, {});
+    for (const auto& [name, service] : desired_->services) service->set_lease(0, {});
     hub_->view->update(
         [](cluster_view& view) { view.problem = "the links of this node do not run"; });
   }
@@ -78,7 +78,7 @@ class cluster_driver final : private local_services, private lease_store {
   void run(const Action& action) try {
     const auto time = now();
     state_.run(time, [&] {
-      follow_orders();
+      apply_desired_state();
       action();
     });
     // Under load, the frames of several messages share one system call.
@@ -92,21 +92,22 @@ class cluster_driver final : private local_services, private lease_store {
     self_.quit(crash_error(std::current_exception(), {}, false));
   }
 
-  void follow_orders() {
-    const auto wanted = hub_->orders.get();
-    if (wanted == orders_) return;
-    for (const auto& [name, service] : orders_->services) {
+  void apply_desired_state() {
+    const auto wanted = hub_->desired.get();
+    if (wanted == desired_) return;
+    for (const auto& [name, service] : desired_->services) {
       if (wanted->find(name) != service.get()) state_.incoming().withdraw(name);
     }
-    orders_ = wanted;
-    for (const auto& [name, service] : orders_->services) {
+    desired_ = wanted;
+    for (const auto& [name, service] : desired_->services) {
       if (!service->offer.signature().empty())
         state_.incoming().offer(service->offer, service->limits);
     }
-    state_.links().schedule().set_seeds(orders_->seeds);
+    state_.links().schedule().set_seeds(desired_->seeds);
     state_.links().connect();
-    state_.set_draining(orders_->draining);
-    if (orders_->leave_deadline) state_.leave(*orders_->leave_deadline);
+    if (desired_->uses_store) state_.incoming().announce_store();
+    state_.set_draining(desired_->draining);
+    if (desired_->leave_deadline) state_.leave(*desired_->leave_deadline);
   }
 
   void publish(time_point time) {
@@ -130,17 +131,17 @@ class cluster_driver final : private local_services, private lease_store {
 
   void execute(wire::Call call, time_point deadline, key_state state,
                local_services::callback done) override {
-    const auto& service = *orders_->services.at(call.service());
+    const auto& service = *desired_->services.at(call.service());
     service.execute(std::move(call), deadline, std::move(state), on_actor(std::move(done)));
   }
 
   void set_lease(const std::string& name, std::uint64_t fencing, time_point valid_until) override {
-    if (const auto* service = orders_->find(name)) service->set_lease(fencing, valid_until);
+    if (const auto* service = desired_->find(name)) service->set_lease(fencing, valid_until);
   }
 
   [[nodiscard]] std::uint32_t load() const override {
     std::uint64_t open = 0;
-    for (const auto& [name, service] : orders_->services)
+    for (const auto& [name, service] : desired_->services)
       open += service->client ? service->client->open_requests() : 0;
     return static_cast<std::uint32_t>(open);
   }
@@ -149,26 +150,28 @@ class cluster_driver final : private local_services, private lease_store {
     using action = store_request::action;
     const auto shared = hub_->store.implementation();
     const auto lease_time = hub_->settings.lease_time;
-    const auto* released = request.kind == action::release ? orders_->find(request.lease) : nullptr;
-    const auto& threads = request.kind == action::renew || request.kind == action::acquire
-                              ? hub_->lease_threads
-                              : hub_->store_threads;
-    auto work = [shared, lease_time, owner = owner_, request = std::move(request),
-                 patience = now() + lease_time / 2,
-                 slot =
-                     released == nullptr ? nullptr : released->lease]() -> result<store_response> {
-      // The work of a singleton ends before its successor begins. If that takes long, the lease just expires.
-      if (slot && !slot->wait_until_unused(patience))
-        return error{errc::unavailable, "the lease is in use"};
-      return execute_in(shared->tables, request, owner, lease_time);
+    const auto* service = desired_->find(request.lease);
+    const auto slot = service == nullptr ? nullptr : service->lease;
+    const bool is_release = request.kind == action::release;
+    lease_store::callback respond = on_actor(std::move(done));
+    if (slot && !is_release && slot->has_failed_within(2 * lease_time)) {
+      return respond(error{errc::fenced, "its worker cannot be made on this node"});
+    }
+    const auto work = [shared, lease_time, owner = owner_, request = std::move(request)] {
+      return execute_in(shared->pool, request, owner, lease_time);
     };
-    threads.run<store_response>(2 * shared->settings.timeout, std::move(work),
-                                on_actor(std::move(done)));
+    const auto submit = [threads = slot ? hub_->lease_threads : hub_->store_threads, work, respond,
+                         max_time = 2 * shared->settings.timeout] {
+      threads.run<store_response>(max_time, work, respond);
+    };
+    // The work of a singleton ends before its successor begins, unless it outlasts the lease.
+    if (slot && is_release) return slot->when_returned(submit);
+    submit();
   }
 
   caf::io::broker& self_;
   const std::shared_ptr<cluster_hub> hub_;
-  published<cluster_orders>::version orders_ = std::make_shared<cluster_orders>();
+  published<desired_state>::version desired_ = std::make_shared<desired_state>();
   cluster_metrics metrics_;
   socket_network sockets_;
   cluster_state state_;

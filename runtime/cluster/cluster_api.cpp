@@ -35,7 +35,7 @@ cluster::local_service add_runners(group& root, const cluster::cluster_hub& hub,
   const auto name = definition.name;
   definition.work_id = [](const detail::any_value&) { return std::uint64_t{0}; };
   root.implementation()->add_service(std::move(definition));
-  auto added = *hub.orders.get()->services.at(name);
+  auto added = *hub.desired.get()->services.at(name);
   added.codecs = codecs;
   added.offer.set_kind(kind);
   added.offer.set_signature(codecs.signature());
@@ -62,8 +62,8 @@ std::shared_ptr<detail::service_client> cluster_node::make_client(const std::str
                                                                   detail::service_codecs codecs,
                                                                   const call_options& calls) const {
   const auto& hub = running_hub(module_);
-  const auto orders = hub->orders.get();
-  const auto* local = orders->find(name);
+  const auto desired = hub->desired.get();
+  const auto* local = desired->find(name);
   if (local == nullptr && !codecs.is_serializable()) {
     throw std::invalid_argument(
         concat({"the service '", name,
@@ -120,13 +120,16 @@ void cluster_node::every_in_cluster(duration period, const std::string& name,
   auto& hub = *running_hub(module_);
   const auto slot = std::make_shared<cluster::lease_slot>(name, hub.store);
   // Each run takes a second lease that lasts for the period, so the database decides when the next is due.
-  auto run_if_due = [period, slot, shared = hub.store, host = hub.host, task = std::move(task),
-                     due = time_point()]() mutable {
-    const auto held = host->now() < due ? nullptr : slot->use();
+  // An attempt whose response was lost is repeated under the same owner, which the database allows.
+  const auto period_lease =
+      concat({name, ":every-", std::to_string(period / std::chrono::milliseconds(1)), "ms"});
+  auto run_if_due = [period, period_lease, slot, shared = hub.store, host = hub.host,
+                     task = std::move(task), due = hub.host->now()]() mutable {
+    const auto held = host->now() < due ? nullptr : slot->borrow();
     if (!held) return;
-    const auto run_id = concat({std::to_string(held->fencing()), "-",
-                                std::to_string(host->now().time_since_epoch().count())});
-    if (!shared.acquire(concat({held->name(), ":period"}), run_id, period)) return;
+    const auto run_id = concat(
+        {std::to_string(held->fencing()), "-", std::to_string(due.time_since_epoch().count())});
+    if (!shared.acquire(period_lease, run_id, period)) return;
     due = host->now() + period;
     task(*held);
   };
@@ -147,14 +150,21 @@ bool cluster_node::wait_until(const std::function<bool(const cluster_view&)>& co
 }
 
 void cluster_node::drain() {
-  running_hub(module_)->order([](cluster::cluster_orders& orders) { orders.draining = true; });
+  running_hub(module_)->change_desired(
+      [](cluster::desired_state& desired) { desired.draining = true; });
 }
 
 void cluster_node::resume() {
-  running_hub(module_)->order(
-      [](cluster::cluster_orders& orders) { orders.draining = orders.leave_deadline.has_value(); });
+  running_hub(module_)->change_desired([](cluster::desired_state& desired) {
+    desired.draining = desired.leave_deadline.has_value();
+  });
 }
 
-durable_store cluster_node::store() const { return module_.hub()->store; }
+durable_store cluster_node::store() const {
+  auto& hub = *module_.hub();
+  if (!hub.desired.get()->uses_store)
+    hub.change_desired([](cluster::desired_state& desired) { desired.uses_store = true; });
+  return hub.store;
+}
 
 }  // namespace troupe

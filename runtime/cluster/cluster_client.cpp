@@ -55,8 +55,8 @@ error cluster_client::try_send(detail::outgoing_request& request, response_callb
   if (const auto permit = request.id ? host().enter_nested() : host().enter(); !permit)
     return permit.error();
   host().assign_ids(request.id, request.trace);
-  const auto orders = target_->hub->orders.get();
-  const auto* local = orders->find(target_->service);
+  const auto desired = target_->hub->desired.get();
+  const auto* local = desired->find(target_->service);
   const bool runs_locally = local != nullptr && local->offer.kind() == wire::Offer::STATELESS &&
                             have_same_types(local->codecs, target_->codecs);
   if (!target_->codecs.is_serializable()) {
@@ -65,7 +65,7 @@ error cluster_client::try_send(detail::outgoing_request& request, response_callb
     local->client->send(std::move(request), std::move(done));
     return {};
   }
-  const bool stays_local = runs_locally && key_.empty() && !orders->draining &&
+  const bool stays_local = runs_locally && key_.empty() && !desired->draining &&
                            local->client->open_requests() < local->concurrency;
   if (!stays_local || target_->calls.hedge_after > duration{0}) {
     send_to_cluster(target_, key_, request, std::move(done), stays_local);
@@ -83,8 +83,8 @@ error cluster_client::try_send(detail::outgoing_request& request, response_callb
 }
 
 void cluster_client::count_rejection() {
-  const auto orders = target_->hub->orders.get();
-  if (const auto* local = orders->find(target_->service); local != nullptr && local->client)
+  const auto desired = target_->hub->desired.get();
+  if (const auto* local = desired->find(target_->service); local != nullptr && local->client)
     local->client->count_rejection();
 }
 

@@ -50,14 +50,14 @@ bool cluster_hub::post(cluster_task task) const {
   return static_cast<bool>(receiver);
 }
 
-void cluster_hub::order(const std::function<void(cluster_orders&)>& change) {
-  orders.update(change);
+void cluster_hub::change_desired(const std::function<void(desired_state&)>& change) {
+  desired.update(change);
   post({[](cluster_state&) {}});
 }
 
 void cluster_hub::offer(local_service service) {
   const auto added = std::make_shared<const local_service>(std::move(service));
-  order([&](cluster_orders& next) { next.services[added->offer.service()] = added; });
+  change_desired([&](desired_state& next) { next.services[added->offer.service()] = added; });
 }
 
 void cluster_hub::call(call_request request) const {

@@ -5,6 +5,7 @@
 #include "runtime/cluster/blocking_pool.hpp"
 #include "runtime/cluster/local_service.hpp"
 #include "runtime/cluster/node_addresses.hpp"
+#include "runtime/cluster/published.hpp"
 #include "runtime/cluster/tls.hpp"
 
 namespace troupe::cluster {
@@ -15,10 +16,11 @@ struct cluster_task {
 };
 
 /// What the node wants of the cluster's actor. An actor that is restarted finds it all again.
-struct cluster_orders {
+struct desired_state {
   std::map<std::string, std::shared_ptr<const local_service>> services;
   std::vector<std::string> seeds;
   tls_credentials credentials;
+  bool uses_store = false;  // The program does, besides its services.
   bool draining = false;
   std::optional<time_point> leave_deadline;
 
@@ -36,9 +38,9 @@ struct cluster_hub {
 
   /// Returns false if the actor does not run. The task is destroyed without a call if the actor ends first.
   bool post(cluster_task task) const;
-  /// Changes the orders, and wakes the actor up.
-  void order(const std::function<void(cluster_orders&)>& change);
-  /// Adds a service to the orders, or replaces the one with its name.
+  /// Changes the desired state, and wakes the actor up.
+  void change_desired(const std::function<void(desired_state&)>& change);
+  /// Adds a service to the desired state, or replaces the one with its name.
   void offer(local_service service);
   /// Calls `request.done` exactly once: on the actor, or at once with a rejection.
   void call(call_request request) const;
@@ -54,7 +56,7 @@ struct cluster_hub {
   blocking_pool store_threads;
   blocking_pool dns_threads;
   detail::actor_slot actor;
-  published<cluster_orders> orders;
+  published<desired_state> desired;
   const std::shared_ptr<published<cluster_view>> view = std::make_shared<published<cluster_view>>();
   const std::shared_ptr<detail::open_request_count> open_calls =
       std::make_shared<detail::open_request_count>();

@@ -18,8 +18,8 @@ constexpr duration goodbye_time = 500ms;  // for the members to confirm that thi
 error read_certificate(cluster_hub& hub, telemetry::metrics& metrics) {
   const auto loaded = load_credentials(hub.settings, hub.identity.name);
   if (!loaded) return loaded.error();
-  if (loaded->hash == hub.orders.get()->credentials.hash) return {};
-  hub.orders.update([&](cluster_orders& orders) { orders.credentials = *loaded; });
+  if (loaded->hash == hub.desired.get()->credentials.hash) return {};
+  hub.desired.update([&](desired_state& desired) { desired.credentials = *loaded; });
   certificate_expiry(metrics).Set(static_cast<double>(loaded->expiry_seconds));
   hub.log.info("certificate_loaded", {{"file", hub.settings.certificate_file}});
   return {};
@@ -47,10 +47,10 @@ void add_service(const std::shared_ptr<cluster_hub>& hub, const std::string& pat
   hub->offer(std::move(added));
 }
 
-void remove_member(const std::shared_ptr<cluster_hub>& hub, const std::string& path) {
+void withdraw_services(const std::shared_ptr<cluster_hub>& hub, const std::string& path) {
   const auto prefix = concat({service_name_of(path), "/"});
-  hub->order([&](cluster_orders& orders) {
-    std::erase_if(orders.services, [&](const auto& named) {
+  hub->change_desired([&](desired_state& desired) {
+    std::erase_if(desired.services, [&](const auto& named) {
       return concat({named.first, "/"}).starts_with(prefix);
     });
   });
@@ -89,10 +89,10 @@ void cluster_module::start(group& root) {
   const auto metrics = parts_.node_metrics;
   define_store_metrics(*metrics, hub->store);
   auto own = root.add_group("cluster");
-  hub->lease_threads = blocking_pool(own, "leases", 1);
+  hub->lease_threads = blocking_pool(own, "cluster-leases", 1);
   hub->store_threads =
-      blocking_pool(own, "store", std::max(2U, parts_.settings.store.connections) - 1);
-  if (socket_) hub->dns_threads = blocking_pool(own, "dns", 2);
+      blocking_pool(own, "cluster-store", std::max(2U, parts_.settings.store.connections) - 1);
+  if (socket_) hub->dns_threads = blocking_pool(own, "cluster-dns", 2);
 
   auto links = detail::leaf_child(
       parts_, "links", [hub, metrics, socket = socket_](supervision::spawn_context& context) {
@@ -106,21 +106,24 @@ void cluster_module::start(group& root) {
 
   // The store logs and counts its failures itself.
   own.every(1s, "outbox", [hub] { static_cast<void>(hub->store.recover()); });
-  if (hub->orders.get()->credentials.context)
+  if (hub->desired.get()->credentials.context)
     own.every(10s, "certificate", [hub, metrics] { throw_if(read_certificate(*hub, *metrics)); });
   if (!hub->addresses.seeds.empty()) {
     const auto look_up = [hub] {
-      hub->order([seeds = resolve_seeds(hub->addresses)](cluster_orders& orders) {
-        orders.seeds = seeds;
+      hub->change_desired([seeds = resolve_seeds(hub->addresses)](desired_state& desired) {
+        desired.seeds = seeds;
       });
     };
     own.every(2s, "seeds", look_up, {.first_after = 1ms});
   }
   *root.implementation()->environment().observer = {std::bind_front(add_service, hub),
-                                                    std::bind_front(remove_member, hub)};
+                                                    std::bind_front(withdraw_services, hub)};
   if (socket_)
     hub->log.info("cluster_listening",
-                  {{"name", hub->identity.name}, {"address", hub->identity.address}});
+                  {{"name", hub->identity.name},
+                   {"address", hub->identity.address},
+                   {"open_to", hub->settings.ca_file.empty() ? "every local process"
+                                                             : "certificates of its CA"}});
 }
 
 std::vector<http_route> cluster_module::routes() { return cluster_routes(hub_); }
@@ -132,7 +135,7 @@ void cluster_module::reload(const options&) {
 }
 
 error cluster_module::check_readiness() const {
-  return hub_->orders.get()->draining ? error{errc::stopping, "the node drains"} : error{};
+  return hub_->desired.get()->draining ? error{errc::stopping, "the node drains"} : error{};
 }
 
 std::vector<component_health> cluster_module::health_report() const {
@@ -151,7 +154,7 @@ std::vector<component_health> cluster_module::health_report() const {
 
 void cluster_module::prepare_stop(time_point until) {
   if (!has_started_) return;
-  hub_->order([](cluster_orders& orders) { orders.draining = true; });
+  hub_->change_desired([](desired_state& desired) { desired.draining = true; });
   // The node accepts requests meanwhile, and those need the other half of the time.
   const auto now = hub_->host->now();
   hub_->view->wait_until(now + (until - now) / 2,
@@ -161,7 +164,7 @@ void cluster_module::prepare_stop(time_point until) {
 void cluster_module::close(time_point until) {
   if (!has_started_) return;
   hub_->open_calls->wait_for_none(until);
-  hub_->order([&](cluster_orders& orders) { orders.leave_deadline = until; });
+  hub_->change_desired([&](desired_state& desired) { desired.leave_deadline = until; });
   const auto has_left = [](const cluster_view& view) { return view.state == member_state::left; };
   hub_->view->wait_until(until, has_left);
   hub_->view->wait_until(hub_->host->now() + goodbye_time, [&](const cluster_view& view) {

@@ -67,10 +67,10 @@ class order_handler {
                                     removed.empty() ? hub_->identity.name : removed})) {
       return respond(error_response(problem));
     }
-    hub_->order([&](cluster_orders& orders) {
-      if (order == "leave" && !orders.leave_deadline)
-        orders.leave_deadline = request.received + max_leave_time;
-      if (order != "remove") orders.draining = order == "drain" || orders.leave_deadline;
+    hub_->change_desired([&](desired_state& desired) {
+      if (order == "leave" && !desired.leave_deadline)
+        desired.leave_deadline = request.received + max_leave_time;
+      if (order != "remove") desired.draining = order == "drain" || desired.leave_deadline;
     });
     const bool is_posted = hub_->post({[order, removed, respond](cluster_state& state) {
       const auto problem = order == "remove" ? state.members().remove(removed) : error{};

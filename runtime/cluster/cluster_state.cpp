@@ -50,7 +50,7 @@ cluster_state::cluster_state(cluster_context context, const node_identity& ident
       incoming_(
           {.context = context_, .members = members_, .directory = directory_, .calls = outgoing_}),
       next_tick_(context_.now) {
-  if (context_.settings.join.empty()) members_.found_cluster();
+  if (context_.settings.join.empty()) members_.form_new_cluster();
 }
 
 void cluster_state::link_up(const wire::Member& peer) {
@@ -70,7 +70,7 @@ error cluster_state::send(const std::string& name, const wire::Frame& frame) {
 }
 
 void cluster_state::receive(const std::string& name, wire::Frame frame) {
-  follow_records();
+  apply_records();
   switch (frame.content_case()) {
     case wire::Frame::kHeartbeat:
       return members_.receive(name, std::move(*frame.mutable_heartbeat()));
@@ -92,8 +92,11 @@ void cluster_state::serve(const std::string& caller, wire::Call call) {
   const auto respond = [this, caller, id = call.id()](wire::Reply reply) {
     wire::Frame frame;
     (*frame.mutable_reply() = std::move(reply)).set_id(id);
-    const auto problem = send(caller, frame);
+    auto problem = send(caller, frame);
     if (!problem) return;
+    if (problem.code == errc::overloaded)
+      problem.code = errc::unavailable;  // The former means that nothing was done.
+    problem.text.insert(0, "the request was executed, but ");
     // If this fails as well, there is no link, and the caller knows that.
     (*frame.mutable_reply() = failure(problem)).set_id(id);
     send(caller, frame);
@@ -101,19 +104,19 @@ void cluster_state::serve(const std::string& caller, wire::Call call) {
   incoming_.serve(std::move(call), respond);
 }
 
-void cluster_state::follow_records() {
+void cluster_state::apply_records() {
   const auto version = members_.table().version();
-  if (std::exchange(followed_version_, version) != version) incoming_.follow_placement();
+  if (std::exchange(applied_version_, version) != version) incoming_.apply_placement();
 }
 
 void cluster_state::finish_run() {
   if (context_.now >= next_tick_) tick();
-  if (context_.leave_deadline &&
-      ((is_drained() && outgoing_.size() == 0) || context_.now >= *context_.leave_deadline) &&
-      !members_.self().has_left()) {
+  apply_records();
+  const auto& self = members_.self();
+  if (self.record.leaving() && !self.has_left() &&
+      ((is_drained() && outgoing_.size() == 0) || context_.now >= leave_deadline_)) {
     members_.update_self([](wire::Member& record) { record.set_state(wire::Member::LEFT); });
   }
-  follow_records();
   outgoing_.wake();
   for (; !own_frames_.empty(); own_frames_.pop_front()) {
     receive(std::string(members_.self().name()), std::move(own_frames_.front()));
@@ -127,7 +130,12 @@ void cluster_state::tick() {
     context_.count(event::stalled);
     context_.log.warn("node_stalled", {{"milliseconds", fixed_number(in_milliseconds(stall), 0)}});
   }
-  if (links_.schedule().is_own_only_seed()) members_.found_cluster();
+  // Nodes that start together first give the seeds of an existing cluster time to respond.
+  const bool has_waited =
+      context_.now - members_.self().since > membership::intervals_to_connect * context_.interval;
+  const auto& seeds = links_.schedule();
+  if (seeds.is_own_only_seed() || (has_waited && seeds.reaches_most_seeds()))
+    members_.form_new_cluster();
   members_.tick(stall);
   incoming_.tick();
   links_.tick(stall);
@@ -137,16 +145,23 @@ void cluster_state::tick() {
 }
 
 void cluster_state::set_draining(bool is_draining) {
-  if (members_.self().record.draining() == is_draining || context_.leave_deadline) return;
-  last_drain_notice_ = context_.now;
-  members_.update_self([&](wire::Member& record) { record.set_draining(is_draining); });
-  context_.log.info(is_draining ? "draining" : "resumed");
-  incoming_.tick();
+  const auto& record = members_.self().record;
+  if (record.draining() != is_draining && !record.leaving()) announce_drain(is_draining, false);
 }
 
 void cluster_state::leave(time_point deadline) {
-  set_draining(true);
-  context_.leave_deadline = std::min(deadline, context_.leave_deadline.value_or(deadline));
+  leave_deadline_ = std::min(deadline, leave_deadline_);
+  if (!members_.self().record.leaving()) announce_drain(true, true);
+}
+
+void cluster_state::announce_drain(bool is_draining, bool is_leaving) {
+  last_drain_notice_ = context_.now;
+  members_.update_self([&](wire::Member& record) {
+    record.set_draining(is_draining);
+    record.set_leaving(is_leaving);
+    record.set_drain_changes(record.drain_changes() + 1);
+  });
+  context_.log.info(is_leaving ? "leaving" : is_draining ? "draining" : "resumed");
   incoming_.tick();
 }
 
@@ -154,7 +169,7 @@ bool cluster_state::is_drained() const {
   // Calls may be on their way from members that have not heard of the drain yet.
   const bool others_know =
       links_.connections() == 0 || context_.now - last_drain_notice_ >= context_.interval / 2;
-  return members_.self().record.draining() && others_know && !links_.awaits_welcome() &&
+  return members_.self().record.draining() && others_know && links_.is_quiet() &&
          incoming_.size() == 0 && incoming_.has_handed_over();
 }
 

@@ -59,7 +59,8 @@ class cluster_state final : private link_listener {
 
   void serve(const std::string& caller, wire::Call call);
   error send(const std::string& name, const wire::Frame& frame);
-  void follow_records();
+  void apply_records();
+  void announce_drain(bool is_draining, bool is_leaving);
   void finish_run();
   void tick();
 
@@ -70,9 +71,10 @@ class cluster_state final : private link_listener {
   outgoing_calls outgoing_;
   incoming_calls incoming_;
   std::deque<wire::Frame> own_frames_;  // calls of this node to itself, and their replies
-  std::uint64_t followed_version_ = 0;
+  std::uint64_t applied_version_ = 0;
   time_point next_tick_;
-  time_point last_drain_notice_;
+  time_point last_drain_notice_;  // when a member has last learned of the drain, also by a new link
+  time_point leave_deadline_ = time_point::max();
 };
 
 }  // namespace troupe::cluster

@@ -50,22 +50,29 @@ class singleton_runner final : public detail::any_worker {
  public:
   singleton_runner(detail::singleton_factory make, std::shared_ptr<lease_slot> slot)
       : make_(std::move(make)), slot_(std::move(slot)) {
-    follow_lease();
+    apply_lease();
   }
 
   [[nodiscard]] std::optional<any_result> handle(const any_value& request, call_context& context,
                                                  const make_late_response& later) override {
-    follow_lease();
+    apply_lease();
     if (!request || !worker_) return any_value();
     return worker_->handle(request, context, later);
   }
 
  private:
-  void follow_lease() {
+  void apply_lease() {
     if (lease_ && !lease_->has_ended()) return;
     worker_.reset();
-    lease_ = slot_->use();
-    if (lease_) worker_ = make_(*lease_);
+    lease_ = slot_->borrow();
+    if (!lease_) return;
+    try {
+      worker_ = make_(*lease_);
+    } catch (...) {
+      slot_->report_start(false);
+      throw;
+    }
+    slot_->report_start(true);
   }
 
   detail::singleton_factory make_;
@@ -75,29 +82,6 @@ class singleton_runner final : public detail::any_worker {
 };
 
 }  // namespace
-
-bool lease_slot::set(std::uint64_t fencing, time_point valid_until) {
-  const bool is_new = term_.get()->fencing != fencing;
-  term_.set({fencing, valid_until});
-  return is_new;
-}
-
-std::uint64_t lease_slot::valid_fencing() const {
-  const auto current = term_.get();
-  return std::chrono::steady_clock::now() < current->valid_until ? current->fencing : 0;
-}
-
-std::shared_ptr<const lease> lease_slot::use() {
-  // It counts the user first, so that whoever ends the lease and then waits cannot miss one.
-  users_.add();
-  const auto self = shared_from_this();
-  const auto fencing = valid_fencing();
-  auto held = std::make_shared<lease>(store_.implementation(), name_, fencing,
-                                      [self, fencing] { return self->valid_fencing() == fencing; });
-  std::shared_ptr<const lease> counted(held.get(),
-                                       [self, held](const lease*) { self->users_.remove(); });
-  return fencing == 0 ? nullptr : counted;
-}
 
 result<std::string> encode(const detail::codec& type, const any_value& value) try {
   return type.encode(value);
@@ -146,8 +130,10 @@ void local_service::execute(wire::Call call, time_point deadline, key_state stat
 void local_service::set_lease(std::uint64_t fencing, time_point valid_until) const {
   if (!lease || !lease->set(fencing, valid_until) || !client) return;
   // If this request fails, the next one or the restart of the worker has the same effect.
-  client->send({.content = {}, .deadline = client->now() + std::chrono::hours(1)},
-               [](const any_result&) {});
+  detail::outgoing_request notice{.content = {}, .deadline = client->now() + std::chrono::hours(1)};
+  client->host().assign_ids(notice.id,
+                            notice.trace);  // With them it is accepted while the node stops.
+  client->send(std::move(notice), [](const any_result&) {});
 }
 
 std::unique_ptr<detail::any_worker> make_key_runner(detail::keyed_factory make) {

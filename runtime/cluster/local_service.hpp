@@ -3,37 +3,10 @@
 #include <troupe/cluster.hpp>
 
 #include "actors/cluster/key_table.hpp"
-#include "runtime/cluster/published.hpp"
+#include "runtime/cluster/lease_slot.hpp"
 #include "runtime/service/service_client.hpp"
 
 namespace troupe::cluster {
-
-/// Passes the lease of a singleton from the cluster's actor to the thread that uses it. Thread-safe.
-class lease_slot : public std::enable_shared_from_this<lease_slot> {
- public:
-  lease_slot(std::string name, durable_store store)
-      : name_(std::move(name)), store_(std::move(store)) {}
-
-  /// Returns whether the fencing number has changed.
-  bool set(std::uint64_t fencing, time_point valid_until);
-  /// Returns null unless the node has the lease. It counts as used for as long as the result exists.
-  [[nodiscard]] std::shared_ptr<const lease> use();
-  /// Returns false if it is still used at the deadline.
-  bool wait_until_unused(time_point deadline) { return users_.wait_for_none(deadline); }
-
- private:
-  struct term {
-    std::uint64_t fencing = 0;
-    time_point valid_until = {};
-  };
-
-  [[nodiscard]] std::uint64_t valid_fencing() const;
-
-  const std::string name_;
-  const durable_store store_;
-  published<term> term_;
-  detail::open_request_count users_;
-};
 
 /// A service of this node, as the cluster knows it.
 struct local_service {

@@ -39,6 +39,7 @@ class published {
   template <class Condition>
   bool wait_until(time_point deadline, const Condition& condition) const {
     for (auto seen = get(); !condition(*seen); seen = get()) {
+      if (std::chrono::steady_clock::now() >= deadline) return false;
       std::unique_lock hold(lock_);
       if (!changed_.wait_until(hold, deadline, [&] { return current_ != seen; })) return false;
     }

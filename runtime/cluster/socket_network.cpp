@@ -31,8 +31,8 @@ void socket_network::attach(connection_id id, caf::io::connection_handle handle,
   ids_[handle] = id;
   self_.ack_writes(handle, true);
   self_.configure_read(handle, caf::io::receive_policy::at_most(read_bytes));
-  if (const auto orders = hub_.orders.get(); orders->credentials.context)
-    added.tls.emplace(orders->credentials, is_client);
+  if (const auto desired = hub_.desired.get(); desired->credentials.context)
+    added.tls.emplace(desired->credentials, is_client);
   send(id, {});
 }
 
@@ -70,7 +70,7 @@ connection_id socket_network::connect(const std::string& address) {
 }
 
 error socket_network::connect_to(connection_id id, const endpoint& target) {
-  if (!hub_.orders.get()->credentials.context && !http::is_loopback_host(target.host)) {
+  if (!hub_.desired.get()->credentials.context && !http::is_loopback_host(target.host)) {
     return {errc::bad_config,
             "it is beyond loopback, and this node has no cluster.certificate_file"};
   }

@@ -5,11 +5,11 @@
 
 namespace troupe::cluster {
 
-result<store_response> execute_in(store::database& tables, const store_request& request,
+result<store_response> execute_in(store::database& pool, const store_request& request,
                                   const std::string& owner, duration lease_time) {
   using action = store_request::action;
   const store::lease_term term{request.lease, request.fencing};
-  return tables.query([&](store::sql_connection& connection) {
+  return pool.query([&](store::sql_connection& connection) {
     store_response response{.fencing = request.fencing};
     switch (request.kind) {
       case action::identify: response.value = store::store_id(connection); break;

@@ -23,8 +23,8 @@ std::string openssl_reason() {
 
 bool is_issued_for(X509* certificate, const std::string& name) {
   const auto matches = [&](const std::string& host) {
-    return X509_check_host(certificate, host.data(), host.size(),
-                           X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, nullptr) == 1 ||
+    return X509_check_host(certificate, host.data(), host.size(), X509_CHECK_FLAG_NO_WILDCARDS,
+                           nullptr) == 1 ||
            X509_check_ip_asc(certificate, host.c_str(), 0) == 1;
   };
   const auto colon = name.rfind(':');

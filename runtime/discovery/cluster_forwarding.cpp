@@ -122,7 +122,7 @@ void forward_discovery(const hub_ptr& hub, const http_request& request,
              .done = [done = std::move(done)](
                          const cluster::wire::Reply& reply) { done(response_in(reply)); },
              .hedge_after = (deadline - request.received) / 2,
-             .only_elsewhere = true});
+             .cancels_if_local = true});
 }
 
 // `done` gets an error that names the members which have not confirmed it.

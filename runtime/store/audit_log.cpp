@@ -85,7 +85,8 @@ result<audit_verdict> verify_audit(database& source, const std::string& known_ha
   // One statement sees one moment, also while others append.
   const auto heads = source.query([](sql_connection& connection) {
     return connection.execute(
-        "SELECT 1 FROM troupe_audit_head WHERE sequence = (SELECT count(*) FROM troupe_audit) AND "
+        "SELECT 1 FROM troupe_audit_head WHERE sequence = (SELECT coalesce(max(sequence), 0) FROM "
+        "troupe_audit) AND "
         "hash = "
         "coalesce((SELECT hash FROM troupe_audit ORDER BY sequence DESC LIMIT 1), '')");
   });

@@ -7,8 +7,13 @@ namespace troupe::store {
 error database::run(const std::function<void(sql_connection&)>& work) {
   const auto deadline = std::chrono::steady_clock::now() + settings_.timeout;
   std::unique_lock hold(lock_);
-  if (!has_room_.wait_until(hold, deadline,
-                            [this] { return in_use_ < settings_.max_connections; })) {
+  const auto turn = waiters_.emplace(waiters_.end());
+  const bool has_room = turn->wait_until(hold, deadline, [&] {
+    return turn == waiters_.begin() && in_use_ < settings_.max_connections;
+  });
+  waiters_.erase(turn);
+  if (!waiters_.empty()) waiters_.front().notify_one();
+  if (!has_room) {
     ++status_.failures;
     return {errc::unavailable, "no connection to the database was free within store.timeout"};
   }
@@ -22,7 +27,7 @@ error database::run(const std::function<void(sql_connection&)>& work) {
 
   error outcome;
   try {
-    if (!connection || !connection->prepare(deadline)) connection = settings_.connect();
+    if (!connection || !connection->begin_use(deadline)) connection = settings_.connect();
     work(*connection);
   } catch (const sql_error& failure) {
     outcome = {failure.code, failure.what()};
@@ -36,7 +41,9 @@ error database::run(const std::function<void(sql_connection&)>& work) {
   --in_use_;
   if (connection) idle_.push_back(std::move(connection));
   record(outcome);
-  has_room_.notify_one();
+  if (outcome.code == errc::unavailable)
+    idle_.clear();  // Each of them might take another timeout to fail.
+  if (!waiters_.empty()) waiters_.front().notify_one();
   return outcome;
 }
 

@@ -4,6 +4,7 @@
 #include <troupe/store.hpp>
 
 #include <condition_variable>
+#include <list>
 #include <mutex>
 #include <type_traits>
 
@@ -43,9 +44,9 @@ class database {
 
   const options settings_;
   mutable std::mutex lock_;
-  std::condition_variable has_room_;
   std::vector<std::unique_ptr<sql_connection>> idle_;
   std::uint32_t in_use_ = 0;
+  std::list<std::condition_variable> waiters_;  // They are served in order, so that none starves.
   store_status status_;
 };
 

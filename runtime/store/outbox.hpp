@@ -13,8 +13,10 @@ namespace troupe::store {
 class outbox {
  public:
   static constexpr std::int64_t max_writes = 10'000;
+  static constexpr std::size_t max_value_bytes = 64U << 10U;
 
-  /// `target` names the database, so that no write reaches another one.
+  /// Only writes with the same `target` are applied, so that programs with different databases can share
+  /// the default file.
   outbox(std::string file, std::string target, duration timeout);
 
   [[nodiscard]] error add(const audited_write& write);

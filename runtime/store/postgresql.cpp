@@ -59,7 +59,7 @@ class postgresql_connection final : public sql_connection {
   [[nodiscard]] dialect language() const noexcept override { return dialect::postgresql; }
 
   // A server sends nothing to an idle client unless it ends the connection.
-  [[nodiscard]] bool prepare(time_point deadline) override {
+  [[nodiscard]] bool begin_use(time_point deadline) override {
     deadline_ = deadline;
     pollfd watched{PQsocket(handle_.get()), POLLIN, 0};
     return ::poll(&watched, 1, 0) == 0;

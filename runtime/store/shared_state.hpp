@@ -10,7 +10,7 @@ struct shared_state {
   shared_state(const store_section& configured, logger log);
 
   const store_section settings;  // with the names of both files
-  database tables;
+  database pool;
   outbox queued;
   snapshot last_seen;
   std::atomic<std::uint64_t> stale_reads = 0;

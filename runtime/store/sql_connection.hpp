@@ -41,7 +41,7 @@ class sql_connection : public interface {
  public:
   [[nodiscard]] virtual dialect language() const noexcept = 0;
   /// Begins a use that must end by the deadline. Returns false if the connection has broken.
-  [[nodiscard]] virtual bool prepare(time_point deadline) = 0;
+  [[nodiscard]] virtual bool begin_use(time_point deadline) = 0;
   virtual sql_rows execute(const std::string& statement,
                            std::initializer_list<sql_value> values = {}) = 0;
   /// Executes several statements without parameters.

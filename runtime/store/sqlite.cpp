@@ -45,7 +45,7 @@ class sqlite_connection final : public sql_connection {
 
   [[nodiscard]] dialect language() const noexcept override { return dialect::sqlite; }
 
-  [[nodiscard]] bool prepare(time_point deadline) override {
+  [[nodiscard]] bool begin_use(time_point deadline) override {
     database_.setBusyTimeout(whole_milliseconds(deadline - std::chrono::steady_clock::now()));
     return true;
   }

@@ -57,8 +57,8 @@ error check_texts(std::initializer_list<std::string_view> texts) {
 }
 
 error write_to(store::shared_state& state, const std::function<void(sql_connection&)>& work) {
-  auto obstacle = state.check_writing();
-  return obstacle ? obstacle : state.tables.run(work);
+  auto problem = state.check_writing();
+  return problem ? problem : state.pool.run(work);
 }
 
 error apply_to(store::shared_state& state, const store::audited_write& write) {
@@ -76,6 +76,9 @@ error flush_queued(store::shared_state& state) {
 error write_audited(store::shared_state& state, audit_entry entry, std::optional<std::string> value,
                     when_down policy) {
   if (auto problem = check_texts({entry.user, entry.action, entry.detail})) return problem;
+  if (policy == when_down::queue && value && value->size() > store::outbox::max_value_bytes) {
+    return {errc::too_large, "a value that may be queued has at most 64 KiB"};
+  }
   std::random_device random;
   const store::audited_write write{.id = join(std::array{random(), random(), random(), random()},
                                               "", [](auto part) { return hex_number(part, 8); }),
@@ -90,7 +93,7 @@ error write_audited(store::shared_state& state, audit_entry entry, std::optional
 result<std::optional<std::string>> read_fresh(store::shared_state& state,
                                               const store::snapshot::key& key) {
   if (auto problem = check_texts({key.first.value_or(""), key.second})) return problem;
-  auto value = state.tables.query([&](sql_connection& connection) {
+  auto value = state.pool.query([&](sql_connection& connection) {
     return key.first ? store::read_value(connection, *key.first, key.second)
                      : store::read_setting(connection, key.second);
   });
@@ -111,12 +114,12 @@ result<stored_value> read_or_recall(store::shared_state& state, const store::sna
 
 store::shared_state::shared_state(const store_section& configured, logger log)
     : settings(resolve_files(configured)),
-      tables({.connect = std::bind_front(open_upgraded, settings),
-              .max_connections = settings.postgresql.empty() ? 1 : settings.connections,
-              .timeout = settings.timeout,
-              .log = std::move(log)}),
-      queued(settings.outbox_file,
-             settings.postgresql.empty() ? settings.file : settings.postgresql, settings.timeout),
+      pool({.connect = std::bind_front(open_upgraded, settings),
+            .max_connections = settings.postgresql.empty() ? 1 : settings.connections,
+            .timeout = settings.timeout,
+            .log = std::move(log)}),
+      queued(settings.outbox_file, configured.outbox_file.empty() ? settings.postgresql : "",
+             settings.timeout),
       last_seen(settings.snapshot_bytes) {}
 
 lease::lease(std::shared_ptr<store::shared_state> state, std::string name, std::uint64_t fencing,
@@ -187,13 +190,13 @@ error durable_store::audit(audit_entry entry, when_down policy) const {
 }
 
 result<std::vector<audit_record>> durable_store::audit_records(std::uint64_t after) const {
-  return state_->tables.query([&](sql_connection& connection) {
+  return state_->pool.query([&](sql_connection& connection) {
     return store::read_audit(connection, static_cast<std::int64_t>(after));
   });
 }
 
 result<audit_verdict> durable_store::verify_audit(const std::string& known_hash) const {
-  return store::verify_audit(state_->tables, known_hash);
+  return store::verify_audit(state_->pool, known_hash);
 }
 
 error durable_store::recover() const {
@@ -208,10 +211,10 @@ error durable_store::recover() const {
 }
 
 result<std::uint32_t> durable_store::migrate(std::optional<std::uint32_t> version) const {
-  store::database unchanged({.connect = std::bind_front(open_engine, state_->settings)});
+  store::database without_upgrade({.connect = std::bind_front(open_engine, state_->settings)});
   const auto target = version.value_or(store::latest_schema);
-  if (auto problem =
-          unchanged.run([&](sql_connection& connection) { store::migrate(connection, target); }))
+  if (auto problem = without_upgrade.run(
+          [&](sql_connection& connection) { store::migrate(connection, target); }))
     return problem;
   return target;
 }
@@ -228,7 +231,7 @@ result<std::uint32_t> durable_store::schema_version() const {
 }
 
 store_status durable_store::status() const {
-  auto out = state_->tables.status();
+  auto out = state_->pool.status();
   out.stale_reads = state_->stale_reads;
   out.queued_writes = state_->queued.size();
   return out;

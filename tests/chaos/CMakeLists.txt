@@ -17,3 +17,15 @@ troupe_test(live_integration_test
 troupe_test(simulation_kit_test
   SOURCES simulation_kit_test.cpp
   LIBRARIES troupe_simulation LABELS chaos)
+
+troupe_test(cluster_rounds_test SOURCES cluster_rounds_test.cpp LIBRARIES troupe_cluster_simulation LABELS unit)
+add_test(NAME chaos.a_hundred_simulated_clusters_keep_all_rules COMMAND troupe-chaos cluster)
+add_test(NAME chaos.a_simulated_cluster_of_a_hundred_nodes_agrees COMMAND troupe-chaos cluster --scale 100)
+set_tests_properties(chaos.a_hundred_simulated_clusters_keep_all_rules chaos.a_simulated_cluster_of_a_hundred_nodes_agrees
+  PROPERTIES LABELS chaos)
+
+# In the first, a request is planned again after its coordinator has ended. In the second, one overtakes another on a link.
+foreach(seed 302357 307826)
+  add_test(NAME chaos.the_seed_${seed}_raises_no_false_alarm COMMAND troupe-chaos swarm --seeds 1 --first ${seed})
+  set_tests_properties(chaos.the_seed_${seed}_raises_no_false_alarm PROPERTIES LABELS chaos)
+endforeach()

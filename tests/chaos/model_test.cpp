@@ -118,11 +118,15 @@ request_record good_request(duration sent, duration latency) {
 
 TEST(a_prediction, says_when_an_answer_is_cached) {
   prediction expected(10s);
+  expected.add(good_request(1s, 5ms));
   auto cached = good_request(0s, 1ms);
   cached.cached = true;
   EXPECT_NE(expected.compare(cached), "") << "nobody has computed it";
   EXPECT_EQ(expected.compare(good_request(1s, 5ms)), "");
   EXPECT_EQ(expected.compare(good_request(1s + 4ms, 5ms)), "") << "the first one was not ready";
+  cached = good_request(1s - 1ms, 7ms);
+  cached.cached = true;
+  EXPECT_EQ(expected.compare(cached), "") << "it was overtaken on its way";
   cached = good_request(2s, 1ms);
   cached.cached = true;
   EXPECT_EQ(expected.compare(cached), "");

@@ -42,3 +42,4 @@ troupe_fuzzer(fuzz_grammar_model SOURCES fuzz_grammar_model.cpp LIBRARIES troupe
 troupe_fuzzer(fuzz_traffic_group SOURCES fuzz_traffic_group.cpp LIBRARIES troupe_stages)
 troupe_fuzzer(fuzz_http_connection SOURCES fuzz_http_connection.cpp LIBRARIES troupe_http_rules)
 troupe_fuzzer(fuzz_tls_connection SOURCES fuzz_tls_connection.cpp LIBRARIES troupe_http)
+troupe_fuzzer(fuzz_cluster_peer SOURCES fuzz_cluster_peer.cpp LIBRARIES troupe_cluster_simulation)

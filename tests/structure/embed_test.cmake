@@ -31,10 +31,13 @@ expect("tea is on its way\ncoffee is sold out" ${work}/build/nested_calls)
 expect("the actor crashed while it handled the request.*sum after the restart: 6" ${work}/build/caf_actors)
 expect("PASSED  . 1 test" ${work}/build/pricing_test)
 expect("Modbus, [1-9]" ${work}/build/discovery ${SOURCE_DIR}/tests/captures/modbus_poll.pcap)
+# The server reads the output of the caller, and so ends after it.
+expect("asks 5, and alice owes 5" sh -c "cd ${work} && mkfifo ended && build/cluster serve 127.0.0.1:0 <>ended |
+  (read -r _ _ address && build/cluster call $address 2>&1 | tee ended)")
 
 # A program with services of its own carries no part of protocol discovery.
 step(ldd ${work}/build/first_service)
-if(output MATCHES "(tins|pcap|protobuf|tcmalloc|curl|hiredis|xxhash)")
+if(output MATCHES "(tins|pcap|protobuf|tcmalloc|curl|hiredis|xxhash|sqlite3|pq)")
   message(FATAL_ERROR "troupe::runtime links lib${CMAKE_MATCH_1}:\n${output}")
 endif()
 

@@ -51,8 +51,12 @@ struct construct {
 /// Calls a service wherever it runs. Besides the errors of a `service`, a call gets `unavailable` if no
 /// member could take it in time, `too_large`, or `bad_input` if the service has other types.
 ///
-/// A call whose node fails is sent to another, so it may be executed twice. It is not if the service is
-/// keyed or has `retries.attempts = 1`; the caller then gets an error, and cannot know whether it was.
+/// A call whose node fails is sent to another, so its handler may run twice. The state of a key changes
+/// once at most. With `retries.attempts = 1` nothing is repeated: the caller gets an error, and cannot
+/// know whether the call was executed.
+///
+/// Callbacks, `from_proto` and the destructors of keyed workers run on the thread that serves all links.
+/// If they take long, the node looks dead to the others.
 template <class Request, class Response>
 class cluster_service : public service<Request, Response> {
  public:
@@ -108,7 +112,8 @@ class cluster_node : public node {
 
   /// Adds a service with one `blocking` worker in the whole cluster, on one of the nodes that add it. The
   /// worker is made when its node gets the lease `name`: by `make(lease)`, or by a constructor with the
-  /// lease or without. It is destroyed when the lease ends, so no callback may refer to it.
+  /// lease or without. It is destroyed when the lease ends, so no callback may refer to it. If it
+  /// cannot be made, another node gets the lease. If it hangs, its node keeps the lease.
   template <detail::service_worker Worker, class Make = detail::construct<Worker>>
   auto add_singleton(const std::string& name, const service_options& settings = {},
                      Make make = {}) {

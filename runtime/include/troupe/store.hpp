@@ -66,7 +66,9 @@ class lease {
 /// What becomes of a write while the database is down or the node is partitioned.
 enum class when_down : std::uint8_t {
   reject,
-  queue  // It waits in `store.outbox_file`, also over a restart, and is applied exactly once.
+  // It waits in `store.outbox_file`, also over a restart, and is applied exactly once. There is room for
+  // 10,000 writes of 64 KiB.
+  queue
 };
 
 struct audit_entry {
@@ -122,8 +124,9 @@ class durable_store {
   [[nodiscard]] error audit(audit_entry entry, when_down policy = when_down::reject) const;
   /// Returns up to 1,000 records after the one with this sequence number.
   [[nodiscard]] result<std::vector<audit_record>> audit_records(std::uint64_t after) const;
-  /// Finds each edit, deletion and reordering. Whoever computes all later hashes anew is found only with
-  /// `known_hash`, a `last_hash` of an earlier day that was kept outside of the database.
+  /// Finds each edit, deletion and reordering. Whoever also adjusts the later hashes and the row that
+  /// marks the end is found only with `known_hash`,
+  /// a `last_hash` of an earlier day that was kept outside of the database.
   [[nodiscard]] result<audit_verdict> verify_audit(const std::string& known_hash = {}) const;
 
   /// Applies queued writes, and tries a database that was down. A `cluster_node` does so once a second.

@@ -29,6 +29,12 @@ tests:
       - {series: 'troupe_http_dropped_connections_total{instance="evicting", reason="evicted"}', values: 0+1x20}
       - {series: 'troupe_last_reload_successful{instance="healthy"}', values: 1x20}
       - {series: 'troupe_last_reload_successful{instance="misconfigured"}', values: 0x20}
+      - {series: 'troupe_cluster_partitioned{instance="healthy"}', values: 0x20}
+      - {series: 'troupe_cluster_partitioned{instance="cut off"}', values: 1x20}
+      - {series: 'troupe_database_up{instance="healthy"}', values: 1x20}
+      - {series: 'troupe_database_up{instance="cut off"}', values: 0x20}
+      - {series: 'troupe_cluster_certificate_expiry_seconds{instance="healthy"}', values: 700000x20}
+      - {series: 'troupe_cluster_certificate_expiry_seconds{instance="forgotten"}', values: 600000x20}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 10m
@@ -42,6 +48,9 @@ tests:
           - {labels: '{alertname="TroupeConnectionsSaturated", instance="crowded"}', value: 1}
           - {labels: '{alertname="TroupeConnectionsSaturated", instance="evicting"}', value: 1}
           - {labels: '{alertname="TroupeReloadFailed", instance="misconfigured"}', value: 1}
+          - {labels: '{alertname="TroupePartitioned", instance="cut off"}', value: 1}
+          - {labels: '{alertname="TroupeStoreDown", instance="cut off"}', value: 1}
+          - {labels: '{alertname="TroupeCertificateExpires", instance="forgotten"}', value: 1}
       # Later all series have ended, as if the nodes had been removed from the targets.
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 30m

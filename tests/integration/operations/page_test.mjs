@@ -5,7 +5,7 @@ import fs from 'node:fs';
 import http from 'node:http';
 import path from 'node:path';
 import test from 'node:test';
-import { capture, eventually, importPackage, program, readText, run, source, startNode } from './running_node.mjs';
+import { capture, eventually, importPackage, program, readText, run, source, startMember, startNode } from './running_node.mjs';
 
 const { default: { chromium } } = await importPackage('playwright-core');
 const { default: axe } = await importPackage('axe-core');
@@ -69,6 +69,20 @@ test('`troupe open` leads to the live status, where a keyboard can switch a brea
 
   node.child.kill('SIGKILL');
   await page.getByText('The status is not up to date: the node does not answer.').waitFor();
+});
+
+test('the status shows the members of a cluster with their links and services', async context => {
+  const alpha = await startMember(context, 'alpha');
+  const [beta, gamma] = await Promise.all(['beta', 'gamma'].map(name => startMember(context, name, { join: alpha.address })));
+  await alpha.sees('up up up');
+  beta.order('drain');
+  gamma.child.kill('SIGKILL');
+  const page = await newPage(context);
+  await page.goto(alpha.url);
+  await page.locator('#members').getByText('down').waitFor();
+  assert.match(await page.locator('#members').innerText(), /alpha\s+up.*this node.*beta\s+up draining.*KiB sent.*discovery.*gamma\s+down/s);
+  await page.locator('#cluster').screenshot({ path: 'cluster.png' });
+  await assertAccessible(page);
 });
 
 test('a dropped capture is shown with types, fields, order and exports, without a token', async context => {

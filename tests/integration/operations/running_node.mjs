@@ -75,3 +75,18 @@ export async function startNode(context, yaml = '{}') {
   };
   return node;
 }
+
+/** Starts a node with this section `cluster`, on any free port unless that says otherwise. */
+export async function startMember(context, name, cluster = {}, more = {}) {
+  const node = await startNode(context, JSON.stringify({ node: { name }, cluster: { listen: '127.0.0.1:0', ...cluster }, ...more }));
+  const view = async () => JSON.parse((await node.call('/v1/cluster')).text);
+  return Object.assign(node, {
+    view,
+    address: (await view()).address,
+    /** Waits until the members have these states, for example 'up suspect'. */
+    sees: states => eventually(async () => (await view()).members.map(member => member.state).join(' ') === states),
+    logs: pattern => eventually(() => pattern.test(node.log())),
+    metric: async series => Number((await node.call('/metrics')).text.split(`\n${series} `)[1]?.split('\n')[0]),
+    order: (...args) => node.troupe('cluster', ...args, '--node', node.url),
+  });
+}

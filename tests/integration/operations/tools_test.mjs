@@ -7,7 +7,9 @@ import test from 'node:test';
 import { eventually, program, readText, run, source, startNode, startProcess, temporaryFolder } from './running_node.mjs';
 
 test('every query of the dashboard and every metric of an alert has data in Prometheus', async context => {
-  const node = await startNode(context);
+  const certificates = temporaryFolder();
+  run(program, ['cluster', 'certs', 'alpha', '--to', certificates]);
+  const node = await startNode(context, `${readText(`${certificates}/alpha.yaml`)}  listen: 127.0.0.1:0\n`);
   const configFile = path.join(node.home, 'prometheus.yml');
   fs.writeFileSync(configFile, readText(source('config/prometheus.yml'))
     .replace('8080', node.port).replaceAll('10s', '1s').replace('alerts/', source('config/alerts/')));
@@ -57,7 +59,7 @@ test('each manual page has all options of its --help, and man shows it without a
     const shown = spawnSync('man', ['--warnings', '--local-file', path.join(folder, page)],
       { encoding: 'utf8', env: { PATH: process.env.PATH, MANWIDTH: '200' } });
     assert.equal(shown.stderr, '', page);
-    const help = run(program, ['help', ...path.basename(page, '.1').split('-').slice(1)]);
+    const help = run(program, [...file.slice(0, -2).split('-').slice(1), '--help']);
     for (const option of help.match(/--[a-z-]+/g)) assert.ok(shown.stdout.includes(option), `${page} lacks ${option}`);
   }
   assert.equal(run(program, ['help', 'operations']), readText(source('docs/operations.md')));

@@ -8,6 +8,7 @@
 #include "actors/resilience/circuit_breaker_metrics.hpp"
 #include "actors/sla/objective_metrics.hpp"
 #include "actors/sla/sla_metrics.hpp"
+#include "runtime/cluster/cluster_metrics.hpp"
 #include "runtime/discovery/module_metrics.hpp"
 #include "runtime/discovery/outcome_metrics.hpp"
 #include "runtime/http/http_metrics.hpp"
@@ -21,7 +22,8 @@ namespace troupe::telemetry {
 
 /// Defines every metric of the product, as a running node does. If you add a metrics class, add it
 /// here too: tests compare these metrics with docs/metrics.md and check them with promtool.
-inline void define_all(metrics& metrics) {
+/// The series of a cluster's members exist for as long as the result.
+[[nodiscard]] inline std::shared_ptr<void> define_all(metrics& metrics) {
   define_process_metrics(metrics, "0.0.0");
   auto log = *log_service::open({.level = "off"});
   define_log_metrics(metrics, log);
@@ -45,6 +47,12 @@ inline void define_all(metrics& metrics) {
   sla::objective_metrics(metrics.registry(), "answered_in_time").update({});
   discovery::discovery_metrics(metrics.registry(), "coordinator-1").flush(0);
   worker::stage_metrics(metrics.registry()).record_run(stage_id::grammar, {}, errc::none);
+  cluster::define_store_metrics(metrics, durable_store(store_section()));
+  cluster::certificate_expiry(metrics).Set(0);
+  auto members = std::make_shared<cluster::cluster_metrics>(
+      std::shared_ptr<telemetry::metrics>(&metrics, [](auto*) {}));
+  members->update({.members = {{.name = "beta"}}}, {});
+  return members;
 }
 
 }  // namespace troupe::telemetry

@@ -13,7 +13,7 @@ using names_and_types = std::map<std::string, std::string>;
 
 names_and_types defined() {
   metrics metrics;
-  define_all(metrics);
+  const auto series = define_all(metrics);
   names_and_types found;
   for (const auto& family : metrics.collect()) {
     switch (family.type) {

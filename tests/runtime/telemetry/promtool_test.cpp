@@ -36,7 +36,7 @@ TEST(promtool, accepts_every_metric_of_the_product) {
     GTEST_SKIP() << "promtool is absent; it is in Debian's package prometheus";
   }
   metrics metrics;
-  define_all(metrics);
+  const auto series = define_all(metrics);
   const auto file = testing::TempDir() + "troupe_metrics_" + std::to_string(getpid());
   std::ofstream(file) << metrics.text();
   const auto checked = run("promtool check metrics < " + file);

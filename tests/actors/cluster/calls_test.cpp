@@ -1,0 +1,225 @@
+#include "actors/cluster/outgoing_calls.hpp"
+#include "tests/actors/cluster/cluster_fixture.hpp"
+
+namespace troupe::cluster {
+namespace {
+
+constexpr int many_keys = 40'000;
+
+std::vector<std::size_t> owners_among(const std::vector<std::uint32_t>& capacities) {
+  std::vector<member> members(capacities.size());
+  std::vector<provider> providers;
+  for (std::size_t index = 0; index < members.size(); ++index) {
+    members[index].record.set_capacity(capacities[index]);
+    providers.push_back(
+        {&members[index], nullptr, stable_hash(concat({"node-", std::to_string(index)}))});
+  }
+  std::vector<std::size_t> owners;
+  for (int key = 0; key < many_keys; ++key)
+    owners.push_back(
+        static_cast<std::size_t>(owner_of(std::to_string(key), providers) - providers.data()));
+  return owners;
+}
+
+TEST(rendezvous_hashing, a_new_node_takes_its_part_of_the_keys_and_no_other_key_moves) {
+  for (const std::uint32_t size : {1U, 2U, 4U, 9U}) {
+    const auto before = owners_among(std::vector(size, 100U));
+    const auto after = owners_among(std::vector(size + 1, 100U));
+    EXPECT_NEAR(static_cast<double>(std::ranges::count(after, size)) * (size + 1) / many_keys, 1,
+                0.05);
+    EXPECT_TRUE(std::ranges::equal(
+        before, after, [&](std::size_t from, std::size_t to) { return to == from || to == size; }));
+  }
+}
+
+TEST(rendezvous_hashing, keys_are_divided_by_capacity) {
+  EXPECT_NEAR(
+      static_cast<double>(std::ranges::count(owners_among({100, 300, 100}), 1U)) / many_keys, 0.6,
+      0.01);
+}
+
+TEST(replies, each_error_crosses_a_link_unchanged_and_an_unknown_code_is_internal) {
+  for (int code = 1; code <= static_cast<int>(errc::internal); ++code) {
+    const error sent{static_cast<errc>(code), "text", 3ms};
+    EXPECT_EQ(error_in(failure(sent)), sent);
+  }
+  wire::Reply newer;
+  newer.set_error_code("of_a_later_version");
+  EXPECT_EQ(error_in(newer).code, errc::internal);
+}
+
+TEST(call_slots, background_calls_get_half_and_only_urgent_ones_the_last_tenth) {
+  call_slots slots({.max_calls = 100});
+  wire::Call call;
+  for (const auto& [priority, limit] : {std::pair{wire::Call::BACKGROUND, 50U},
+                                        {wire::Call::NORMAL, 90U},
+                                        {wire::Call::URGENT, 100U}}) {
+    call.set_priority(priority);
+    while (!slots.acquire(call)) {
+    }
+    EXPECT_EQ(slots.size(), limit);
+  }
+}
+
+class calls : public cluster_fixture {
+ protected:
+  void SetUp() override {
+    nodes.add_service("echo", wire::Offer::STATELESS, true);
+    nodes.add_service("once", wire::Offer::STATELESS);
+    start(3, {.message_limit_bytes = 1U << 20U});
+    key = key_of(1, "echo");
+  }
+  std::map<std::string, int> spread(int count, const std::string& affinity = {}) {
+    std::map<std::string, int> served;
+    for (int index = 0; index < count; ++index) ++served[call(0, "echo", affinity)];
+    return served;
+  }
+
+  std::string key;  // It leads to node-1.
+};
+
+TEST_F(calls, the_remaining_time_and_the_ids_cross_the_link) {
+  wire::Call received;
+  world.on_execution = [&](std::size_t, const wire::Call& executed) {
+    return received = executed, error{};
+  };
+  auto request = request_for("echo", key, 300ms);
+  request.call.set_trace_low(7);
+  request.call.set_priority(wire::Call::URGENT);
+  wait(100ms);
+  EXPECT_EQ(call(0, request), "node-1");
+  EXPECT_EQ(duration(received.remaining_ns()), 200ms);
+  EXPECT_EQ(received.trace_low(), 7U);
+  EXPECT_EQ(received.priority(), wire::Call::URGENT);
+}
+
+TEST_F(calls, an_unknown_service_fails_at_once_and_other_types_are_named) {
+  EXPECT_EQ(*begin_call(0, request_for("nothing")), "unavailable");
+  auto request = request_for("echo");
+  request.call.set_signature("a.B -> a.C");
+  EXPECT_EQ(call(0, request), "bad_input");
+  EXPECT_TRUE(contains(last_error.text, "a.B -> a.C"));
+}
+
+TEST_F(calls, the_busiest_member_and_one_that_drains_get_none) {
+  EXPECT_EQ(spread(60).size(), 3U);
+  nodes[1].extra_load = 5;
+  wait(1s);
+  EXPECT_FALSE(spread(60).contains("node-1"));
+  nodes[1].extra_load = 0;
+  on(2, [](cluster_state& state) { state.set_draining(true); });
+  wait(1s);
+  EXPECT_FALSE(spread(60).contains("node-2"));
+}
+
+TEST_F(calls, a_key_leaves_its_member_only_beyond_a_quarter_more_than_the_mean_load) {
+  for (const auto& [load, others, stays] :
+       {std::tuple{32U, 0U, true}, {33U, 0U, false}, {100U, 70U, true}, {101U, 70U, false}}) {
+    nodes[1].extra_load = load;
+    nodes[0].extra_load = nodes[2].extra_load = others;
+    wait(1s);
+    EXPECT_EQ(call(0, "echo", key) == "node-1", stays) << load;
+  }
+}
+
+TEST_F(calls, a_call_to_a_node_that_hangs_ends_exactly_at_its_deadline_and_only_once) {
+  nodes[1].pause();
+  const auto outcome = begin_call(0, request_for("echo", key, 333ms));
+  wait(333ms - 1ns);
+  EXPECT_EQ(*outcome, "");
+  wait(1ns);
+  EXPECT_EQ(*outcome, "deadline_exceeded");
+  nodes[1].resume();
+  wait(1s);
+  EXPECT_EQ(*outcome, "deadline_exceeded");
+}
+
+TEST_F(calls, a_node_that_dies_swallows_no_call_and_only_repeatable_ones_are_repeated) {
+  const auto repeatable = begin_call(0, request_for("echo", key, 1h));
+  const auto once = begin_call(0, request_for("once", key, 1h));
+  nodes.kill(1);
+  wait(20ms);
+  EXPECT_TRUE(repeatable->starts_with("node-"));
+  EXPECT_EQ(*once, "unavailable");
+}
+
+TEST_F(calls, a_call_that_waits_for_a_suspect_goes_to_another_member) {
+  nodes[1].pause();
+  EXPECT_TRUE(call(0, request_for("echo", key, 1500ms)).starts_with("node-"));
+}
+
+TEST_F(calls, a_hedge_goes_to_another_member_for_one_call_in_twenty) {
+  nodes[1].max_cost = 60ms;
+  int hedged = 0;
+  for (int index = 0; index < 100; ++index) {
+    auto request = request_for("echo", key);
+    request.hedge_after = 10ms;
+    hedged += call(0, request) == "node-1" ? 0 : 1;
+  }
+  EXPECT_EQ(hedged, 5);
+}
+
+TEST_F(calls, an_overloaded_service_is_tried_once_on_each_member_until_the_budget_is_spent) {
+  int executions = 0;
+  world.on_execution = [&](auto&&...) { return ++executions, error{errc::overloaded, "full"}; };
+  EXPECT_EQ(call(0, "once"), "overloaded");
+  EXPECT_EQ(call(0, "echo"), "overloaded");
+  EXPECT_EQ(executions, 1 + 3);
+  EXPECT_EQ(spread(300)["overloaded"], 300);
+  EXPECT_EQ(executions, 302 + 200);
+}
+
+TEST_F(calls, a_receiver_limits_the_retries_of_all_its_callers_together) {
+  for (std::size_t index = 0; index <= 200; ++index) {
+    auto request = request_for("once", key);
+    request.call.set_extra_attempt(true);
+    EXPECT_EQ(call(index % 3, request), index < 200 ? "node-1" : "overloaded");
+  }
+}
+
+TEST_F(calls, a_message_that_is_too_large_or_a_full_link_fails_the_call_and_keeps_the_link) {
+  auto request = request_for("once", key);
+  request.call.set_payload(std::string(1U << 20U, 'x'));
+  EXPECT_EQ(call(0, request), "too_large");
+  request.call.mutable_payload()->resize(1'000'000);
+  for (int index = 0; index < 5; ++index) EXPECT_EQ(*begin_call(0, request), "");
+  EXPECT_EQ(*begin_call(0, request), "overloaded");
+  wait(1s);
+  EXPECT_EQ(call(0, "once", key), "node-1");
+  EXPECT_EQ(nodes.count(event::link_lost), 0U);
+}
+
+TEST_F(calls, a_node_leaves_only_after_the_last_piece_of_its_last_reply) {
+  nodes[1].max_cost = 600ms;
+  auto request = request_for("once", key);
+  request.call.set_payload(std::string(900'000, 'x'));
+  const auto outcome = begin_call(0, request);
+  wait(50ms);
+  on(1, [&](cluster_state& state) { state.leave(world.events.now() + 5s); });
+  wait(1s);
+  EXPECT_EQ(outcome->size(), 900'006U);
+  EXPECT_TRUE(nodes[1].state().has_departed());
+}
+
+TEST_F(calls, a_small_reply_passes_a_link_that_is_full) {
+  world.on_execution = [&](std::size_t host, const wire::Call&) {
+    wire::Frame large;
+    large.mutable_reply()->set_error_text(std::string(1'000'000, 'x'));
+    int sent = 0;
+    while (sent < 10 && !nodes[host].state().links().send("node-0", large)) ++sent;
+    EXPECT_EQ(sent, 5);
+    return error{};
+  };
+  nodes[1].max_cost = 0ms;
+  EXPECT_EQ(call(0, "once", key), "node-1");
+}
+
+TEST_F(calls, a_minority_answers_with_the_services_that_it_has) {
+  nodes.isolate({0});
+  wait(10s);
+  EXPECT_TRUE(view(0).partitioned);
+  EXPECT_EQ(call(0, "echo", key), "node-0");
+}
+
+}  // namespace
+}  // namespace troupe::cluster

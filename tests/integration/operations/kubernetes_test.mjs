@@ -1,0 +1,36 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import test from 'node:test';
+import { eventually, importPackage, program, readText, run, source, startProcess, temporaryFolder } from './running_node.mjs';
+
+const { parseAllDocuments } = await importPackage('yaml');
+const text = readText(source('config/kubernetes/troupe.yaml'));
+const objectsIn = yaml => parseAllDocuments(yaml).map(document => document.toJS());
+
+async function validate(yaml) {
+  for (const object of objectsIn(yaml)) {
+    const { default: models } = await importPackage(`kubernetes-models/${object.apiVersion}/${object.kind}`);
+    new models[object.kind](object).validate();
+  }
+}
+
+test('each object fits the schema of its kind, and a wrong one does not', async () => {
+  await validate(text);
+  await assert.rejects(validate(text.replace('containerPort: 7000', 'containerPort: cluster')), /containerPort/);
+  await assert.rejects(validate(text.replace('maxReplicas', 'mostReplicas')), /maxReplicas/);
+});
+
+test('a node starts with the arguments and the configuration of the pod, and answers its probes', async context => {
+  const folder = temporaryFolder();
+  // Only paths, addresses and ports differ from those in the pod.
+  const local = text.replaceAll(/\/run\/troupe\/\w+|\/var\/lib\/troupe/g, folder).replaceAll('$(POD_NAME)', 'troupe-0')
+    .replaceAll(/0\.0\.0\.0|\$\(POD_IP\)|[\w-]+\.troupe\.svc/g, '127.0.0.1').replaceAll(':7000', ':0');
+  const named = kind => objectsIn(local).find(object => object.kind === kind);
+  const [container] = named('StatefulSet').spec.template.spec.containers;
+  assert.equal(container.image, run(program, ['--version']).trim().replace(' ', ':'));
+  fs.writeFileSync(`${folder}/troupe.yaml`, named('ConfigMap').data['troupe.yaml']);
+  run(program, ['cluster', 'certs', 'troupe-0', '--to', folder]);
+  const child = startProcess(context, program, [...container.args, '--set=http.port=0'], { env: { HOME: folder } });
+  const [, url] = await eventually(() => assert.equal(child.exitCode, null, child.output) ?? child.output.match(/troupe-0 listens on (\S+)\n/));
+  for (const probe of [container.livenessProbe, container.readinessProbe]) assert.equal((await fetch(url + probe.httpGet.path)).status, 200);
+});

@@ -1,0 +1,298 @@
+#include <google/protobuf/wrappers.pb.h>
+#include <gtest/gtest.h>
+
+#include <troupe/cluster.hpp>
+
+#include <future>
+#include <latch>
+
+#include "messages/text.hpp"
+#include "runtime/cluster/cluster_actor.hpp"
+#include "runtime/cluster/cluster_module.hpp"
+#include "runtime/node/node_core.hpp"
+#include "tests/support/contains.hpp"
+#include "tests/support/temporary_folder.hpp"
+
+namespace troupe {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr duration patience = 60s;  // It only keeps a failing test from hanging.
+
+struct word {
+  std::string text;
+
+  [[nodiscard]] google::protobuf::BytesValue to_proto() const {
+    google::protobuf::BytesValue message;
+    message.set_value(text);
+    return message;
+  }
+  static word from_proto(const google::protobuf::BytesValue& message) {
+    if (message.value() == "unreadable") throw std::runtime_error("no such word");
+    return {message.value()};
+  }
+};
+
+class sentence {
+ public:
+  explicit sentence(const std::string& key) : words_{key} {}
+
+  result<word> operator()(const word& added) {
+    words_.text += added.text;
+    if (added.text == "throw") throw std::runtime_error("crash");
+    if (added.text == "fail") return error{errc::bad_input, "no"};
+    return words_;
+  }
+  [[nodiscard]] word save() const { return words_; }
+  void restore(word saved) { words_ = std::move(saved); }
+
+ private:
+  word words_;
+};
+
+class diary {
+ public:
+  explicit diary(lease held) : lease_(std::move(held)) {}
+
+  result<word> operator()(const word& added) const {
+    const auto text = lease_.get("text")->value_or("") + added.text;
+    if (auto problem = lease_.put("text", text)) return problem;
+    return word{text};
+  }
+
+ private:
+  lease lease_;
+};
+
+struct never_responds {
+  std::vector<reply<word>> kept;
+  void operator()(const word&, reply<word> respond) { kept.push_back(std::move(respond)); }
+};
+
+std::string outcome_of(const result<word>& response) {
+  return response ? response->text : std::string(to_string(response.error().code));
+}
+std::string ask(const service<word, word>& target, std::string text = {}) {
+  return outcome_of(target.call({std::move(text)}, patience));
+}
+
+std::future<std::string> begin_asking(const service<word, word>& target) {
+  const auto promise = std::make_shared<std::promise<std::string>>();
+  target.call({}, 1h, [promise](const result<word>& response) {
+    promise->set_value(outcome_of(response));
+  });
+  return promise->get_future();
+}
+
+void wait_for_providers(const cluster_node& node, const std::string& name, long count) {
+  const auto provides = [&](const cluster_member& shown) {
+    return shown.state == member_state::up && std::ranges::count(shown.services, name) > 0;
+  };
+  ASSERT_TRUE(node.wait_until(
+      [&](const cluster_view& view) {
+        return std::ranges::count_if(view.members, provides) == count;
+      },
+      patience));
+}
+
+class two_nodes : public testing::Test {
+ protected:
+  [[nodiscard]] options settings_of(const std::string& name, const std::string& seeds = {}) const {
+    options settings;
+    settings.node.name = name;
+    settings.node.drain_time = 10s;
+    settings.log.level = "error";
+    settings.cluster = {.listen = "127.0.0.1:0",
+                        .join = seeds,
+                        .lease_time = 20s,
+                        .message_limit_bytes = 2U << 20U};
+    settings.store = {.file = folder / "store", .timeout = patience};
+    return settings;
+  }
+  service<word, word> remote(const std::string& name, long providers = 1) {
+    wait_for_providers(beta, name, providers);
+    return beta.service<word, word>(name);
+  }
+
+  test::temporary_folder folder;
+  cluster_node alpha{settings_of("alpha")};
+  cluster_node beta{settings_of("beta", alpha.view().address)};
+};
+
+TEST_F(two_nodes, a_service_in_a_group_is_called_across_until_the_group_is_removed) {
+  alpha.add_group("shop").add_function(
+      "double", [](const word& request) { return word{request.text + request.text}; });
+  const auto doubled = remote("shop/double");
+  EXPECT_EQ(ask(doubled, "ab"), "abab");
+  EXPECT_EQ(ask(doubled, std::string(1'000'000, 'x')).size(), 2'000'000U);
+  EXPECT_EQ(ask(doubled, std::string(1'100'000, 'x')), "too_large");
+  EXPECT_EQ(ask(doubled, "unreadable"), "bad_input");
+  EXPECT_EQ((beta.service<word, success>("shop/double").call({}, patience).error().code),
+            errc::bad_input);
+  alpha.remove("shop");
+  wait_for_providers(beta, "shop/double", 0);
+  EXPECT_EQ(ask(doubled), "unavailable");
+}
+
+TEST_F(two_nodes, a_nested_call_takes_its_trace_and_its_time_to_the_other_node) {
+  alpha.add_function("inner", [](const word&, call_context& context) {
+    return word{context.remaining() <= patience ? to_string(context.trace()) : "more time"};
+  });
+  const auto outer = beta.add_function(
+      "outer",
+      [inner = remote("inner")](const word&, call_context& context) {
+        return word{outcome_of(inner.call({}, context)) == to_string(context.trace())
+                        ? "same"
+                        : "different"};
+      },
+      {.blocking = true});
+  EXPECT_EQ(ask(outer), "same");
+}
+
+TEST_F(two_nodes, types_that_cannot_be_sent_are_an_error_at_the_start_unless_the_service_is_local) {
+  alpha.add_function("square", [](const int& number) { return number * number; });
+  EXPECT_EQ((*alpha.service<int, int>("square").call(3, patience)), 9);
+  EXPECT_THROW((static_cast<void>(beta.service<int, int>("square"))), std::invalid_argument);
+  EXPECT_THROW((static_cast<void>(alpha.service<word, word>("square"))), std::invalid_argument);
+  EXPECT_THROW(node{settings_of("plain")}, std::runtime_error);
+}
+
+TEST_F(two_nodes, calls_stay_local_until_the_workers_are_busy_or_the_breaker_is_open) {
+  std::latch may_respond(1);
+  alpha.add_function("name", [](const word&) { return word{"alpha"}; });
+  beta.add_function("name", [&](const word&) { return may_respond.wait(), word{"beta"}; },
+                    {.blocking = true});
+  const auto named = remote("name", 2);
+  auto first = begin_asking(named);
+  EXPECT_EQ(ask(named), "alpha");
+  may_respond.count_down();
+  EXPECT_EQ(first.get(), "beta");
+  for (int count = 0; count < 20; ++count) EXPECT_EQ(ask(named), "beta");
+  ASSERT_FALSE(beta.order_breaker("services/name", breaker_order::force_open));
+  EXPECT_EQ(ask(named), "alpha");
+}
+
+TEST_F(two_nodes, a_request_that_fails_or_throws_does_not_change_its_key) {
+  const auto first = alpha.add_keyed<sentence>("sentences").for_key("a");
+  EXPECT_EQ(ask(first, "1"), "a1");
+  EXPECT_EQ(ask(first, "fail"), "bad_input");
+  EXPECT_EQ(ask(first, "2"), "a12");
+  EXPECT_EQ(ask(first, "throw"), "poisoned");
+  EXPECT_EQ(ask(first, "3"), "a123");
+}
+
+TEST_F(two_nodes, keys_and_a_singleton_move_with_their_state_when_a_node_comes_and_another_stops) {
+  std::string expected;
+  for (auto* member : {&alpha, &beta}) {
+    member->add_keyed<sentence>("memory");
+    member->add_keyed<sentence>("stored", {.recovery = key_recovery::store});
+    const auto single = member->add_singleton<diary>("diary");
+    wait_for_providers(alpha, "stored", member == &alpha ? 1 : 2);
+    if (member == &beta) alpha.stop();
+    EXPECT_EQ(ask(single, "x"), expected += "x");
+    for (const auto* name : {"memory", "stored"}) {
+      for (const auto* key : {"a", "b", "c", "d", "e", "f"})
+        EXPECT_EQ(ask(member->service<word, word>(name).for_key(key), "x"), key + expected);
+    }
+  }
+  EXPECT_TRUE(beta.wait_until(
+      [](const cluster_view& view) { return view.members[0].state == member_state::left; },
+      patience));
+  beta.stop();
+  EXPECT_TRUE(
+      durable_store(settings_of("").store).acquire("diary", "the last node has released it", 1s));
+}
+
+TEST_F(two_nodes, a_periodic_task_does_not_run_again_when_it_moves_within_its_period) {
+  std::array<std::atomic<int>, 2> runs{};
+  const auto add_tasks = [&](cluster_node& member) {
+    member.every_in_cluster(1h, "hourly", [&](const lease&) { ++runs[0]; });
+    member.every_in_cluster(200ms, "often", [&](const lease&) { ++runs[1]; });
+  };
+  add_tasks(alpha);
+  EXPECT_TRUE(alpha.wait_until([&](const cluster_view&) { return runs[0] > 0; }, patience));
+  add_tasks(beta);
+  alpha.stop();
+  EXPECT_TRUE(beta.wait_until(
+      [](const cluster_view& view) { return view.members.back().services.size() == 2; }, patience));
+  runs[1] = 0;
+  EXPECT_TRUE(beta.wait_until([&](const cluster_view&) { return runs[1] > 8; }, patience));
+  beta.stop();
+  EXPECT_EQ(runs[0], 1);
+}
+
+TEST_F(two_nodes, a_singleton_that_cannot_be_made_moves_to_another_node) {
+  auto settings = settings_of("gamma", alpha.view().address);
+  settings.cluster.lease_time = 2s;
+  settings.log.level = "off";
+  cluster_node gamma(settings);
+  gamma.add_singleton<diary>("diary", {},
+                             [](const lease&) -> diary { throw std::runtime_error("broken"); });
+  wait_for_providers(gamma, "diary", 1);
+  alpha.add_singleton<diary>("diary");
+  EXPECT_TRUE(alpha.wait_until(
+      [](const cluster_view& view) { return !view.members.front().services.empty(); }, patience));
+}
+
+TEST_F(two_nodes, a_node_with_a_store_of_its_own_says_so_and_runs_no_second_singleton) {
+  EXPECT_EQ(ask(alpha.add_singleton<diary>("diary"), "a"), "a");
+  auto settings = settings_of("gamma", alpha.view().address);
+  settings.store.file = folder / "other";
+  cluster_node gamma(settings);
+  EXPECT_EQ(ask(gamma.add_singleton<diary>("diary"), "b"), "ab");
+  EXPECT_TRUE(gamma.wait_until(
+      [](const cluster_view& view) { return contains(view.problem, "another store"); }, patience));
+  EXPECT_EQ(gamma.store().audit({"user", "action"}).code, errc::unavailable);
+}
+
+TEST_F(two_nodes, a_crash_of_the_cluster_actor_answers_open_calls_and_the_node_joins_again) {
+  alpha.add<never_responds>("mute");
+  beta.add_function("echo", [](const word& request) { return request; });
+  auto open = begin_asking(remote("mute"));
+  detail::core_of(beta).find_module<cluster::cluster_module>().hub()->post(
+      {[](auto&) { throw std::runtime_error("planted"); }});
+  EXPECT_EQ(open.get(), "unavailable");
+  EXPECT_TRUE(alpha.wait_until(
+      [](const cluster_view& view) { return view.members.back().incarnation > 1; }, patience));
+  EXPECT_EQ(ask(alpha.service<word, word>("echo"), "back"), "back");
+  alpha.remove("mute");
+}
+
+TEST_F(two_nodes, a_node_that_stops_answers_its_open_calls_and_its_handles_outlive_it) {
+  alpha.add<never_responds>("mute");
+  auto settings = settings_of("gamma", alpha.view().address);
+  settings.node.drain_time = 10ms;
+  auto gamma = std::make_unique<cluster_node>(settings);
+  const auto mute = gamma->service<word, word>("mute");
+  auto open = begin_asking(mute);
+  gamma->stop();
+  EXPECT_FALSE(detail::core_of(*gamma).left_actors());
+  gamma.reset();
+  EXPECT_EQ(open.get(), "unavailable");
+  EXPECT_EQ(ask(mute), "stopping");
+  alpha.remove("mute");
+}
+
+TEST_F(two_nodes, a_callback_that_would_block_the_links_is_rejected) {
+  alpha.add_function("echo", [](const word& request) { return request; });
+  const auto echo = remote("echo");
+  const auto nested = std::make_shared<std::promise<std::string>>();
+  echo.call({}, patience, [echo, nested](const result<word>&) { nested->set_value(ask(echo)); });
+  EXPECT_EQ(nested->get_future().get(), "bad_input");
+}
+
+TEST_F(two_nodes, a_seed_that_never_responds_holds_up_no_other_and_a_seed_may_be_a_name) {
+  const cluster::listening_socket deaf({"127.0.0.1", 0});
+  alpha.add_function("echo", [](const word& request) { return request; });
+  auto settings = settings_of(
+      "gamma", concat({deaf.address().text(), ",localhost:",
+                       std::to_string(cluster::parse_endpoint(alpha.view().address)->port)}));
+  cluster_node gamma(settings);
+  EXPECT_EQ(ask(gamma.service<word, word>("echo"), "hello"), "hello");
+  settings.cluster.listen = deaf.address().text();
+  EXPECT_THROW(cluster_node{settings}, std::runtime_error);
+}
+
+}  // namespace
+}  // namespace troupe

@@ -1,0 +1,92 @@
+#pragma once
+
+#include <gtest/gtest.h>
+#include <unistd.h>
+
+#include <troupe/store.hpp>
+
+#include <fstream>
+
+#include "messages/text.hpp"
+#include "runtime/store/shared_state.hpp"
+#include "tests/support/contains.hpp"
+#include "tests/support/temporary_folder.hpp"
+
+namespace troupe::store {
+
+using namespace std::chrono_literals;
+
+/// A server of the Debian package, which listens only on a socket in its own folder.
+class real_postgresql {
+ public:
+  real_postgresql() {
+    std::ofstream(password_file()) << "open sesame\n";
+    if (::geteuid() == 0 && ::chown((folder_ / "").c_str(), 65534, 65534) != 0)
+      throw std::runtime_error("chown has failed");
+    run("initdb --no-sync --no-locale -E UTF8 --auth=scram-sha-256 --pwfile=password -U troupe "
+        "data");
+    start();
+  }
+  ~real_postgresql() {
+    if (is_running_) crash();
+  }
+  real_postgresql(const real_postgresql&) = delete;
+  real_postgresql& operator=(const real_postgresql&) = delete;
+
+  [[nodiscard]] std::string address() const {
+    return concat({"user=troupe dbname=postgres host=", folder_ / ""});
+  }
+  [[nodiscard]] std::string password_file() const { return folder_ / "password"; }
+
+  void start() {
+    run("pg_ctl -D data -l log -o \"-h '' -k $PWD\" start");
+    is_running_ = true;
+  }
+  /// Its processes end without a checkpoint, so the next start recovers from the log.
+  void crash() {
+    run("pg_ctl -D data -m immediate stop");
+    is_running_ = false;
+  }
+
+ private:
+  // PostgreSQL does not run as root.
+  void run(std::string_view command) const {
+    const auto line =
+        concat({"cd ", folder_ / "", " && ",
+                ::geteuid() == 0 ? "setpriv --reuid=65534 --regid=65534 --clear-groups " : "",
+                "$(ls -d /usr/lib/postgresql/*/bin | tail -n 1)/", command, " >/dev/null"});
+    EXPECT_EQ(std::system(line.c_str()), 0) << line;
+  }
+
+  test::temporary_folder folder_;
+  bool is_running_ = false;
+};
+
+class store_fixture : public testing::Test {
+ protected:
+  explicit store_fixture(bool uses_postgresql)
+      : server(uses_postgresql ? std::make_unique<real_postgresql>() : nullptr) {}
+
+  /// Goes past the store, as an administrator could.
+  result<sql_rows> sql(const std::string& statement) const {
+    return store.implementation()->pool.query(
+        [&](sql_connection& connection) { return connection.execute(statement); });
+  }
+
+  test::temporary_folder folder;
+  std::unique_ptr<real_postgresql> server;
+  store_section settings{.postgresql = server ? server->address() : "",
+                         .password_file = server ? server->password_file() : "",
+                         .file = folder / "disk/store.sqlite",
+                         .outbox_file = folder / "outbox",
+                         .timeout = 60s};
+  durable_store store{settings};
+};
+
+/// Each test runs on both engines.
+class any_store : public store_fixture, public testing::WithParamInterface<std::string> {
+ protected:
+  any_store() : store_fixture(GetParam() == "postgresql") {}
+};
+
+}  // namespace troupe::store
