@@ -1,5 +1,5 @@
 // A call with 1 KiB to another process on loopback: through a cluster, and as a bare request of CAF over
-// BASP, each with and without TLS. The four take turns, so that noise hits them alike. At the end it shows
+// BASP, each with and without TLS. They take turns, so that noise hits them alike. At the end it shows
 // what a stranger can do to the port of each.
 
 #include <google/protobuf/wrappers.pb.h>
@@ -55,8 +55,8 @@ class transport : public interface {
 
 class cluster_transport final : public transport {
  public:
-  cluster_transport(const std::filesystem::path& folder, std::uint16_t port)
-      : node_(settings_of(folder, port)) {}
+  cluster_transport(const std::filesystem::path& folder, std::uint16_t port, duration busy_poll)
+      : node_(settings_of(folder, port, busy_poll)) {}
 
   std::uint16_t listen() override {
     node_.add_function(
@@ -83,11 +83,13 @@ class cluster_transport final : public transport {
     message.set_value(std::move(content));
     return message;
   }
-  static options settings_of(const std::filesystem::path& folder, std::uint16_t port) {
+  static options settings_of(const std::filesystem::path& folder, std::uint16_t port,
+                             duration busy_poll) {
     options settings;
     settings.log.level = "error";
     settings.cluster = {.listen = "127.0.0.1:0",
                         .join = port == 0 ? "" : cluster::endpoint{"127.0.0.1", port}.text()};
+    settings.cluster.busy_poll = busy_poll;
     if (folder.empty()) return settings;
     settings.cluster.certificate_file = folder / "node.pem";
     settings.cluster.key_file = folder / "node.key";
@@ -165,6 +167,7 @@ struct contender {
   const char* name;
   bool is_cluster;
   std::filesystem::path folder;
+  duration busy_poll{0};
   pid_t server = 0;
   std::uint16_t port = 0;
   std::unique_ptr<transport> client = {};
@@ -175,7 +178,7 @@ struct contender {
   std::vector<double> large_rates = {};
 
   [[nodiscard]] std::unique_ptr<transport> open() const {
-    if (is_cluster) return std::make_unique<cluster_transport>(folder, port);
+    if (is_cluster) return std::make_unique<cluster_transport>(folder, port, busy_poll);
     return std::make_unique<basp_transport>(folder, port);
   }
 };
@@ -259,10 +262,12 @@ void run() {
   std::ofstream(folder / "node.pem") << pair->certificate;
   std::ofstream(folder / "node.key") << pair->key;
 
-  std::array<contender, 4> contenders{{{"Troupe", true, {}},
+  std::array<contender, 6> contenders{{{"Troupe", true, {}},
                                        {"bare CAF", false, {}},
                                        {"Troupe, TLS", true, folder},
-                                       {"bare CAF, TLS", false, folder}}};
+                                       {"bare CAF, TLS", false, folder},
+                                       {"Troupe, busy_poll", true, {}, 100us},
+                                       {"Troupe, TLS, busy_poll", true, folder, 100us}}};
   for (auto& measured : contenders) fork_server(measured);
   for (auto& measured : contenders) measured.client = measured.open();
   for (int round = 0; round < 7; ++round) std::ranges::for_each(contenders, measure);

@@ -5,6 +5,7 @@
 #include <caf/io/middleman.hpp>
 #include <caf/io/network/default_multiplexer.hpp>
 #include <random>
+#include <thread>
 
 #include "actors/base/actor_base.hpp"
 #include "actors/base/alarm.hpp"
@@ -17,6 +18,8 @@
 #include "runtime/store/shared_state.hpp"
 
 namespace troupe::cluster {
+
+using poll_atom = caf::atom_constant<caf::atom("poll")>;
 
 /// Connects a `cluster_state` with the sockets, the services and the store of its node.
 class cluster_driver final : private local_services, private lease_store {
@@ -63,6 +66,7 @@ class cluster_driver final : private local_services, private lease_store {
         [this](const data_transferred_msg& progress) {
           sockets_.written(progress.handle, progress.written);
         },
+        [this](poll_atom) { keep_polling(); },
         [this](const acceptor_closed_msg&) {
           self_.quit(make_error(errc::unavailable, "the cluster port was closed"));
         },
@@ -88,8 +92,20 @@ class cluster_driver final : private local_services, private lease_store {
     if (const auto delay = alarm_.set(state_.next_due(), time, std::chrono::microseconds(200)))
       self_.delayed_send(&self_, *delay, tick_atom::value);
     publish(time);
+    const auto poll_time = hub_->settings.busy_poll;
+    if (poll_time > duration{0} && !std::exchange(polls_until_, time + poll_time))
+      self_.send(&self_, poll_atom::value);
   } catch (...) {
     self_.quit(crash_error(std::current_exception(), {}, false));
+  }
+
+  // CAF looks at its sockets without waiting for as long as a broker has messages. By default it does so
+  // after every five, and that often the threads that this one waits for get the core.
+  void keep_polling() {
+    sockets_.flush();
+    if (now() >= *polls_until_) return polls_until_.reset();
+    if (++polls_ % 5 == 0) std::this_thread::yield();
+    self_.send(&self_, poll_atom::value);
   }
 
   void apply_desired_state() {
@@ -178,6 +194,8 @@ class cluster_driver final : private local_services, private lease_store {
   const std::string owner_ =
       concat({hub_->identity.name, "#", hex_number(state_.members().self().record.node_id())});
   alarm alarm_;
+  std::optional<time_point> polls_until_;
+  unsigned polls_ = 0;
   unsigned runs_ = 0;
   time_point next_publication_;
   std::tuple<std::uint64_t, bool, bool>

@@ -20,9 +20,12 @@ std::vector<config_key> cluster_keys() {
       number("cluster.capacity", slot_of<&o::cluster, &cluster_section::capacity>, 1, 1e6,
              "nodes get keys in proportion to this number"),
       time("cluster.heartbeat_interval", slot_of<&o::cluster, &cluster_section::heartbeat_interval>,
-           20 * ms, 60 * second, "a member is suspect after about 6 intervals, and down after 20"),
+           20 * ms, 60 * second, "a member is suspect after 5 to 7 intervals, and down after 20"),
       time("cluster.lease_time", slot_of<&o::cluster, &cluster_section::lease_time>, second, hour,
            "a singleton whose node has failed runs elsewhere after this time"),
+      time("cluster.busy_poll", slot_of<&o::cluster, &cluster_section::busy_poll>, 0, 10 * ms,
+           "how long the links stay awake after an event; 100us speeds up calls and may cost a "
+           "core"),
       number("cluster.max_members", slot_of<&o::cluster, &cluster_section::max_members>, 2, 2048,
              "further nodes are rejected"),
       number("cluster.max_calls", slot_of<&o::cluster, &cluster_section::max_calls>, 2, 1e7,

@@ -18,6 +18,36 @@ import time
 # Each entry has a name, a file, the original code and the code with the bug. The original code must occur exactly once
 # in the file. The swarm must find the bug, unless a fifth value names the shipped scenario that must find it.
 BUGS = [
+    ("cluster: a minority counts as a majority", "actors/cluster/membership.cpp",
+     "return lead > 0 ||", "return lead > -2 ||", "cluster partition"),
+    ("cluster: one suspicion is enough to evict", "actors/cluster/membership.cpp",
+     "voter.is_reachable() && voter.suspects(suspect)", "voter.is_reachable()", "cluster broken-link"),
+    ("cluster: an eviction does not wait for stability", "actors/cluster/membership.cpp",
+     "stable_intervals * context_.interval", "4 * context_.interval", "cluster bad-network"),
+    ("cluster: a member returns without a new incarnation", "actors/cluster/membership.cpp",
+     "next.incarnation() + 1", "next.incarnation()", "cluster isolate"),
+    ("cluster: a restarted node does not take over its name", "actors/cluster/membership.cpp",
+     "takeover_step = 1000", "takeover_step = 0", "cluster restart"),
+    ("cluster: a minority writes", "actors/cluster/membership.cpp",
+     "if (is_partitioned()) return", "if (self().is_gone()) return", "cluster one-way"),
+    ("cluster: a link that carries nothing is kept", "actors/cluster/link_table.cpp",
+     "? idle_intervals :", "? 100 * idle_intervals :", "cluster partition"),
+    ("cluster: a call that must not be repeated is", "actors/cluster/outgoing_calls.cpp",
+     "if (open.is_repeatable && budget_", "if (budget_", "cluster kill"),
+    ("cluster: a waiting call outlasts its deadline", "actors/cluster/outgoing_calls.cpp",
+     "std::min(due, open.request.deadline)", "due", "cluster kill"),
+    ("cluster: nobody relays", "actors/cluster/outgoing_calls.cpp",
+     "!peer.suspects(target)", "peer.suspects(target)", "cluster broken-link"),
+    ("cluster: a key begins before the others have settled", "actors/cluster/key_table.cpp",
+     "key.state.bytes && !key.may_have_moved", "!key.may_have_moved", "cluster planned"),
+    ("cluster: a repeated handover counts as the only copy", "actors/cluster/key_table.cpp",
+     "= call.handover_repeated();", "= false;", "cluster resets"),
+    ("cluster: a write that failed is acknowledged", "actors/cluster/key_table.cpp",
+     "if (response) return respond(reply);", "if (response || key->fencing != 0) return respond(reply);", "cluster storm"),
+    ("cluster: an owner outlasts its lease", "actors/cluster/singleton.cpp",
+     "lease_time * 9 / 10", "lease_time * 11 / 10", "cluster pause"),
+    ("cluster: a new owner keeps the fencing number", "runtime/store/leases.cpp",
+     "troupe_leases.fencing + 1", "troupe_leases.fencing", "cluster pause"),
     ("a caller gets no answer if the actor that held its request has ended", "runtime/discovery/completion.hpp",
      "    if (!delivered_.exchange(true)) done_(std::move(outcome));",
      "    const bool lost = !outcome && outcome.error().code == errc::unavailable;\n"
@@ -206,9 +236,25 @@ def search_scenario(program, scenario):
     return None
 
 
+def search_clusters(program, seeds, scenario):
+    """Does the same as `search` with `troupe-chaos cluster`."""
+    start = time.monotonic()
+    step = 10
+    for first in range(1, seeds + 1, step):
+        process = run([program, "cluster", "--seeds", str(step), "--first", str(first), "--only", scenario])
+        failure = re.search(r"FAIL seed (\d+): .*VIOLATED: (.*)", process.stdout)
+        if failure:
+            return int(failure[1]), failure[2], time.monotonic() - start
+        if process.returncode != 0:
+            return first, f"the simulator itself ended with {process.returncode}", time.monotonic() - start
+    return None
+
+
 def search(work, seeds, jobs, scenario):
     """Returns the first seed that fails, the reason, and the seconds until it was found. None if no seed fails."""
     program = str(work / "build" / "release" / "bin" / "troupe-chaos")
+    if scenario.startswith("cluster "):
+        return search_clusters(program, seeds, scenario.split()[1])
     if scenario:
         return search_scenario(program, scenario)
     start = time.monotonic()

@@ -223,6 +223,9 @@ struct cluster_section {
   std::chrono::nanoseconds heartbeat_interval = std::chrono::milliseconds(200);
   // A singleton whose node has failed runs elsewhere after this time.
   std::chrono::nanoseconds lease_time = std::chrono::seconds(5);
+  // After each event, the thread of the links stays awake for this long. That speeds up calls which follow
+  // each other closely, and costs up to one core.
+  std::chrono::nanoseconds busy_poll{0};
   std::uint32_t max_members = 256;
   std::uint32_t max_calls = 10'000;                // open calls to other nodes, and again from them
   std::uint32_t message_limit_bytes = 16U << 20U;  // of one request or response

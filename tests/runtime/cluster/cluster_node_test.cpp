@@ -108,6 +108,7 @@ class two_nodes : public testing::Test {
                         .lease_time = 20s,
                         .message_limit_bytes = 2U << 20U};
     settings.store = {.file = folder / "store", .timeout = patience};
+    if (name == "gamma") settings.cluster.busy_poll = 100us;
     return settings;
   }
   service<word, word> remote(const std::string& name, long providers = 1) {
