@@ -42,8 +42,8 @@ class dial_schedule {
 
   cluster_context& context_;
   member_table& members_;
-  std::map<std::string, std::string>
-      seeds_;  // the names of their members by address; empty if unknown
+  // the names of their members by address; empty if unknown
+  std::map<std::string, std::string> seeds_;
   std::map<std::string, attempts> attempts_;
 };
 

@@ -82,8 +82,8 @@ class key_table {
   std::list<entry_ptr> by_use_;     // the least recently used one first
   std::set<std::string> leaving_;   // keys in memory that belong to other nodes
   std::size_t handover_bytes_ = 0;  // under way
-  std::string
-      last_handover_;  // The keys take turns, so that one owner that fails holds up no other.
+  // The keys take turns, so that one owner that fails holds up no other.
+  std::string last_handover_;
   std::uint64_t placement_hash_ = 0;
   std::uint64_t evictions_ = 0;
 };

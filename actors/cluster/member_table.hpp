@@ -12,8 +12,8 @@ namespace troupe::cluster {
 
 /// What this node hears from a member over their link.
 struct contact {
-  std::uint64_t node_id =
-      0;  // differs from that in the record until a successor has taken over the name
+  // differs from that in the record until a successor has taken over the name
+  std::uint64_t node_id = 0;
   failure_detector detector;
   wire::Heartbeat heartbeat = {};  // the latest one
   bool is_overdue = false;

@@ -249,7 +249,7 @@ void outgoing_calls::wake() {
     if (has_time && open.attempts.empty()) {
       dispatch(open);
     } else if (has_time) {
-      try_extra_attempt(open, extra::hedge);
+      try_extra_attempt(open, open.request.hedge_budget);
       set_due(open, open.request.deadline);
     } else if (!open.attempts.empty()) {
       finish(open, failure({errc::deadline_exceeded,

@@ -15,6 +15,8 @@ struct call_request {
   time_point deadline;
   reply_callback done;
   duration hedge_after{0};  // 0: no hedge
+  // The budget for hedges has no reserve, so a node with few calls gets none from it.
+  resilience::retry_budget::extra hedge_budget = resilience::retry_budget::extra::hedge;
   // The caller does the work itself if this node is the first choice, and gets `cancelled` then.
   bool cancels_if_local = false;
   bool has_one_attempt = false;  // It neither waits for a member nor is it repeated.

@@ -70,8 +70,8 @@ void workload::call(std::size_t host, const target_key& target, std::function<vo
   request.call.set_service(target.service);
   request.call.set_key(target.key);
   request.call.set_request_id(id);
-  if (target.service == "once" && id % 8 == 0)
-    request.call.set_payload(std::string(200'000, 'x'));  // It goes in pieces.
+  // It goes in pieces.
+  if (target.service == "once" && id % 8 == 0) request.call.set_payload(std::string(200'000, 'x'));
   request.done = [=, this, &caller, &counts, count_before = *counts.rbegin(), period = period_,
                   done = std::move(done)](const cluster::wire::Reply& reply) {
     world_.require(open_calls_.erase(id) == 1, "no call gets two replies");

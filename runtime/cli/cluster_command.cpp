@@ -45,11 +45,25 @@ void print_members(const nlohmann::json& view, console& io) {
     io.out << "\nThis node was started without --cluster and --join, so it stays alone.\n";
   if (const auto problem = view.value("problem", ""); !problem.empty())
     io.out << '\n' << problem << '\n';
+  if (view.at("partitioned"))
+    io.out << "If the suspects are lost for good, use `troupe cluster remove NAME`.\n";
 }
 
 exit_code report_unreachable(const error& problem, console& io) {
   print_error(io, problem.text);
   return exit_code::bad_input;
+}
+
+void print_drained(const nlohmann::json& view, console& io) {
+  const auto& members = view.at("members");
+  const bool has_successor =
+      std::any_of(members.begin(), members.end(), [](const nlohmann::json& member) {
+        return member.at("state") == "up" && !member.at("draining");
+      });
+  io.out << view.value("self", "")
+         << (has_successor ? " is drained.\n"
+                           : " drains, but keeps its work, because no other member can take it.\n")
+         << "The same command with `resume` in place of `drain` ends that.\n";
 }
 
 exit_code wait_for_drain(const std::string& url, const std::string& token, console& io) {
@@ -59,8 +73,7 @@ exit_code wait_for_drain(const std::string& url, const std::string& token, conso
     if (!page) return report_unreachable(page.error(), io);
     const auto view = nlohmann::json::parse(*page);
     if (view.at("drained")) {
-      io.out << view.value("self", "")
-             << " is drained. `troupe cluster resume` gives it work again.\n";
+      print_drained(view, io);
       return exit_code::done;
     }
     if (waited_ms % 2000 == 1000)
@@ -203,7 +216,11 @@ void add_cluster_command(CLI::App& program, chosen_command& chosen) {
   const auto call = std::make_shared<cluster_call>();
   const auto add = [&](const std::string& order, const char* description) {
     auto* command = parent.add_subcommand(order, description);
-    command->add_option("--node", call->node, "the node")->type_name("URL")->capture_default_str();
+    command
+        ->add_option("--node", call->node,
+                     "the HTTP address that the node has printed, not its cluster port")
+        ->type_name("URL")
+        ->capture_default_str();
     command->add_option("--token-file", call->token_file, "file with its bearer token")
         ->type_name("FILE");
     command->footer("Example:\n  troupe cluster " + order + (order == "remove" ? " beta" : "") +

@@ -49,8 +49,11 @@ exit_code serve(const settings_request& request, console& io) {
     const auto view = running.view();
     io.out << "troupe node " << view.self << " listens on "
            << url_of(settings.http, running.http_port()) << '\n';
-    if (!view.address.empty())
-      io.out << "other nodes join it with: troupe node --join " << view.address << '\n';
+    if (!view.address.empty()) {
+      io.out << "other nodes join it with: troupe node --join " << view.address
+             << (settings.cluster.ca_file.empty() ? "\n"
+                                                  : " --config FILE_WITH_THEIR_CERTIFICATE\n");
+    }
     io.out << std::flush;
     const auto is_live = [&running] {
       return running.live() && running.view().state != member_state::left;

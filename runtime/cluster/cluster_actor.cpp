@@ -198,8 +198,9 @@ class cluster_driver final : private local_services, private lease_store {
   unsigned polls_ = 0;
   unsigned runs_ = 0;
   time_point next_publication_;
-  std::tuple<std::uint64_t, bool, bool>
-      published_summary_;  // A change of these is published at once.
+  // The revision of the own record, and whether the node is partitioned or has departed. A change of these
+  // is published at once.
+  std::tuple<std::uint64_t, bool, bool> published_summary_;
 };
 
 class cluster_broker final : public caf::io::broker {
@@ -243,8 +244,8 @@ void load_io_module(caf::actor_system_config& config) {
   config.load<caf::io::middleman>();
   config.set("middleman.workers", 0);
   config.set("middleman.attach-utility-actors", true);
-  config.set("middleman.max-consecutive-reads",
-             1);  // One busy link must not hold up writes and other links.
+  // One busy link must not hold up writes and other links.
+  config.set("middleman.max-consecutive-reads", 1);
 }
 
 listening_socket::listening_socket(endpoint address) : address_(std::move(address)) {

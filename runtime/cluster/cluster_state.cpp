@@ -94,8 +94,8 @@ void cluster_state::serve(const std::string& caller, wire::Call call) {
     (*frame.mutable_reply() = std::move(reply)).set_id(id);
     auto problem = send(caller, frame);
     if (!problem) return;
-    if (problem.code == errc::overloaded)
-      problem.code = errc::unavailable;  // The former means that nothing was done.
+    // The former means that nothing was done.
+    if (problem.code == errc::overloaded) problem.code = errc::unavailable;
     problem.text.insert(0, "the request was executed, but ");
     // If this fails as well, there is no link, and the caller knows that.
     (*frame.mutable_reply() = failure(problem)).set_id(id);

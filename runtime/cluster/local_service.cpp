@@ -131,8 +131,8 @@ void local_service::set_lease(std::uint64_t fencing, time_point valid_until) con
   if (!lease || !lease->set(fencing, valid_until) || !client) return;
   // If this request fails, the next one or the restart of the worker has the same effect.
   detail::outgoing_request notice{.content = {}, .deadline = client->now() + std::chrono::hours(1)};
-  client->host().assign_ids(notice.id,
-                            notice.trace);  // With them it is accepted while the node stops.
+  // With them it is accepted while the node stops.
+  client->host().assign_ids(notice.id, notice.trace);
   client->send(std::move(notice), [](const any_result&) {});
 }
 

@@ -10,8 +10,8 @@ namespace troupe::cluster {
 
 /// A service of this node, as the cluster knows it.
 struct local_service {
-  wire::Offer
-      offer;  // It has no signature if its types are not serializable, and is not offered then.
+  // It has no signature if its types are not serializable, and is not offered then.
+  wire::Offer offer;
   detail::service_codecs codecs = {};
   std::shared_ptr<detail::routed_service_client> client = {};  // null for a periodic task
   std::uint64_t concurrency = 0;  // requests that it handles at the same time

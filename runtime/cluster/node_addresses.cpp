@@ -30,7 +30,15 @@ result<node_addresses> read_addresses(const options& settings) {
                 " is beyond loopback, which needs cluster.certificate_file, cluster.key_file and "
                 "cluster.ca_file; `troupe cluster certs` makes them"})};
   };
-  const std::string any_port = has_tls ? "0.0.0.0:0" : "127.0.0.1:0";
+  std::istringstream list(section.join);
+  for (std::string text; std::getline(list, text, ',');) {
+    const auto seed = read("cluster.join", text);
+    if (!seed) return seed.error();
+    out.seeds.push_back(*seed);
+  }
+  const bool has_remote_seeds =
+      has_tls && !std::ranges::all_of(out.seeds, http::is_loopback_host, &endpoint::host);
+  const std::string any_port = has_remote_seeds ? "0.0.0.0:0" : "127.0.0.1:0";
   auto listen = read("cluster.listen", section.listen.empty() ? any_port : section.listen);
   if (!listen) return listen.error();
   if (listen->host == "localhost") listen->host = "127.0.0.1";
@@ -43,12 +51,6 @@ result<node_addresses> read_addresses(const options& settings) {
   if (!section.advertise.empty()) {
     if (const auto advertised = read("cluster.advertise", section.advertise); !advertised)
       return advertised.error();
-  }
-  std::istringstream list(section.join);
-  for (std::string text; std::getline(list, text, ',');) {
-    const auto seed = read("cluster.join", text);
-    if (!seed) return seed.error();
-    out.seeds.push_back(*seed);
   }
   return out;
 }

@@ -19,7 +19,8 @@ struct node_addresses {
   }
 };
 
-/// With `cluster.join` alone, a node listens on any free port: on all addresses with TLS, else on loopback.
+/// With `cluster.join` alone, a node listens on any free port: on loopback, unless it has TLS and a seed
+/// beyond that.
 /// Returns `bad_config`, also for an address beyond loopback without TLS.
 [[nodiscard]] result<node_addresses> read_addresses(const options& settings);
 

@@ -99,8 +99,8 @@ void socket_network::received(caf::io::connection_handle handle, std::string_vie
 void socket_network::closed(caf::io::connection_handle handle, link_table& links) {
   const auto found = ids_.extract(handle);
   if (!found) return;
-  ::shutdown(descriptor_of(handle),
-             SHUT_RDWR);  // CAF closes it only after a write under way has ended.
+  // CAF closes it only after a write under way has ended.
+  ::shutdown(descriptor_of(handle), SHUT_RDWR);
   sockets_.erase(found.mapped());
   links.closed(found.mapped(), "the peer has refused or closed the connection");
 }

@@ -33,8 +33,8 @@ class socket_network final : public network {
 
  private:
   struct socket {
-    std::optional<caf::io::connection_handle> handle =
-        {};  // `nullopt` while its address is looked up
+    // `nullopt` while its address is looked up
+    std::optional<caf::io::connection_handle> handle = {};
     std::optional<tls_session> tls = {};
     std::string unsent = {};
     std::uint64_t buffered_bytes = 0;  // that CAF has yet to write

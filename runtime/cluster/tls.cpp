@@ -71,8 +71,8 @@ result<tls_credentials> load_credentials(const cluster_section& settings,
   SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   SSL_CTX_set_num_tickets(context, 0);  // Each connection shows its certificate anew.
-  SSL_CTX_set_default_passwd_cb(
-      context, [](char*, int, int, void*) { return 0; });  // The default asks at the terminal.
+                                        // The default asks at the terminal.
+  SSL_CTX_set_default_passwd_cb(context, [](char*, int, int, void*) { return 0; });
   if (SSL_CTX_load_verify_file(context, settings.ca_file.c_str()) != 1) {
     return reject({"cluster.ca_file: ", settings.ca_file, " has no certificate in PEM format"});
   }

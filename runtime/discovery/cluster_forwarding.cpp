@@ -29,8 +29,8 @@ class forwarded_exchange final : public http_exchange {
         node_(std::move(node)) {}
 
   void respond(http_response response) override {
-    if (response.status == 503)
-      return reply_(error{errc::overloaded, response.body});  // Another node may have room.
+    // Another node may have room.
+    if (response.status == 503) return reply_(error{errc::overloaded, response.body});
     ForwardedResponse out;
     out.set_status(response.status);
     out.set_content_type(response.content_type);
@@ -117,11 +117,13 @@ void forward_discovery(const hub_ptr& hub, const http_request& request,
                          {request.id, request.trace}, static_cast<call_priority>(body.priority));
   call.set_key(affinity_key_of(body));
   call.set_payload(forwarded.SerializeAsString());
+  // A node that hangs is noticed only after a second. Until then the hedge saves its requests.
   hub->call({.call = std::move(call),
              .deadline = deadline,
              .done = [done = std::move(done)](
                          const cluster::wire::Reply& reply) { done(response_in(reply)); },
              .hedge_after = (deadline - request.received) / 2,
+             .hedge_budget = resilience::retry_budget::extra::retry,
              .cancels_if_local = true});
 }
 

@@ -41,8 +41,8 @@ error database::run(const std::function<void(sql_connection&)>& work) {
   --in_use_;
   if (connection) idle_.push_back(std::move(connection));
   record(outcome);
-  if (outcome.code == errc::unavailable)
-    idle_.clear();  // Each of them might take another timeout to fail.
+  // Each of them might take another timeout to fail.
+  if (outcome.code == errc::unavailable) idle_.clear();
   if (!waiters_.empty()) waiters_.front().notify_one();
   return outcome;
 }

@@ -46,8 +46,9 @@ class postgresql_connection final : public sql_connection {
         nullptr};
     handle_.reset(PQconnectdbParams(keys.data(), values.data(), 1));
     if (PQstatus(handle_.get()) != CONNECTION_OK || PQsetnonblocking(handle_.get(), 1) != 0) fail();
+    // The default prints them.
     PQsetNoticeProcessor(
-        handle_.get(), [](void*, const char*) {}, nullptr);  // The default prints them.
+        handle_.get(), [](void*, const char*) {}, nullptr);
     // A client that is paused must not keep its locks.
     deadline_ = std::chrono::steady_clock::now() + settings.timeout;
     execute_script(concat(

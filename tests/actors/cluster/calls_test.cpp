@@ -159,6 +159,14 @@ TEST_F(calls, a_hedge_goes_to_another_member_for_one_call_in_twenty) {
   EXPECT_EQ(hedged, 5);
 }
 
+TEST_F(calls, with_the_budget_for_retries_even_the_first_call_gets_a_hedge) {
+  nodes[1].pause();
+  auto request = request_for("echo", key, 100ms);
+  request.hedge_after = 50ms;
+  request.hedge_budget = resilience::retry_budget::extra::retry;
+  EXPECT_TRUE(call(0, request).starts_with("node-"));
+}
+
 TEST_F(calls, an_overloaded_service_is_tried_once_on_each_member_until_the_budget_is_spent) {
   int executions = 0;
   world.on_execution = [&](auto&&...) { return ++executions, error{errc::overloaded, "full"}; };

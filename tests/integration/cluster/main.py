@@ -196,8 +196,9 @@ def check_invariants(bed, report):
     report.check(unanswered + totals["second reply"] == 0,
                  f"{totals['call']} calls: {unanswered} without a reply, {totals['second reply']} with two")
     print("     replies that were errors:", ", ".join(f"{count} {kind}" for kind, count in sorted(errors.items())))
-    lateness = max(node.max_lateness for node in nodes)
-    report.check_timing(lateness <= 0.1, f"the latest reply came {1000 * lateness:.0f} ms after its deadline (limit 100 ms)")
+    lateness, moment, reply = max(node.latest_reply for node in nodes)
+    report.check_timing(lateness <= 0.1, f"the latest reply came {1000 * lateness:.0f} ms after its deadline (limit 100 ms): "
+                                         f"{reply}, at {moment:.2f} s of the monotonic clock")
     report.check(repeated_counts(bed, "in-store") == 0, f"changes that keys in the store have lost: {repeated_counts(bed, 'in-store')}")
     writes, changes, violations = bed.database.check_writers()
     report.check(writes > 0 and violations == 0, f"{writes} writes, {changes} changes of the owner: {violations} writes by a former owner; "

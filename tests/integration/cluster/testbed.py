@@ -117,7 +117,7 @@ class Node:
         self.counts = []
         self.totals = collections.Counter()
         self.errors = collections.Counter()
-        self.max_lateness = 0
+        self.latest_reply = (0, 0, "")  # It has the seconds after the deadline, the time, and what it was.
         self.pauses = []
         self.reports = {}
         self.process = subprocess.Popen([*host.enter, *command], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1)
@@ -155,7 +155,7 @@ class Node:
             self.totals["second reply"] += 1
             return
         began, target = self.open_calls.pop(call)
-        self.max_lateness = max(self.max_lateness, moment - self.deadline_of(began))
+        self.latest_reply = max(self.latest_reply, (moment - self.deadline_of(began), moment, f"{self.name}, {target[0]}, {code}"))
         if code != "ok":
             self.errors[f"{target[0]} {code}"] += 1
             return

@@ -86,6 +86,14 @@ TEST(node_addresses, beyond_loopback_a_node_needs_a_certificate) {
   }
 }
 
+TEST(node_addresses, a_node_whose_seeds_are_on_loopback_stays_there) {
+  options settings;
+  settings.cluster = {.join = "127.0.0.1:7000", .certificate_file = "node.pem"};
+  EXPECT_EQ(read_addresses(settings)->listen->text(), "127.0.0.1:0");
+  settings.cluster.join += ",alpha.example:7000";
+  EXPECT_EQ(read_addresses(settings)->listen->text(), "0.0.0.0:0");
+}
+
 TEST(node_addresses, the_default_name_is_the_advertised_host_and_port) {
   options settings;
   EXPECT_EQ(identity_of(settings, endpoint{"127.0.0.1", 7000}).name, "127.0.0.1:7000");
