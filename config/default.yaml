@@ -254,10 +254,12 @@ cluster:
   name: troupe
   # nodes get keys in proportion to this number
   capacity: 100
-  # a member is suspect after about 6 intervals, and down after 20
+  # a member is suspect after 5 to 7 intervals, and down after 20
   heartbeat_interval: 200ms
   # a singleton whose node has failed runs elsewhere after this time
   lease_time: 5s
+  # how long the links stay awake after an event; 100us speeds up calls and may cost a core
+  busy_poll: 0s
   # further nodes are rejected
   max_members: 256
   # open calls to other nodes, and again from them; further ones get `overloaded`

@@ -12,8 +12,8 @@ void dial_schedule::set_seeds(const std::vector<std::string>& addresses) {
   for (const auto& address : addresses) seeds_[address] = earlier[address];
 }
 
-std::vector<std::string> dial_schedule::take_due() {
-  if (members_.self().has_left()) return {};
+// An address that is no longer wanted loses its count of attempts.
+void dial_schedule::update_addresses() {
   auto earlier = std::exchange(attempts_, {});
   const auto want = [&](const std::string& address, duration delay) {
     const auto found = earlier.find(address);
@@ -30,6 +30,11 @@ std::vector<std::string> dial_schedule::take_due() {
     const auto* peer = members_.find(name);
     if (peer == nullptr || (!peer->is_self && !peer->link)) want(address, duration{0});
   }
+}
+
+std::vector<std::string> dial_schedule::take_due() {
+  if (members_.self().has_left()) return {};
+  update_addresses();
   std::vector<std::string> due;
   for (auto& [address, state] : attempts_) {
     if (!state.next || *state.next > context_.now) continue;

@@ -40,6 +40,8 @@ class dial_schedule {
     std::uint32_t count = 0;
   };
 
+  void update_addresses();
+
   cluster_context& context_;
   member_table& members_;
   // the names of their members by address; empty if unknown

@@ -1,11 +1,19 @@
 #include "actors/cluster/frame_stream.hpp"
 
+#include <algorithm>
+
 #include "messages/text.hpp"
 
 namespace troupe::cluster {
 namespace {
 
 constexpr std::size_t header_bytes = 5;
+
+std::size_t size_in(std::string_view header) {
+  std::size_t size = 0;
+  for (const auto byte : as_bytes(header.substr(0, 4))) size = size << 8U | byte;
+  return size;
+}
 
 error foreign_bytes() { return {errc::bad_input, "it does not speak the protocol of the cluster"}; }
 
@@ -50,12 +58,11 @@ void frame_stream::receive(std::string_view bytes) {
 result<std::optional<std::string>> frame_stream::next(std::size_t max_bytes) {
   while (input_.size() - input_offset_ >= header_bytes) {
     const auto unread = std::string_view(input_).substr(input_offset_);
+    const auto size = size_in(unread);
+    const auto kind = static_cast<segment>(unread[4]);
     if (unread.starts_with("\x16\x03"))
       return error{errc::bad_input, "it uses TLS, and this node does not"};
-    std::size_t size = 0;
-    for (const auto byte : as_bytes(unread.substr(0, 4))) size = size << 8U | byte;
-    const auto kind = static_cast<segment>(unread[4]);
-    if (kind < segment::message || kind > segment::messages_read) return foreign_bytes();
+    if (std::clamp(kind, segment::message, segment::messages_read) != kind) return foreign_bytes();
     const auto total = size + (kind == segment::message ? 0 : assembled_.size());
     if (size > piece_bytes || total > max_bytes) {
       return error{errc::too_large, concat({"it announces ", std::to_string(total),
@@ -64,28 +71,33 @@ result<std::optional<std::string>> frame_stream::next(std::size_t max_bytes) {
     if (unread.size() < header_bytes + size) break;
     const auto content = unread.substr(header_bytes, size);
     input_offset_ += header_bytes + size;
-    switch (kind) {
-      case segment::message:
-        bytes_to_confirm_ += size;
-        for (; bytes_to_confirm_ >= piece_bytes; bytes_to_confirm_ -= piece_bytes)
-          write(segment::messages_read);
-        return std::string(content);
-      case segment::piece:
-      case segment::last_piece:
-        assembled_ += content;
-        write(segment::piece_read);
-        if (kind == segment::last_piece) return std::exchange(assembled_, {});
-        break;
-      case segment::piece_read:
-        if (unconfirmed_pieces_ == 0) return foreign_bytes();
-        --unconfirmed_pieces_;
-        send_pieces();
-        break;
-      case segment::messages_read:
-        if (unconfirmed_bytes_ < piece_bytes) return foreign_bytes();
-        unconfirmed_bytes_ -= piece_bytes;
-        break;
-    }
+    if (auto message = handle(kind, content); !message || *message) return message;
+  }
+  return std::nullopt;
+}
+
+result<std::optional<std::string>> frame_stream::handle(segment kind, std::string_view content) {
+  switch (kind) {
+    case segment::message:
+      bytes_to_confirm_ += content.size();
+      for (; bytes_to_confirm_ >= piece_bytes; bytes_to_confirm_ -= piece_bytes)
+        write(segment::messages_read);
+      return std::string(content);
+    case segment::piece:
+    case segment::last_piece:
+      assembled_ += content;
+      write(segment::piece_read);
+      if (kind == segment::last_piece) return std::exchange(assembled_, {});
+      break;
+    case segment::piece_read:
+      if (unconfirmed_pieces_ == 0) return foreign_bytes();
+      --unconfirmed_pieces_;
+      send_pieces();
+      break;
+    case segment::messages_read:
+      if (unconfirmed_bytes_ < piece_bytes) return foreign_bytes();
+      unconfirmed_bytes_ -= piece_bytes;
+      break;
   }
   return std::nullopt;
 }

@@ -48,6 +48,7 @@ class frame_stream {
 
   void write(segment kind, std::string_view content = {});
   void send_pieces();
+  [[nodiscard]] result<std::optional<std::string>> handle(segment kind, std::string_view content);
 
   std::string output_;
   std::list<std::string> waiting_;  // large messages

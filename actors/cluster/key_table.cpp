@@ -17,7 +17,7 @@ constexpr int handover_intervals = 10;
 }  // namespace
 
 void key_table::configure(const wire::Offer& offer, key_limits limits) {
-  while (!by_use_.empty()) drop(by_use_.front());
+  drop_all();
   is_stored_ = offer.kind() == wire::Offer::KEYED_IN_STORE;
   limits_ = limits;
 }
@@ -29,7 +29,7 @@ const member* key_table::owner(const std::string& key) {
 }
 
 error key_table::check_serving(const entry& key) {
-  const error moving{errc::unavailable, "the key is on its way to another node"};
+  error moving{errc::unavailable, "the key is on its way to another node"};
   if (owner(key.name) != &parts_.members.self()) return moving;
   if (is_stored_) return parts_.members.check_writing();
   const bool has_only_copy = key.state.bytes && !key.may_have_moved;
@@ -167,13 +167,7 @@ void key_table::apply_placement() {
   const bool was_evicted =
       std::exchange(evictions_, parts_.members.evictions()) != parts_.members.evictions();
   // The others have gone on without this node, so its states are stale.
-  if (was_evicted || self.is_gone() || parts_.directory.own_offer(service_) == nullptr) {
-    if (!is_stored_ && !entries_.empty()) {
-      parts_.context.log.warn("keys_dropped",
-                              {{"service", service_}, {"keys", std::to_string(entries_.size())}});
-    }
-    while (!by_use_.empty()) drop(by_use_.front());
-  }
+  if (was_evicted || self.is_gone() || parts_.directory.own_offer(service_) == nullptr) drop_all();
   const auto* placement = parts_.directory.find(service_);
   if (placement == nullptr) return;
   if (std::exchange(placement_hash_, placement->hash) != placement->hash) {
@@ -241,6 +235,14 @@ void key_table::tick() {
     drop(by_use_.front());
   }
   apply_placement();
+}
+
+void key_table::drop_all() {
+  if (!is_stored_ && !entries_.empty()) {
+    parts_.context.log.warn("keys_dropped",
+                            {{"service", service_}, {"keys", std::to_string(entries_.size())}});
+  }
+  while (!by_use_.empty()) drop(by_use_.front());
 }
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the argument may be an element that is erased

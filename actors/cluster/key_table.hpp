@@ -72,6 +72,7 @@ class key_table {
   void continue_handovers();
   void hand_over(const entry_ptr& key, const member& successor, std::size_t bytes);
   void drop(entry_ptr key);
+  void drop_all();
   [[nodiscard]] std::string lease_of(const entry& key) const;
 
   cluster_parts parts_;

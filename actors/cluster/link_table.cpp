@@ -13,6 +13,12 @@ constexpr std::size_t max_backlog_messages = 4;  // of the largest size
 constexpr resilience::token_rate rejection_log_rate{
     .tokens = 1, .period = std::chrono::seconds(5), .burst = 10};
 
+wire::Frame make_rejection(const std::string& reason) {
+  wire::Frame frame;
+  frame.mutable_rejection()->set_reason(reason);
+  return frame;
+}
+
 }  // namespace
 
 link_table::link_table(cluster_context& context, member_table& members, link_listener& listener)
@@ -170,11 +176,7 @@ void link_table::reject(connection_id id, const objection& reason) {
         "connection_rejected",
         {{"address", target->address}, {"kind", rejection_names[index]}, {"reason", reason.text}});
   }
-  if (reason.kind != rejection::by_peer) {
-    wire::Frame frame;
-    frame.mutable_rejection()->set_reason(reason.text);
-    write(*target, frame);
-  }
+  if (reason.kind != rejection::by_peer) write(*target, make_rejection(reason.text));
   end(id, {});
 }
 
@@ -214,18 +216,24 @@ void link_table::tick(duration stall) {
   std::vector<std::pair<connection_id, phase>> expired;
   for (auto& [id, open] : connections_) {
     open.last_input = std::min(context_.now, open.last_input + stall);
-    const auto limit =
-        (open.state == phase::linked ? idle_intervals : handshake_intervals) * context_.interval;
-    if (context_.now - open.last_input >= limit) expired.emplace_back(id, open.state);
+    // The side that has dialed gives up first.
+    const int intervals = open.state == phase::linked
+                              ? idle_intervals
+                              : handshake_intervals - (open.is_outgoing ? 2 : 0);
+    if (context_.now - open.last_input >= intervals * context_.interval)
+      expired.emplace_back(id, open.state);
   }
   for (const auto& [id, state] : expired) {
     if (state == phase::accepted) {
       reject(id, {rejection::handshake_timeout,
                   "it sent no handshake in time; do both sides use TLS, or neither?"});
+    } else if (state == phase::linked) {
+      end(id, "nothing has arrived for too long");
     } else {
-      end(id, state == phase::linked ? "nothing has arrived for too long"
-                                     : "no handshake in time; is it the cluster port, and do both "
-                                       "sides use TLS, or neither?");
+      // Without these bytes, a peer that waits for TLS would never learn of a node without it.
+      write(*find(id), make_rejection("it has not completed the handshake in time"));
+      end(id,
+          "no handshake in time; is it the cluster port, and do both sides use TLS, or neither?");
     }
   }
 }

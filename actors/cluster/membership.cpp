@@ -17,6 +17,15 @@ constexpr int intervals_of_doubt = 10;
 constexpr std::uint64_t takeover_step = 1000;
 constexpr int max_rival_claims = 4;
 
+std::string store_of_oldest(const std::map<std::string, member>& members) {
+  const wire::Member* oldest = nullptr;
+  for (const auto& [name, peer] : members) {
+    if (peer.is_gone() || peer.record.store_id().empty()) continue;
+    if (oldest == nullptr || is_older(peer.record, *oldest)) oldest = &peer.record;
+  }
+  return oldest == nullptr ? std::string() : oldest->store_id();
+}
+
 }  // namespace
 
 membership::membership(cluster_context& context, wire::Member self, sender send)
@@ -156,19 +165,21 @@ bool membership::is_majority(const std::function<bool(const member&)>& agrees) {
   return lead > 0 || (lead == 0 && agrees(*oldest));
 }
 
+void membership::come_up() {
+  has_majority_ = true;
+  std::uint64_t last_number = 0;
+  for (const auto& [name, peer] : table_.all())
+    last_number = std::max(last_number, peer.record.join_number());
+  update_self([&](wire::Member& next) {
+    if (next.join_number() == 0) next.set_join_number(last_number + 1);
+    if (next.state() == wire::Member::DOWN) next.set_incarnation(next.incarnation() + 1);
+    next.set_state(wire::Member::UP);
+  });
+}
+
 void membership::update_majority() {
   if (!has_view_ || self().has_left()) return;
-  if (!self().is_up() && is_majority(&member::is_reachable)) {
-    has_majority_ = true;
-    std::uint64_t last_number = 0;
-    for (const auto& [name, peer] : table_.all())
-      last_number = std::max(last_number, peer.record.join_number());
-    update_self([&](wire::Member& next) {
-      if (next.join_number() == 0) next.set_join_number(last_number + 1);
-      if (next.state() == wire::Member::DOWN) next.set_incarnation(next.incarnation() + 1);
-      next.set_state(wire::Member::UP);
-    });
-  }
+  if (!self().is_up() && is_majority(&member::is_reachable)) come_up();
   // Members that have just come up get time to connect, so that many at once cause no partition.
   const bool has_majority = self().is_up() && is_majority([&](const member& voter) {
                               return has_majority_ ? !voter.is_suspect : voter.is_reachable();
@@ -177,12 +188,7 @@ void membership::update_majority() {
     context_.log.warn(has_majority ? "majority_regained" : "partitioned");
   }
   if (has_majority_) last_majority_ = context_.now;
-  const wire::Member* oldest = nullptr;
-  for (const auto& [name, peer] : table_.all()) {
-    if (peer.is_gone() || peer.record.store_id().empty()) continue;
-    if (oldest == nullptr || is_older(peer.record, *oldest)) oldest = &peer.record;
-  }
-  store_id_ = oldest == nullptr ? std::string() : oldest->store_id();
+  store_id_ = store_of_oldest(table_.all());
 }
 
 void membership::update_accusation(member& suspect) {

@@ -63,6 +63,7 @@ class membership {
   void receive_own_name(const wire::Member& record);
   void accept_eviction();
   void update_suspicion(member& peer);
+  void come_up();
   void update_majority();
   void update_accusation(member& suspect);
   void declare_down(member& suspect);

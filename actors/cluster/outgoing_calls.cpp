@@ -89,30 +89,40 @@ error outgoing_calls::send(open_call& open, const route& chosen) {
   return {};
 }
 
-result<outgoing_calls::route> outgoing_calls::choose(const open_call& open) {
+error outgoing_calls::no_route(const open_call& open, errc code, std::string_view reason) const {
+  return {code, concat({"the service '", open.frame.call().service(), "' ", reason,
+                        members_.is_partitioned() ? "; this node is partitioned" : ""})};
+}
+
+result<std::vector<provider>> outgoing_calls::candidates_for(const open_call& open) {
   const auto& call = open.frame.call();
-  const auto reject = [&](errc code, std::string_view reason) {
-    return error{code, concat({"the service '", call.service(), "' ", reason,
-                               members_.is_partitioned() ? "; this node is partitioned" : ""})};
-  };
   const auto* placement = directory_.find(call.service());
   if (placement == nullptr)
-    return reject(errc::unavailable, "runs on no member that this node knows");
+    return no_route(open, errc::unavailable, "runs on no member that this node knows");
   auto candidates = placement->providers;
   if (!open.fixed_target.empty()) {
     std::erase_if(candidates, [&](const provider& candidate) {
       return candidate.node->name() != open.fixed_target;
     });
   } else if (is_keyed(*candidates.front().offer)) {
-    if (call.key().empty()) return reject(errc::bad_input, "needs a key: call it through for_key");
+    if (call.key().empty())
+      return no_route(open, errc::bad_input, "needs a key: call it through for_key");
     if (members_.self().record.state() == wire::Member::JOINING)
-      return reject(errc::unavailable, "has no known owners before this node has joined");
+      return no_route(open, errc::unavailable, "has no known owners before this node has joined");
     const auto* owner = owner_of(call.key(), placement->owners);
     if (owner == nullptr)
-      return reject(errc::unavailable,
-                    "has no member that is up and has reached the store that it needs");
+      return no_route(open, errc::unavailable,
+                      "has no member that is up and has reached the store that it needs");
     candidates = {*owner};
   }
+  return candidates;
+}
+
+result<outgoing_calls::route> outgoing_calls::choose(const open_call& open) {
+  const auto& call = open.frame.call();
+  auto found = candidates_for(open);
+  if (!found) return found.error();
+  auto& candidates = *found;
   // While the types of a service change in an upgrade, each caller stays with its own.
   prefer(candidates, [&](const provider& candidate) {
     return candidate.offer->signature() == call.signature();
@@ -126,7 +136,7 @@ result<outgoing_calls::route> outgoing_calls::choose(const open_call& open) {
     return candidate.offer->standby() || is_in_use(*candidate.node) ||
            std::ranges::count(open.rejected_by, candidate.node->name()) > 0;
   });
-  if (candidates.empty()) return reject(errc::unavailable, "runs nowhere at the moment");
+  if (candidates.empty()) return no_route(open, errc::unavailable, "runs nowhere at the moment");
   prefer(candidates, [](const provider& candidate) { return candidate.node->is_reachable(); });
   prefer(candidates, [](const provider& candidate) { return !candidate.node->record.draining(); });
   prefer(candidates, [](const provider& candidate) { return !candidate.node->record.leaving(); });
@@ -135,8 +145,8 @@ result<outgoing_calls::route> outgoing_calls::choose(const open_call& open) {
   const auto target = balance(call.key(), std::move(candidates));
   const auto* hop = hop_to(*target.node);
   if (hop == nullptr || is_in_use(*hop) || (!open.request.may_be_relayed && hop != target.node)) {
-    return reject(errc::unavailable,
-                  concat({"runs on ", target.node->name(), ", which does not respond"}));
+    return no_route(open, errc::unavailable,
+                    concat({"runs on ", target.node->name(), ", which does not respond"}));
   }
   return route{hop, target};
 }

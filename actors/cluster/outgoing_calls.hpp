@@ -81,6 +81,8 @@ class outgoing_calls {
   void dispatch(open_call& open);
   bool try_extra_attempt(open_call& open, resilience::retry_budget::extra kind);
   [[nodiscard]] error send(open_call& open, const route& chosen);
+  [[nodiscard]] error no_route(const open_call& open, errc code, std::string_view reason) const;
+  [[nodiscard]] result<std::vector<provider>> candidates_for(const open_call& open);
   [[nodiscard]] result<route> choose(const open_call& open);
   [[nodiscard]] provider balance(const std::string& key, std::vector<provider> candidates);
   [[nodiscard]] const member* hop_to(const member& target);

@@ -33,21 +33,23 @@ const provider* owner_of(std::string_view key, std::span<const provider> candida
   return owner;
 }
 
-const service_placement* service_directory::find(const std::string& service) {
-  if (version_ != members_.table().version() || store_id_ != members_.store_id()) {
-    version_ = members_.table().version();
-    store_id_ = members_.store_id();
-    services_.clear();
-    for (const auto& [name, node] : members_.table().all()) {
-      // A node that was declared down still serves its own callers.
-      if (node.is_gone() && !node.is_self) continue;
-      for (const auto& offer : node.record.offers()) {
-        if (!wire::Offer::Kind_IsValid(offer.kind())) continue;
-        services_[offer.service()].providers.push_back({&node, &offer, stable_hash(name)});
-      }
+void service_directory::rebuild() {
+  version_ = members_.table().version();
+  store_id_ = members_.store_id();
+  services_.clear();
+  for (const auto& [name, node] : members_.table().all()) {
+    // A node that was declared down still serves its own callers.
+    if (node.is_gone() && !node.is_self) continue;
+    for (const auto& offer : node.record.offers()) {
+      if (!wire::Offer::Kind_IsValid(offer.kind())) continue;
+      services_[offer.service()].providers.push_back({&node, &offer, stable_hash(name)});
     }
-    for (auto& [name, placement] : services_) choose_owners(placement);
   }
+  for (auto& [name, placement] : services_) choose_owners(placement);
+}
+
+const service_placement* service_directory::find(const std::string& service) {
+  if (version_ != members_.table().version() || store_id_ != members_.store_id()) rebuild();
   const auto found = services_.find(service);
   return found == services_.end() ? nullptr : &found->second;
 }

@@ -56,6 +56,7 @@ class service_directory {
                         const std::function<void(wire::Offer&)>& change);
 
  private:
+  void rebuild();
   void choose_owners(service_placement& placement) const;
 
   membership& members_;

@@ -139,7 +139,10 @@ class round_player {
       world_.require(cluster_[host].state().members().evictions() == count,
                      "no member of the majority is evicted");
     }
-    if (!is_partition) return;
+    if (is_partition) check_minority(minority, majority);
+  }
+
+  void check_minority(const host_set& minority, const host_set& majority) {
     world_.require(all_see(minority, majority, &cluster::member::is_up),
                    "a minority declares nobody down");
     for (const auto host : minority) {

@@ -19,11 +19,12 @@ std::unique_ptr<store::sql_connection> open_recorded_store(const event_queue& ev
                                        [&events] { return events.now().time_since_epoch() / 1ms; });
   store::upgrade(*connection);
   connection->execute_script("CREATE TABLE history (lease, value, fencing, time_ms)");
+  constexpr std::string_view record =
+      " ON troupe_values BEGIN INSERT INTO history VALUES (NEW.lease, substr(NEW.value, 1, 40), "
+      "NEW.fencing, troupe_now()); END";
   for (const auto* change : {"INSERT", "UPDATE"}) {
     connection->execute_script(
-        concat({"CREATE TRIGGER record_", change, " AFTER ", change,
-                " ON troupe_values BEGIN INSERT INTO history VALUES "
-                "(NEW.lease, substr(NEW.value, 1, 40), NEW.fencing, troupe_now()); END"}));
+        concat({"CREATE TRIGGER record_", change, " AFTER ", change, record}));
   }
   return connection;
 }

@@ -86,6 +86,19 @@ exit_code wait_for_drain(const std::string& url, const std::string& token, conso
   return exit_code::too_late;
 }
 
+// Returns the view of the node after the order.
+result<std::string> request_view(const cluster_call& call, const std::string& url,
+                                 const std::string& token) {
+  auto page = http::http_get(url, token);
+  if (!page || call.order == "status") return page;
+  if (nlohmann::json::parse(*page).value("address", "").empty()) {
+    return error{errc::bad_input,
+                 "the node is in no cluster: it was started without --cluster and --join"};
+  }
+  return http::http_post(
+      url + "/" + call.order + (call.member.empty() ? "" : "?member=" + call.member), token);
+}
+
 exit_code call_node(const cluster_call& call, console& io) try {
   const auto token = token_for(call.node, call.token_file, io);
   if (!token) {
@@ -93,16 +106,7 @@ exit_code call_node(const cluster_call& call, console& io) try {
     return exit_code::usage;
   }
   const auto url = call.node.substr(0, call.node.find_last_not_of('/') + 1) + "/v1/cluster";
-  auto page = http::http_get(url, *token);
-  if (page && call.order != "status") {
-    const bool is_alone = nlohmann::json::parse(*page).value("address", "").empty();
-    page = is_alone
-               ? error{errc::bad_input,
-                       "the node is in no cluster: it was started without --cluster and --join"}
-               : http::http_post(
-                     url + "/" + call.order + (call.member.empty() ? "" : "?member=" + call.member),
-                     *token);
-  }
+  const auto page = request_view(call, url, *token);
   if (!page) return report_unreachable(page.error(), io);
   if (call.order == "drain") return wait_for_drain(url, *token, io);
   const auto view = nlohmann::json::parse(*page);
@@ -139,6 +143,21 @@ error write_pair(const std::string& stem, const result<cluster::key_pair>& pair)
   return problem ? problem : write_text(stem + ".pem", pair->certificate, 0644);
 }
 
+// An existing file stays, because the user may have added to it.
+error write_overlay(const std::string& name, const std::string& stem,
+                    const std::string& authority) {
+  std::error_code unreadable;
+  if (std::filesystem::exists(stem + ".yaml", unreadable)) return {};
+  const auto line = [](const char* key, const std::string& value) {
+    return concat({"  ", key, ": ", nlohmann::json(value).dump(), "\n"});
+  };
+  return write_text(
+      stem + ".yaml",
+      concat({"node:\n", line("name", name), "cluster:\n", line("certificate_file", stem + ".pem"),
+              line("key_file", stem + ".key"), line("ca_file", authority + ".pem")}),
+      0644);
+}
+
 error write_certificates(const certificates_request& request, console& io) {
   if (std::ranges::count(request.names, "ca") > 0)
     return {errc::bad_input, "'ca' is the name of the authority's files; choose another"};
@@ -162,14 +181,7 @@ error write_certificates(const certificates_request& request, console& io) {
             write_pair(stem, cluster::issue_certificate({*certificate, *key}, name,
                                                         std::chrono::days(request.days))))
       return problem;
-    const auto quoted = [](const std::string& text) { return nlohmann::json(text).dump(); };
-    const auto overlay = "node:\n  name: " + quoted(name) +
-                         "\ncluster:\n  certificate_file: " + quoted(stem + ".pem") +
-                         "\n  key_file: " + quoted(stem + ".key") +
-                         "\n  ca_file: " + quoted(authority + ".pem") + "\n";
-    if (!std::filesystem::exists(stem + ".yaml", failure)) {
-      if (auto problem = write_text(stem + ".yaml", overlay, 0644)) return problem;
-    }
+    if (auto problem = write_overlay(name, stem, authority)) return problem;
     io.out << name << ": valid for " << request.days << " days; use it with --config "
            << request.folder << '/' << name << ".yaml\n";
   }

@@ -85,7 +85,10 @@ void cluster_metrics::update(const cluster_view& view, const cluster_counters& c
   count("troupe_cluster_rejections_total", "Connections that were rejected", rejection_names,
         &cluster_counters::rejections);
   reported_ = counters;
+  update_members(view);
+}
 
+void cluster_metrics::update_members(const cluster_view& view) {
   auto earlier = std::exchange(members_, {});
   for (const auto& shown : view.members) {
     if (shown.name == view.self || shown.state == member_state::left) continue;

@@ -25,6 +25,8 @@ class cluster_metrics {
  private:
   struct member_series;
 
+  void update_members(const cluster_view& view);
+
   std::shared_ptr<telemetry::metrics> metrics_;
   std::optional<cluster_counters> reported_;
   std::map<std::string, std::unique_ptr<member_series>> members_;

@@ -9,6 +9,19 @@
 #include "runtime/http/access_policy.hpp"
 
 namespace troupe::cluster {
+namespace {
+
+result<endpoint> read_endpoint(bool has_tls, std::string_view key, std::string_view text) {
+  auto parsed = parse_endpoint(trimmed(text));
+  if (!parsed) return error{errc::bad_config, concat({key, ": ", parsed.error().text})};
+  if (has_tls || !parsed->is_numeric() || http::is_loopback_host(parsed->host)) return parsed;
+  return error{errc::bad_config,
+               concat({key, ": ", text,
+                       " is beyond loopback, which needs cluster.certificate_file, "
+                       "cluster.key_file and cluster.ca_file; `troupe cluster certs` makes them"})};
+}
+
+}  // namespace
 
 result<node_addresses> read_addresses(const options& settings) {
   const auto& section = settings.cluster;
@@ -20,16 +33,7 @@ result<node_addresses> read_addresses(const options& settings) {
         "node.name: in a cluster it begins with a letter or digit, and has only these and -_.:"};
   }
   const bool has_tls = !section.certificate_file.empty();
-  const auto read = [&](std::string_view key, std::string_view text) -> result<endpoint> {
-    auto parsed = parse_endpoint(trimmed(text));
-    if (!parsed) return error{errc::bad_config, concat({key, ": ", parsed.error().text})};
-    if (has_tls || !parsed->is_numeric() || http::is_loopback_host(parsed->host)) return parsed;
-    return error{
-        errc::bad_config,
-        concat({key, ": ", text,
-                " is beyond loopback, which needs cluster.certificate_file, cluster.key_file and "
-                "cluster.ca_file; `troupe cluster certs` makes them"})};
-  };
+  const auto read = std::bind_front(read_endpoint, has_tls);
   std::istringstream list(section.join);
   for (std::string text; std::getline(list, text, ',');) {
     const auto seed = read("cluster.join", text);

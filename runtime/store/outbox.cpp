@@ -16,6 +16,19 @@ std::unique_ptr<sql_connection> open_queue(const std::string& file, duration tim
   return connection;
 }
 
+std::optional<audited_write> first_write(sql_connection& connection, const std::string& target) {
+  const auto rows = connection.execute(
+      "SELECT id, time_ms, user_name, action, detail, has_value, value FROM outbox WHERE target = "
+      "$1 ORDER BY position LIMIT 1",
+      {target});
+  if (rows.empty()) return std::nullopt;
+  const auto& row = rows[0];
+  return audited_write{.id = row[0],
+                       .time_ms = std::stoll(row[1]),
+                       .entry = {row[2], row[3], row[4]},
+                       .setting_value = row[5] == "1" ? std::optional(row[6]) : std::nullopt};
+}
+
 }  // namespace
 
 outbox::outbox(std::string file, std::string target, duration timeout)
@@ -48,21 +61,10 @@ error outbox::flush(const std::function<error(const audited_write&)>& apply) {
   if (!std::filesystem::exists(file_, unreadable)) return {};
   const auto deadline = std::chrono::steady_clock::now() + timeout_;
   while (std::chrono::steady_clock::now() < deadline) {
-    const auto first =
-        queue_.query([&](sql_connection& connection) -> std::optional<audited_write> {
-          count(connection);
-          const auto rows = connection.execute(
-              "SELECT id, time_ms, user_name, action, detail, has_value, value FROM outbox WHERE "
-              "target = $1 ORDER BY position LIMIT 1",
-              {target_});
-          if (rows.empty()) return std::nullopt;
-          const auto& row = rows[0];
-          return audited_write{
-              .id = row[0],
-              .time_ms = std::stoll(row[1]),
-              .entry = {row[2], row[3], row[4]},
-              .setting_value = row[5] == "1" ? std::optional(row[6]) : std::nullopt};
-        });
+    const auto first = queue_.query([&](sql_connection& connection) {
+      count(connection);
+      return first_write(connection, target_);
+    });
     if (!first) return first.error();
     if (!*first) return {};
     if (auto problem = apply(**first)) return problem;

@@ -65,8 +65,9 @@ test('a cluster with TLS survives', async context => {
     async inner => (await startMember(inner, 'gamma', { ...files('gamma', theirs), join: alpha.address })).logs(/certificate is rejected/));
   await survives('a second node with one name', rejections('duplicate_name'), /both named beta/,
     async inner => (await startMember(inner, 'beta', { ...files('beta'), join: alpha.address })).logs(/both named beta/));
-  await survives('a node without TLS', rejections('handshake_timeout'), /use TLS, or neither/,
-    async inner => (await startMember(inner, 'gamma', { join: alpha.address })).logs(/connect_failed/));
+  await survives('a node without TLS', rejections('tls'), /wrong version number/,
+    async inner => (await startMember(inner, 'gamma', { join: alpha.address })).logs(/use TLS, or neither/));
+  await survives('a client that sends nothing', rejections('handshake_timeout'), /no handshake in time/, () => send(alpha, ''));
   await survives('1,000 half-open connections', rejections('limit'), /too many connections/, async () => {
     await Promise.all(Array.from({ length: 1000 }, () => send(alpha, '')));
     await eventually(() => fs.readdirSync(`/proc/${alpha.child.pid}/fd`).length < 40);

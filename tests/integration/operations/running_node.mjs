@@ -28,6 +28,7 @@ export async function eventually(condition) {
   throw new Error(`this never became true: ${condition}`);
 }
 
+process.setMaxListeners(100); // There is one for each folder.
 export function temporaryFolder() {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'troupe-'));
   process.on('exit', () => fs.rmSync(folder, { recursive: true }));
