@@ -218,6 +218,13 @@ class cluster_broker final : public caf::io::broker {
   [[nodiscard]] const char* name() const override { return "cluster"; }
   void on_exit() override { driver_.reset(); }
 
+  // A broker of CAF leaves its mailbox open when it ends, so the calls in it would never get a reply.
+  bool cleanup(caf::error&& reason, caf::execution_unit* unit) override {
+    close_all();
+    // NOLINTNEXTLINE(bugprone-parent-virtual-call): this is the function that closes the mailbox
+    return caf::scheduled_actor::cleanup(std::move(reason), unit);
+  }
+
   using broker::enqueue;
   void enqueue(caf::mailbox_element_ptr element, caf::execution_unit* unit) override {
     hand_over(this);

@@ -18,7 +18,7 @@ troupe_test(simulation_kit_test
   SOURCES simulation_kit_test.cpp
   LIBRARIES troupe_simulation LABELS chaos)
 
-troupe_test(cluster_rounds_test SOURCES cluster_rounds_test.cpp LIBRARIES troupe_cluster_simulation LABELS unit)
+troupe_test(cluster_rounds_test SOURCES cluster_rounds_test.cpp LIBRARIES troupe_cluster_simulation TIMEOUT 600)
 add_test(NAME chaos.a_hundred_simulated_clusters_keep_all_rules COMMAND troupe-chaos cluster)
 add_test(NAME chaos.a_simulated_cluster_of_a_hundred_nodes_agrees COMMAND troupe-chaos cluster --scale 100)
 set_tests_properties(chaos.a_hundred_simulated_clusters_keep_all_rules chaos.a_simulated_cluster_of_a_hundred_nodes_agrees

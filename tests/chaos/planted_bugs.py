@@ -31,7 +31,7 @@ BUGS = [
     ("cluster: a minority writes", "actors/cluster/membership.cpp",
      "if (is_partitioned()) return", "if (self().is_gone()) return", "cluster one-way"),
     ("cluster: a link that carries nothing is kept", "actors/cluster/link_table.cpp",
-     "? idle_intervals :", "? 100 * idle_intervals :", "cluster partition"),
+     "? idle_intervals", "? 100 * idle_intervals", "cluster partition"),
     ("cluster: a call that must not be repeated is", "actors/cluster/outgoing_calls.cpp",
      "if (open.is_repeatable && budget_", "if (budget_", "cluster kill"),
     ("cluster: a waiting call outlasts its deadline", "actors/cluster/outgoing_calls.cpp",

@@ -250,10 +250,17 @@ TEST_F(two_nodes, a_node_with_a_store_of_its_own_says_so_and_runs_no_second_sing
 TEST_F(two_nodes, a_crash_of_the_cluster_actor_answers_open_calls_and_the_node_joins_again) {
   alpha.add<never_responds>("mute");
   beta.add_function("echo", [](const word& request) { return request; });
-  auto open = begin_asking(remote("mute"));
-  detail::core_of(beta).find_module<cluster::cluster_module>().hub()->post(
-      {[](auto&) { throw std::runtime_error("planted"); }});
+  const auto mute = remote("mute");
+  auto open = begin_asking(mute);
+  std::latch may_crash(1);
+  detail::core_of(beta).find_module<cluster::cluster_module>().hub()->post({[&](auto&) {
+    may_crash.wait();
+    throw std::runtime_error("planted");
+  }});
+  auto in_mailbox = begin_asking(mute);
+  may_crash.count_down();
   EXPECT_EQ(open.get(), "unavailable");
+  EXPECT_EQ(in_mailbox.get(), "unavailable");
   EXPECT_TRUE(alpha.wait_until(
       [](const cluster_view& view) { return view.members.back().incarnation > 1; }, patience));
   EXPECT_EQ(ask(alpha.service<word, word>("echo"), "back"), "back");
