@@ -2,6 +2,7 @@
 // grow with the number of messages.
 //
 //   bench_inference_cost [FILE]    a capture or JSONL file; the default is DNS-like traffic
+//   bench_inference_cost FILE...   quantiles over several protocols
 //
 // Statistics, grammar and parser run as functions on one thread. Each row is the median of at least
 // five runs.
@@ -56,7 +57,7 @@ namespace troupe::bench {
 namespace {
 
 constexpr std::size_t min_runs = 5;
-constexpr double min_seconds_per_row = 1;
+constexpr double min_seconds_per_row = 0.1;
 
 double cpu_seconds() {
   std::timespec now{};
@@ -71,22 +72,22 @@ struct cost {
 };
 
 cost measure_once(const traffic_group& group, const work_context& work,
-                  const grammar::cut_rules& cuts) {
+                  const grammar::grammar_model& model) {
   const auto bytes_before = in_use;
   peak = in_use;
   const auto start = cpu_seconds();
   const auto inferred_format =
-      grammar::infer_format(group, statistics::compute_statistics(group, work), work, cuts);
+      grammar::infer_format(group, statistics::compute_statistics(group, work), work, model);
   const auto report = parser::parse_all(inferred_format, group, work);
   return {cpu_seconds() - start, peak - bytes_before, report.parsed};
 }
 
 cost median_cost(const traffic_group& group, const work_context& work,
-                 const grammar::cut_rules& cuts) {
+                 const grammar::grammar_model& model) {
   std::vector<cost> runs;
   double spent = 0;
   while (runs.size() < min_runs || spent < min_seconds_per_row) {
-    runs.push_back(measure_once(group, work, cuts));
+    runs.push_back(measure_once(group, work, model));
     spent += runs.back().seconds;
   }
   std::sort(runs.begin(), runs.end(),
@@ -115,17 +116,17 @@ traffic_group_ptr largest_group(const std::string& path) {
 }
 
 /// Loads the shipped weights. Start this program in the project's folder.
-grammar::cut_rules shipped_cuts() {
+grammar::grammar_model shipped_grammar() {
   const auto read = grammar::load_grammar_model("config/models/grammar.model");
   if (!read) {
     std::fprintf(stderr, "%s\n", read.error().text.c_str());
     std::exit(1);
   }
-  return {read->weights, {}};
+  return *read;
 }
 
 void run(const traffic_group_ptr& captured_group) {
-  const auto cuts = shipped_cuts();
+  const auto model = shipped_grammar();
   std::printf(
       "| messages | mode | CPU ms | messages/s | peak MiB | time for each more message |\n");
   std::printf("|---|---|---|---|---|---|\n");
@@ -137,7 +138,7 @@ void run(const traffic_group_ptr& captured_group) {
           captured_group ? first_messages(*captured_group, wanted) : *dns_like(wanted, 7);
       const auto messages = group.messages.size();
       if (messages < wanted) break;
-      const auto measured = median_cost(group, {mode, 1, {}}, cuts);
+      const auto measured = median_cost(group, {mode, 1, {}}, model);
       const auto us_per_added_message = (measured.seconds - previous.seconds) /
                                         static_cast<double>(messages - previous_messages) * 1e6;
       std::printf("| %zu | %s | %.2f | %.0f | %.2f | %.1f us |\n", messages, to_string(mode).data(),
@@ -149,10 +150,41 @@ void run(const traffic_group_ptr& captured_group) {
   }
 }
 
+/// Prints quantiles of the CPU time over the files that have enough messages.
+void summarise(std::span<char*> paths) {
+  const auto model = shipped_grammar();
+  std::vector<traffic_group_ptr> groups;
+  for (const auto* path : paths) groups.push_back(largest_group(path));
+  std::printf(
+      "| messages | mode | protocols | p50 ms | p90 ms | max ms | max MiB "
+      "|\n|---|---|---|---|---|---|---|\n");
+  for (const auto& [count, mode] : {std::pair{100U, quality_mode::fast},
+                                    {100U, quality_mode::balanced},
+                                    {1'000U, quality_mode::accurate}}) {
+    std::vector<double> times;
+    std::size_t bytes = 0;
+    for (const auto& group : groups) {
+      if (group->messages.size() < count) continue;
+      const auto measured = median_cost(first_messages(*group, count), {mode, 1, {}}, model);
+      times.push_back(measured.seconds * 1e3);
+      bytes = std::max(bytes, measured.bytes);
+    }
+    if (times.empty()) continue;
+    std::ranges::sort(times);
+    std::printf("| %u | %s | %zu | %.1f | %.1f | %.1f | %.1f |\n", count, to_string(mode).data(),
+                times.size(), times[times.size() / 2], times[times.size() * 9 / 10], times.back(),
+                static_cast<double>(bytes) / (1 << 20));
+  }
+}
+
 }  // namespace
 }  // namespace troupe::bench
 
 int main(int count, char** arguments) {
-  troupe::bench::run(count > 1 ? troupe::bench::largest_group(arguments[1]) : nullptr);
+  if (count > 2) {
+    troupe::bench::summarise({arguments + 1, arguments + count});
+  } else {
+    troupe::bench::run(count > 1 ? troupe::bench::largest_group(arguments[1]) : nullptr);
+  }
   return 0;
 }

@@ -6,7 +6,7 @@ find_package(CAF REQUIRED)                    # libcaf-dev: the actors
 find_package(spdlog REQUIRED)                 # libspdlog-dev: asynchronous logs
 find_package(prometheus-cpp REQUIRED)         # prometheus-cpp-dev: metrics and their text format
 find_package(OpenSSL REQUIRED)                # libssl-dev: TLS, and the hashes and random numbers of tokens
-find_package(ZLIB REQUIRED)                   # zlib1g-dev: gzip for HTTP responses and for captures
+find_package(ZLIB REQUIRED)                   # zlib1g-dev: gzip for HTTP, captures and message bodies
 find_package(yaml-cpp REQUIRED)               # libyaml-cpp-dev: configuration with line numbers
 find_package(nlohmann_json REQUIRED)          # nlohmann-json3-dev: JSONL input and small JSON answers
 if(PROJECT_NAME STREQUAL troupe)              # Only headers are used, so an installed copy does not need it.

@@ -6,7 +6,7 @@ foreach(folder base resilience sla cluster)
   add_subdirectory(actors/${folder})
 endforeach()
 foreach(folder ingest pipeline/statistics pipeline/grammar pipeline/grammar_training pipeline/parser pipeline/classifier
-               pipeline/validator pipeline/formats pipeline/worker breaker cache coordinator)
+               pipeline/validator pipeline/formats pipeline/questions pipeline/worker breaker cache coordinator)
   add_subdirectory(actors/discovery/${folder})
 endforeach()
 foreach(folder supervision routing config telemetry http report sla_report node service store cluster discovery discovery/wire discovery/cache cli)

@@ -28,14 +28,24 @@ std::string_view to_string(field_kind kind) noexcept {
 std::string_view to_string(checksum_relation::algorithm algorithm) noexcept {
   using enum checksum_relation::algorithm;
   switch (algorithm) {
-    case sum8: return "sum8";
-    case xor8: return "xor8";
+    case sum: return "sum";
+    case exclusive_or: return "xor";
+    case crc: return "crc";
+    case shift: return "shift";
     case internet: return "internet";
-    case fletcher16: return "fletcher16";
-    case adler32: return "adler32";
-    case crc16_ccitt: return "crc16_ccitt";
-    case crc16_modbus: return "crc16_modbus";
-    case crc32: return "crc32";
+    case fletcher: return "fletcher";
+    case adler: return "adler";
+  }
+  return "unknown";
+}
+
+std::string_view to_string(checksum_relation::encoding encoding) noexcept {
+  using enum checksum_relation::encoding;
+  switch (encoding) {
+    case binary: return "binary";
+    case bcd: return "decimal digits";
+    case hex: return "hex";
+    case hex_message: return "hex of every byte";
   }
   return "unknown";
 }

@@ -2,6 +2,8 @@
 
 #include <xxhash.h>
 
+#include <cmath>
+
 #include <memory>
 
 #include "messages/hex.hpp"
@@ -71,6 +73,12 @@ error check(const traffic_group& group) {
     }
     if (message.flow >= group.flows.size()) return defect(part(), "there is no such flow");
   }
+  for (const auto& hint : group.hints) {
+    if (hint.name.empty() || hint.width == 0 ||
+        !std::isfinite(hint.number.factor + hint.number.bias)) {
+      return defect("hints", "a hint needs a name, a width, and a finite factor and bias");
+    }
+  }
   for (std::size_t i = 0; i < group.flows.size(); ++i) {
     for (const auto& segment : group.flows[i].opening) {
       const auto part = "flows[" + std::to_string(i) + "].opening";
@@ -108,6 +116,13 @@ content_hash hash_of(const traffic_group& group) {
       number(s.size);
       add(group.opening_bytes.data() + s.offset, s.size);
     }
+  }
+  for (const auto& hint : group.hints) {
+    for (const auto* text : {&hint.name, &hint.type, &hint.inferred_name})
+      add(text->c_str(), text->size() + 1);
+    const auto add_all = [&](auto... values) { (add(&values, sizeof values), ...); };
+    add_all(hint.offset, hint.width, hint.kind, hint.order, hint.number.written,
+            hint.number.is_signed, hint.number.factor, hint.number.bias, hint.keeps_notation);
   }
   const auto digest = XXH3_128bits_digest(state.get());
   return {digest.high64, digest.low64};

@@ -4,11 +4,12 @@ troupe_library(troupe_cli
           flow_sinks.cpp json_sink.cpp node_command.cpp output.cpp progress_line.cpp refine_group.cpp score_sink.cpp session.cpp
           settings.cpp sla_command.cpp process_console.cpp text_sink.cpp train_classifier.cpp train_command.cpp train_grammar.cpp
           report/field_table.cpp report/group_report.cpp report/hex_view.cpp report/input_report.cpp
-          report/message_order.cpp report/message_types.cpp report/samples.cpp report/style.cpp report/table.cpp report/time_line.cpp
+          report/message_order.cpp report/message_types.cpp report/type_pages.cpp report/style.cpp report/table.cpp report/time_line.cpp
           report/verdicts.cpp report/violations.cpp report/formatting.cpp
           help_commands.cpp manual.cpp node_access.cpp token_commands.cpp cluster_command.cpp store_commands.cpp
+          checksum_command.cpp compare_command.cpp locate_command.cpp question.cpp hints.cpp report/field_text.cpp
   LIBRARIES troupe_discovery troupe_wire troupe_config troupe_core_ingest troupe_core_parser troupe_core_grammar troupe_core_formats
-            troupe_core_classifier troupe_core_grammar_training troupe_sla_report troupe_http_get troupe_cache_io
+            troupe_core_classifier troupe_core_questions troupe_core_grammar_training troupe_sla_report troupe_http_get troupe_cache_io
             CLI11::CLI11 nlohmann_json::nlohmann_json)
 troupe_embed(troupe_cli troupe::cli::topic_files
   ../../docs/configuration.md ../../docs/formats.md ../../docs/http.md ../../docs/metrics.md ../../docs/operations.md

@@ -23,6 +23,9 @@ inline constexpr const char* exit_codes_help =
 // Each function adds one command with its options and help to `program`. Parsing the command line
 // then sets `chosen` to the command that the user named.
 void add_discover_command(CLI::App& program, chosen_command& chosen);
+void add_checksum_command(CLI::App& program, chosen_command& chosen);
+void add_locate_command(CLI::App& program, chosen_command& chosen);
+void add_compare_command(CLI::App& program, chosen_command& chosen);
 void add_diff_command(CLI::App& program, chosen_command& chosen);
 void add_classify_command(CLI::App& program, chosen_command& chosen);
 void add_node_command(CLI::App& program, chosen_command& chosen);

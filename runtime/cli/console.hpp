@@ -20,6 +20,7 @@ enum class exit_code : std::uint8_t {
   done = 0,           // also for a partial result that is marked as such
   some_rejected = 1,  // some inputs were rejected, others succeeded
   differs = 1,        // `troupe diff` found differences
+  not_found = 1,      // `troupe checksum`, `locate` or `compare` has no answer
   usage = 2,          // the command line or the configuration is invalid
   bad_input = 3,      // the input could not be used
   too_late = 4,       // the deadline passed, or a signal came, before there was any result

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "runtime/cli/command_line.hpp"
+#include "runtime/cli/hints.hpp"
 #include "runtime/cli/refine_group.hpp"
 #include "runtime/cli/settings.hpp"
 #include "runtime/cli/sinks.hpp"
@@ -25,6 +26,9 @@ struct discover_request {
   std::optional<std::uint64_t> seed;
   std::string color = "auto";
   bool full = false;
+  bool explain = false;
+  std::vector<std::string> hints;
+  std::string hints_file;
   settings_request settings;
 };
 
@@ -32,10 +36,15 @@ constexpr const char* discover_examples =
     "Examples:\n"
     "  troupe discover capture.pcap\n"
     "  troupe discover --mode fast --deadline 100ms --group UDP/53 capture.pcap\n"
+    "  troupe discover --hint \"3:2 = temperature le /10\" messages.hex\n"
     "  troupe discover --format ksy --output parsers/ *.pcap\n"
     "  troupe discover --format dot --group TCP/502 capture.pcap | dot -Tsvg > states.svg\n"
     "  troupe discover --refine monday.json --format json -o tuesday.json tuesday.pcap\n"
-    "  tcpdump -w - -c 1000 | troupe discover -\n\n";
+    "  tcpdump -w - -c 1000 | troupe discover -\n\n"
+    "A hint is \"[TYPE] OFFSET:WIDTH = NAME [WORD...]\", or has the name of a field instead of the "
+    "numbers.\n"
+    "Words: be le signed bcd hex decimal float text flags id sequence timestamp bytes /10 *0.5 "
+    "-40\n\n";
 
 std::unique_ptr<result_sink> sink_for(const discover_request& request, output output,
                                       const console& io) {
@@ -52,6 +61,7 @@ std::unique_ptr<result_sink> sink_for(const discover_request& request, output ou
   const bool to_terminal = output.is_stream();
   auto style = style_for(io, request.color == "auto" && !to_terminal ? "never" : request.color);
   style.show_all = request.full;
+  style.explain = request.explain;
   return text_sink(std::move(output), style);
 }
 
@@ -78,7 +88,12 @@ exit_code discover(const discover_request& request, console& io) {
   parameters.budget = *budget;
   parameters.seed = request.seed.value_or(settings.values.node.seed);
   parameters.groups = request.groups;
+  auto hints = load_hints(request.hints, request.hints_file);
+  if (!hints) return reject(hints.error().text);
+  parameters.hints = *std::move(hints);
   if (!request.refine.empty()) {
+    if (!parameters.hints.empty())
+      return reject("hints shape a new format, so they cannot go with --refine");
     if (request.files.size() > 1) return reject("--refine goes on with one file at a time");
     auto stored = read_stored_formats(request.refine);
     if (!stored) return reject("--refine " + stored.error().text);
@@ -132,6 +147,13 @@ void add_discover_command(CLI::App& program, chosen_command& chosen) {
       ->check(CLI::IsMember({"auto", "always", "never"}))
       ->capture_default_str();
   command.add_flag("--full", request->full, "Leave nothing out of the text report");
+  command.add_flag("--explain", request->explain,
+                   "Add the evidence, the state machine and the times to it");
+  command.add_option("--hint", request->hints, "A field that you are sure of; may be repeated")
+      ->type_name("HINT")
+      ->allow_extra_args(false);
+  command.add_option("--hints", request->hints_file, "The same, one on each line")
+      ->type_name("FILE");
   add_settings_options(command, request->settings);
   command.callback(
       [request, &chosen] { chosen = [request](console& io) { return discover(*request, io); }; });

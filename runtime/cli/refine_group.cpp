@@ -36,7 +36,7 @@ refined_group refine_and_parse(const stored_format& stored, const traffic_group&
                                const std::stop_token& stop) {
   const auto started = std::chrono::steady_clock::now();
   const work_context work{parameters.mode, parameters.seed, stop};
-  auto refinement = formats::refine(stored.definition, group, work, {parameters.grammar->weights});
+  auto refinement = formats::refine(stored.definition, group, work, *parameters.grammar);
   const auto refined_at = std::chrono::steady_clock::now();
   auto result = std::make_shared<discovery_result>();
   result->input = hash_of(group);

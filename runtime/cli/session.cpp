@@ -5,7 +5,9 @@
 #include <stop_token>
 
 #include "actors/discovery/ingest/tally.hpp"
+#include "actors/discovery/pipeline/questions/hint_text.hpp"
 #include "messages/text.hpp"
+#include "runtime/cli/hints.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/refine_group.hpp"
 #include "runtime/cli/report/formatting.hpp"
@@ -206,6 +208,18 @@ void session::count_outcome(const std::string& path, const wire::group_result& a
   if (!error) error = output_error;
   if (!error) {
     ++counts_.done;
+    const auto inferred = *answer.outcome ? (*answer.outcome)->found.grammar : nullptr;
+    for (const auto& hint : parameters_.hints) {
+      if (!inferred || is_applied(hint, *inferred)) continue;
+      ++counts_.rejected;
+      print_error(io_, input_name(path) + ": " + answer.input->name + ": the hint \"" +
+                           questions::hint_text(hint) + "\" was not used: " +
+                           (inferred->is_text && hint.inferred_name.empty()
+                                ? "in text, give the name of a field instead of its offset"
+                                : "no such type has this field, or these bytes before its checksum "
+                                  "in all messages") +
+                           "; hints are for one --group");
+    }
     return;
   }
   const bool is_timeout = error.code == errc::deadline_exceeded;
@@ -240,6 +254,11 @@ result<discovery_result_ptr> session::discover_group(const std::string& path,
   }
   discovery_request request;
   request.input = group;
+  if (!parameters_.hints.empty()) {
+    auto hinted = std::make_shared<traffic_group>(*group);
+    hinted->hints = parameters_.hints;
+    request.input = std::move(hinted);
+  }
   request.mode = parameters_.mode;
   request.level = parameters_.level;
   request.budget = parameters_.budget;

@@ -53,6 +53,7 @@ struct discovery_parameters {
   std::vector<stage_id> only_stages;
   // Names of the groups to look at. Empty means all groups.
   std::vector<std::string> groups;
+  std::vector<field_hint> hints;
   // The formats to refine. Null means that formats are discovered anew.
   std::shared_ptr<const std::vector<stored_format>> stored;
   // The weights for refining.

@@ -1,25 +1,12 @@
 #include <algorithm>
 #include <ostream>
 
-#include "actors/discovery/pipeline/parser/parser.hpp"
 #include "runtime/cli/report/group_report.hpp"
 #include "runtime/cli/report/input_report.hpp"
 #include "runtime/cli/sinks.hpp"
 
 namespace troupe::cli {
 namespace {
-
-constexpr std::size_t samples_shown = 6;
-
-std::vector<sample> samples_of(const traffic_group& input, const findings& found) {
-  if (!found.grammar) return {};
-  const parser::message_parser executable(found.grammar);
-  if (executable.format_error()) return {};
-  return choose_samples(input, *found.grammar, samples_shown, [&](std::uint32_t index) {
-    const auto& message = input.messages[index];
-    return executable.parse(input.payload(message), message.dir);
-  });
-}
 
 class report_writer : public result_sink {
  public:
@@ -43,9 +30,7 @@ class report_writer : public result_sink {
       *stream_ << '\n'
                << group_line(*group.input, "no result: " + group.outcome.error().text, style_);
     } else if (const auto& result = *group.outcome) {
-      *stream_ << '\n'
-               << group_report({group.input, result, samples_of(*group.input, result->found)},
-                               style_);
+      *stream_ << '\n' << group_report({group.input, result}, style_);
     }
     stream_->flush();
     return {};

@@ -36,19 +36,21 @@ void add_classifier(CLI::App& train, chosen_command& chosen) {
 
 void add_grammar(CLI::App& train, chosen_command& chosen) {
   auto request = std::make_shared<train_grammar_request>();
-  auto& grammar = *train.add_subcommand("grammar", "The weights that fields are cut by");
+  auto& grammar =
+      *train.add_subcommand("grammar", "The networks that find message types and fields");
   grammar.footer(
+      "It learns from protocols that it makes up, in about 5 minutes and 2.5 GB, and then from "
+      "FOLDER.\n"
       "FOLDER has one file of labelled messages for each protocol, *.jsonl or *.jsonl.gz, one\n"
       "message a line:\n"
-      "  {\"hex\": \"0a0b\", \"direction\": \"c2s\", \"t\": 0.5, \"flow\": 0,\n"
+      "  {\"hex\": \"0a0b\", \"direction\": \"c2s\", \"t\": 0.5, \"flow\": 0, \"message_type\": "
+      "\"ping\",\n"
       "   \"fields\": [{\"offset\": 0, \"length\": 2, \"name\": \"id\", \"type\": \"uint\"}]}\n"
       "Beside the model its card is written, as .md.\n"
       "Examples:\n"
       "  troupe train grammar --output grammar.model --evaluate labelled/\n"
       "  troupe train grammar --output '' labelled/ --hold-out labelled/dns.jsonl.gz");
-  grammar.add_option("folder", request->folder, "Of labelled messages")
-      ->required()
-      ->type_name("FOLDER");
+  grammar.add_option("folder", request->folders, "Of labelled messages")->type_name("FOLDER");
   grammar.add_option("-o,--output", request->output, "Is written; empty: only figures")
       ->type_name("FILE")
       ->capture_default_str();
@@ -65,13 +67,15 @@ void add_grammar(CLI::App& train, chosen_command& chosen) {
       ->type_name("N")
       ->capture_default_str();
   grammar
-      .add_option("--ridge", request->options.ridge,
-                  "How strongly weights are held small in the fit")
-      ->type_name("X")
-      ->check(CLI::Range(1e-6, 100.0))
+      .add_option("--made-up", request->options.made_up,
+                  "Protocols to make up; time and memory grow with it")
+      ->type_name("N")
+      ->check(CLI::Range(10, 200'000))
       ->capture_default_str();
-  grammar.add_flag("--evaluate", request->evaluate,
-                   "Judge each protocol by weights that have not seen it: five folds");
+  grammar
+      .add_flag("--evaluate", request->evaluate,
+                "Judge each protocol by weights that have not seen it: five folds")
+      ->needs("folder");
   grammar
       .add_option("--hold-out", request->held_out,
                   "A file that is judged and never learnt from; may be repeated")

@@ -1,12 +1,8 @@
 #include "runtime/cli/train_grammar.hpp"
 
 #include <algorithm>
-#include <array>
-#include <cstdio>
 #include <filesystem>
-#include <iterator>
 #include <ostream>
-#include <utility>
 
 #include <troupe/result.hpp>
 #include "actors/discovery/pipeline/grammar_training/training_evaluation.hpp"
@@ -17,102 +13,121 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::size_t folds = 5;
-constexpr std::size_t min_protocols = 2;
-
 using protocols = std::vector<grammar::labelled_protocol>;
 
-std::string line(const std::string& name, const grammar::boundary_scores& scores) {
-  std::array<char, 120> text{};
-  std::snprintf(text.data(), text.size(), "%-28s %6.3f %6.3f %6.3f %10.3f\n", name.c_str(),
-                scores.f1, scores.false_rate, scores.fms, scores.perfection);
-  return text.data();
-}
+struct training_data {
+  std::vector<std::pair<std::string, protocols>> folders;  // by their last name
+  protocols held_out;
 
-void print_figures(const grammar::training_record& record, std::ostream& out) {
-  out << "judged                           F1    FPR    FMS perfection\n"
-      << line("in training, mean", grammar::mean_of(record.in_training));
-  for (const auto& one : record.in_folds) out << line("  " + one.name + ", left out", one.scores);
-  if (!record.in_folds.empty()) out << line("left out, mean", grammar::mean_of(record.in_folds));
-  for (const auto& one : record.held_out) out << line(one.name + ", held out", one.scores);
-}
+  [[nodiscard]] std::vector<const grammar::labelled_protocol*> to_learn() const {
+    std::vector<const grammar::labelled_protocol*> all;
+    for (const auto& folder : folders)
+      for (const auto& protocol : folder.second) all.push_back(&protocol);
+    return all;
+  }
+};
 
-/// Reads the files that are held out, and removes their protocols from `from`.
-result<protocols> split_off(const std::vector<std::string>& files, protocols& from) {
-  protocols out;
-  for (const auto& file : files) {
+result<training_data> read_training_data(const train_grammar_request& request) {
+  training_data data;
+  for (const auto& file : request.held_out) {
     auto read = grammar::load_labelled_protocol(file);
     if (!read) return read.error();
-    out.push_back(*std::move(read));
-    std::erase_if(from,
-                  [&](const auto& one) { return one.traffic.name == out.back().traffic.name; });
+    data.held_out.push_back(*std::move(read));
   }
-  return out;
+  for (const auto& folder : request.folders) {
+    auto read = grammar::load_labelled_protocols(folder);
+    if (!read) return read.error();
+    for (const auto& held : data.held_out)
+      std::erase_if(
+          *read, [&](const auto& protocol) { return protocol.traffic.name == held.traffic.name; });
+    data.folders.emplace_back((fs::path(folder) / "").parent_path().filename(), *std::move(read));
+  }
+  return data;
 }
 
-error save(const std::string& text, const std::string& path) {
-  auto opened = cache::output_file::open(path);
-  if (!opened) return opened.error();
-  auto& out = **opened;
-  out.stream() << text;
-  return out.commit();
-}
-
-exit_code write(const grammar::training_record& record, const std::string& path, console& io) {
-  const auto card = fs::path(path).replace_extension(".md");
-  const auto model_name = fs::path(path).filename().string();
-  for (const auto& [text, target] :
-       {std::pair(grammar::encode_grammar_model(record.model), path),
-        std::pair(grammar::model_card(record, model_name), card.string())}) {
-    if (const error error = save(text, target)) {
-      print_error(io, error.text);
-      return exit_code::usage;
+std::string figures_of(const grammar::grammar_trainer& trainer, const grammar::grammar_model& model,
+                       const training_data& data, bool with_folds) {
+  constexpr std::size_t folds = 5;
+  const auto learnt = data.to_learn();
+  std::vector<grammar::scored_protocol> means;
+  const auto add_means = [&](std::span<const grammar::scored_protocol> scores, const char* label) {
+    for (const auto& [name, members] : data.folders) {
+      means.push_back(grammar::mean_of(name + label, scores.first(members.size())));
+      scores = scores.subspan(members.size());
     }
-  }
-  io.out << path << ": " << record.model.name << ", " << record.model.weights.size()
-         << " weights; its card: " << card.string() << '\n';
-  return exit_code::done;
+  };
+  const auto scores_by = [&](const grammar::grammar_model& scored_model) {
+    std::vector<grammar::scored_protocol> scores;
+    for (const auto* protocol : learnt)
+      scores.push_back(grammar::evaluate_model(scored_model, *protocol));
+    return scores;
+  };
+  add_means(scores_by(trainer.fine_tuned({})), ", after made-up protocols alone");
+  std::vector<grammar::scored_protocol> left_out;
+  if (with_folds)
+    add_means(left_out = grammar::cross_validate(trainer, learnt, folds),
+              ", each left out with its fold");
+  add_means(scores_by(model), ", in training");
+  for (const auto& protocol : data.held_out)
+    means.emplace_back(grammar::evaluate_model(model, protocol)).name += ", held out";
+  for (auto& row : left_out) row.name += ", left out";
+  return grammar::score_table(means) + grammar::score_table(left_out);
+}
+
+/// Carries a signal out of the trainer.
+struct training_interrupted : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
+/// Returns the texts of the model and of its card.
+std::array<std::string, 2> run_training(const train_grammar_request& request,
+                                        const training_data& data, console& io) {
+  const grammar::grammar_trainer trainer(request.options, [&](const std::string& text) {
+    if (const auto signal = io.poll_signal())
+      throw training_interrupted("stopped by " + *signal + "; nothing was written");
+    io.out << text << '\n' << std::flush;
+  });
+  const auto model = trainer.fine_tuned(data.to_learn());
+  const auto figures = figures_of(trainer, model, data, request.evaluate);
+  io.out << figures;
+  return {grammar::encode_grammar_model(model),
+          grammar::model_card(model, request.options, data.to_learn(), figures)};
 }
 
 }  // namespace
 
 exit_code train_grammar_command(const train_grammar_request& request, console& io) {
-  const auto reject = [&](const std::string& reason) {
+  const auto reject = [&](const std::string& reason, exit_code code) {
     print_error(io, reason);
-    return exit_code::bad_input;
+    return code;
   };
-  if (fs::path(request.output).extension() == ".md") {
-    return reject(request.output +
-                  ": the card beside the model ends in .md: give the model another ending");
+  const auto card = fs::path(request.output).replace_extension(".md").string();
+  if (card == request.output)
+    return reject(card + ": the card beside the model ends in .md: give the model another ending",
+                  exit_code::bad_input);
+  const auto data = read_training_data(request);
+  if (!data) return reject(data.error().text, exit_code::bad_input);
+  // A file that cannot be written is to be noticed before the long training.
+  std::vector<std::unique_ptr<cache::output_file>> files;
+  for (const auto& path :
+       request.output.empty() ? std::vector<std::string>{} : std::vector{request.output, card}) {
+    auto opened = cache::output_file::open(path);
+    if (!opened) return reject(opened.error().text, exit_code::usage);
+    files.push_back(*std::move(opened));
   }
-  auto read = grammar::load_labelled_protocols(request.folder);
-  if (!read) return reject(read.error().text);
-  auto& training_protocols = *read;
-  const auto held_out = split_off(request.held_out, training_protocols);
-  if (!held_out) return reject(held_out.error().text);
-  if (training_protocols.size() < min_protocols) {
-    return reject(request.folder + ": training needs 2 protocols or more, one a file; there are " +
-                  std::to_string(training_protocols.size()) + " that are not held out");
+  std::array<std::string, 2> texts;
+  try {
+    texts = run_training(request, *data, io);
+  } catch (const training_interrupted& interruption) {
+    return reject(interruption.what(), exit_code::too_late);
   }
-  const auto print_progress = [&](const std::string& text) {
-    io.out << text << '\n' << std::flush;
-  };
-  grammar::training_record record;
-  record.options = request.options;
-  for (const auto& one : training_protocols) record.learnt_from.push_back(&one);
-  record.model = grammar::train_grammar(record.learnt_from, request.options, print_progress);
-  const auto evaluate = [&](const grammar::labelled_protocol& protocol) {
-    return grammar::evaluate_model(record.model, protocol, request.options.seed);
-  };
-  std::ranges::transform(training_protocols, std::back_inserter(record.in_training), evaluate);
-  std::ranges::transform(*held_out, std::back_inserter(record.held_out), evaluate);
-  if (request.evaluate) {
-    record.folds = std::min(folds, training_protocols.size());
-    record.in_folds =
-        grammar::cross_validate(record.learnt_from, request.options, record.folds, print_progress);
+  for (std::size_t i = 0; i < files.size(); ++i) {
+    files[i]->stream() << texts.at(i);
+    if (const auto error = files[i]->commit()) return reject(error.text, exit_code::usage);
   }
-  print_figures(record, io.out);
-  return request.output.empty() ? exit_code::done : write(record, request.output, io);
+  if (!files.empty())
+    io.out << request.output << ": " << request.options.name << "; its card: " << card << '\n';
+  return exit_code::done;
 }
 
 }  // namespace troupe::cli

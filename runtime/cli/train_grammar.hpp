@@ -3,15 +3,15 @@
 #include <string>
 #include <vector>
 
-#include "actors/discovery/pipeline/grammar_training/cut_training.hpp"
+#include "actors/discovery/pipeline/grammar_training/grammar_trainer.hpp"
 #include "runtime/cli/console.hpp"
 
 namespace troupe::cli {
 
-/// The arguments of `troupe train grammar FOLDER`.
+/// The arguments of `troupe train grammar [FOLDER...]`.
 struct train_grammar_request {
-  // Contains labelled messages, one file for each protocol.
-  std::string folder;
+  // They contain labelled messages, one file for each protocol.
+  std::vector<std::string> folders;
   // The file to write. Its model card is written beside it. Empty means that only figures are
   // printed.
   std::string output = "grammar.model";

@@ -57,7 +57,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     must(formats::identity_of(reread) == formats::identity_of(stored.definition));
     must(formats::changes_between(stored.definition, reread).empty());
     const auto refined =
-        formats::refine(stored.definition, group_of(text), {}, test::shipped_cuts());
+        formats::refine(stored.definition, group_of(text), {}, *test::shipped_grammar());
     must(!parser::check_format(refined.updated));
     const bool changed =
         formats::identity_of(refined.updated) != formats::identity_of(stored.definition);

@@ -17,6 +17,4 @@ inline std::shared_ptr<const grammar::grammar_model> shipped_grammar() {
   return model;
 }
 
-inline grammar::cut_rules shipped_cuts() { return {shipped_grammar()->weights, {}}; }
-
 }  // namespace troupe::test

@@ -228,14 +228,19 @@ void members(Archive& w, T& v) {
     for (auto& count : v.violations_by_level) walk(w, count);
     walk_all(w, v.violations, v.cut_short);
   } else if constexpr (std::is_same_v<V, size_rule>) {
-    walk_all(w, v.kind, v.bytes, v.length_field, v.unit, v.bias, v.delimiter);
+    walk_all(w, v.kind, v.bytes, v.length_field, v.unit, v.bias, v.delimiter, v.excludes_delimiter);
   } else if constexpr (std::is_same_v<V, length_relation>) {
     walk_all(w, v.covered, v.target, v.unit, v.bias);
   } else if constexpr (std::is_same_v<V, checksum_relation>) {
-    walk_all(w, v.kind, v.from, v.skip_at_end);
+    walk_all(w, v.kind, v.from, v.skip_at_end, v.bits, v.polynomial, v.init, v.reflected,
+             v.final_xor, v.negated, v.modulus, v.written);
+  } else if constexpr (std::is_same_v<V, number_format>) {
+    walk_all(w, v.written, v.is_signed, v.factor, v.bias);
+  } else if constexpr (std::is_same_v<V, escaping>) {
+    walk_all(w, v.mark, v.replacements);
   } else if constexpr (std::is_same_v<V, field>) {
     walk_all(w, v.name, v.kind, v.size, v.order, v.values, v.unlisted, v.minimum, v.maximum,
-             v.measures, v.sums, v.step, v.confidence, v.evidence);
+             v.measures, v.sums, v.step, v.confidence, v.evidence, v.number, v.meaning);
   } else if constexpr (std::is_same_v<V, list>) {
     walk_all(w, v.name, v.item, v.size, v.count_field, v.end_mark, v.confidence, v.evidence);
   } else if constexpr (std::is_same_v<V, choice>) {
@@ -264,7 +269,7 @@ void members(Archive& w, T& v) {
     walk_all(w, v.from, v.to, v.seen);
   } else if constexpr (std::is_same_v<V, format>) {
     walk_all(w, v.version, v.is_text, v.order, v.type_selector, v.types, v.transitions,
-             v.confidence, v.cut_short, v.evidence, v.ends);
+             v.confidence, v.cut_short, v.evidence, v.ends, v.escapes);
   } else if constexpr (std::is_same_v<V, findings>) {
     walk_all(w, v.stats, v.grammar, v.parse, v.protocol, v.validity);
   } else if constexpr (std::is_same_v<V, stage_report>) {

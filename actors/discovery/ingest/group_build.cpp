@@ -124,6 +124,7 @@ void fill_messages(traffic_group& group, message_pool& pool,
   group.bytes.reserve(pool.payload_bytes());
   group.messages.reserve(pooled.size());
   for (const auto& message : pooled) {
+    if (group.messages.empty()) group.start_time = message.time;
     const auto flow = flow_index[message.flow];
     const auto bytes = pool.bytes_of(message);
     group.messages.push_back({.flow = flow,

@@ -53,7 +53,7 @@ namespace troupe::cli {
 /// Returns the value of a leaf in the notation of its kind: numbers in decimal, ids and flags in
 /// hexadecimal, addresses and text as such, everything else as bytes.
 [[nodiscard]] std::string value_text(std::span<const std::uint8_t> bytes, field_kind kind,
-                                     byte_order order);
+                                     byte_order order, const number_format& number = {});
 
 /// Returns text of the traffic in quotes, escaped and cut to `limit` columns.
 [[nodiscard]] std::string quoted(std::string_view raw, std::size_t limit);

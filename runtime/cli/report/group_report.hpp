@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <string>
 #include <vector>
 
@@ -10,29 +9,15 @@
 
 namespace troupe::cli {
 
-/// One message of a group and the fields that the parser found in it.
-struct sample {
-  std::uint32_t message = 0;  // index into traffic_group::messages
-  parsed_message parsed;
-};
-
 /// Everything that the report on one group shows.
 struct group_view {
   traffic_group_ptr input;
   discovery_result_ptr result;
-  std::vector<sample> samples;
 };
 
-/// Chooses at most `limit` messages that illustrate the format: the first message of each of the
-/// most frequent types and, if `limit` allows, one of another length for each type. Calls `parse`
-/// for the first 2000 messages at most.
-[[nodiscard]] std::vector<sample> choose_samples(
-    const traffic_group& input, const format& grammar, std::size_t limit,
-    const std::function<parsed_message(std::uint32_t message)>& parse);
-
-/// Returns the whole text report on one group: header, verdicts, message types, their order, sample
-/// messages, fields, violations, unused input, and the time of each stage with the reason if it is
-/// missing.
+/// Returns the whole text report on one group: header, verdicts, message types, a page for each,
+/// violations and unused input. `style::explain` adds the order of messages, and the time of each
+/// stage, which a partial result has anyway.
 [[nodiscard]] std::string group_report(const group_view& view, const style& style);
 
 /// Returns one line for a group that has no payload or no result; `reason` says which and why.
@@ -45,12 +30,21 @@ struct group_view {
 [[nodiscard]] std::string verdict_section(const group_view& view, const style& style);
 [[nodiscard]] std::string types_section(const format& grammar, const style& style);
 [[nodiscard]] std::string order_section(const group_view& view, const style& style);
-[[nodiscard]] std::string samples_section(const group_view& view, const style& style);
-[[nodiscard]] std::string fields_section(const format& grammar, const style& style);
+[[nodiscard]] std::string type_pages(const group_view& view, const style& style);
 [[nodiscard]] std::string violations_section(const group_view& view, const style& style);
 [[nodiscard]] std::string unused_section(const std::vector<unused_input>& unused,
                                          const style& style);
 [[nodiscard]] std::string time_section(const discovery_result& result, const style& style);
+
+/// Returns a table of the elements [begin, end) of a body, or "" if there are none.
+[[nodiscard]] std::string field_table(const body& elements, std::size_t begin, std::size_t end,
+                                      const style& style);
+
+/// Returns the indices of the types, the most frequent first.
+[[nodiscard]] std::vector<std::size_t> by_frequency(const format& grammar);
+
+/// Returns "12" or "13..17".
+[[nodiscard]] std::string length_range(const message_type& type);
 
 /// Returns the heading line of a section.
 [[nodiscard]] std::string heading(std::string_view title, std::string_view remark,

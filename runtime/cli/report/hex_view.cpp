@@ -114,7 +114,7 @@ entry legend_entry(std::span<const std::uint8_t> message, const parsed_field& le
   const auto bytes =
       message.subspan(first, std::min<std::size_t>(leaf.size, message.size() - first));
   const auto name = wire::clean_text(short_path(leaf.path, previous_path));
-  const auto value = value_text(bytes, leaf.kind, leaf.order);
+  const auto value = value_text(bytes, leaf.kind, leaf.order, leaf.number);
   const std::string mark =
       style.colour ? std::string(symbol(style, "■ ", "# ")) : std::to_string(leaf.offset) + ":";
   entry out;
@@ -157,7 +157,7 @@ std::string legend(std::span<const std::uint8_t> message, const std::vector<pars
 }  // namespace
 
 std::string hex_view(std::span<const std::uint8_t> bytes, const std::vector<parsed_field>& leaves,
-                     std::size_t rows, const style& style) {
+                     std::size_t rows, const style& style, bool with_legend) {
   // Each byte takes 3 columns as digits and 1 as a character. Groups of 8 are separated by 1
   // column.
   const auto fits = [&](std::size_t count) {
@@ -174,7 +174,7 @@ std::string hex_view(std::span<const std::uint8_t> bytes, const std::vector<pars
     out += std::string(margin + offset_width, ' ') +
            paint(style, ink::dim, counted(bytes.size() - shown.size(), "byte") + " more") + '\n';
   }
-  return out + legend(bytes, leaves, shown.size(), style);
+  return with_legend ? out + legend(bytes, leaves, shown.size(), style) : out;
 }
 
 }  // namespace troupe::cli

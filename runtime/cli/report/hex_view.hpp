@@ -16,6 +16,6 @@ namespace troupe::cli {
 /// followed by the number of remaining bytes.
 [[nodiscard]] std::string hex_view(std::span<const std::uint8_t> bytes,
                                    const std::vector<parsed_field>& leaves, std::size_t rows,
-                                   const style& style);
+                                   const style& style, bool with_legend = true);
 
 }  // namespace troupe::cli

@@ -1,6 +1,5 @@
 #include <algorithm>
 #include <map>
-#include <numeric>
 #include <set>
 
 #include "messages/text.hpp"
@@ -23,6 +22,7 @@ std::string subject_of(const keyword& word) {
                  : "bytes " + first + "-" + std::to_string(word.offset + word.width - 1);
     case keyword::source::direction: return "direction";
     case keyword::source::word: return "word " + first;
+    case keyword::source::length:
     case keyword::source::size: return "length";
     case keyword::source::tag: return "BER tag";
   }
@@ -43,7 +43,8 @@ std::string length_class(std::string_view value) {
 
 std::string value_of(const keyword& word, std::string_view value) {
   switch (word.from) {
-    case keyword::source::direction: return first_byte(value) == 0 ? "c2s" : "s2c";
+    case keyword::source::direction: return first_byte(value) == 0 ? "to server" : "to client";
+    case keyword::source::length: return std::to_string(first_byte(value));
     case keyword::source::size: return length_class(value);
     case keyword::source::word: return quoted(value, 16);
     default: break;
@@ -79,7 +80,7 @@ std::string recognised_by(const selector& selector, const keyword_values& type_v
            alternatives(type_values[index]);
   }
   if (out.empty()) return is_fallback && selector.types.empty() ? "every message" : "all others";
-  return is_fallback ? out + "; all others" : out;
+  return out;
 }
 
 std::vector<keyword_values> values_by_type(const format& grammar) {
@@ -95,44 +96,29 @@ std::vector<keyword_values> values_by_type(const format& grammar) {
   return out;
 }
 
+}  // namespace
+
 std::string length_range(const message_type& type) {
   const auto min_length = std::to_string(type.shortest);
   return type.shortest == type.longest ? min_length
                                        : min_length + ".." + std::to_string(type.longest);
 }
 
-}  // namespace
-
 std::string types_section(const format& grammar, const style& style) {
   const auto type_values = values_by_type(grammar);
-  const auto total =
-      std::accumulate(grammar.types.begin(), grammar.types.end(), std::uint64_t{0},
-                      [](std::uint64_t sum, const message_type& type) { return sum + type.seen; });
-  std::vector<std::size_t> order(grammar.types.size());
-  std::iota(order.begin(), order.end(), std::size_t{0});
-  std::stable_sort(order.begin(), order.end(), [&](std::size_t a, std::size_t b) {
-    return grammar.types[a].seen > grammar.types[b].seen;
-  });
+  const auto order = by_frequency(grammar);
   const std::size_t shown =
       style.show_all ? order.size() : std::min(order.size(), max_listed_types);
 
   table rows({{"type", false, true},
               {"messages", true, false},
-              {"share", false, false},
-              {"", true, false},
               {"bytes", true, false},
-              {"sure", true, false},
               {"recognised by", false, true}});
   for (std::size_t rank = 0; rank < shown; ++rank) {
     const auto& type = grammar.types[order[rank]];
-    const double ratio =
-        total == 0 ? 0 : static_cast<double>(type.seen) / static_cast<double>(total);
     rows.add({{wire::clean_text(type.name), ink::strong},
               {std::to_string(type.seen)},
-              {bar(style, ratio, 8)},
-              {percent(ratio)},
               {length_range(type)},
-              {percent(type.confidence), score_ink(type.confidence)},
               {recognised_by(grammar.type_selector, type_values[order[rank]],
                              order[rank] == grammar.type_selector.fallback)}});
   }

@@ -13,6 +13,7 @@ struct style {
   bool unicode = true;     // may use characters beyond ASCII
   std::size_t width = 80;  // in columns; at least 60
   bool show_all = false;   // --full: tables are not shortened
+  bool explain = false;    // --explain: evidence and confidences are shown
 };
 
 /// The meaning of a piece of text. `paint` chooses the colour for it.

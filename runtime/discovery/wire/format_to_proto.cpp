@@ -1,6 +1,7 @@
 #include <type_traits>
 
 #include "actors/discovery/pipeline/formats/format_diff.hpp"
+#include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
 #include "messages/hex.hpp"
 #include "runtime/discovery/wire/text.hpp"
 #include "runtime/discovery/wire/to_proto.hpp"
@@ -17,7 +18,8 @@ static_assert(static_cast<int>(field_kind::padding) + 1 == FieldKind::padding);
 static_assert(static_cast<int>(size_rule::method::inlined) + 1 == SizeRule::inlined);
 static_assert(static_cast<int>(length_relation::covers::items) + 1 == LengthRelation::items);
 static_assert(static_cast<int>(text_lines::style::named) + 1 == TextLines::named);
-static_assert(static_cast<int>(keyword::source::tag) + 1 == Selector::Keyword::tag);
+static_assert(static_cast<int>(keyword::source::length) + 1 == Selector::Keyword::length);
+static_assert(static_cast<int>(number_format::digits::decimal) + 1 == NumberFormat::decimal);
 
 template <class Out>
 void add_evidence(Out& out, const std::vector<std::string>& evidence) {
@@ -42,6 +44,37 @@ void fill(SizeRule& out, const size_rule& rule) {
     out.set_bias(rule.bias);
   }
   out.set_delimiter_hex(to_hex(rule.delimiter));
+  out.set_excludes_delimiter(rule.excludes_delimiter);
+}
+
+void fill(ChecksumRelation& out, const checksum_relation& rule) {
+  out.set_algorithm(std::string(to_string(rule.kind)));
+  out.set_from(rule.from);
+  out.set_skip_at_end(rule.skip_at_end);
+  out.set_name(parser::checksum_name(rule));
+  out.set_bits(rule.bits);
+  out.set_polynomial(rule.polynomial);
+  out.set_init(rule.init);
+  out.set_reflected(rule.reflected);
+  out.set_final_xor(rule.final_xor);
+  if (rule.negated) out.set_sign(-1);
+  if (rule.modulus != 0) out.set_modulus(rule.modulus);
+  out.set_written(std::string(to_string(rule.written)));
+}
+
+void fill(NumberFormat& out, const number_format& number) {
+  out.set_written(shifted<NumberFormat::Digits>(number.written));
+  out.set_is_signed(number.is_signed);
+  out.set_factor(number.factor);
+  out.set_bias(number.bias);
+}
+
+void fill(Escaping& out, const escaping& escapes) {
+  out.set_mark(escapes.mark);
+  for (const auto& [code, replacement] : escapes.replacements) {
+    append_hex(*out.mutable_codes_hex(), code);
+    append_hex(*out.mutable_replacements_hex(), replacement);
+  }
 }
 
 void fill(Field& out, const field& field) {
@@ -60,12 +93,9 @@ void fill(Field& out, const field& field) {
     measures.set_unit(field.measures->unit);
     measures.set_bias(field.measures->bias);
   }
-  if (field.sums) {
-    auto& sums = *out.mutable_sums();
-    sums.set_algorithm(std::string(to_string(field.sums->kind)));
-    sums.set_from(field.sums->from);
-    sums.set_skip_at_end(field.sums->skip_at_end);
-  }
+  if (field.sums) fill(*out.mutable_sums(), *field.sums);
+  if (field.number != number_format{}) fill(*out.mutable_number(), field.number);
+  out.set_meaning(clean_text(field.meaning));
   if (field.step) out.set_step(*field.step);
   out.set_confidence(field.confidence);
   add_evidence(out, field.evidence);
@@ -195,6 +225,7 @@ void fill(Format& out, const format& format) {
   add_evidence(out, format.evidence);
   out.set_identity(to_string(formats::identity_of(format)));
   fill(*out.mutable_ends(), format.ends);
+  if (format.escapes) fill(*out.mutable_escapes(), *format.escapes);
 }
 
 }  // namespace troupe::wire

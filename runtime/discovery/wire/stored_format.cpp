@@ -34,6 +34,7 @@ class format_reader {
     out.cut_short = proto.cut_short();
     copy_evidence(out.evidence, proto.evidence());
     convert(out.ends, proto.ends());
+    if (proto.has_escapes()) convert(out.escapes.emplace(), proto.escapes());
     if (!problem_.empty()) return error{errc::bad_input, problem_};
     if (auto format_error = parser::check_format(out))
       return error{errc::bad_input, path_ + ": " + format_error.text};
@@ -121,7 +122,7 @@ class format_reader {
       const auto& word = proto.keywords(i);
       const path_segment segment(*this, "selector.keywords", i);
       out.keywords.push_back(
-          {enum_value<keyword::source>(word.source(), Selector::Keyword::tag, "source"),
+          {enum_value<keyword::source>(word.source(), Selector::Keyword::length, "source"),
            word.offset(), word.width()});
     }
     for (int i = 0; i < proto.entries_size(); ++i) {
@@ -193,6 +194,7 @@ class format_reader {
       out.bias = proto.bias();
     }
     out.delimiter = hex_bytes(proto.delimiter_hex(), "size.delimiter_hex");
+    out.excludes_delimiter = proto.excludes_delimiter();
   }
 
   void convert(field& out, const Field& proto) {
@@ -214,18 +216,52 @@ class format_reader {
                           .unit = relation.unit(),
                           .bias = relation.bias()};
     }
-    if (proto.has_sums())
-      out.sums = checksum_relation{algorithm_named(proto.sums().algorithm()), proto.sums().from(),
-                                   proto.sums().skip_at_end()};
+    if (proto.has_sums()) convert(out.sums.emplace(), proto.sums());
+    if (proto.has_number()) convert(out.number, proto.number());
+    out.meaning = proto.meaning();
   }
 
-  checksum_relation::algorithm algorithm_named(const std::string& name) {
-    using enum checksum_relation::algorithm;
-    for (const auto candidate :
-         {sum8, xor8, internet, fletcher16, adler32, crc16_ccitt, crc16_modbus, crc32})
-      if (to_string(candidate) == name) return candidate;
-    fail("sums.algorithm", "is unknown: " + name);
-    return internet;
+  void convert(number_format& out, const NumberFormat& proto) {
+    out.written =
+        enum_value<number_format::digits>(proto.written(), NumberFormat::decimal, "number.written");
+    out.is_signed = proto.is_signed();
+    if (proto.has_factor()) out.factor = proto.factor();
+    out.bias = proto.bias();
+  }
+
+  void convert(checksum_relation& out, const ChecksumRelation& proto) {
+    out = {.kind = value_named(proto.algorithm(), checksum_relation::algorithm::adler,
+                               "sums.algorithm"),
+           .from = proto.from(),
+           .skip_at_end = proto.skip_at_end(),
+           .bits = proto.bits(),
+           .polynomial = proto.polynomial(),
+           .init = proto.init(),
+           .reflected = proto.reflected(),
+           .final_xor = proto.final_xor(),
+           .negated = proto.sign() < 0,
+           .modulus = proto.modulus(),
+           .written = value_named(proto.written(), checksum_relation::encoding::hex_message,
+                                  "sums.written")};
+  }
+
+  void convert(escaping& out, const Escaping& proto) {
+    if (proto.mark() > 255) fail("escapes.mark", "is no byte");
+    out.mark = static_cast<std::uint8_t>(proto.mark());
+    const auto codes = hex_bytes(proto.codes_hex(), "escapes.codes_hex");
+    const auto replacements = hex_bytes(proto.replacements_hex(), "escapes.replacements_hex");
+    if (codes.size() != replacements.size())
+      return fail("escapes", "needs one replacement for each code");
+    for (std::size_t i = 0; i < codes.size(); ++i)
+      out.replacements.emplace(codes[i], replacements[i]);
+  }
+
+  template <class Enum>
+  Enum value_named(const std::string& text, Enum last, std::string_view name) {
+    for (int number = 0; number <= static_cast<int>(last); ++number)
+      if (to_string(static_cast<Enum>(number)) == text) return static_cast<Enum>(number);
+    fail(name, "is unknown: " + text + ". If an older version wrote it, discover the format anew");
+    return last;
   }
 
   void convert(list& out, const List& proto) {

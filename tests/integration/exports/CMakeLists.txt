@@ -1,5 +1,5 @@
 # Checks exported formats with the real tools: the Kaitai Struct compiler (npm), tshark, Scapy and Graphviz.
-add_library(troupe_export_tools STATIC export_case.cpp kaitai_tool.cpp scapy_tool.cpp tools.cpp tshark_tool.cpp
+add_library(troupe_export_tools STATIC device_cases.cpp export_case.cpp kaitai_tool.cpp scapy_tool.cpp tools.cpp tshark_tool.cpp
   ${PROJECT_SOURCE_DIR}/tests/actors/discovery/pipeline/parser/random_formats.cpp)
 target_link_libraries(troupe_export_tools
   PUBLIC troupe_core_ingest troupe_core_formats troupe_core_grammar troupe_core_parser troupe_core_statistics nlohmann_json::nlohmann_json
@@ -7,8 +7,8 @@ target_link_libraries(troupe_export_tools
 target_compile_definitions(troupe_export_tools PRIVATE TROUPE_SOURCE_DIR="${PROJECT_SOURCE_DIR}"
   TROUPE_BINARY_DIR="${PROJECT_BINARY_DIR}")
 
-troupe_test(exports_test SOURCES dot_test.cpp kaitai_test.cpp lua_test.cpp scapy_test.cpp
+troupe_test(exports_test SOURCES checksum_test.cpp dot_test.cpp kaitai_test.cpp lua_test.cpp scapy_test.cpp
   LIBRARIES troupe_export_tools LABELS integration TIMEOUT 300)
 
 troupe_test(exports_data_test SOURCES all_protocols_test.cpp
-  LIBRARIES troupe_export_tools troupe_labelled_traffic LABELS data TIMEOUT 900)
+  LIBRARIES troupe_export_tools troupe_core_grammar_training LABELS data TIMEOUT 900)

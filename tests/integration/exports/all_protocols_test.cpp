@@ -15,21 +15,25 @@
 namespace troupe {
 namespace {
 
-const std::filesystem::path labelled_folder = TROUPE_SOURCE_DIR "/../shared/data/discovery";
+const std::filesystem::path labelled_folder = TROUPE_SOURCE_DIR "/../shared/data";
 
 std::vector<export_case> labelled_cases() {
   std::vector<std::filesystem::path> files;
-  for (const auto& entry : std::filesystem::directory_iterator(labelled_folder))
-    if (entry.path().extension() == ".gz") files.push_back(entry.path());
+  for (const auto* collection : {"discovery", "discovery2", "field"})
+    for (const auto& entry :
+         std::filesystem::recursive_directory_iterator(labelled_folder / collection))
+      if (entry.path().extension() == ".gz" || entry.path().filename() == "messages.jsonl")
+        files.push_back(entry.path());
   std::sort(files.begin(), files.end());
   std::vector<export_case> cases;
   for (const auto& file : files) {
-    const auto group = test::read_labelled_traffic(file);
+    const auto group = test::read_labelled(file).traffic;
     const work_context work{quality_mode::accurate, 1, {}};
-    export_case test_case{group.name,
-                          grammar::infer_format(group, statistics::compute_statistics(group, work),
-                                                work, test::shipped_cuts()),
-                          {}};
+    export_case test_case{
+        group.name == "messages" ? file.parent_path().filename().string() : group.name,
+        grammar::infer_format(group, statistics::compute_statistics(group, work), work,
+                              *test::shipped_grammar()),
+        {}};
     for (const auto& message : group.messages) {
       const auto bytes = group.payload(message);
       test_case.samples.push_back({{bytes.begin(), bytes.end()}, message.dir});
@@ -55,9 +59,10 @@ void expect_all_equal(Tool check, const std::string& folder) {
     total.messages += verdict.messages;
     total.compared += verdict.compared;
     total.equal += verdict.equal;
+    total.checksums += verdict.checksums;
   }
-  std::printf("%zu messages, %zu compared, %zu equal\n", total.messages, total.compared,
-              total.equal);
+  std::printf("%zu protocols, %zu messages, %zu compared, %zu equal, %zu checksums verified\n",
+              cases.size(), total.messages, total.compared, total.equal, total.checksums);
   EXPECT_GT(total.equal, 0U);
 }
 

@@ -39,7 +39,7 @@ export_case every_kind_of_field() {
       field.values = {{text_of("01ff22"), 7}};
       field.measures = length_relation{};
       if (size > 8) field.measures.reset();
-      field.sums = checksum_relation{};
+      if (size == 1) field.sums = checksum_relation{};
       field.evidence = {"ends: here # -- ]] \n \xff"};
       elements.push_back({field});
     }
@@ -244,7 +244,7 @@ std::vector<export_case> inferred_cases(const std::string& folder, std::size_t m
       export_case test_case{
           file.stem().string() + ' ' + group->name,
           grammar::infer_format(*group, statistics::compute_statistics(*group, {}), {},
-                                test::shipped_cuts()),
+                                *test::shipped_grammar()),
           {}};
       for (const auto& message : group->messages) {
         const auto bytes = group->payload(message);

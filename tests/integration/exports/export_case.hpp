@@ -25,6 +25,16 @@ struct export_case {
 /// Offset and size of each leaf of a message.
 using leaf_list = std::vector<std::pair<std::uint32_t, std::uint32_t>>;
 
+/// Returns the case with the escapes replaced in the messages, and not in the format.
+[[nodiscard]] export_case without_escapes(export_case test_case);
+
+/// Returns for each checksum of a message whether it is right.
+[[nodiscard]] std::vector<bool> checksum_verdicts(const format& message_format,
+                                                  const export_case::sample& sample);
+
+/// Formats of devices, with every algorithm and encoding of a checksum. Some messages are damaged.
+[[nodiscard]] std::vector<export_case> device_cases();
+
 /// Formats written by hand: every element, every size rule, every keyword.
 [[nodiscard]] std::vector<export_case> hand_made_cases();
 

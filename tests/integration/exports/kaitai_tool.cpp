@@ -24,8 +24,9 @@ std::string module_folder() {
 
 std::string input_of(const std::vector<export_case>& cases) {
   std::string lines;
-  for (const auto& test_case : cases) {
-    json line{{"ksy", parser::to_kaitai(test_case.message_format, test_case.name)},
+  for (const auto& original : cases) {
+    const auto test_case = without_escapes(original);
+    json line{{"ksy", parser::to_kaitai(original.message_format, test_case.name)},
               {"messages", json::array()}};
     for (const auto& sample : test_case.samples)
       line["messages"].push_back({{"hex", to_hex(sample.bytes)},
@@ -71,7 +72,7 @@ std::vector<tool_verdict> check_with_kaitai(const std::vector<export_case>& case
   const auto answers = run_tool("node '" + source_folder + "/kaitai_driver.js' '" +
                                 module_folder() + "' < '" + folder + "/cases'");
   return check_lines(cases, answers, [](const export_case& test_case, const std::string& line) {
-    return check_case(test_case, json::parse(line));
+    return check_case(without_escapes(test_case), json::parse(line));
   });
 }
 

@@ -35,7 +35,8 @@ def look(case):
             for at, part, value in module["leaves"](packet)
         ]
         rest = bytes(packet.payload)
-        yield {"leaves": parts, "again": built(packet) + rest == raw, "problem": packet.problem}
+        yield {"leaves": parts, "again": built(packet) + rest == module["unescaped"](raw), "problem": packet.problem,
+               "checksum": packet.checksum_is_right()}
 
 
 for line in sys.stdin:

@@ -21,6 +21,7 @@ bool is_same(const json& read, const parsed_field& parsed, const packet_bytes& m
   if (read[0] != parsed.offset || read[1] != parsed.size) return false;
   if (read[2].is_null()) return true;
   const auto bytes = std::span(message).subspan(parsed.offset, parsed.size);
+  if (parsed.number.is_signed) return read[2] == parser::read_signed(bytes, parsed.order);
   return read[2] == parser::read_number(bytes, parsed.order);
 }
 
@@ -43,7 +44,11 @@ tool_verdict check_case(const export_case& test_case, const json& answer) {
     const auto& sample = test_case.samples[i];
     ++verdict.compared;
     const auto parsed = format_parser.parse(sample.bytes, sample.dir);
-    if (are_same(answer["messages"][i], parsed, sample.bytes)) {
+    const auto sums = checksum_verdicts(test_case.message_format, sample);
+    const auto& checksum = answer["messages"][i]["checksum"];
+    verdict.checksums += checksum == true ? 1U : 0U;
+    if (checksum == (sums.empty() ? json() : json(sums.front())) &&
+        are_same(answer["messages"][i], parsed, sample.bytes)) {
       ++verdict.equal;
     } else if (verdict.difference.empty()) {
       verdict.difference = "message " + std::to_string(i) + ' ' + to_hex(sample.bytes) + "\nread " +
@@ -75,7 +80,7 @@ std::vector<tool_verdict> check_with_scapy(const std::vector<export_case>& cases
                                 "/tests/integration/exports/scapy_driver.py' < '" +
                                 folder + "/cases'");
   return check_lines(cases, answers, [](const export_case& test_case, const std::string& line) {
-    return check_case(test_case, json::parse(line));
+    return check_case(without_escapes(test_case), json::parse(line));
   });
 }
 

@@ -68,7 +68,9 @@ std::vector<leaf_list> fields_of(const std::string& pdml, std::uint32_t header) 
   std::smatch found;
   while (std::getline(lines, line)) {
     if (line.starts_with("<packet>")) packets.emplace_back();
-    if (line.find("does_not_fit") != std::string::npos) continue;
+    if (line.find("does_not_fit") != std::string::npos ||
+        line.find(".wrong_checksum") != std::string::npos)
+      continue;
     if (line.find("<field name=\"troupe_") == std::string::npos) continue;
     line.resize(std::min<std::size_t>(line.size(), 4'000));
     if (std::regex_search(line, found, shape))
@@ -85,6 +87,27 @@ leaf_list leaves(const parser::message_parser& format_parser, const packet_bytes
   return result;
 }
 
+std::string pdml_of(const std::string& folder, const std::string& script, const std::string& file,
+                    const std::string& options) {
+  write_file(folder + "/dissector.lua", script);
+  write_file(folder + "/packets.pcap", file);
+  return run_tool("tshark -X 'lua_script:" + folder + "/dissector.lua' -r '" + folder +
+                  "/packets.pcap' -T pdml " + options + " 2>'" + folder + "/messages'");
+}
+
+/// Returns for each packet whether each of its checksums is shown as correct.
+std::vector<std::vector<bool>> checksums_of(const std::string& pdml) {
+  std::vector<std::vector<bool>> packets;
+  std::istringstream lines(pdml);
+  for (std::string line; std::getline(lines, line);) {
+    if (line.starts_with("<packet>")) packets.emplace_back();
+    if (line.find("<field name=\"troupe_") == std::string::npos) continue;
+    if (line.find(" [correct]\"") != std::string::npos) packets.back().push_back(true);
+    if (line.find(".wrong_checksum\"") != std::string::npos) packets.back().push_back(false);
+  }
+  return packets;
+}
+
 /// A difference contains the exported script, so that it can be reproduced.
 tool_verdict check_case(const export_case& test_case, const std::string& folder) {
   const auto script = parser::to_wireshark_lua(test_case.message_format, test_case.name,
@@ -92,18 +115,24 @@ tool_verdict check_case(const export_case& test_case, const std::string& folder)
   std::vector<packet_bytes> packets;
   for (const auto& sample : test_case.samples)
     packets.push_back(udp_packet(sample.bytes, sample.dir));
-  const auto shown = dissected(folder, script, capture_of(link_raw_ip, packets), 28);
+  constexpr std::uint32_t header = 28;
+  const auto pdml = pdml_of(folder, script, capture_of(link_raw_ip, packets), "");
+  auto shown = fields_of(pdml, header);
+  const auto checksums = checksums_of(pdml);
   tool_verdict verdict;
   verdict.messages = packets.size();
   if (shown.size() != packets.size()) {
     verdict.difference = "tshark shows " + std::to_string(shown.size()) + " packets\n" + script;
     return verdict;
   }
-  const parser::message_parser format_parser(test_case.message_format);
+  const auto plain = without_escapes(test_case);
+  const parser::message_parser format_parser(plain.message_format);
   for (std::size_t i = 0; i < packets.size(); ++i) {
-    const auto& sample = test_case.samples[i];
+    const auto& sample = plain.samples[i];
     ++verdict.compared;
-    if (shown[i] == leaves(format_parser, sample.bytes, sample.dir)) {
+    verdict.checksums += checksums[i] == std::vector{true} ? 1U : 0U;
+    if (shown[i] == leaves(format_parser, sample.bytes, sample.dir) &&
+        checksums[i] == checksum_verdicts(plain.message_format, sample)) {
       ++verdict.equal;
     } else if (verdict.difference.empty()) {
       verdict.difference =
@@ -118,11 +147,7 @@ tool_verdict check_case(const export_case& test_case, const std::string& folder)
 std::vector<leaf_list> dissected(const std::string& folder, const std::string& script,
                                  const std::string& file, std::uint32_t header,
                                  const std::string& options) {
-  write_file(folder + "/dissector.lua", script);
-  write_file(folder + "/packets.pcap", file);
-  return fields_of(run_tool("tshark -X 'lua_script:" + folder + "/dissector.lua' -r '" + folder +
-                            "/packets.pcap' -T pdml " + options + " 2>'" + folder + "/messages'"),
-                   header);
+  return fields_of(pdml_of(folder, script, file, options), header);
 }
 
 std::vector<tool_verdict> check_with_tshark(const std::vector<export_case>& cases,

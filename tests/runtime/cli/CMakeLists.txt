@@ -1,6 +1,6 @@
 troupe_test(cli_report_test SOURCES report_test.cpp example_group.cpp LIBRARIES troupe_cli)
-troupe_test(cli_command_line_test SOURCES command_line_test.cpp output_test.cpp train_grammar_test.cpp cli_run.cpp LIBRARIES troupe_cli)
+troupe_test(cli_command_line_test SOURCES command_line_test.cpp output_test.cpp questions_test.cpp cli_run.cpp LIBRARIES troupe_cli)
 troupe_test(cli_discover_test
   SOURCES cache_command_test.cpp discover_test.cpp rejection_test.cpp flow_sinks_test.cpp node_command_test.cpp sla_command_test.cpp
-          stored_format_test.cpp cli_run.cpp
+          stored_format_test.cpp train_grammar_test.cpp cli_run.cpp
   LIBRARIES troupe_cli troupe_test_packets LABELS integration)

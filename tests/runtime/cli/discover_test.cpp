@@ -13,7 +13,7 @@ TEST(discover, prints_a_report_on_every_group) {
   const auto file = folder.write("thing.v2.jsonl", example_lines(60));
   const auto outcome = run_cli({"discover", file});
   EXPECT_EQ(outcome.code, exit_code::done) << outcome.err;
-  for (const auto* part : {"thing", "60 messages", "Message types", "Sample messages", "Time"}) {
+  for (const auto* part : {"thing", "60 messages", "Message types", "read as", "0000  40"}) {
     EXPECT_TRUE(contains(outcome.out, part)) << part << "\n" << outcome.out;
   }
   EXPECT_FALSE(contains(outcome.out, "\x1b")) << "no colours outside a terminal";

@@ -151,12 +151,6 @@ group_view example_group() {
   result->partial = true;
   result->confidence = 0.8;
   view.result = result;
-  const parser::message_parser executable(result->found.grammar);
-  view.samples =
-      choose_samples(*view.input, executable.executed_format(), 6, [&](std::uint32_t index) {
-        const auto& message = view.input->messages[index];
-        return executable.parse(view.input->payload(message), message.dir);
-      });
   return view;
 }
 

@@ -37,8 +37,15 @@ TEST(report, fits_the_width_of_the_terminal) {
   }
 }
 
+TEST(report, shows_evidence_only_on_demand) {
+  EXPECT_FALSE(contains(group_report(example_group(), plain(80)), "equals the bytes that follow"));
+  auto explained = plain(80);
+  explained.explain = true;
+  EXPECT_TRUE(contains(group_report(example_group(), explained), "equals the bytes that follow"));
+}
+
 TEST(report, has_every_section) {
-  const auto text = group_report(example_group(), plain(80));
+  const auto text = group_report(example_group(), {.explain = true});
   for (const auto* part : {"UDP/4711",
                            "9 messages",
                            "one datagram, one message",
@@ -47,8 +54,8 @@ TEST(report, has_every_section) {
                            "2 message types",
                            "Message types",
                            "byte 2 = 01",
-                           "Sample messages",
-                           "Fields of request",
+                           "Sent by the client, answered by",
+                           "Order of messages",
                            "the answer carries the same bytes",
                            "Violations",
                            "length says 64 bytes",
@@ -88,7 +95,6 @@ TEST(report, shows_messages_as_bytes_if_nothing_was_found) {
   auto empty = std::make_shared<discovery_result>(*view.result);
   empty->found = {};
   view.result = empty;
-  view.samples.clear();
   const auto text = group_report(view, plain(80));
   EXPECT_TRUE(contains(text, "none found"));
   EXPECT_TRUE(contains(text, "12 00 01 05")) << text;
@@ -99,14 +105,6 @@ TEST(report, works_for_a_group_without_messages) {
   view.input = std::make_shared<traffic_group>();
   view.result = std::make_shared<discovery_result>();
   EXPECT_FALSE(group_report(view, plain(80)).empty());
-}
-
-TEST(samples, cover_each_type_and_two_lengths_if_the_limit_allows) {
-  const auto view = example_group();
-  ASSERT_EQ(view.samples.size(), 3U);  // all responses have the same length
-  EXPECT_EQ(view.samples[0].parsed.type, 0U);
-  EXPECT_EQ(view.samples[1].parsed.type, 0U);
-  EXPECT_EQ(view.samples[2].parsed.type, 1U);
 }
 
 TEST(hex_view, marks_the_ends_of_fields_without_colours) {

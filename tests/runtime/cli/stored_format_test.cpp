@@ -2,6 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "messages/text.hpp"
+#include "tests/actors/discovery/pipeline/grammar/device_traffic.hpp"
 #include "tests/runtime/cli/cli_run.hpp"
 #include "tests/support/contains.hpp"
 
@@ -33,7 +35,9 @@ TEST(stored_format, refining_with_messages_of_known_types_keeps_version_and_iden
 
 TEST(stored_format, a_new_message_type_is_reported_and_raises_the_version) {
   const temporary_folder folder;
-  const auto first = folder.write("a.jsonl", example_lines(60));
+  const auto first = folder.write(
+      "a.hex",
+      join(test::battery_messages(), "\n", [](const auto& message) { return to_hex(message); }));
   const auto stored = folder.path("a.json");
   const auto refined = folder.path("b.json");
   ASSERT_EQ(run_cli({"discover", "--format", "json", "-o", stored, first}).code, exit_code::done);
@@ -91,7 +95,7 @@ TEST(exports, grammar_state_machine_and_scapy_module_are_written) {
       contains(run_cli({"discover", "--format", "grammar", lines}).out, "format a: binary"));
   EXPECT_TRUE(contains(run_cli({"discover", "--format", "dot", lines}).out, "digraph \"a\""));
   EXPECT_TRUE(contains(run_cli({"discover", "--format", "scapy", lines}).out, "class A(Message)"));
-  EXPECT_TRUE(contains(run_cli({"discover", lines}).out, "Order of messages"));
+  EXPECT_TRUE(contains(run_cli({"discover", "--explain", lines}).out, "Order of messages"));
 }
 
 }  // namespace

@@ -36,7 +36,7 @@ class train_grammar : public ::testing::Test {
   }
 
   [[nodiscard]] cli_outcome train(const std::vector<std::string>& more) const {
-    std::vector<std::string> arguments{"train", "grammar", folder_.path("")};
+    std::vector<std::string> arguments{"train", "grammar", "--made-up", "10", folder_.path("")};
     arguments.insert(arguments.end(), more.begin(), more.end());
     return run_cli(arguments);
   }
@@ -50,8 +50,8 @@ TEST_F(train_grammar, the_same_folder_and_seed_give_the_same_files) {
   const auto second = results_.path("b.model");
   const auto outcome = train({"--output", first, "--seed", "7", "--name", "words 1"});
   ASSERT_EQ(outcome.code, exit_code::done) << outcome.err;
-  EXPECT_TRUE(contains(outcome.out, "round 2 of 2: ")) << outcome.out;
-  EXPECT_TRUE(contains(outcome.out, "in training, mean")) << outcome.out;
+  EXPECT_TRUE(contains(outcome.out, "fields: 10 of 10 steps")) << outcome.out;
+  EXPECT_TRUE(contains(outcome.out, ", in training |")) << outcome.out;
   ASSERT_EQ(train({"--output", second, "--seed", "7", "--name", "words 1"}).code, exit_code::done);
   EXPECT_EQ(content_of(first), content_of(second));
   const auto read = grammar::load_grammar_model(first);
@@ -64,7 +64,8 @@ TEST_F(train_grammar, the_same_folder_and_seed_give_the_same_files) {
 TEST_F(train_grammar, evaluation_leaves_out_whole_protocols_and_an_empty_output_writes_no_file) {
   const auto outcome = train({"--output", "", "--evaluate"});
   ASSERT_EQ(outcome.code, exit_code::done) << outcome.err;
-  for (const auto* const part : {"fold 4 of 4", "  wide, left out", "left out, mean"}) {
+  for (const auto* const part :
+       {"fine-tuning on 3 labelled", "wide, left out", "each left out with its fold"}) {
     EXPECT_TRUE(contains(outcome.out, part)) << part << "\n" << outcome.out;
   }
   EXPECT_TRUE(std::filesystem::is_empty(results_.path("")));
@@ -76,8 +77,8 @@ TEST_F(train_grammar, held_out_protocols_are_evaluated_and_not_trained_on) {
   ASSERT_EQ(outcome.code, exit_code::done) << outcome.err;
   EXPECT_TRUE(contains(outcome.out, "wide, held out")) << outcome.out;
   const auto card = content_of(results_.path("a.md"));
-  EXPECT_TRUE(contains(card, "180 labelled messages of 3 protocols: bytes, fours, twos.")) << card;
-  EXPECT_TRUE(contains(card, "| wide, never learnt from |")) << card;
+  EXPECT_TRUE(contains(card, "3 labelled protocols: bytes, fours, twos.")) << card;
+  EXPECT_TRUE(contains(card, "| wide, held out |")) << card;
 }
 
 TEST_F(train_grammar, files_that_cannot_be_read_or_written_are_named) {
@@ -100,12 +101,12 @@ TEST_F(train_grammar, files_that_cannot_be_read_or_written_are_named) {
       << unwritable.err;
 }
 
-TEST_F(train_grammar, training_needs_at_least_two_protocols) {
-  const auto outcome =
-      train({"--output", "", "--hold-out", folder_.path("wide.jsonl"), "--hold-out",
-             folder_.path("twos.jsonl"), "--hold-out", folder_.path("fours.jsonl")});
-  EXPECT_EQ(outcome.code, exit_code::bad_input);
-  EXPECT_TRUE(contains(outcome.err, "needs 2 protocols or more")) << outcome.err;
+TEST_F(train_grammar, labelled_protocols_are_optional_and_a_signal_ends_the_training) {
+  const std::vector<std::string> arguments{"train", "grammar", "--made-up",
+                                           "10",    "-o",      results_.path("a.model")};
+  EXPECT_EQ(run_cli(arguments, {.signal = "SIGINT"}).code, exit_code::too_late);
+  EXPECT_TRUE(std::filesystem::is_empty(results_.path("")));
+  EXPECT_EQ(run_cli(arguments).code, exit_code::done);
 }
 
 TEST(train_grammar_help, shows_an_example_and_the_format_of_the_data) {
@@ -114,7 +115,7 @@ TEST(train_grammar_help, shows_an_example_and_the_format_of_the_data) {
   EXPECT_TRUE(
       contains(outcome.out, "troupe train grammar --output grammar.model --evaluate labelled/"));
   EXPECT_TRUE(contains(outcome.out, "\"fields\""));
-  for (const auto& bad : {std::vector<std::string>{"--ridge", "0"}, {"--name", ""}}) {
+  for (const auto& bad : {std::vector<std::string>{"--made-up", "0"}, {"--name", ""}}) {
     std::vector<std::string> arguments{"train", "grammar", "x"};
     arguments.insert(arguments.end(), bad.begin(), bad.end());
     EXPECT_EQ(run_cli(arguments).code, exit_code::usage);

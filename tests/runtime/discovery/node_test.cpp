@@ -64,7 +64,7 @@ TEST(node, another_grammar_model_changes_the_model_version) {
   const auto before = configured_node_parts(settings).model_version;
   EXPECT_EQ(configured_node_parts(settings).model_version, before);
   auto model = *test::shipped_grammar();
-  model.weights[3] += 0.001;  // the name of the model stays the same
+  model.fields.weights[3] += 0.001F;  // the name of the model stays the same
   settings.models.grammar = testing::TempDir() + "other_grammar.model";
   std::ofstream(settings.models.grammar) << grammar::encode_grammar_model(model);
   EXPECT_NE(configured_node_parts(settings).model_version, before);

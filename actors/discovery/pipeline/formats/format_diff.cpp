@@ -260,7 +260,7 @@ std::string_view to_string(format_change::operation kind) noexcept {
 }
 
 content_hash identity_of(const format& format) {
-  std::string text;
+  std::string text = format.escapes ? parser::describe(*format.escapes) : "";
   for (const auto& keyword : format.type_selector.keywords)
     text += describe(keyword) + ' ' + std::to_string(keyword.width) + '\n';
   // Types are identified by the keyword values that select them, because their order may differ.

@@ -3,7 +3,9 @@
 #include <utility>
 #include <variant>
 
+#include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
 #include "actors/discovery/pipeline/parser/export_text.hpp"
+#include "actors/discovery/pipeline/parser/numbers.hpp"
 #include "messages/hex.hpp"
 
 namespace troupe::formats {
@@ -31,7 +33,8 @@ std::string width_of(const size_rule& rule, const std::string& counted_by) {
     case size_kind::fixed: return bytes;
     case size_kind::rest: return rule.bytes == 0 ? "rest" : "rest - " + bytes;
     case size_kind::counted: return parser::scaled(counted_by, rule.unit, rule.bias);
-    case size_kind::until: return "to " + to_hex(rule.delimiter);
+    case size_kind::until:
+      return (rule.excludes_delimiter ? "before " : "to ") + to_hex(rule.delimiter);
     case size_kind::align: return "to multiple of " + bytes;
     case size_kind::inlined: break;
   }
@@ -98,7 +101,11 @@ class row_writer {
     auto& row =
         add(f.name, to_string(f.kind), depth, fixed ? std::optional(f.size.bytes) : std::nullopt);
     if (has_order(f)) row.order = f.order == byte_order::big ? "big" : "little";
+    if (f.number.is_signed) row.kind.insert(0, "signed ");
     set_width(row, f.size, elements);
+    if (f.number.written != number_format::digits::binary)
+      row.shape.append(" digits ").append(std::to_string(static_cast<int>(f.number.written)));
+    row.shape.append(parser::scale_text(f.number));
     if (f.measures) {
       const bool exists = f.measures->target < elements.size();
       row.relation =
@@ -106,8 +113,7 @@ class row_writer {
       row.shape.append(" ").append(relation_text(*f.measures, "it"));
     }
     if (f.sums) {
-      row.relation.append(to_string(f.sums->kind));
-      row.relation.append(" from byte ").append(std::to_string(f.sums->from));
+      row.relation.append(parser::describe(*f.sums));
       row.shape.append(" ").append(row.relation);
     }
     row.source = &f;
@@ -200,6 +206,7 @@ std::string describe(const keyword& key) {
     case keyword::source::direction: return "direction";
     case keyword::source::word: return "word " + first;
     case keyword::source::size: return "bits of the length";
+    case keyword::source::length: return "the length";
     case keyword::source::tag: break;
   }
   return "BER tag at depth " + first;

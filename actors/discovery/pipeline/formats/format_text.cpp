@@ -35,7 +35,7 @@ examples find_examples(const format& message_format, const traffic_group& group)
       if (leaf.source == nullptr) continue;
       auto& field_examples = found[leaf.source];
       if (field_examples.size() == max_examples) continue;
-      const auto part = bytes.subspan(leaf.offset, leaf.size);
+      const auto part = tree.bytes.subspan(leaf.offset, leaf.size);
       std::string value(part.begin(), part.end());
       if (std::find(field_examples.begin(), field_examples.end(), value) == field_examples.end())
         field_examples.push_back(std::move(value));

@@ -13,9 +13,9 @@
 #include "actors/discovery/pipeline/grammar/grammar.hpp"
 #include "actors/discovery/pipeline/grammar/message_ends_counter.hpp"
 #include "actors/discovery/pipeline/grammar/message_types.hpp"
+#include "actors/discovery/pipeline/grammar/wire_encodings.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
 #include "actors/discovery/pipeline/parser/parser.hpp"
-#include "actors/discovery/pipeline/statistics/statistics.hpp"
 #include "actors/discovery/pipeline/statistics/unseen.hpp"
 
 namespace troupe::formats {
@@ -112,6 +112,9 @@ void add_tags(ber_tree& tree, const std::map<std::string, std::uint64_t>& new_co
 void add_observed(field& f, const observed_values& observed) {
   f.unlisted.reset();
   if (has_value_list(f)) add_values(f, observed);
+  // The words name the range of the old messages.
+  if (f.minimum && (observed.minimum < f.minimum || observed.maximum > f.maximum))
+    f.meaning.clear();
   if (observed.minimum && f.minimum) f.minimum = std::min(*f.minimum, *observed.minimum);
   if (observed.maximum && f.maximum) f.maximum = std::max(*f.maximum, *observed.maximum);
 }
@@ -119,8 +122,8 @@ void add_observed(field& f, const observed_values& observed) {
 class refiner {
  public:
   refiner(const format& stored, const traffic_group& group, const work_context& work,
-          const grammar::cut_rules& cuts)
-      : group_(group), work_(work), cuts_(cuts) {
+          const grammar::grammar_model& model)
+      : group_(group), work_(work), model_(model) {
     out_.updated = stored;
   }
 
@@ -190,9 +193,7 @@ class refiner {
 
   [[nodiscard]] message_type infer_type(const std::vector<std::uint32_t>& message_indices) const {
     const auto part = part_of(group_, message_indices);
-    auto found =
-        grammar::infer_single_type(part, statistics::compute_statistics(part, work_), work_, cuts_);
-    return std::move(found.types.front());
+    return grammar::infer_single_type(part, work_, model_);
   }
 
   void replace_bodies() {
@@ -294,7 +295,7 @@ class refiner {
 
   const traffic_group& group_;
   const work_context& work_;
-  const grammar::cut_rules& cuts_;
+  const grammar::grammar_model& model_;
   refinement out_;
   std::map<const field*, observed_values> observed_;
   std::vector<std::map<std::string, std::uint64_t>> tags_;  // of BER trees, by type
@@ -307,8 +308,13 @@ class refiner {
 }  // namespace
 
 refinement refine(const format& stored, const traffic_group& group, const work_context& work,
-                  const grammar::cut_rules& cuts) {
-  return refiner(stored, group, work, cuts).run();
+                  const grammar::grammar_model& model) {
+  if (!stored.escapes) return refiner(stored, group, work, model).run();
+  auto plain = stored;
+  plain.escapes.reset();
+  auto refined = refine(plain, grammar::decoded(group, *stored.escapes), work, model);
+  refined.updated.escapes = stored.escapes;
+  return refined;
 }
 
 }  // namespace troupe::formats

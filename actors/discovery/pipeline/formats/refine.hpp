@@ -7,7 +7,7 @@
 #include <troupe/discovery/format.hpp>
 #include <troupe/discovery/traffic.hpp>
 #include <troupe/discovery/work.hpp>
-#include "actors/discovery/pipeline/grammar/cuts.hpp"
+#include "actors/discovery/pipeline/grammar/grammar_model.hpp"
 
 namespace troupe::formats {
 
@@ -34,8 +34,8 @@ struct refinement {
 ///
 /// The version increases by one exactly if `identity_of` changes. Messages that are given twice
 /// count twice. The keywords stay as they are: if they select types wrongly, refining does not
-/// correct it. `stored` must pass `check`. `cuts` divides the bodies of inferred types into fields.
+/// correct it. `stored` must pass `check`. `model` divides the bodies of inferred types into fields.
 [[nodiscard]] refinement refine(const format& stored, const traffic_group& group,
-                                const work_context& work, const grammar::cut_rules& cuts);
+                                const work_context& work, const grammar::grammar_model& model);
 
 }  // namespace troupe::formats

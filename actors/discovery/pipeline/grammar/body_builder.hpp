@@ -9,28 +9,25 @@
 #include <vector>
 
 #include <troupe/discovery/format.hpp>
-#include "actors/discovery/pipeline/grammar/columns.hpp"
-#include "actors/discovery/pipeline/grammar/cuts.hpp"
+#include "actors/discovery/pipeline/grammar/choices.hpp"
+#include "actors/discovery/pipeline/grammar/field_cutter.hpp"
 #include "actors/discovery/pipeline/grammar/item_lists.hpp"
-#include "actors/discovery/pipeline/grammar/length_fields.hpp"
 #include "actors/discovery/pipeline/grammar/prefixed_text.hpp"
 #include "actors/discovery/pipeline/grammar/scopes.hpp"
 
 namespace troupe::grammar {
 
 /// What a `body_builder` needs to know before it builds the first body. It must outlive the
-/// builder, and so must the samples and the cut rules.
+/// builder, and so must the samples and the cutter.
 struct builder_context {
   const sample_list& samples;
-  byte_order order = byte_order::big;
-  std::optional<length_field> message_length = {};  // the one that messages of all types share
-  const cut_rules& cuts;
-  std::size_t max_scopes = 512;  // checked for the columns of one body
+  field_cutter& cutter;
   std::stop_token stop = {};
   bool quick = false;  // use cheaper detectors where they exist
-  /// True if all samples are of one type out of several. What they share is then no evidence about
-  /// the protocol's other types.
-  bool single_type = false;
+  /// False for bytes that were decoded from text. A parser could not read sizes from them.
+  bool can_read_sizes = true;
+  /// After so many columns in all, further bodies stay opaque. Each column takes about 6 us.
+  std::uint32_t max_columns = 0;
 };
 
 /// Builds the elements of a body (a message, an item, a value) from its scopes, the byte ranges
@@ -45,34 +42,42 @@ class body_builder {
  public:
   explicit body_builder(const builder_context& context) : context_(context) {}
 
-  /// Learns what messages of all types share: lists of items, how the lengths of strings are
-  /// written, and at which offsets fields begin. Call it before `build`.
+  /// Learns what messages of all types share: lists of items, and how the lengths of strings are
+  /// written. Call it before `build_message`.
   void learn_common(const scope_list& scopes);
 
-  /// `depth` is the nesting depth of the body; deep bodies are left opaque. After a stop the rest
-  /// of the body is opaque, too.
-  [[nodiscard]] body build(scope_list scopes, std::uint32_t depth = 0);
+  /// Builds the body of messages, each of which has all pinned fields. After a stop the rest of the
+  /// body is opaque.
+  [[nodiscard]] body build_message(scope_list scopes, std::vector<pinned_field> pins);
 
  private:
   struct body_draft {
     body elements;
     scope_list remaining;  // the bytes behind the elements so far
     std::uint32_t depth = 0;
+    part_role role = part_role::message;
+    std::uint32_t parts = 0;
     bool finished = false;
   };
 
+  /// `depth` is the nesting depth of the body; deep bodies are left opaque.
+  [[nodiscard]] body build(scope_list scopes, std::uint32_t depth, part_role role);
+
   void add_next_part(body_draft& draft);
   bool add_optional_part(body_draft& draft);
+  bool try_sized_part(body_draft& draft);
+  bool try_content_part(body_draft& draft);
+  bool try_tagged_part(body_draft& draft);
   bool try_ber_part(body_draft& draft);
   bool try_opaque_part(body_draft& draft);
   bool try_list_part(body_draft& draft);
   bool try_chain_part(body_draft& draft);
   bool try_text_part(body_draft& draft);
   bool try_prefixed_part(body_draft& draft);
-  bool try_wide_text_part(body_draft& draft);
-  bool try_counted_value_part(body_draft& draft);
+  bool try_terminated_part(body_draft& draft);
   bool try_record_part(body_draft& draft);
-  bool try_kind_part(body_draft& draft);
+  bool try_selected_part(body_draft& draft);
+  void add_choice(body_draft& draft, const scope_list& scopes_before, const placed_field& key);
   void add_column_part(body_draft& draft);
   bool try_choice_part(body_draft& draft, const scope_list& scopes_before, std::size_t first_field);
 
@@ -91,14 +96,9 @@ class body_builder {
   [[nodiscard]] field length_of_next(const body_draft& draft, std::uint32_t width,
                                      byte_order order) const;
 
-  /// Finds the length fields among the next `size` bytes. At the start of a message they include
-  /// the one that all types share, which messages of a single size cannot show.
-  [[nodiscard]] std::vector<length_field> lengths_in(const body_draft& draft,
-                                                     const scope_list& subset,
-                                                     std::uint32_t size) const;
-
   /// Cuts the next `size` bytes of every scope into fields and moves the scopes behind them.
-  void add_columns(body_draft& draft, std::uint32_t size);
+  /// With `is_open_ended` the last field may take the rest of the scopes, which finishes the draft.
+  void add_columns(body_draft& draft, std::uint32_t size, bool is_open_ended = false);
   void add_rest(body_draft& draft);
   [[nodiscard]] bool stopped() const { return context_.stop.stop_requested(); }
 
@@ -106,10 +106,8 @@ class body_builder {
   std::vector<item_list> known_lists_;
   std::vector<item_list> known_shapes_;  // of the lists found so far; `begin` is not used
   std::optional<text_prefix> prefix_;
-  std::vector<double> message_log_odds_;  // of a boundary, by offset, from messages of all types
+  std::uint64_t cut_columns_ = 0;
+  std::vector<pinned_field> pins_;  // of the message type that is being built
 };
-
-/// Names every element of a body, and of the bodies inside it, by kind and index: `length_2`.
-void name_elements(body& elements);
 
 }  // namespace troupe::grammar

@@ -13,6 +13,7 @@
 #include "actors/discovery/pipeline/grammar/field_description.hpp"
 #include "actors/discovery/pipeline/grammar/item_lists.hpp"
 #include "actors/discovery/pipeline/grammar/record_lists.hpp"
+#include "actors/discovery/pipeline/grammar/tagged_values.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
 #include "messages/text.hpp"
 
@@ -51,10 +52,8 @@ field length_of(const collected_items& items, const sample_list& samples, const 
                 std::uint32_t value_element) {
   auto out =
       describe_field(items.headers, samples, shape.type_width, shape.length_width, shape.order);
-  out.kind = field_kind::length;
+  set_measuring(out, field_kind::length);
   out.order = shape.order;
-  out.values.clear();
-  out.step.reset();
   out.measures = {.covered = length_relation::covers::element,
                   .target = value_element,
                   .unit = 1,
@@ -118,9 +117,7 @@ std::optional<placed_field> key_of(const collected_items& items, const body& typ
 field count_of(std::span<const scope> scopes, const sample_list& samples,
                const count_position& position, const item_list& shape, std::uint32_t target) {
   auto out = describe_field(scopes, samples, position.offset, position.width, shape.order);
-  out.kind = field_kind::count;
-  out.values.clear();
-  out.step.reset();
+  set_measuring(out, field_kind::count);
   out.measures = {
       .covered = length_relation::covers::items, .target = target, .unit = 1, .bias = 0};
   out.confidence = 0.9;
@@ -128,14 +125,69 @@ field count_of(std::span<const scope> scopes, const sample_list& samples,
   return out;
 }
 
+/// Makes a field before the records their count if it has this value in every scope. The records will
+/// be the next element.
+void mark_record_count(body& elements, std::size_t first_field, std::span<const scope> scopes,
+                       const record_list& records) {
+  std::uint32_t offset = 0;
+  for (auto& element : std::span(elements).subspan(first_field)) {
+    auto& candidate = std::get<field>(element.node);
+    const auto counts = [&](const scope& scope) {
+      return parser::read_number(scope.bytes.subspan(offset, candidate.size.bytes),
+                                 candidate.order) ==
+             (scope.size() - records.begin) / records.record_size;
+    };
+    if (candidate.size.bytes <= 4 && std::ranges::all_of(scopes, counts)) {
+      set_measuring(candidate, field_kind::count);
+      candidate.measures = {.covered = length_relation::covers::items,
+                            .target = static_cast<std::uint32_t>(elements.size())};
+    }
+    offset += candidate.size.bytes;
+  }
+}
+
 }  // namespace
+
+/// Adds a list of values, each behind a tag that implies its size.
+bool body_builder::try_tagged_part(body_draft& draft) {
+  const auto found = find_tagged_values(draft.remaining);
+  if (!found) return false;
+  add_columns(draft, found->begin);
+  scope_list tags;
+  std::map<std::string, scope_list> values;
+  for (const auto& scope : draft.remaining) {
+    for (std::uint32_t offset = 0; offset < scope.size();) {
+      const auto width = found->widths[scope.bytes[offset]];
+      const auto tag = as_text(tags.emplace_back(subscope(scope, offset, 1)).bytes);
+      values[std::string(tag)].push_back(subscope(scope, offset + 1, width));
+      offset += 1U + width;
+    }
+  }
+  choice value;
+  for (auto& [tag, group] : values)
+    value.cases[tag] = build(std::move(group), draft.depth + 2, part_role::item_value);
+  value.otherwise.push_back({describe_rest({})});
+  list items;
+  items.size.kind = size_rule::method::rest;
+  items.item = {{describe_field(tags, context_.samples, 0, 1, byte_order::big)},
+                {std::move(value)}};
+  items.confidence = 0.8;
+  items.evidence.emplace_back(
+      "a few tags, each with a value of its own size, fill all messages to the end");
+  draft.elements.push_back({std::move(items)});
+  draft.finished = true;
+  return true;
+}
 
 /// Adds a list of records of one size that fill the scopes to their end.
 bool body_builder::try_record_part(body_draft& draft) {
   constexpr std::size_t max_records = 2048;
   const auto found = find_records(draft.remaining);
   if (!found) return false;
+  const auto scopes_before = draft.remaining;
+  const auto first_field = draft.elements.size();
   add_columns(draft, found->begin);
+  mark_record_count(draft.elements, first_field, scopes_before, *found);
   scope_list records;
   for (const auto& scope : draft.remaining) {
     for (std::uint32_t skip = 0; skip + found->record_size <= scope.size();
@@ -146,8 +198,10 @@ bool body_builder::try_record_part(body_draft& draft) {
   }
   list items;
   items.size.kind = size_rule::method::rest;
-  body_draft item{
-      .elements = {}, .remaining = std::move(records), .depth = draft.depth + 1, .finished = false};
+  body_draft item{.elements = {},
+                  .remaining = std::move(records),
+                  .depth = draft.depth + 1,
+                  .role = part_role::record};
   add_columns(item, found->record_size);
   items.item = std::move(item.elements);
   items.confidence = 0.8;
@@ -242,7 +296,8 @@ bool body_builder::try_list_part(body_draft& draft) {
 /// Builds an item `type | length | value`, in which the type selects the body of the value.
 body body_builder::plain_item(const item_list& shape, const body_draft& draft) {
   const auto items = collect_items(shape, draft.remaining);
-  body_draft item{.elements = {}, .remaining = {}, .depth = draft.depth + 1, .finished = false};
+  body_draft item{
+      .elements = {}, .remaining = {}, .depth = draft.depth + 1, .role = part_role::item_type};
   for (const auto& header : items.headers)
     item.remaining.push_back(subscope(header, 0, shape.type_width));
   add_columns(item, shape.type_width);
@@ -255,8 +310,8 @@ body body_builder::plain_item(const item_list& shape, const body_draft& draft) {
   if (key) value.on = key->element;
   value.cases = key ? value_cases(items, key->offset, key->width, draft.depth)
                     : value_cases(items, shape.type_width, shape.length_width, draft.depth);
-  value.otherwise =
-      key ? body{{describe_rest(items.values)}} : build(items.values, draft.depth + 2);
+  value.otherwise = key ? body{{describe_rest(items.values)}}
+                        : build(items.values, draft.depth + 2, part_role::item_value);
   item.elements.push_back({std::move(value)});
   if (shape.align > 1) {
     field padding;
@@ -305,7 +360,7 @@ std::map<std::string, body> body_builder::value_cases(const collected_items& ite
   std::map<std::string, body> out;
   for (auto& [key, group] : groups) {
     if (group.size() < min_case_size || out.size() == max_cases) continue;
-    out[key] = build(std::move(group), depth + 2);
+    out[key] = build(std::move(group), depth + 2, part_role::item_value);
   }
   return out;
 }

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "actors/discovery/pipeline/grammar/entropy.hpp"
+#include "actors/discovery/pipeline/grammar/partition.hpp"
 
 namespace troupe::grammar {
 
@@ -42,6 +43,24 @@ size_table tabulate(std::span<const scope> scopes, const placed_field& field) {
 }
 
 }  // namespace
+
+std::optional<std::uint32_t> find_selecting_byte(std::span<const scope> scopes) {
+  const auto subset = subsample(scopes, 128);
+  const layout_description layout(subset);
+  const auto costs = layout.costs(partition_by(subset, [](const scope&) { return 0; }));
+  double best_gain = 0.05;
+  std::optional<std::uint32_t> best;
+  for (std::uint32_t offset = 0, end = std::min(min_size(scopes), 32U); offset < end; ++offset) {
+    const auto groups =
+        partition_by(subset, [&](const scope& scope) { return scope.bytes[offset]; });
+    if (groups.group_count() < 2 || groups.group_count() > subset.size() / 3) continue;
+    if (const auto gain = layout.gain(costs, groups, offset); gain > best_gain) {
+      best_gain = gain;
+      best = offset;
+    }
+  }
+  return best;
+}
 
 std::optional<placed_field> find_choice(std::span<const scope> scopes,
                                         std::span<const placed_field> fields) {

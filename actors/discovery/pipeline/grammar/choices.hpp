@@ -22,4 +22,7 @@ struct placed_field {
 [[nodiscard]] std::optional<placed_field> find_choice(std::span<const scope> scopes,
                                                       std::span<const placed_field> fields);
 
+/// Finds the offset of a byte with few values that explains much of the layout of the scopes.
+[[nodiscard]] std::optional<std::uint32_t> find_selecting_byte(std::span<const scope> scopes);
+
 }  // namespace troupe::grammar

@@ -3,184 +3,232 @@
 #include <algorithm>
 #include <bit>
 #include <cmath>
-#include <unordered_map>
 #include <utility>
 
 #include "actors/discovery/pipeline/grammar/entropy.hpp"
-#include "actors/discovery/pipeline/statistics/stream.hpp"
-#include "messages/text.hpp"
+#include "actors/discovery/pipeline/parser/numbers.hpp"
 
 namespace troupe::grammar {
 
 namespace {
 
-// What counts as a step of a counter, and how many steps show one. Chosen by hand; no measurement
-// is recorded.
-constexpr std::uint8_t max_step = 16;
-constexpr std::size_t min_steps = 8;
-constexpr std::uint32_t no_predecessor = 0xffffffffU;
+/// One scope and those that it is compared with. These are empty if there are none.
+struct column_row {
+  bytes_view bytes;
+  bytes_view in_stream = {};
+  bytes_view similar = {};
+  bytes_view request = {};
+  double seconds_since_similar = 0;
+};
 
-/// Returns for each scope the index of the previous scope of the same flow and direction.
-std::vector<std::uint32_t> predecessors(std::span<const scope> scopes, const sample_list& samples) {
-  std::unordered_map<std::uint64_t, std::uint32_t> last_of_stream;
-  std::vector<std::uint32_t> out(scopes.size(), no_predecessor);
-  for (std::uint32_t i = 0; i < scopes.size(); ++i) {
-    const auto& origin = samples[scopes[i].sample_index];
-    const auto stream = statistics::stream_of(origin.flow, origin.dir);
-    const auto [entry, inserted] = last_of_stream.try_emplace(stream, i);
-    if (!inserted) out[i] = entry->second;
-    entry->second = i;
+std::size_t differences(bytes_view left, bytes_view right) {
+  std::size_t count = 0;
+  for (std::size_t i = 0; i < std::min<std::size_t>({left.size(), right.size(), 24}); ++i)
+    count += left[i] != right[i] ? 1U : 0U;
+  return count + (left.size() != right.size() ? 2 : 0);
+}
+
+column_row row_of(std::span<const scope> scopes, const sample_list& samples, std::size_t index) {
+  constexpr std::size_t recent_scopes = 5;
+  const auto& own = scopes[index];
+  const auto& origin = samples[own.sample_index];
+  column_row row{own.bytes};
+  if (origin.request != sample::no_request && samples[origin.request].bytes.size() > own.begin)
+    row.request = samples[origin.request].bytes.subspan(own.begin);
+  auto min_distance = SIZE_MAX;
+  for (std::size_t back = 1; back <= index && (back <= recent_scopes || row.in_stream.empty());
+       ++back) {
+    const auto& earlier = scopes[index - back];
+    const auto& other = samples[earlier.sample_index];
+    if (row.in_stream.empty() && other.flow == origin.flow && other.dir == origin.dir)
+      row.in_stream = earlier.bytes;
+    if (back > recent_scopes) continue;
+    const auto distance = differences(own.bytes, earlier.bytes) +
+                          (other.flow != origin.flow ? 2 : 0) +
+                          (earlier.begin != own.begin ? 1 : 0);
+    if (distance >= min_distance) continue;
+    min_distance = distance;
+    row.similar = earlier.bytes;
+    row.seconds_since_similar = seconds_of(origin) - seconds_of(other);
   }
+  return row;
+}
+
+std::size_t fine_class_of(std::uint32_t byte) {
+  if (byte < 32) return byte < 2 ? byte : byte <= 4 ? 2 : 3;
+  if (byte >= 127) return byte < 192 ? 7 : byte < 255 ? 8 : 9;
+  if (byte >= '0' && byte <= '9') return 5;
+  return (byte | 32U) >= 'a' && (byte | 32U) <= 'z' ? 6 : 4;
+}
+
+/// Returns how the bytes at `offset` - 1 and `offset` differ as a big-endian and a little-endian number.
+std::array<int, 2> pair_differences(bytes_view now, bytes_view before, std::uint32_t offset) {
+  const int left = now[offset - 1] - before[offset - 1];
+  const int right = now[offset] - before[offset];
+  return {static_cast<std::int16_t>(256 * left + right),
+          static_cast<std::int16_t>(256 * right + left)};
+}
+
+column_steps describe_steps(std::span<const column_row> rows, bytes_view column_row::*earlier,
+                            std::uint32_t offset) {
+  column_steps out;
+  int steps = 0;
+  int left_changes = 0;
+  for (const auto& row : rows) {
+    const auto before = row.*earlier;
+    if (offset >= before.size()) continue;
+    ++steps;
+    const bool left_changed = offset > 0 && row.bytes[offset - 1] != before[offset - 1];
+    left_changes += left_changed ? 1 : 0;
+    const auto step = static_cast<std::int8_t>(row.bytes[offset] - before[offset]);
+    if (step == 0) continue;
+    out.changes += 1;
+    out.adds_one += indicator(step == 1);
+    out.rises += indicator(step > 0);
+    out.step_bits += fraction(std::bit_width(static_cast<unsigned>(std::abs(step))), 8);
+    if (!left_changed) continue;
+    out.left_follows += 1;
+    const auto pairs = pair_differences(row.bytes, before, offset);
+    for (const auto order : {0U, 1U}) out.carries[order] += indicator(std::abs(pairs[order]) < 128);
+  }
+  for (auto& carries : out.carries) carries = fraction(carries, out.left_follows);
+  out.follows_left = fraction(out.left_follows, left_changes);
+  for (auto* count : {&out.adds_one, &out.rises, &out.step_bits, &out.left_follows})
+    *count = fraction(*count, out.changes);
+  out.changes = fraction(out.changes, steps);
   return out;
 }
 
-class column_reader {
- public:
-  column_reader(std::span<const scope> scopes, const sample_list& samples) {
-    const auto previous = predecessors(scopes, samples);
-    rows_.reserve(scopes.size());
-    for (std::uint32_t i = 0; i < scopes.size(); ++i) {
-      const auto previous_bytes =
-          previous[i] == no_predecessor ? bytes_view{} : scopes[previous[i]].bytes;
-      rows_.push_back({scopes[i].bytes, previous_bytes});
-    }
+void describe_values(column& out, std::span<const column_row> rows, std::uint32_t offset) {
+  std::array<std::uint16_t, 256> counts{};
+  for (const auto& row : rows) ++counts[row.bytes[offset]];
+  const unsigned first = rows.front().bytes[offset];
+  auto [low, high] = std::pair{first, first};
+  unsigned varying = 0;
+  double logs = 0;
+  for (const auto& row : rows) {
+    const unsigned value = row.bytes[offset];
+    const auto count = std::exchange(counts[value], 0);
+    if (count == 0) continue;
+    const auto weight = fraction(count, rows.size());
+    logs += n_log_n(count);
+    out.classes[fine_class_of(value)] += weight;
+    out.most_frequent = std::max(out.most_frequent, weight);
+    out.distinct += 1;
+    out.mean += weight * fraction(value, 255);
+    out.value_bits += weight * fraction(std::bit_width(value), 8);
+    out.set_bits += weight * fraction(std::popcount(value), 8);
+    out.is_bcd += weight * indicator(value < 0xa0 && value % 16 < 10);
+    varying |= value ^ first;
+    low = std::min(low, value);
+    high = std::max(high, value);
   }
+  out.log_count = log_scale(rows.size() - 1, 8);
+  out.entropy = fraction(entropy_bits(logs, rows.size()), 8);
+  out.variety = fraction(out.entropy, out.log_count);
+  out.is_constant = indicator(varying == 0 && rows.size() > 1);
+  out.distinct = log_scale(out.distinct - 1, 6);
+  out.varying_bits = fraction(std::popcount(varying), 8);
+  out.log_range = log_scale(high - low, 8);
+}
 
-  /// Describes the column at `offset`, and its pair with the left neighbour if there is one.
-  std::pair<column, column_pair> read(std::uint32_t offset) {
-    std::array<std::uint32_t, 256> counts{};
-    column out;
-    column_pair pair;
-    joint_.clear();
-    std::size_t present = 0;
-    std::size_t steps = 0;
-    std::size_t increments = 0;
-    for (const auto& row : rows_) {
-      if (offset >= row.bytes.size()) continue;
-      const auto value = row.bytes[offset];
-      ++counts[value];
-      ++present;
-      const bool follows = offset < row.previous_bytes.size();
-      if (follows) {
-        const auto step = static_cast<std::uint8_t>(value - row.previous_bytes[offset]);
-        ++steps;
-        increments += step >= 1 && step <= max_step ? 1 : 0;
-      }
-      if (offset == 0) continue;
-      const auto left = row.bytes[offset - 1];
-      joint_.push_back(static_cast<std::uint16_t>(left << 8U | value));
-      if (follows)
-        add_change(pair, left != row.previous_bytes[offset - 1],
-                   value != row.previous_bytes[offset]);
-    }
-    out.present = static_cast<double>(present);
-    if (present == 0) return {out, pair};
-    const auto increment_ratio =
-        static_cast<double>(increments) / static_cast<double>(std::max(steps, 1UL));
-    out.counts_up = steps < min_steps ? 0 : increment_ratio;
-    finish(out, counts, present);
-    finish(pair, static_cast<double>(steps));
-    return {out, pair};
-  }
-
- private:
-  static double& class_ratio(column& out, std::uint8_t value) {
-    if (value == 0) return out.zero;
-    if (value < 0x20) return out.small;
-    if (is_printable(value)) return out.printable;
-    return value < 0xff ? out.high : out.full;
-  }
-
-  static void finish(column& out, const std::array<std::uint32_t, 256>& counts,
-                     std::size_t present) {
-    double logs = 0;
-    for (std::size_t value = 0; value < 256; ++value) {
-      if (counts[value] == 0) continue;
-      ++out.distinct;
-      logs += n_log_n(counts[value]);
-      class_ratio(out, static_cast<std::uint8_t>(value)) += counts[value] / out.present;
-    }
-    out.entropy = entropy_bits(logs, present);
-    const double max_entropy = std::log2(std::min(256.0, out.present));
-    out.variety = max_entropy > 0 ? std::min(1.0, out.entropy / max_entropy) : 0;
-  }
-
-  static void add_change(column_pair& out, bool left, bool right) {
-    out.left_changes += left ? 1 : 0;
-    out.right_changes += right ? 1 : 0;
-    out.both_change += left && right ? 1 : 0;
-  }
-
-  static void add_values(column_pair& out, std::uint16_t pair, double times) {
-    const auto left = static_cast<std::uint8_t>(pair >> 8U);
-    const auto right = static_cast<std::uint8_t>(pair);
-    if (left == 0) (right == 0 ? out.zero_zero : out.zero_other) += times;
-    if (left != 0 && right == 0) out.other_zero += times;
-    if (is_printable(left) && is_printable(right)) out.text += times;
-    if (left == right) out.equal += times;
-  }
-
-  void finish(column_pair& out, double steps) {
-    if (joint_.empty()) return;
-    double logs = 0;
-    each_pair([&](std::uint16_t pair, std::size_t times) {
-      logs += n_log_n(times);
-      add_values(out, pair, static_cast<double>(times));
-    });
-    out.joint_entropy = entropy_bits(logs, joint_.size());
-    const auto count = static_cast<double>(joint_.size());
-    for (auto* ratio : {&out.zero_zero, &out.zero_other, &out.other_zero, &out.text, &out.equal}) {
-      *ratio /= count;
-    }
-    if (steps == 0) return;
-    for (auto* ratio : {&out.left_changes, &out.right_changes, &out.both_change}) *ratio /= steps;
-  }
-
-  /// Visits each pair of values once, with its count. Many pairs are counted in a table. Few are
-  /// sorted instead, because the table is larger than everything else that is read here.
-  template <class Visit>
-  void each_pair(Visit visit) {
-    constexpr std::size_t many = 48;  // chosen by hand; no measurement is recorded
-    if (joint_.size() < many) {
-      std::ranges::sort(joint_);
-      for (std::size_t i = 0, begin = 0; i < joint_.size(); ++i) {
-        if (i + 1 < joint_.size() && joint_[i + 1] == joint_[i]) continue;
-        visit(joint_[i], i + 1 - begin);
-        begin = i + 1;
-      }
-      return;
-    }
-    counts_.resize(std::size_t{1} << 16U);
-    for (const auto pair : joint_) ++counts_[pair];
-    for (const auto pair : joint_) {
-      if (const auto times = std::exchange(counts_[pair], 0)) visit(pair, times);
-    }
-  }
-
-  struct row_bytes {
-    bytes_view bytes;
-    bytes_view previous_bytes;  // of the previous scope of the same flow and direction, or empty
+/// Returns the entropy of a column and its left neighbour together, on the scale of `column::entropy`.
+float pair_entropy(std::span<const column_row> rows, std::uint32_t offset) {
+  // Pairs with the same hash count as one, which hardly changes the entropy of a hundred rows.
+  std::array<std::uint16_t, 1024> counts{};
+  const auto slot = [&](const column_row& row) {
+    return (row.bytes[offset - 1] * 256U + row.bytes[offset]) * 0x9e3779b1U >> 22U;
   };
+  for (const auto& row : rows) ++counts[slot(row)];
+  double logs = 0;
+  for (const auto& row : rows) logs += n_log_n(std::exchange(counts[slot(row)], 0));
+  return fraction(entropy_bits(logs, rows.size()), 8);
+}
 
-  std::vector<row_bytes> rows_;
-  std::vector<std::uint16_t> joint_;   // by scope: left and right byte as one number
-  std::vector<std::uint32_t> counts_;  // by pair; all zero between two calls of `each_pair`
-};
+void describe_pair(column& out, const column& left, std::span<const column_row> rows,
+                   std::uint32_t offset) {
+  std::array<int, 4> zeros{};
+  std::array<int, 2> low{};
+  std::array<int, 2> high{};
+  int equal = 0;
+  for (const auto& row : rows) {
+    ++zeros[(row.bytes[offset - 1] != 0 ? 2U : 0U) + (row.bytes[offset] != 0 ? 1U : 0U)];
+    equal += row.bytes[offset - 1] == row.bytes[offset] ? 1 : 0;
+    const auto pairs = pair_differences(row.bytes, rows.front().bytes, offset);
+    for (const auto order : {0U, 1U}) {
+      low[order] = std::min(low[order], pairs[order]);
+      high[order] = std::max(high[order], pairs[order]);
+    }
+  }
+  for (std::size_t i = 0; i < out.zeros.size(); ++i) out.zeros[i] = fraction(zeros[i], rows.size());
+  out.equals_left = fraction(equal, rows.size());
+  for (const auto order : {0U, 1U})
+    out.pair_log_range[order] = log_scale(high[order] - low[order], 16);
+  if (const auto smaller = std::min(left.entropy, out.entropy); smaller > 0.01F)
+    out.shared_information =
+        std::clamp((left.entropy + out.entropy - pair_entropy(rows, offset)) / smaller, 0.0F, 1.0F);
+}
+
+void describe_relations(column& out, std::span<const column_row> rows, std::uint32_t offset) {
+  int answers = 0;
+  int size_changes = 0;
+  auto before = rows.back().bytes;
+  for (const auto& row : rows) {
+    if (offset < row.request.size()) {
+      ++answers;
+      out.echoes += indicator(row.request[offset] == row.bytes[offset]);
+    }
+    if (row.bytes.size() != before.size()) {
+      ++size_changes;
+      out.follows_size += indicator(
+          (row.bytes.size() - before.size() - row.bytes[offset] + before[offset]) % 256 == 0);
+    }
+    before = row.bytes;
+  }
+  out.echoes = fraction(out.echoes, answers);
+  out.follows_size = fraction(out.follows_size, size_changes);
+}
+
+float follows_time(std::span<const column_row> rows, std::uint32_t offset, byte_order order) {
+  int steps = 0;
+  int fitting = 0;
+  for (const auto& row : rows.last(std::min<std::size_t>(rows.size(), 8))) {
+    const auto seconds = row.seconds_since_similar;
+    if (seconds < 0.1 || offset + 4 > std::min(row.bytes.size(), row.similar.size())) continue;
+    ++steps;
+    const auto ticks =
+        static_cast<std::uint32_t>(parser::read_number(row.bytes.subspan(offset, 4), order) -
+                                   parser::read_number(row.similar.subspan(offset, 4), order));
+    const auto fits = [&](double rate) {
+      return std::abs(ticks - seconds * rate) < 1 + seconds * rate / 50;
+    };
+    if (ticks > 0 && (fits(1) || fits(100) || fits(1000))) ++fitting;
+  }
+  return fraction(fitting, steps);
+}
 
 }  // namespace
 
-column_table describe_columns(std::span<const scope> scopes, const sample_list& samples,
-                              std::uint32_t end) {
-  column_table out;
-  out.columns.reserve(end);
-  out.pairs.reserve(end);
-  column_reader reader(scopes, samples);
+std::vector<column> describe_columns(std::span<const scope> scopes, const sample_list& samples,
+                                     std::uint32_t end) {
+  std::vector<column_row> rows;
+  for (std::size_t i = 0; i < scopes.size(); ++i) rows.push_back(row_of(scopes, samples, i));
+  std::vector<column> columns(end);
   for (std::uint32_t offset = 0; offset < end; ++offset) {
-    const auto [column, pair] = reader.read(offset);
-    out.columns.push_back(column);
-    out.pairs.push_back(pair);
+    std::erase_if(rows, [&](const column_row& row) { return offset >= row.bytes.size(); });
+    if (rows.empty()) break;
+    auto& out = columns[offset];
+    out.present = fraction(rows.size(), scopes.size());
+    describe_values(out, rows, offset);
+    if (offset > 0) describe_pair(out, columns[offset - 1], rows, offset);
+    describe_relations(out, rows, offset);
+    out.follows_time = {follows_time(rows, offset, byte_order::big),
+                        follows_time(rows, offset, byte_order::little)};
+    if (out.is_constant > 0) continue;
+    out.in_stream = describe_steps(rows, &column_row::in_stream, offset);
+    out.from_similar = describe_steps(rows, &column_row::similar, offset);
   }
-  return out;
+  return columns;
 }
 
 }  // namespace troupe::grammar

@@ -2,83 +2,68 @@
 
 #include <algorithm>
 #include <cmath>
+#include <map>
 #include <string>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
+#include "actors/discovery/pipeline/grammar/clocks.hpp"
 #include "actors/discovery/pipeline/grammar/field_evidence.hpp"
 #include "actors/discovery/pipeline/grammar/value_coverage.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
 #include "actors/discovery/pipeline/statistics/stream.hpp"
+#include "messages/hex.hpp"
+#include "messages/number_text.hpp"
 #include "messages/text.hpp"
 
 namespace troupe::grammar {
 
 namespace {
 
-// The limits and confidences in this file are chosen by hand; no measurement is recorded.
-constexpr std::size_t max_scopes = 512;
+// The confidences in this file are chosen by hand. The limits for predictions were chosen on made-up
+// device protocols.
+constexpr std::size_t max_described_scopes = 512;
 constexpr std::size_t max_listed_values = 16;
+constexpr float likely = 0.5F;
+constexpr float very_likely = 0.75F;
 
-std::string bytes_of(bytes_view bytes) { return {bytes.begin(), bytes.end()}; }
-
-std::string message_ratio_text(std::size_t part, std::size_t all) {
-  return std::to_string(part) + " of " + std::to_string(all) + " messages";
-}
-
-std::vector<known_value> by_frequency(const std::unordered_map<std::string, std::uint64_t>& seen) {
-  std::vector<known_value> out;
-  for (const auto& [bytes, count] : seen) out.push_back({bytes, count});
-  std::sort(out.begin(), out.end(), [](const known_value& a, const known_value& b) {
-    return a.seen != b.seen ? a.seen > b.seen : a.bytes < b.bytes;
-  });
-  return out;
+bool is_padded_text(const scope& value) {
+  const auto end = std::ranges::find(value.bytes, 0);
+  return std::all_of(value.bytes.begin(), end, is_text_byte) &&
+         std::all_of(end, value.bytes.end(), [](auto byte) { return byte == 0; });
 }
 
 class field_classifier {
  public:
-  field_classifier(std::span<const scope> scopes, const sample_list& samples, std::uint32_t offset,
-                   std::uint32_t width, byte_order order)
-      : scopes_(subsample_runs(scopes, max_scopes)),
+  field_classifier(scope_list values, const sample_list& samples, std::uint32_t width,
+                   const meaning_prediction& predicted)
+      : values_(std::move(values)),
         samples_(samples),
-        offset_(offset),
-        width_(width) {
+        width_(width),
+        predicted_(predicted),
+        distinct_(distinct_contents(values_, max_described_scopes)) {
     out_.size.bytes = width;
-    out_.order = width >= 2 && width <= 8 ? order : byte_order::big;
-    for (const auto& scope : scopes_) {
-      if (seen_.size() <= max_scopes) ++seen_[bytes_of(scope.bytes.subspan(offset, width))];
-    }
+    if (width > 8 || values_.empty()) return;
+    if (width > 1 && predicted.little_endian > likely) out_.order = byte_order::little;
+    for (const auto& value : values_)
+      numbers_.push_back(parser::read_number(value.bytes, out_.order));
+    out_.minimum = std::ranges::min(numbers_);
+    out_.maximum = std::ranges::max(numbers_);
   }
 
   field classify() {
-    if (width_ <= 8) set_range();
-    if (is_constant() || is_text() || is_address() || is_sequence() || is_timestamp() ||
-        is_echoed() || is_enumeration()) {
+    if (values_.empty() || is_clock() || is_constant() || is_text() || is_address() ||
+        is_sequence() || is_real() || is_seen_once() || is_id() || is_flags() || is_enumeration())
       return out_;
-    }
-    out_.kind = width_ <= 8 ? field_kind::number : field_kind::opaque;
-    out_.confidence = 0.4;
-    out_.evidence.push_back(std::to_string(seen_.size()) + " values in " +
-                            std::to_string(scopes_.size()) + " messages");
+    classify_as(width_ <= 8 ? field_kind::number : field_kind::opaque, 0.7, variety_text());
+    if (width_ <= 8) set_notation();
     return out_;
   }
 
  private:
-  [[nodiscard]] bytes_view value(const scope& scope) const {
-    return scope.bytes.subspan(offset_, width_);
-  }
-
-  [[nodiscard]] std::uint64_t number(const scope& scope) const {
-    return parser::read_number(value(scope), out_.order);
-  }
-
-  void set_range() {
-    for (const auto& scope : scopes_) {
-      const auto observed = number(scope);
-      out_.minimum = std::min(out_.minimum.value_or(observed), observed);
-      out_.maximum = std::max(out_.maximum.value_or(observed), observed);
-    }
+  [[nodiscard]] std::string variety_text() const {
+    return concat(
+        {std::to_string(distinct_), " values in ", std::to_string(values_.size()), " messages"});
   }
 
   bool classify_as(field_kind kind, double confidence, std::string evidence) {
@@ -88,124 +73,218 @@ class field_classifier {
     return true;
   }
 
-  bool is_constant() {
-    if (seen_.size() != 1 || scopes_.size() < 2) return false;
-    out_.values = by_frequency(seen_);
-    out_.unlisted = chance_of_unlisted();
-    const auto count = static_cast<double>(scopes_.size());
-    return classify_as(field_kind::constant, count / (count + 4),
-                       "the same in " + message_ratio_text(scopes_.size(), scopes_.size()));
-  }
-
-  [[nodiscard]] double chance_of_unlisted() const {
+  void list_values() {
     value_coverage coverage;
-    for (const auto& scope : scopes_)
-      coverage.add(bytes_of(value(scope)), samples_[scope.sample_index].flow, scope.sample_index);
-    return coverage.chance_of_new();
+    for (const auto& value : values_)
+      coverage.add(as_text(value.bytes), samples_[value.sample_index].flow, value.sample_index);
+    out_.values = coverage.by_frequency();
+    out_.unlisted = coverage.chance_of_new();
   }
 
-  bool is_text() {
-    if (width_ < 2) return false;
-    std::size_t text = 0;
-    for (const auto& scope : scopes_) {
-      const auto bytes = value(scope);
-      const auto first_zero = std::find(bytes.begin(), bytes.end(), 0);
-      const bool padded = std::all_of(first_zero, bytes.end(), [](auto byte) { return byte == 0; });
-      if (first_zero != bytes.begin() && padded &&
-          std::all_of(bytes.begin(), first_zero, is_text_byte)) {
-        ++text;
-      }
+  /// Sets sign and BCD where the values are much likelier with them.
+  void set_notation() {
+    if (is_bcd(values_)) {
+      out_.number.written = number_format::digits::bcd;
+    } else if (is_signed(values_, out_.order)) {
+      out_.number.is_signed = true;
+    } else {
+      return;
     }
-    if (text * 20 < scopes_.size() * 19) return false;
-    return classify_as(field_kind::text, 0.7,
-                       "printable in " + message_ratio_text(text, scopes_.size()));
+    out_.minimum = out_.maximum = std::nullopt;
+    out_.meaning = quantity_range(out_, values_);
+  }
+
+  bool is_constant() {
+    if (distinct_ != 1 || values_.size() < 2) return false;
+    list_values();
+    const auto count = static_cast<double>(values_.size());
+    return classify_as(
+        field_kind::constant, count / (count + 4),
+        concat({"the same in ", ratio_text(values_.size(), values_.size()), " messages"}));
+  }
+
+  bool is_seen_once() {
+    if (values_.size() > 1) return false;
+    out_.minimum = out_.maximum = std::nullopt;
+    return classify_as(field_kind::opaque, 0.2, "seen once, so nothing is known about it");
+  }
+
+  /// Short numbers are often printable, so they are text only if the network says so too.
+  bool is_text() {
+    if (width_ < 2 || (width_ <= 4 && predicted_.text < likely)) return false;
+    const auto text = static_cast<std::size_t>(std::ranges::count_if(values_, is_padded_text));
+    const bool has_words = std::ranges::any_of(
+        values_, [&](const scope& value) { return value.bytes[std::min(width_ - 1, 2U)] != 0; });
+    if (text * 20 < values_.size() * 19 || !has_words) return false;
+    out_.order = byte_order::big;
+    out_.minimum = out_.maximum = std::nullopt;
+    return classify_as(field_kind::text, 0.8,
+                       concat({"printable in ", ratio_text(text, values_.size()), " messages"}));
   }
 
   bool is_address() {
-    if (width_ != 4 || seen_.size() < 2) return false;
-    auto evidence = ipv4_evidence(scopes_, samples_, offset_);
-    return evidence && classify_as(field_kind::ipv4, 0.7, std::move(*evidence));
+    if (width_ != 4 || distinct_ < 2) return false;
+    auto evidence = ipv4_evidence(values_, samples_, 0);
+    if (!evidence) return false;
+    out_.order = byte_order::big;
+    out_.minimum = out_.maximum = std::nullopt;
+    return classify_as(field_kind::ipv4, 0.7, std::move(*evidence));
   }
 
-  bool is_timestamp() {
-    if (seen_.size() < 4) return false;
-    auto evidence = timestamp_evidence(scopes_, samples_, offset_, width_, out_.order);
-    return evidence && classify_as(field_kind::timestamp, 0.8, std::move(*evidence));
+  bool is_clock() {
+    const bool is_predicted = predicted_.timestamp > likely;
+    if (!is_predicted && distinct_ < 6) return false;
+    auto clock = read_clock(values_, samples_, out_.order);
+    if (clock && (is_predicted || (clock->follows_capture && predicted_.sequence < likely &&
+                                   predicted_.timestamp > 0.02F))) {
+      out_.meaning = std::move(clock->meaning);
+      return clock->follows_capture
+                 ? classify_as(field_kind::timestamp, 0.95, "advances as the capture time does")
+                 : classify_as(field_kind::timestamp, predicted_.timestamp,
+                               "its values are plausible times");
+    }
+    if (!is_predicted || distinct_ < 3 || numbers_.empty()) return false;
+    out_.meaning = "in an unknown unit";
+    return classify_as(field_kind::timestamp, predicted_.timestamp / 2, "changes as clocks do");
+  }
+
+  bool is_real() {
+    if ((width_ != 4 && width_ != 8) || predicted_.real < likely) return false;
+    const auto is_moderate = [&](const scope& value) {
+      const auto quantity = parser::read_quantity(value.bytes, field_kind::real, out_.order, {});
+      return quantity && (*quantity == 0 || std::abs(std::log10(std::abs(*quantity))) < 10);
+    };
+    if (std::ranges::count_if(values_, is_moderate) * 10 < std::ssize(values_) * 9) return false;
+    classify_as(field_kind::real, predicted_.real, "reads as IEEE 754 numbers of a moderate size");
+    out_.minimum = out_.maximum = std::nullopt;
+    out_.meaning = quantity_range(out_, values_);
+    return true;
+  }
+
+  bool is_flags() {
+    if (width_ > 4 || predicted_.flags < very_likely) return false;
+    std::uint64_t varying = 0;
+    for (const auto number : numbers_) varying |= number ^ numbers_.front();
+    out_.meaning = concat({"the bits 0x", hex_number(varying, std::size_t{2} * width_), " change"});
+    return classify_as(field_kind::flags, predicted_.flags, variety_text());
   }
 
   bool is_enumeration() {
-    if (width_ > 4 || seen_.size() > max_listed_values ||
-        seen_.size() * seen_.size() > scopes_.size()) {
+    if (width_ > 4 || distinct_ > max_listed_values || distinct_ * distinct_ > values_.size())
       return false;
-    }
-    out_.values = by_frequency(seen_);
-    out_.unlisted = chance_of_unlisted();
-    return classify_as(field_kind::enumeration, 0.6,
-                       std::to_string(seen_.size()) + " values in " +
-                           std::to_string(scopes_.size()) + " messages");
+    // A measured value that has hardly moved has few values too, but they are neighbours.
+    if (predicted_.enumeration < 0.15F && distinct_ > 2 &&
+        *out_.maximum - *out_.minimum < 4 * distinct_)
+      return false;
+    list_values();
+    return classify_as(field_kind::enumeration, 0.7, variety_text());
   }
 
-  /// A sequence grows by the same step in most messages of a flow and direction.
+  /// A sequence grows by the same step in most messages of a flow and direction. If several types or
+  /// devices take turns, it only continues a recent value.
   bool is_sequence() {
     if (width_ > 8) return false;
-    std::unordered_map<std::uint64_t, std::uint64_t> last_of_stream;
-    std::unordered_map<std::uint64_t, std::size_t> steps;
-    std::size_t pairs = 0;
-    const auto mask = width_ == 8 ? ~std::uint64_t{0} : (std::uint64_t{1} << (8 * width_)) - 1;
-    for (const auto& scope : scopes_) {
-      const auto& origin = samples_[scope.sample_index];
-      const auto stream = statistics::stream_of(origin.flow, origin.dir);
-      const auto now = number(scope);
-      if (const auto [entry, inserted] = last_of_stream.try_emplace(stream, now); !inserted) {
-        ++steps[(now - entry->second) & mask];
-        ++pairs;
-        entry->second = now;
-      }
+    std::map<std::uint64_t, std::uint64_t> last_of_stream;
+    std::map<std::uint64_t, std::size_t> steps;
+    const auto mask = ~std::uint64_t{0} >> (64 - 8 * width_);
+    for (std::size_t i = 0; i < values_.size(); ++i) {
+      const auto& origin = samples_[values_[i].sample_index];
+      const auto [entry, is_first] =
+          last_of_stream.try_emplace(statistics::stream_of(origin.flow, origin.dir), numbers_[i]);
+      const auto step = (numbers_[i] - std::exchange(entry->second, numbers_[i])) & mask;
+      if (step > 0 && step <= 4096) ++steps[step];
     }
+    const auto pairs = values_.size() - last_of_stream.size();
     for (const auto& [step, count] : steps) {
-      if (pairs < 6 || step == 0 || step > 4096 || count * 10 < pairs * 7) continue;
+      if (pairs < 6 || count * 10 < pairs * (predicted_.sequence > 0.1F ? 7 : 9)) continue;
       out_.step = static_cast<std::int64_t>(step);
-      return classify_as(field_kind::sequence, 0.8,
-                         "grows by " + std::to_string(step) + " in " + std::to_string(count) +
-                             " of " + std::to_string(pairs) + " steps of a flow");
+      return classify_as(field_kind::sequence, 0.9,
+                         concat({"grows by ", std::to_string(step), " in ",
+                                 ratio_text(count, pairs), " steps of a flow"}));
     }
-    return false;
+    if (predicted_.sequence < likely) return false;
+    const auto counting =
+        static_cast<std::size_t>(std::ranges::count_if(values_, [&](const scope& value) {
+          const auto low_byte = out_.order == byte_order::big ? value.end - 1 : value.begin;
+          return increments(samples_, value.sample_index, low_byte, false) ||
+                 increments(samples_, value.sample_index, low_byte, true);
+        }));
+    if (counting == 0 && predicted_.sequence < very_likely) return false;
+    return classify_as(field_kind::sequence, predicted_.sequence,
+                       concat({"is one more than in a recent message in ",
+                               ratio_text(counting, values_.size()), " messages"}));
   }
 
-  /// An id has many values, and the answer repeats it at the same offset. Request and answer may be
-  /// of different types.
-  bool is_echoed() {
-    if (width_ < 2 || width_ > 16 || seen_.size() * 3 < scopes_.size()) return false;
+  /// An id has many values, and the answer repeats it at the same offset. Or it has a few, and the
+  /// network takes it for the number of a device or session.
+  bool is_id() {
+    if (width_ > 16) return false;
     std::size_t answers = 0;
     std::size_t echoes = 0;
-    for (const auto& scope : scopes_) {
-      const auto request = samples_[scope.sample_index].request;
-      const auto position = std::size_t{scope.begin} + offset_;
-      if (request == sample::no_request || samples_[request].bytes.size() < position + width_)
-        continue;
+    for (const auto& value : values_) {
+      const auto request = samples_[value.sample_index].request;
+      if (request == sample::no_request || samples_[request].bytes.size() < value.end) continue;
       ++answers;
-      if (std::ranges::equal(samples_[request].bytes.subspan(position, width_), value(scope)))
+      if (std::ranges::equal(samples_[request].bytes.subspan(value.begin, width_), value.bytes))
         ++echoes;
     }
-    if (answers < 4 || echoes * 2 < answers) return false;
-    return classify_as(
-        field_kind::id, 0.8,
-        "comes back in " + std::to_string(echoes) + " of " + std::to_string(answers) + " answers");
+    if (width_ >= 2 && distinct_ * 3 >= values_.size() && answers >= 4 && echoes * 5 >= answers * 2)
+      return classify_as(field_kind::id, 0.8,
+                         concat({"comes back in ", ratio_text(echoes, answers), " answers"}));
+    if (predicted_.id < very_likely) return false;
+    if (distinct_ <= max_listed_values) list_values();
+    return classify_as(field_kind::id, predicted_.id, variety_text());
   }
 
-  scope_list scopes_;
+  scope_list values_;
   const sample_list& samples_;
-  std::uint32_t offset_;
   std::uint32_t width_;
+  meaning_prediction predicted_;
+  std::size_t distinct_;
+  std::vector<std::uint64_t> numbers_;  // by value; empty if the field has more than 8 bytes
   field out_;
-  std::unordered_map<std::string, std::uint64_t> seen_;
 };
 
 }  // namespace
 
 field describe_field(std::span<const scope> scopes, const sample_list& samples,
+                     std::uint32_t offset, std::uint32_t width,
+                     const meaning_prediction& predicted) {
+  auto values = subsample_runs(scopes, max_described_scopes);
+  for (auto& value : values) value = subscope(value, offset, width);
+  return field_classifier(std::move(values), samples, width, predicted).classify();
+}
+
+field describe_field(std::span<const scope> scopes, const sample_list& samples,
                      std::uint32_t offset, std::uint32_t width, byte_order order) {
-  return field_classifier(scopes, samples, offset, width, order).classify();
+  return describe_field(scopes, samples, offset, width,
+                        {.little_endian = indicator(order == byte_order::little),
+                         .timestamp = 0.25F,
+                         .sequence = 0.25F,
+                         .enumeration = 0.25F});
+}
+
+void set_measuring(field& described, field_kind kind) {
+  described.kind = kind;
+  described.values.clear();
+  described.step.reset();
+  described.number = {};
+  described.meaning.clear();
+}
+
+std::string quantity_range(const field& described, std::span<const scope> values) {
+  std::vector<double> quantities;
+  for (const auto& value : values) {
+    const auto quantity =
+        parser::read_quantity(value.bytes, described.kind, described.order, described.number);
+    if (!quantity) return {};
+    quantities.push_back(*quantity);
+  }
+  if (quantities.empty()) return {};
+  const int digits = described.kind == field_kind::real ? 6 : 15;
+  const auto [low, high] = std::ranges::minmax(quantities);
+  return low == high ? short_number(low, digits)
+                     : concat({short_number(low, digits), " to ", short_number(high, digits)});
 }
 
 field describe_rest(std::span<const scope> scopes) {
@@ -213,8 +292,7 @@ field describe_rest(std::span<const scope> scopes) {
   std::size_t text = 0;
   for (const auto& scope : scopes) {
     bytes += scope.size();
-    text += static_cast<std::size_t>(
-        std::count_if(scope.bytes.begin(), scope.bytes.end(), is_text_byte));
+    text += static_cast<std::size_t>(std::ranges::count_if(scope.bytes, is_text_byte));
   }
   field out;
   out.size.kind = size_rule::method::rest;

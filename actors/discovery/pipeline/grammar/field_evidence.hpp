@@ -10,14 +10,12 @@
 
 namespace troupe::grammar {
 
-/// Returns the evidence that a field is a timestamp: from message to message of one flow and
-/// direction it grows with the capture time, in seconds (NTP: with a fraction in the lower half),
-/// hundredths or thousandths. Returns `nullopt` if it does not, or if the capture is too short to
-/// show it.
-[[nodiscard]] std::optional<std::string> timestamp_evidence(std::span<const scope> scopes,
-                                                            const sample_list& samples,
-                                                            std::uint32_t offset,
-                                                            std::uint32_t width, byte_order order);
+/// Whether the values of a field, one scope each, are binary-coded decimal: all digits are at most 9,
+/// and they cross from 9 to 10 so often that a binary number would have shown a digit above 9.
+[[nodiscard]] bool is_bcd(std::span<const scope> values);
+
+/// Whether the values, of 1 to 8 bytes, lie close to zero in two's complement, some of them below it.
+[[nodiscard]] bool is_signed(std::span<const scope> values, byte_order order);
 
 /// Returns the evidence that four bytes are an IPv4 address: they are addresses of their flow's
 /// endpoints, or of the private networks 192.168.0.0/16 and 172.16.0.0/12 (RFC 1918).

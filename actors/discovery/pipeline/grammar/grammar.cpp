@@ -1,45 +1,30 @@
 #include "actors/discovery/pipeline/grammar/grammar.hpp"
 
 #include <algorithm>
+#include <numeric>
 #include <optional>
 #include <string>
 #include <utility>
 #include <variant>
 #include <vector>
 
-#include "actors/discovery/pipeline/grammar/body_builder.hpp"
 #include "actors/discovery/pipeline/grammar/few_messages.hpp"
 #include "actors/discovery/pipeline/grammar/field_description.hpp"
 #include "actors/discovery/pipeline/grammar/field_evidence.hpp"
 #include "actors/discovery/pipeline/grammar/keywords.hpp"
+#include "actors/discovery/pipeline/grammar/message_body.hpp"
 #include "actors/discovery/pipeline/grammar/message_ends_counter.hpp"
 #include "actors/discovery/pipeline/grammar/message_types.hpp"
 #include "actors/discovery/pipeline/grammar/status_codes.hpp"
+#include "actors/discovery/pipeline/grammar/text_records.hpp"
 #include "actors/discovery/pipeline/grammar/text_shape.hpp"
+#include "actors/discovery/pipeline/grammar/wire_encodings.hpp"
 #include "actors/discovery/pipeline/parser/export_text.hpp"
 #include "actors/discovery/pipeline/statistics/sampling.hpp"
 
 namespace troupe::grammar {
 
 namespace {
-
-using namespace grammar;
-
-struct sampling_limits {
-  std::uint32_t messages;
-  std::uint64_t bytes;
-  std::size_t scopes;  // checked for the columns of one body
-};
-
-/// Chosen by hand. docs/format-inference.md has the time and memory that they cost.
-sampling_limits limits_of(quality_mode effort) {
-  switch (effort) {
-    case quality_mode::fast: return {128, std::uint64_t{1} << 15U, 32};
-    case quality_mode::balanced: return {1024, std::uint64_t{1} << 18U, 128};
-    case quality_mode::accurate: return {4096, std::uint64_t{1} << 22U, 512};
-  }
-  return {128, std::uint64_t{1} << 15U, 32};
-}
 
 /// Returns the mean confidence of the elements. A choice has none of its own and does not count.
 double confidence_of(const body& elements) {
@@ -58,173 +43,191 @@ double confidence_of(const body& elements) {
   return count > 0 ? sum / count : 0;
 }
 
+/// Infers the types of a group's messages and their bodies.
 class inference {
  public:
-  inference(const traffic_group& group, const work_context& work, const cut_rules& cuts,
-            bool single_type = false)
-      : group_(group),
-        work_(work),
-        cuts_(cuts),
-        limits_(limits_of(work.effort)),
-        single_type_(single_type) {
-    chosen_ = statistics::sample_messages(group, limits_.messages, limits_.bytes, work.seed);
-    for (const auto index : chosen_) {
-      const auto& message = group.messages[index];
-      sample& added = samples_.emplace_back(sample{.bytes = group.payload(message),
-                                                   .dir = message.dir,
-                                                   .flow = message.flow,
-                                                   .since_start = message.since_start});
-      if (message.flow >= group.flows.size()) continue;
-      added.client = ipv4_of(group.flows[message.flow].client);
-      added.server = ipv4_of(group.flows[message.flow].server);
-    }
-    link_requests(samples_);
-  }
+  inference(const work_context& work, predictor& model, bool single_type)
+      : work_(work), model_(model), single_type_(single_type) {}
 
-  format run() {
-    // 70 % comes from the prototype study (docs/format-inference.md).
-    out_.is_text = text_ratio(samples_) > 0.7;
-    if (out_.is_text) frame_ = find_frame(all_scopes());
-    too_few_ = !out_.is_text && too_few_to_compare(all_scopes());
-    auto choice = too_few_ || single_type_ ? keyword_choice{} : find_keywords();
-    std::optional<last_keyword_filter> filter;
-    if (out_.is_text && !frame_) filter = add_codes(samples_, choice);
-    out_.evidence = std::move(choice.evidence);
-    auto typed = assign_types(group_, std::move(choice.keywords), filter);
-    merge_size_variants(typed);
-    out_.type_selector = std::move(typed.pick);
-    out_.types = std::move(typed.types);
-    if (out_.types.empty())
-      out_.types.push_back({.name = "type",
-                            .seen = 0,
-                            .shortest = 0,
-                            .longest = 0,
-                            .elements = {},
-                            .confidence = 0,
-                            .evidence = {},
-                            .ends = {}});
-    if (!too_few_) find_order();
-    std::vector<scope_list> scopes_by_type(out_.types.size());
-    for (std::uint32_t i = 0; i < chosen_.size(); ++i) {
-      scopes_by_type[typed.type_by_message[chosen_[i]]].push_back(message_scope(samples_, i));
+  format run(const traffic_group& group) {
+    sample(group);
+    const auto escapes = single_type_ ? std::nullopt : find_escaping(messages_);
+    const auto plain = escapes ? decoded(group, *escapes) : traffic_group{};
+    if (escapes) {
+      out_.escapes = escapes;
+      sample(plain);
+      infer_binary(plain, true);
+    } else if (const auto hex =
+                   too_few_to_compare(messages_) ? std::nullopt : find_hex_text(messages_)) {
+      const auto binary = decoded(group, *hex);
+      sample(binary);
+      infer_binary(binary, false);
+      encode_format(out_, *hex);
+    } else if (text_ratio(samples_) > 0.7) {
+      infer_text(group);
+    } else {
+      infer_binary(group, true);
     }
-    build_bodies(scopes_by_type);
-    out_.transitions = count_transitions(group_, typed.type_by_message);
-    learn_ends(typed.type_by_message);
-    double sum = 0;
-    double messages = 0;
-    for (const auto& type : out_.types) {
-      sum += type.confidence * static_cast<double>(type.seen);
-      messages += static_cast<double>(type.seen);
-    }
-    out_.confidence = messages > 0 ? sum / messages : 0;
-    out_.cut_short = work_.stop.stop_requested();
+    summarise(escapes ? plain : group);
     return std::move(out_);
   }
 
  private:
-  [[nodiscard]] keyword_choice find_keywords() const {
-    // In FAST a third keyword takes a fifth of the time and gains nothing: without it the F1 of the
-    // labelled protocols rose from 0.695 to 0.699.
-    const int max_keywords = work_.effort == quality_mode::fast ? 2 : 3;
-    if (!out_.is_text) return choose_keywords(samples_, work_.stop, max_keywords);
-    if (!frame_) return choose_word(samples_);
-    return {{{keyword::source::bytes, 0, frame_->max_token_bytes}},
-            {"a token in brackets begins the messages, prose follows"}};
+  void sample(const traffic_group& group) {
+    samples_ = choose_samples(group, work_);
+    messages_ = message_scopes(samples_);
   }
 
-  void find_order() {
-    // Lengths that hold in half of the messages would be found in two more protocols, but gain no
-    // boundary (docs/format-inference.md).
-    const auto length = find_length_field(all_scopes(), 0.9, 3);
-    if (!length) return;
-    out_.order = length->order;
-    message_length_ = length;
-    out_.evidence.push_back("the " + std::to_string(length->width) + " bytes at offset " +
-                            std::to_string(length->offset) + " give the message's length");
+  /// Divides the messages into types and calls `describe(type name, messages)` for the body of each. The
+  /// most frequent type comes first, since the others may profit from it, and a stop may come.
+  template <class Describe>
+  void build_types(const traffic_group& group, const keyword_choice& choice, Describe describe) {
+    auto typed = assign_types(group, choice.keywords, choice.filter);
+    out_.evidence = choice.evidence;
+    out_.type_selector = std::move(typed.pick);
+    out_.types = std::move(typed.types);
+    type_by_message_ = std::move(typed.type_by_message);
+    if (out_.types.empty()) out_.types.emplace_back().name = "type";
+    std::vector<scope_list> by_type(out_.types.size());
+    for (const auto& message : messages_)
+      by_type[type_by_message_[samples_[message.sample_index].message]].push_back(message);
+    std::vector<std::size_t> order(by_type.size());
+    std::iota(order.begin(), order.end(), std::size_t{0});
+    std::ranges::stable_sort(order, std::greater{},
+                             [&](auto index) { return by_type[index].size(); });
+    for (const auto index : order) {
+      auto& type = out_.types[index];
+      type.elements =
+          by_type[index].empty() ? body{{describe_rest({})}} : describe(type.name, by_type[index]);
+    }
   }
 
-  void learn_ends(const std::vector<std::uint32_t>& type_by_message) {
+  void infer_text(const traffic_group& group) {
+    out_.is_text = true;
+    keyword_choice choice;
+    if (const auto records = find_text_records(messages_, work_)) {
+      if (!single_type_) choice = choose_first_value(*records, messages_);
+      return build_types(group, choice, [&](const auto&, const scope_list& lines) {
+        return describe_records(*records, lines);
+      });
+    }
+    if (const auto frame = find_frame(messages_)) {
+      if (!single_type_)
+        choice = {{{keyword::source::bytes, 0, frame->max_token_bytes}},
+                  {"a token in brackets begins the messages, prose follows"}};
+      return build_types(group, choice, [&](const auto&, const scope_list& lines) {
+        return describe_framed(*frame, lines);
+      });
+    }
+    if (!single_type_) choice = choose_word(samples_);
+    choice.filter = add_codes(samples_, choice);
+    build_types(group, choice, [text = shape_of_text(messages_)](const auto&, const auto&) {
+      return body{{text}};
+    });
+  }
+
+  void infer_binary(const traffic_group& group, bool can_read_sizes) {
+    if (messages_.empty() ||
+        (too_few_to_compare(messages_) && group.hints.empty() && can_read_sizes))
+      return build_types(group, {}, [&](const auto&, const scope_list& messages) {
+        return describe_few(messages, samples_);
+      });
+    const message_frame frame(samples_, work_);
+    const auto choice =
+        single_type_ ? keyword_choice{} : choose_keywords(samples_, frame, model_, work_);
+    field_cutter cutter(samples_, frame, choice.keywords, model_, work_.effort);
+    const builder_context context{
+        .samples = samples_,
+        .cutter = cutter,
+        .stop = work_.stop,
+        .quick = work_.effort == quality_mode::fast,
+        .can_read_sizes = can_read_sizes,
+        .max_columns = std::array{320U, 1280U, 8192U}.at(static_cast<std::size_t>(work_.effort))};
+    body_builder builder(context);
+    builder.learn_common(frame.bodies);
+    build_types(group, choice, [&](const std::string& name, const scope_list& messages) {
+      return build_framed(builder, frame, samples_, messages,
+                          pins_of_hints(group.hints, name, messages, samples_));
+    });
+    out_.order = cutter.usual_order();
+  }
+
+  void summarise(const traffic_group& group) {
+    out_.transitions = count_transitions(group, type_by_message_);
     message_ends_counter all_ends;
     std::vector<message_ends_counter> ends_by_type(out_.types.size());
-    for (std::size_t i = 0; i < type_by_message.size(); ++i) {
-      const auto bytes = group_.payload(group_.messages[i]);
+    for (std::size_t i = 0; i < type_by_message_.size(); ++i) {
+      const auto bytes = group.payload(group.messages[i]);
       all_ends.add(bytes);
-      ends_by_type[type_by_message[i]].add(bytes);
+      ends_by_type[type_by_message_[i]].add(bytes);
     }
     out_.ends = all_ends.summary();
-    if (const auto& last_two = out_.ends.last_two; last_two.size() == 1 && out_.ends.seen > 1) {
+    if (const auto& last_two = out_.ends.last_two; last_two.size() == 1 && out_.ends.seen > 1)
       out_.evidence.push_back("all messages end in " + parser::shown_bytes(last_two.front().bytes));
-    }
-    for (std::size_t i = 0; i < ends_by_type.size(); ++i)
-      out_.types[i].ends = ends_by_type[i].summary();
-  }
-
-  void build_bodies(std::vector<scope_list>& scopes_by_type) {
-    const builder_context context{.samples = samples_,
-                                  .order = out_.order,
-                                  .message_length = message_length_,
-                                  .cuts = cuts_,
-                                  .max_scopes = limits_.scopes,
-                                  .stop = work_.stop,
-                                  .quick = work_.effort == quality_mode::fast,
-                                  .single_type = single_type_};
-    body_builder builder(context);
-    if (!out_.is_text && !too_few_) builder.learn_common(all_scopes());
-    const auto text = out_.is_text ? shape_of_text(all_scopes()) : text_lines{};
     for (std::size_t i = 0; i < out_.types.size(); ++i) {
       auto& type = out_.types[i];
-      if (frame_) {
-        type.elements = describe_framed(*frame_, scopes_by_type[i]);
-      } else if (out_.is_text) {
-        type.elements.push_back({text});
-      } else if (too_few_) {
-        type.elements = describe_few(scopes_by_type[i], samples_);
-      } else if (scopes_by_type[i].empty()) {
-        type.elements.push_back({describe_rest(scopes_by_type[i])});
-      } else {
-        type.elements = builder.build(std::move(scopes_by_type[i]));
-      }
-      name_elements(type.elements);
+      name_elements(type, group.hints);
+      type.ends = ends_by_type[i].summary();
+      type.shortest = type.ends.shortest.bytes;
+      type.longest = type.ends.longest.bytes;
       type.confidence = confidence_of(type.elements);
+      if (type.seen > 0)
+        out_.confidence +=
+            type.confidence * static_cast<double>(type.seen) / static_cast<double>(out_.ends.seen);
     }
+    out_.cut_short = work_.stop.stop_requested();
   }
 
-  [[nodiscard]] scope_list all_scopes() const {
-    scope_list all;
-    for (std::uint32_t i = 0; i < samples_.size(); ++i) all.push_back(message_scope(samples_, i));
-    return all;
-  }
-
-  const traffic_group& group_;
   const work_context& work_;
-  const cut_rules& cuts_;
-  sampling_limits limits_;
+  predictor& model_;
   bool single_type_;
-  std::vector<std::uint32_t> chosen_;
   sample_list samples_;
-  bool too_few_ = false;  // binary messages, too few to compare
-  std::optional<framed_text> frame_;
-  std::optional<length_field> message_length_;  // of whole messages
+  scope_list messages_;  // one for each sample
+  std::vector<std::uint32_t> type_by_message_;
   format out_;
 };
 
 }  // namespace
 
+sample_list choose_samples(const traffic_group& group, const work_context& work) {
+  // By effort. docs/format-inference.md has the time and memory that these limits cost.
+  constexpr std::array<std::uint32_t, 3> max_messages{128, 1024, 4096};
+  constexpr std::array<std::uint64_t, 3> max_bytes{1U << 15U, 1U << 18U, 1U << 22U};
+  const auto effort = static_cast<std::size_t>(work.effort);
+  sample_list samples;
+  for (const auto index : statistics::sample_messages(group, max_messages.at(effort),
+                                                      max_bytes.at(effort), work.seed)) {
+    const auto& message = group.messages[index];
+    auto& added = samples.emplace_back(sample{.bytes = group.payload(message),
+                                              .dir = message.dir,
+                                              .flow = message.flow,
+                                              .since_start = message.since_start,
+                                              .message = index});
+    if (message.flow >= group.flows.size()) continue;
+    added.client = ipv4_of(group.flows[message.flow].client);
+    added.server = ipv4_of(group.flows[message.flow].server);
+  }
+  link_requests(samples);
+  return samples;
+}
+
+format infer_format(const traffic_group& group, const work_context& work, predictor& model) {
+  return inference(work, model, false).run(group);
+}
+
 format infer_format(const traffic_group& group, const traffic_statistics& stats,
-                    const work_context& work, const cut_rules& cuts) {
-  auto found = inference(group, work, cuts).run();
+                    const work_context& work, const grammar_model& model) {
+  model_predictor networks(model);
+  auto found = infer_format(group, work, networks);
   for (const auto& evidence : stats.content_evidence)
     found.evidence.push_back("content: " + evidence);
   return found;
 }
 
-format infer_single_type(const traffic_group& group, const traffic_statistics& stats,
-                         const work_context& work, const cut_rules& cuts) {
-  auto found = inference(group, work, cuts, true).run();
-  for (const auto& evidence : stats.content_evidence)
-    found.evidence.push_back("content: " + evidence);
-  return found;
+message_type infer_single_type(const traffic_group& group, const work_context& work,
+                               const grammar_model& model) {
+  model_predictor networks(model);
+  return std::move(inference(work, networks, true).run(group).types.front());
 }
 
 }  // namespace troupe::grammar

@@ -7,8 +7,10 @@
 #include <optional>
 #include <utility>
 
+#include "actors/discovery/pipeline/grammar/predictor.hpp"
 #include "messages/hex.hpp"
 #include "messages/number_text.hpp"
+#include "messages/text.hpp"
 
 namespace troupe::grammar {
 
@@ -16,7 +18,7 @@ namespace {
 
 constexpr std::string_view layout_prefix = "troupe grammar model ";
 constexpr std::string_view name_prefix = "name ";
-constexpr std::string_view weight_prefix = "weight ";
+constexpr std::string_view weight_prefix = "weights ";
 constexpr std::string_view hash_prefix = "xxh3 ";
 constexpr std::size_t max_name_bytes = 100;
 
@@ -78,17 +80,48 @@ bool read_head(line_reader& reader, std::string& name) {
   return true;
 }
 
-bool read_weight(line_reader& reader, std::string_view evidence_name, double& weight) {
-  const auto text = reader.read_after(std::string(weight_prefix).append(evidence_name).append(" "));
+/// Removes the first word and the space behind it from `text`, and returns the word.
+std::string_view take_word(std::string_view& text) {
+  const auto word = text.substr(0, text.find(' '));
+  text.remove_prefix(std::min(word.size() + 1, text.size()));
+  return word;
+}
+
+bool read_network(line_reader& reader, std::string_view prefix, network& net) {
+  auto text = reader.read_after(prefix);
   if (!text) return false;
-  const auto value = parse_number<double>(*text);
-  if (!value || !(std::abs(*value) <= max_weight)) {
-    reader.reject(std::string("\"").append(*text).append("\" is no number between -") +
-                  exact_number(max_weight) + " and " + exact_number(max_weight));
+  net.channels = parse_number<std::uint8_t>(take_word(*text)).value_or(0);
+  net.layers = parse_number<std::uint8_t>(*text).value_or(0);
+  if (net.channels == 0 || net.layers == 0) {
+    reader.reject("expected the numbers of channels and layers, each 1 to 255");
     return false;
   }
-  weight = *value;
-  return true;
+  text = reader.read_after(weight_prefix);
+  if (!text) return false;
+  while (!text->empty()) {
+    const auto word = take_word(*text);
+    const auto weight = parse_number<float>(word);
+    if (!weight || !(std::abs(*weight) <= max_weight)) {
+      reader.reject(concat({"\"", word.substr(0, 20), "\" is no number between -",
+                            exact_number(max_weight), " and ", exact_number(max_weight)}));
+      return false;
+    }
+    net.weights.push_back(*weight);
+  }
+  if (net.weights.size() == net.weight_count()) return true;
+  reader.reject(
+      concat({"there are ", ratio_text(net.weights.size(), net.weight_count()), " weights"}));
+  return false;
+}
+
+std::string network_text(std::string_view prefix, const network& net) {
+  const auto shortest = [](float weight) {
+    std::array<char, 32> digits{};
+    return std::string(digits.data(),
+                       std::to_chars(digits.data(), digits.data() + digits.size(), weight).ptr);
+  };
+  return concat({prefix, std::to_string(net.channels), " ", std::to_string(net.layers), "\n",
+                 weight_prefix, join(net.weights, " ", shortest), "\n"});
 }
 
 bool read_hash(line_reader& reader, std::string_view hashed_text) {
@@ -110,22 +143,21 @@ std::string encode_grammar_model(const grammar_model& model) {
   std::string out(layout_prefix);
   out.append(std::to_string(grammar_model_layout)).append("\n");
   out.append(name_prefix).append(model.name).append("\n");
-  for (std::size_t i = 0; i < model.weights.size(); ++i) {
-    out.append(weight_prefix).append(grammar::gap_evidence_names[i]).append(" ");
-    out.append(exact_number(model.weights[i])).append("\n");
-  }
+  out.append(network_text("keywords ", model.keywords))
+      .append(network_text("fields ", model.fields));
   const auto hash = hash_of(out);
   return out.append(hash_prefix).append(hash).append("\n");
 }
 
 result<grammar_model> decode_grammar_model(std::string_view text) {
   line_reader reader(text);
-  grammar_model out;
-  if (!read_head(reader, out.name)) return reader.rejection();
-  for (std::size_t i = 0; i < out.weights.size(); ++i) {
-    if (!read_weight(reader, grammar::gap_evidence_names[i], out.weights[i]))
-      return reader.rejection();
-  }
+  grammar_model out{
+      {},
+      {.inputs = feature_count<keyword_evidence>, .outputs = 1},
+      {.inputs = feature_count<column_evidence>, .outputs = feature_count<column_prediction>}};
+  if (!read_head(reader, out.name) || !read_network(reader, "keywords ", out.keywords) ||
+      !read_network(reader, "fields ", out.fields))
+    return reader.rejection();
   if (!read_hash(reader, text.substr(0, reader.offset()))) return reader.rejection();
   if (!reader.at_end()) {
     reader.reject("there are bytes behind this last line");

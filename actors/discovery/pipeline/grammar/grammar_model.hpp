@@ -6,36 +6,37 @@
 
 #include <troupe/error.hpp>
 #include <troupe/result.hpp>
-#include "actors/discovery/pipeline/grammar/cuts.hpp"
+#include "actors/discovery/pipeline/grammar/network.hpp"
 
 namespace troupe::grammar {
 
-/// What `troupe train grammar` has learnt from labelled protocols: how strongly each kind of
-/// evidence speaks for a field that begins between two columns. It has nothing specific to one
-/// protocol.
+/// What `troupe train grammar` has learnt. It has nothing specific to one protocol.
 struct grammar_model {
-  std::string name;                 // with its version: "grammar 1"
-  grammar::gap_evidence weights{};  // log-odds
+  std::string name;  // with its version: "grammar 2"
+  network keywords;  // from `keyword_evidence` to the log-odds of a keyword
+  network fields;    // from `column_evidence` to `column_prediction`
 
   friend bool operator==(const grammar_model&, const grammar_model&) = default;
 };
 
 // A grammar model is a text file with exactly these lines:
 //
-//   troupe grammar model 1           the layout
-//   name grammar 1
-//   weight always 0.3                one line for each of grammar::gap_evidence_names, in that
-//   ...                              order; the shortest decimal that gives the same double
+//   troupe grammar model 2           the layout
+//   name grammar 2
+//   keywords 32 2                    channels and layers of the first network
+//   weights 0.25 -0.0312 ...         each the shortest decimal that gives the same float
+//   fields 40 5                      the same for the second network
+//   weights ...
 //   xxh3 0123456789abcdef            XXH3-64 of all bytes before this line
 
 /// The layout that is written, and the only one that can be read.
-inline constexpr std::uint32_t grammar_model_layout = 1;
+inline constexpr std::uint32_t grammar_model_layout = 2;
 
 /// Larger files are rejected.
-inline constexpr std::uint64_t grammar_model_limit_bytes = 64ULL << 10U;
+inline constexpr std::uint64_t grammar_model_limit_bytes = 2ULL << 20U;
 
-/// The largest absolute value of a weight, in log-odds. No evidence is more certain than this.
-inline constexpr double max_weight = 100;
+/// The largest absolute value of a weight.
+inline constexpr float max_weight = 100;
 
 /// Returns whether `text` can be the name of a model: one line of 1 to 100 bytes.
 [[nodiscard]] bool is_model_name(std::string_view text);

@@ -4,10 +4,6 @@
 #include <cmath>
 #include <set>
 #include <string>
-#include <string_view>
-#include <unordered_set>
-
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 
@@ -249,12 +245,8 @@ class list_search {
 
 /// Returns scopes with different contents, without the very long ones.
 scope_list distinct_scopes(std::span<const scope> scopes, std::size_t max_count) {
-  std::unordered_set<std::string_view> known;
-  scope_list out;
-  for (const auto& scope : subsample(scopes, 8 * max_count)) {
-    if (scope.size() <= max_scope_bytes && known.insert(as_text(scope.bytes)).second)
-      out.push_back(scope);
-  }
+  auto out = without_duplicates(subsample(scopes, 8 * max_count));
+  std::erase_if(out, [](const scope& scope) { return scope.size() > max_scope_bytes; });
   return subsample(out, max_count);
 }
 
@@ -285,6 +277,30 @@ std::optional<std::vector<item_extent>> read_items(const item_list& shape, bytes
     offset = item->end;
   }
   return out;
+}
+
+std::optional<item_list> guess_item_list(bytes_view bytes) {
+  std::optional<item_list> best;
+  if (bytes.size() < 6 || bytes.size() > 512) return best;
+  static const auto shapes = all_shapes(false);
+  std::vector<int> item_counts(bytes.size() +
+                               1);  // from each offset to the end; -1 if it is missed
+  for (auto shape : shapes) {
+    if (shape.type_width == 0 || shape.has_marks || shape.length_width > 2 ||
+        (shape.align > 1 && shape.length_width == 1))
+      continue;
+    for (shape.begin = static_cast<std::uint32_t>(bytes.size()); shape.begin-- > 0;) {
+      const auto [value_end, end] = bounds_of(shape, bytes, shape.begin);
+      auto& count = item_counts[shape.begin] = -1;
+      if (end == no_item || item_counts[end] < 0 ||
+          (bytes[shape.begin] | bytes[shape.begin + shape.type_width - 1]) == 0)
+        continue;
+      count = item_counts[end] + (value_end > shape.begin + shape.header_size() ? 1 : 0);
+      shape.score = count * (shape.length_width == 1 ? 1.5 : 4);
+      if (count >= 2 && (!best || shape.score > best->score)) best = shape;
+    }
+  }
+  return best;
 }
 
 bool fits_known_list(const item_list& shape, std::span<const scope> scopes) {

@@ -6,7 +6,8 @@
 #include <vector>
 
 #include <troupe/discovery/format.hpp>
-#include "actors/discovery/pipeline/grammar/scopes.hpp"
+#include "actors/discovery/pipeline/grammar/message_types.hpp"
+#include "actors/discovery/pipeline/grammar/predictor.hpp"
 
 namespace troupe::grammar {
 
@@ -14,15 +15,13 @@ namespace troupe::grammar {
 struct keyword_choice {
   std::vector<keyword> keywords;  // the one that explains most first
   std::vector<std::string> evidence;
+  std::optional<last_keyword_filter> filter = {};
 };
 
-/// Chooses up to `max_keywords` keywords of binary messages, each in addition to those before it. A
-/// candidate is a byte near the start, or the direction, that has few values and is neither part of
-/// a length field nor fixed by the flow. Its gain is what knowing it saves in describing the
-/// classes of the first 32 bytes and the size, less the cost of the larger tables (minimum
-/// description length: half a logarithm of the message count per new cell).
-[[nodiscard]] keyword_choice choose_keywords(const sample_list& samples,
-                                             const std::stop_token& stop, int max_keywords = 3);
+/// Chooses up to three keywords of binary messages, each in addition to those before it, for as long
+/// as the predictor rates a candidate better than none.
+[[nodiscard]] keyword_choice choose_keywords(const sample_list& samples, const message_frame& frame,
+                                             predictor& model, const work_context& work);
 
 /// Chooses the keyword of text messages. It is the first byte if most messages begin with a mark
 /// (no letter or digit) that varies between few values, and otherwise the first word that does. A

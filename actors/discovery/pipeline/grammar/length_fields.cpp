@@ -60,6 +60,11 @@ std::optional<length_field> evaluate(std::span<const scope> scopes, const candid
       explained.insert(scope.size());
   }
   if (explained.size() < min_sizes) return std::nullopt;
+  // Two sizes can agree with a code by chance. So there must be hardly any others, and the bytes that
+  // the length leaves out must be no more than a header.
+  const auto uncounted_behind = best->first - candidate.offset - candidate.width;
+  if (explained.size() == 2 && (distinct_sizes(scopes) > 3 || uncounted_behind > 24))
+    return std::nullopt;
   return length_field{.offset = candidate.offset,
                       .width = candidate.width,
                       .order = candidate.order,
@@ -69,29 +74,7 @@ std::optional<length_field> evaluate(std::span<const scope> scopes, const candid
 }
 
 bool is_better(const length_field& left, const length_field& right) {
-  if (left.coverage > right.coverage + 0.02) return true;
-  if (left.coverage < right.coverage - 0.02) return false;
-  if (left.order != right.order) return left.sizes > right.sizes;
-  if (left.order == byte_order::little) {
-    return left.offset == right.offset ? left.width > right.width : left.sizes > right.sizes;
-  }
-  // If the upper bytes are not always zero, they explain sizes that the lower ones do not.
-  const bool same_end = left.offset + left.width == right.offset + right.width;
-  if (same_end && left.sizes == right.sizes) return left.width < right.width;
-  return left.sizes > right.sizes;
-}
-
-/// Widens a length of one byte at an odd offset if the byte before it is always zero. That byte is
-/// taken as its upper half: the messages were only short, and words are mostly aligned.
-void take_upper_half(std::span<const scope> scopes, length_field& found) {
-  if (found.width != 1 || found.offset == 0) return;
-  if ((scopes.front().begin + found.offset) % 2 == 0) return;
-  const bool zero = std::ranges::all_of(scopes, [&](const scope& scope) {
-    return scope.size() >= found.offset && scope.bytes[found.offset - 1] == 0;
-  });
-  if (!zero) return;
-  --found.offset;
-  found.width = 2;
+  return left.sizes != right.sizes ? left.sizes > right.sizes : left.width < right.width;
 }
 
 std::vector<length_field> evaluate_all(std::span<const scope> scopes, double min_coverage,
@@ -99,13 +82,9 @@ std::vector<length_field> evaluate_all(std::span<const scope> scopes, double min
   std::vector<length_field> out;
   const auto end = std::min(max_size(scopes), last_offset);
   for (std::uint32_t offset = 0; offset < end; ++offset) {
-    for (const auto width : {1U, 2U, 3U, 4U}) {
+    for (const auto width : {1U, 2U}) {
       for (const auto order : {byte_order::big, byte_order::little}) {
-        // One byte has no order. Three bytes are only tried as little-endian.
-        if ((width == 1 && order == byte_order::little) ||
-            (width == 3 && order == byte_order::big)) {
-          continue;
-        }
+        if (width == 1 && order == byte_order::little) continue;
         const auto field = evaluate(scopes, {offset, width, order}, min_coverage, min_sizes);
         if (field) out.push_back(*field);
       }
@@ -118,7 +97,7 @@ std::vector<length_field> evaluate_all(std::span<const scope> scopes, double min
 
 std::vector<length_field> find_length_fields(std::span<const scope> scopes, double min_coverage,
                                              std::uint32_t min_sizes) {
-  constexpr std::uint32_t min_sizes_of_further = 4;
+  constexpr std::uint32_t min_sizes_of_further = 3;
   std::vector<length_field> out;
   if (distinct_sizes(scopes) < min_sizes) return out;
   const auto subset = subsample(scopes, 256);
@@ -126,20 +105,13 @@ std::vector<length_field> find_length_fields(std::span<const scope> scopes, doub
   while (!candidates.empty()) {
     const auto best = std::ranges::max_element(
         candidates, [](const auto& left, const auto& right) { return is_better(right, left); });
-    auto found = *best;
-    take_upper_half(subset, found);
+    const auto found = *best;
     std::erase_if(candidates, [&](const length_field& candidate) {
       return overlap(candidate, found) || candidate.sizes < min_sizes_of_further;
     });
     out.push_back(found);
   }
   return out;
-}
-
-std::optional<length_field> find_length_field(std::span<const scope> scopes, double min_coverage,
-                                              std::uint32_t min_sizes) {
-  const auto found = find_length_fields(scopes, min_coverage, min_sizes);
-  return found.empty() ? std::nullopt : std::optional(found.front());
 }
 
 bool overlap(const length_field& left, const length_field& right) {
@@ -149,8 +121,8 @@ bool overlap(const length_field& left, const length_field& right) {
 double measured_ratio(const length_field& field, std::span<const scope> scopes) {
   const auto matching = std::ranges::count_if(scopes, [&](const scope& scope) {
     return scope.size() >= field.offset + field.width &&
-           std::int64_t{scope.size()} - value_at(scope, {field.offset, field.width, field.order}) ==
-               field.bias;
+           value_at(scope, {field.offset, field.width, field.order}) ==
+               std::int64_t{scope.size()} - field.bias;
   });
   return scopes.empty() ? 0 : static_cast<double>(matching) / static_cast<double>(scopes.size());
 }

@@ -21,17 +21,9 @@ struct length_field {
   friend bool operator==(const length_field&, const length_field&) = default;
 };
 
-/// Finds the length field that holds in most scopes, at least in the fraction `min_coverage`, and
-/// explains at least `min_sizes` different sizes. Of equally good big-endian fields the narrowest
-/// is taken, because upper bytes that are always zero prove nothing; of little-endian ones the
-/// widest whose upper bytes are zero. One byte at an odd offset behind a zero is found as two
-/// bytes.
-[[nodiscard]] std::optional<length_field> find_length_field(std::span<const scope> scopes,
-                                                            double min_coverage,
-                                                            std::uint32_t min_sizes);
-
-/// Finds that field and further ones, the best first. There are several lengths where one layer
-/// wraps another. Each further one explains at least four sizes and overlaps no better one.
+/// Finds the length fields that hold in at least the fraction `min_coverage` of the scopes and explain
+/// at least `min_sizes` different sizes, the best first. There are several where one layer wraps
+/// another. A field has only the bytes that are proven: upper bytes that are always zero are left out.
 [[nodiscard]] std::vector<length_field> find_length_fields(std::span<const scope> scopes,
                                                            double min_coverage,
                                                            std::uint32_t min_sizes);

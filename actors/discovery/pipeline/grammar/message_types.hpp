@@ -30,13 +30,6 @@ using last_keyword_filter = std::map<std::vector<std::string>, std::set<std::str
 [[nodiscard]] typed_messages assign_types(const traffic_group& group, std::vector<keyword> keywords,
                                           const std::optional<last_keyword_filter>& filter = {});
 
-/// Merges types that differ only in the size of their messages, because their keyword is a length.
-/// In all their messages the size is the value of that keyword plus the same constant. It takes
-/// four such types that occur at least twice; types that occur once are merged with them. Among 30
-/// types of one size each, drawn at random from 100 sizes, four look like this in 3 % of the cases
-/// (C(30, 4) / 100^3). Types of various sizes practically never do.
-void merge_size_variants(typed_messages& typed);
-
 /// Returns the filter of a selector, or `nullopt` if all its keywords count in all messages.
 [[nodiscard]] std::optional<last_keyword_filter> last_keyword_filter_of(const selector& pick);
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <numbers>
+#include <numeric>
 #include <vector>
 
 #include "actors/discovery/pipeline/grammar/byte_class.hpp"
@@ -16,7 +18,7 @@ namespace {
 // (docs/format-inference.md). The others in this file are chosen by hand; no
 // measurement is recorded.
 constexpr std::uint32_t min_columns = 24;
-constexpr std::uint32_t max_columns = 1024;
+constexpr std::uint32_t max_columns = 256;
 constexpr std::uint32_t min_messages = 6;
 constexpr double max_divergence = 0.06;       // nats; mean excess divergence of the columns
 constexpr double max_divergence_long = 0.25;  // the same for tails of at least `long_tail` columns
@@ -43,71 +45,60 @@ double entropy(const class_histogram& counts) {
   return nats;
 }
 
-/// Returns the Kullback-Leibler divergence of a column from the pool, less what a sample of this
-/// size shows by chance: (byte_class_count - 1) / 2n.
-double excess_divergence(const class_histogram& column, const class_histogram& pool) {
-  const double count = sum_of(column);
-  const double all = sum_of(pool);
-  double nats = 0;
-  for (std::size_t byte_class = 0; byte_class < byte_class_count; ++byte_class) {
-    if (column[byte_class] == 0) continue;
-    const double ratio = column[byte_class] / count;
-    nats += ratio * std::log(ratio * all / pool[byte_class]);
+/// The classes of one column, prepared for comparing it with many pools.
+struct column_classes {
+  class_histogram counts{};
+  double total = 0;
+  double nats =
+      0;  // its entropy, plus what a sample of its size diverges by chance: (classes - 1) / 2n
+
+  /// Returns the Kullback-Leibler divergence from a pool beyond chance. `surprise` is -ln of the pool's ratios.
+  [[nodiscard]] double excess_divergence(const class_histogram& surprise) const {
+    return std::inner_product(counts.begin(), counts.end(), surprise.begin(), 0.0) / total - nats;
   }
-  return nats - static_cast<double>(byte_class_count - 1) / (2 * count);
-}
+};
 
-/// Returns whether a column differs from the pool. With few messages it may do so by chance, so
-/// three standard deviations are allowed.
-bool is_odd(const class_histogram& column, const class_histogram& pool) {
-  const double noise = std::sqrt(2.0 * (byte_class_count - 1)) / (2 * sum_of(column));
-  return excess_divergence(column, pool) > std::max(odd_divergence, 3 * noise);
-}
-
-std::vector<class_histogram> column_histograms(std::span<const scope> scopes, std::uint32_t end) {
-  std::vector<class_histogram> out(end, class_histogram{});
-  for (const auto& scope : scopes) {
-    const auto shared = std::min(scope.size(), end);
-    for (std::uint32_t offset = 0; offset < shared; ++offset)
-      out[offset][byte_class_of(scope.bytes[offset])] += 1;
+std::vector<column_classes> column_histograms(std::span<const scope> scopes, std::uint32_t end) {
+  std::vector<column_classes> out(end);
+  for (const auto& scope : scopes)
+    for (std::uint32_t offset = 0; offset < std::min(scope.size(), end); ++offset)
+      out[offset].counts[byte_class_of(scope.bytes[offset])] += 1;
+  for (auto& column : out) {
+    column.total = sum_of(column.counts);
+    column.nats = entropy(column.counts) + (byte_class_count - 1) / (2 * column.total);
   }
   return out;
 }
 
-bool is_homogeneous(std::span<const class_histogram> columns, const class_histogram& pool) {
-  if (entropy(pool) < min_entropy || pool[0] > max_zero_ratio * sum_of(pool)) return false;
-  double sum = 0;
-  std::size_t odd = 0;
-  for (const auto& column : columns) {
-    sum += excess_divergence(column, pool);
-    if (is_odd(column, pool)) ++odd;
-  }
-  const auto count = static_cast<double>(columns.size());
-  const double allowed = columns.size() >= long_tail ? max_divergence_long : max_divergence;
-  return sum / count < allowed && static_cast<double>(odd) < max_odd_ratio * count;
-}
-
-/// Returns whether the start of a tail is as uniform as the tail. A long tail could hide a few
+/// Returns whether the columns have the same mix of classes as their pool. A long tail could hide a few
 /// header columns at its start. So the fraction of odd columns is limited in every beginning of the
 /// tail, and the first four columns must not be odd.
-bool begins_alike(std::span<const class_histogram> columns, const class_histogram& pool) {
-  constexpr std::size_t very_first = 4;
-  constexpr std::size_t checked_columns = 256;
+bool is_homogeneous(std::span<const column_classes> columns, const class_histogram& pool,
+                    bool is_long) {
+  const auto total = sum_of(pool);
+  if (pool[0] > max_zero_ratio * total || entropy(pool) < min_entropy) return false;
+  auto surprise = pool;
+  for (auto& count : surprise) count = count > 0 ? std::log(total / count) : 0;
+  double sum = 0;
   double odd = 0;
-  for (std::size_t index = 0; index < std::min(checked_columns, columns.size()); ++index) {
-    if (!is_odd(columns[index], pool)) continue;
-    odd += 1;
-    if (index < very_first || odd > std::max(1.0, max_odd_ratio * static_cast<double>(index)))
-      return false;
+  double index = 0;
+  for (const auto& column : columns) {
+    const auto divergence = column.excess_divergence(surprise);
+    sum += divergence;
+    index += 1;
+    // With few messages a column may differ by chance, so three standard deviations are allowed.
+    if (divergence <= std::max(odd_divergence, 3 * std::numbers::sqrt2 / column.total)) continue;
+    if (index <= 4 || ++odd > std::max(1.0, max_odd_ratio * index)) return false;
   }
-  return true;
+  return sum / index < (is_long ? max_divergence_long : max_divergence) &&
+         odd < max_odd_ratio * index;
 }
 
 /// Returns the end of the columns that at least six scopes and a tenth of all scopes reach.
-std::uint32_t populated_end(const std::vector<class_histogram>& columns, std::size_t scope_count) {
+std::uint32_t populated_end(const std::vector<column_classes>& columns, std::size_t scope_count) {
   const double needed = std::max<double>(min_messages, static_cast<double>(scope_count) / 10);
   auto end = static_cast<std::uint32_t>(columns.size());
-  while (end > 0 && sum_of(columns[end - 1]) < needed) --end;
+  while (end > 0 && columns[end - 1].total < needed) --end;
   return end;
 }
 
@@ -176,22 +167,22 @@ std::optional<std::uint32_t> find_noise(std::span<const scope> scopes) {
 std::optional<std::uint32_t> find_opaque_tail(std::span<const scope> scopes) {
   if (max_size(scopes) < min_columns) return std::nullopt;
   if (distinct_contents(scopes, min_messages) < min_messages) return find_noise(scopes);
-  const auto subset = subsample(scopes, 256);
+  const auto subset = subsample(scopes, 64);
   const auto columns = column_histograms(subset, std::min(max_size(subset), max_columns));
   const auto end = populated_end(columns, subset.size());
   if (end < min_columns) return std::nullopt;
   class_histogram pool{};
   for (std::uint32_t index = end; index-- > end - min_columns + 1;) {
     for (std::size_t byte_class = 0; byte_class < byte_class_count; ++byte_class)
-      pool[byte_class] += columns[index][byte_class];
+      pool[byte_class] += columns[index].counts[byte_class];
   }
   std::optional<std::uint32_t> found;
   std::uint32_t misses = 0;
   for (auto begin = end - min_columns + 1; begin-- > 0 && misses < 2 * min_columns;) {
     for (std::size_t byte_class = 0; byte_class < byte_class_count; ++byte_class)
-      pool[byte_class] += columns[begin][byte_class];
+      pool[byte_class] += columns[begin].counts[byte_class];
     const auto tail = std::span(columns).subspan(begin, end - begin);
-    if (begins_alike(tail, pool) && is_homogeneous(tail, pool)) {
+    if (is_homogeneous(tail, pool, end == max_columns && max_size(subset) >= long_tail)) {
       found = begin;
       misses = 0;
     } else {

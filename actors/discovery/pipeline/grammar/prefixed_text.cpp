@@ -120,4 +120,26 @@ std::optional<std::uint32_t> find_prefixed_text(std::span<const scope> scopes,
   return std::nullopt;
 }
 
+std::optional<std::uint32_t> find_terminated_text(std::span<const scope> scopes) {
+  if (distinct_sizes(scopes) < 2) return std::nullopt;
+  for (std::uint32_t offset = 0, end = std::min(min_size(scopes), 128U); offset < end; ++offset) {
+    std::set<std::size_t> sizes;
+    std::size_t characters = 0;
+    std::size_t padded = 0;
+    const auto is_terminated = [&](const scope& scope) {
+      const auto rest = as_text(scope.bytes.subspan(offset));
+      const auto size =
+          static_cast<std::size_t>(std::ranges::find_if_not(rest, is_text_byte) - rest.begin());
+      sizes.insert(size);
+      characters += size;
+      padded += rest.substr(size).starts_with(std::string_view("\0\0", 2)) ? 1U : 0U;
+      return rest.substr(size).starts_with('\0');
+    };
+    if (std::ranges::all_of(scopes, is_terminated) && sizes.size() > 1 &&
+        characters >= min_run_bytes * scopes.size() && 2 * padded < scopes.size())
+      return offset;
+  }
+  return std::nullopt;
+}
+
 }  // namespace troupe::grammar

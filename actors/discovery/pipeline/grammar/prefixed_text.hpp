@@ -36,4 +36,8 @@ struct text_prefix {
                                                               const text_prefix& prefix,
                                                               std::uint32_t offset);
 
+/// Returns the first offset at which all scopes have a string that ends with a zero. The strings have
+/// several sizes and four characters on average, and are not filled up with more zeros.
+[[nodiscard]] std::optional<std::uint32_t> find_terminated_text(std::span<const scope> scopes);
+
 }  // namespace troupe::grammar

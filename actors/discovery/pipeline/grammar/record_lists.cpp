@@ -84,11 +84,53 @@ std::vector<double> column_costs(std::span<const scope> scopes, std::uint32_t en
   return out;
 }
 
+/// Finds the size of the records in a part whose length is known to begin at `begin`.
+std::optional<record_list> find_period(std::span<const scope> scopes, std::uint32_t begin,
+                                       std::uint32_t sizes) {
+  std::uint32_t step = 0;
+  for (const auto& scope : scopes) step = std::gcd(step, scope.size() - begin);
+  const auto subset = subsample(scopes, max_scopes);
+  for (std::uint32_t size = 2; size <= step; ++size) {
+    if (step % size != 0) continue;
+    if (const auto records = histograms_of(subset, begin, size);
+        cost_of(records) <= max_cost_ratio * cost_of(records.all))
+      return record_list{begin, size, sizes};
+  }
+  return std::nullopt;
+}
+
+/// Finds a byte that gives the number or the bytes of records, which begin at most four bytes behind it.
+std::optional<record_list> find_counted_records(std::span<const scope> scopes,
+                                                std::uint32_t sizes) {
+  std::optional<record_list> by_length;
+  const auto [shortest, longest] = std::ranges::minmax(scopes, {}, &scope::size);
+  for (std::uint32_t offset = 0; offset < std::min(shortest.size(), last_begin); ++offset) {
+    if (longest.bytes[offset] <= shortest.bytes[offset]) continue;
+    const auto record_size =
+        (longest.size() - shortest.size()) /
+        static_cast<std::uint32_t>(longest.bytes[offset] - shortest.bytes[offset]);
+    const auto begin = shortest.size() - record_size * shortest.bytes[offset];
+    if (record_size == 0 || record_size > max_record_bytes || begin <= offset ||
+        begin > offset + (record_size == 1 ? 1 : 5))
+      continue;
+    const auto fits = [&](const scope& scope) {
+      return scope.size() == begin + record_size * scope.bytes[offset];
+    };
+    if (!std::ranges::all_of(scopes, fits)) continue;
+    if (record_size > 1) return record_list{begin, record_size, sizes};
+    by_length = find_period(scopes, begin, sizes);
+  }
+  return by_length;
+}
+
 }  // namespace
 
 std::optional<record_list> find_records(std::span<const scope> scopes) {
   std::set<std::uint32_t> sizes;
   for (const auto& scope : scopes) sizes.insert(scope.size());
+  if (sizes.size() < 2) return std::nullopt;
+  if (const auto counted = find_counted_records(scopes, static_cast<std::uint32_t>(sizes.size())))
+    return counted;
   if (sizes.size() < 3) return std::nullopt;
   std::uint32_t step = 0;
   for (const auto size : sizes) step = std::gcd(step, size - *sizes.begin());

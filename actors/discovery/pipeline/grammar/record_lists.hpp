@@ -19,7 +19,7 @@ struct record_list {
 /// size s. By chance k different sizes do so once in s^(k-1) times, and a chance of 2 in 100 is the
 /// limit. The records begin where describing the classes of their bytes, position by position, is
 /// shortest (minimum description length). If telling the positions apart saves little, there are no
-/// records.
+/// records. Two sizes are enough if a byte just before the records gives their number.
 [[nodiscard]] std::optional<record_list> find_records(std::span<const scope> scopes);
 
 }  // namespace troupe::grammar

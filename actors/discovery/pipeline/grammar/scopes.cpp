@@ -7,6 +7,8 @@
 #include <unordered_map>
 #include <unordered_set>
 
+#include "messages/text.hpp"
+
 namespace troupe::grammar {
 
 void link_requests(sample_list& samples) {
@@ -19,6 +21,29 @@ void link_requests(sample_list& samples) {
     samples[i].request = entry->second[answers ? 0 : 1];
     entry->second[answers ? 1 : 0] = i;
   }
+}
+
+scope_list message_scopes(const sample_list& samples) {
+  scope_list all;
+  for (std::uint32_t i = 0; i < samples.size(); ++i) all.push_back(message_scope(samples, i));
+  return all;
+}
+
+scope_list without_duplicates(std::span<const scope> scopes) {
+  std::unordered_set<std::string_view> known;
+  scope_list out;
+  for (const auto& scope : scopes)
+    if (known.insert(as_text(scope.bytes)).second) out.push_back(scope);
+  return out;
+}
+
+bool are_aligned(std::span<const scope> scopes) {
+  return std::ranges::all_of(
+      scopes, [&](const scope& scope) { return scope.begin == scopes.front().begin; });
+}
+
+std::string ratio_text(std::size_t part, std::size_t all) {
+  return concat({std::to_string(part), " of ", std::to_string(all)});
 }
 
 std::uint32_t min_size(std::span<const scope> scopes) {
@@ -40,9 +65,9 @@ std::uint32_t distinct_sizes(std::span<const scope> scopes) {
 }
 
 std::uint32_t distinct_contents(std::span<const scope> scopes, std::uint32_t limit) {
-  std::unordered_set<std::string> contents;
+  std::unordered_set<std::string_view> contents;
   for (const auto& scope : scopes) {
-    contents.emplace(scope.bytes.begin(), scope.bytes.end());
+    contents.insert(as_text(scope.bytes));
     if (contents.size() >= limit) break;
   }
   return static_cast<std::uint32_t>(contents.size());

@@ -25,9 +25,14 @@ struct sample {
   std::uint32_t request = no_request;  // the sample that this one may answer, see `link_requests`
   std::uint32_t client = 0;            // IPv4 addresses of the flow's endpoints, 0 if unknown
   std::uint32_t server = 0;
+  std::uint32_t message = 0;  // index in the traffic group
 };
 
 using sample_list = std::vector<sample>;
+
+[[nodiscard]] inline double seconds_of(const sample& sample) {
+  return std::chrono::duration<double>(sample.since_start).count();
+}
 
 /// Sets `request` of every sample to the last sample before it in the other direction of its flow.
 void link_requests(sample_list& samples);
@@ -68,6 +73,17 @@ using scope_list = std::vector<scope>;
           .end = outer.begin + offset + size,
           .bytes = outer.bytes.subspan(offset, size)};
 }
+
+[[nodiscard]] scope_list message_scopes(const sample_list& samples);
+
+/// Returns the first of each set of scopes with the same bytes.
+[[nodiscard]] scope_list without_duplicates(std::span<const scope> scopes);
+
+/// Whether all scopes begin at the same offset of their messages.
+[[nodiscard]] bool are_aligned(std::span<const scope> scopes);
+
+/// Returns "3 of 4".
+[[nodiscard]] std::string ratio_text(std::size_t part, std::size_t all);
 
 [[nodiscard]] std::uint32_t min_size(std::span<const scope> scopes);
 [[nodiscard]] std::uint32_t max_size(std::span<const scope> scopes);

@@ -1,28 +1,43 @@
 #include "actors/discovery/pipeline/grammar/value_coverage.hpp"
 
 #include <algorithm>
+#include <set>
 
 #include "actors/discovery/pipeline/statistics/unseen.hpp"
 
 namespace troupe::grammar {
 
-void value_coverage::add(const std::string& value, std::uint32_t flow, std::uint32_t message) {
-  const bool fresh = messages_by_value_[value].emplace(flow, message).second;
-  const bool first = messages_.emplace(flow, message).second;
-  has_several_values_ = has_several_values_ || (fresh && !first);
-}
+namespace {
 
 /// Returns the number of messages of each flow.
-std::vector<std::uint32_t> value_coverage::sizes_of_flows(
-    const std::set<message_of_flow>& messages) {
+template <class MessageOfFlow>
+std::vector<std::uint32_t> sizes_of_flows(std::vector<MessageOfFlow> messages) {
+  std::ranges::sort(messages);
   std::vector<std::uint32_t> out;
-  const message_of_flow* last = nullptr;
+  const MessageOfFlow* last = nullptr;
   for (const auto& message : messages) {
     if (last == nullptr || last->first != message.first) out.push_back(0);
     ++out.back();
     last = &message;
   }
   return out;
+}
+
+}  // namespace
+
+void value_coverage::add(std::string_view value, std::uint32_t flow, std::uint32_t message) {
+  const auto add_to = [added =
+                           message_of_flow{flow, message}](std::vector<message_of_flow>& messages) {
+    const bool is_new = messages.empty() || messages.back() != added;
+    if (is_new) messages.push_back(added);
+    return is_new;
+  };
+  auto known = messages_by_value_.find(value);
+  if (known == messages_by_value_.end())
+    known = messages_by_value_.try_emplace(std::string(value)).first;
+  const bool is_new_value = add_to(known->second);
+  const bool is_new_message = add_to(messages_);
+  has_several_values_ = has_several_values_ || (is_new_value && !is_new_message);
 }
 
 double value_coverage::chance_of_new() const {

@@ -2,8 +2,8 @@
 
 #include <cstdint>
 #include <map>
-#include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -15,7 +15,8 @@ namespace troupe::grammar {
 /// value.
 class value_coverage {
  public:
-  void add(const std::string& value, std::uint32_t flow, std::uint32_t message);
+  /// The values of one message must be added one after the other.
+  void add(std::string_view value, std::uint32_t flow, std::uint32_t message);
 
   /// Returns the chance that the next message has a value that was never seen. Messages of one flow
   /// say little about other flows: a session id, for example, is the same in all messages of its
@@ -33,10 +34,8 @@ class value_coverage {
  private:
   using message_of_flow = std::pair<std::uint32_t, std::uint32_t>;
 
-  static std::vector<std::uint32_t> sizes_of_flows(const std::set<message_of_flow>& messages);
-
-  std::map<std::string, std::set<message_of_flow>> messages_by_value_;
-  std::set<message_of_flow> messages_;
+  std::map<std::string, std::vector<message_of_flow>, std::less<>> messages_by_value_;
+  std::vector<message_of_flow> messages_;
   bool has_several_values_ = false;  // whether some message has several values
 };
 

@@ -84,13 +84,33 @@ double ratio(double part, double whole) { return whole > 0 ? part / whole : 0; }
 
 }  // namespace
 
+partition true_types(const labelled_protocol& truth, std::span<const std::uint32_t> messages) {
+  constexpr std::size_t max_types = 4096;
+  std::map<std::string_view, std::uint32_t> numbers;
+  std::vector<std::uint32_t> values;
+  for (const auto index : messages)
+    values.push_back(
+        numbers.try_emplace(truth.types[index], std::min(numbers.size(), max_types)).first->second);
+  return partition(values);
+}
+
+double v_measure(const partition& truth, const partition& found) {
+  const auto sum = truth.entropy() + found.entropy();
+  return sum > 0 ? 2 * (sum - intersect(truth, found).entropy()) / sum : 1;
+}
+
 boundary_scores score_boundaries(const format& found, const labelled_protocol& truth) {
   const parser::message_parser executable(found);
   tally all;
+  std::vector<std::uint32_t> indices;
+  std::vector<std::uint32_t> found_types;
   for (std::size_t i = 0; i < truth.traffic.messages.size(); ++i) {
     const auto& message = truth.traffic.messages[i];
     offsets boundaries;
-    for (const auto& leaf : executable.parse(truth.traffic.payload(message), message.dir).fields) {
+    const auto parsed = executable.parse(truth.traffic.payload(message), message.dir);
+    indices.push_back(static_cast<std::uint32_t>(i));
+    found_types.push_back(parsed.type);
+    for (const auto& leaf : parsed.fields) {
       if (leaf.offset > 0 && leaf.offset < message.size) boundaries.push_back(leaf.offset);
     }
     std::ranges::sort(boundaries);
@@ -100,7 +120,8 @@ boundary_scores score_boundaries(const format& found, const labelled_protocol& t
   return {.f1 = ratio(2 * all.correct, 2 * all.correct + all.wrong + all.missed),
           .false_rate = ratio(all.wrong, all.free_offsets),
           .fms = ratio(all.fms, all.scored_messages),
-          .perfection = ratio(all.perfect, all.fields)};
+          .perfection = ratio(all.perfect, all.fields),
+          .v_measure = v_measure(true_types(truth, indices), partition(found_types))};
 }
 
 }  // namespace troupe::grammar

@@ -93,14 +93,9 @@ std::vector<labelled_field> fields_of(const nlohmann::json& line, std::uint32_t 
 void add(labelled_protocol& protocol, std::string_view text) {
   const auto line = nlohmann::json::parse(text);
   const auto bytes = bytes_of(line.at("hex").get_ref<const std::string&>());
-  auto message = message_of(line);
-  message.offset = static_cast<std::uint32_t>(protocol.traffic.bytes.size());
-  message.size = static_cast<std::uint32_t>(bytes.size());
-  protocol.fields.push_back(fields_of(line, message.size));
-  protocol.traffic.bytes.insert(protocol.traffic.bytes.end(), bytes.begin(), bytes.end());
-  if (message.flow >= protocol.traffic.flows.size())
-    protocol.traffic.flows.resize(message.flow + 1);
-  protocol.traffic.messages.push_back(message);
+  const auto origin = message_of(line);
+  protocol.add(origin, bytes, fields_of(line, static_cast<std::uint32_t>(bytes.size())),
+               line.value("message_type", ""));
 }
 
 error input_error(std::string text) { return {errc::bad_input, std::move(text)}; }
@@ -125,6 +120,19 @@ result<std::string> read_inflated(const std::string& path) {
 
 }  // namespace
 
+void labelled_protocol::add(message origin, std::span<const std::uint8_t> bytes,
+                            std::vector<labelled_field> labels, std::string type) {
+  origin.offset = static_cast<std::uint32_t>(traffic.bytes.size());
+  origin.size = static_cast<std::uint32_t>(bytes.size());
+  traffic.bytes.insert(traffic.bytes.end(), bytes.begin(), bytes.end());
+  if (origin.flow >= traffic.flows.size()) traffic.flows.resize(origin.flow + 1);
+  traffic.messages.push_back(origin);
+  traffic.messages_seen = traffic.messages.size();
+  traffic.bytes_seen = traffic.bytes.size();
+  fields.push_back(std::move(labels));
+  types.push_back(std::move(type));
+}
+
 result<labelled_protocol> read_labelled_protocol(std::string_view text, const std::string& name) {
   labelled_protocol out;
   out.traffic.name = name;
@@ -142,8 +150,6 @@ result<labelled_protocol> read_labelled_protocol(std::string_view text, const st
     }
   }
   if (out.traffic.messages.empty()) return input_error("there is no message");
-  out.traffic.messages_seen = out.traffic.messages.size();
-  out.traffic.bytes_seen = out.traffic.bytes.size();
   return out;
 }
 

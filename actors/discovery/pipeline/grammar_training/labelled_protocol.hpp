@@ -15,21 +15,27 @@ struct labelled_field {
   std::uint32_t offset = 0;  // in its message
   std::uint32_t size = 0;    // bytes
   std::string name;
-  std::string type;  // "gap" if only the edges of these bytes are known
+  std::string type;                      // "gap" if only the edges of these bytes are known
+  std::optional<byte_order> order = {};  // of a number, if it is known
 };
 
 /// Messages of one protocol and their true fields.
 struct labelled_protocol {
   traffic_group traffic;                            // its name is that of the protocol
   std::vector<std::vector<labelled_field>> fields;  // by message; ascending and without holes
+  std::vector<std::string> types = {};  // by message; empty texts if they are not labelled
+
+  /// Appends a message. `origin` gives its flow, direction and time.
+  void add(message origin, std::span<const std::uint8_t> bytes, std::vector<labelled_field> labels,
+           std::string type);
 };
 
 /// Reads JSONL with one message per line:
 ///
-///   {"hex": "0a0b", "direction": "c2s" | "s2c", "t": seconds, "flow": number,
+///   {"hex": "0a0b", "direction": "c2s" | "s2c", "t": seconds, "flow": number, "message_type": text,
 ///    "fields": [{"offset": bytes, "length": bytes, "name": text, "type": text}, ...]}
 ///
-/// The fields are in ascending order and cover the whole message. Other keys and empty lines are
+/// The fields are in ascending order and cover the whole message. "message_type" may be missing. Other keys and empty lines are
 /// ignored. The error names the line and what is wrong with it. Text without a message is an error
 /// too.
 [[nodiscard]] result<labelled_protocol> read_labelled_protocol(std::string_view text,

@@ -1,56 +1,93 @@
 #include "actors/discovery/pipeline/grammar_training/training_evaluation.hpp"
 
-#include <cstddef>
-#include <numeric>
-#include <random>
-#include <utility>
+#include <algorithm>
 
 #include "actors/discovery/pipeline/grammar/grammar.hpp"
-#include "actors/discovery/pipeline/statistics/statistics.hpp"
+#include "messages/number_text.hpp"
+#include "messages/text.hpp"
 
 namespace troupe::grammar {
 
-scored_protocol evaluate_model(const grammar_model& model, const labelled_protocol& truth,
-                               std::uint64_t seed) {
-  const auto& group = truth.traffic;
-  const work_context work{quality_mode::accurate, seed, {}};
-  const auto found =
-      infer_format(group, statistics::compute_statistics(group, work), work, {model.weights, {}});
-  return {group.name, score_boundaries(found, truth)};
+scored_protocol evaluate_model(const grammar_model& model, const labelled_protocol& truth) {
+  const auto score = [&](const labelled_protocol& messages) {
+    return score_boundaries(
+        infer_format(messages.traffic, {}, {quality_mode::accurate, 1, {}}, model), messages);
+  };
+  return {truth.traffic.name, score(truth), score(spread_messages(truth, 12)).f1};
 }
 
-std::vector<scored_protocol> cross_validate(std::span<const labelled_protocol* const> protocols,
-                                            const grammar_training_options& options,
-                                            std::size_t folds, const training_progress& report) {
-  std::vector<std::size_t> order(protocols.size());
-  std::iota(order.begin(), order.end(), std::size_t{0});
-  std::mt19937_64 random(options.seed);
-  for (auto i = order.size(); i > 1; --i) std::swap(order[i - 1], order[random() % i]);
+std::vector<scored_protocol> cross_validate(const grammar_trainer& trainer,
+                                            std::span<const labelled_protocol* const> protocols,
+                                            std::size_t folds) {
   std::vector<scored_protocol> out(protocols.size());
-  for (std::size_t fold = 0; fold < folds; ++fold) {
-    std::vector<const labelled_protocol*> training_set;
-    for (std::size_t position = 0; position < order.size(); ++position) {
-      if (position % folds != fold) training_set.push_back(protocols[order[position]]);
-    }
-    const auto model = train_grammar(training_set, options);
-    for (auto position = fold; position < order.size(); position += folds) {
-      out[order[position]] = evaluate_model(model, *protocols[order[position]], options.seed);
-    }
-    if (report) report("fold " + std::to_string(fold + 1) + " of " + std::to_string(folds));
+  // Two folders may have the same protocol, which must then be left out of both.
+  const auto fold_of = [&](std::size_t index) {
+    const auto first =
+        std::ranges::find(protocols, protocols[index]->traffic.name,
+                          [](const auto* protocol) { return protocol->traffic.name; });
+    return static_cast<std::size_t>(first - protocols.begin()) % folds;
+  };
+  for (std::size_t fold = 0; fold < std::min(folds, protocols.size()); ++fold) {
+    std::vector<const labelled_protocol*> others;
+    for (std::size_t i = 0; i < protocols.size(); ++i)
+      if (fold_of(i) != fold) others.push_back(protocols[i]);
+    const auto model = trainer.fine_tuned(others);
+    for (std::size_t i = 0; i < protocols.size(); ++i)
+      if (fold_of(i) == fold) out[i] = evaluate_model(model, *protocols[i]);
   }
   return out;
 }
 
-boundary_scores mean_of(std::span<const scored_protocol> protocols) {
-  boundary_scores sum;
-  const auto weight = protocols.empty() ? 0.0 : 1.0 / static_cast<double>(protocols.size());
+scored_protocol mean_of(std::string name, std::span<const scored_protocol> protocols) {
+  using scores = boundary_scores;
+  scored_protocol mean{std::move(name), {}};
+  const auto count = static_cast<double>(protocols.size());
   for (const auto& protocol : protocols) {
-    sum.f1 += weight * protocol.scores.f1;
-    sum.false_rate += weight * protocol.scores.false_rate;
-    sum.fms += weight * protocol.scores.fms;
-    sum.perfection += weight * protocol.scores.perfection;
+    for (const auto score :
+         {&scores::f1, &scores::false_rate, &scores::fms, &scores::perfection, &scores::v_measure})
+      mean.scores.*score += protocol.scores.*score / count;
+    mean.f1_of_twelve += protocol.f1_of_twelve / count;
   }
-  return sum;
+  return mean;
+}
+
+std::string score_table(std::span<const scored_protocol> rows) {
+  if (rows.empty()) return {};
+  std::string table =
+      "\n| F1    | FPR   | FMS   | perf. | V     | F1@12 | protocols "
+      "|\n|-------|-------|-------|-------|-------|-------|---|\n";
+  for (const auto& [name, scores, f1_of_twelve] : rows) {
+    for (const double score : {scores.f1, scores.false_rate, scores.fms, scores.perfection,
+                               scores.v_measure, f1_of_twelve})
+      table += concat({"| ", fixed_number(score, 3), " "});
+    table += concat({"| ", name, " |\n"});
+  }
+  return table;
+}
+
+std::string model_card(const grammar_model& model, const grammar_training_options& options,
+                       std::span<const labelled_protocol* const> learnt_from,
+                       const std::string& figures) {
+  return concat(
+      {"# ", model.name,
+       "\n\nTwo networks of the grammar stage. One chooses the bytes that tell the type of a "
+       "message (",
+       std::to_string(model.keywords.weights.size()),
+       " weights).\nThe other says where fields begin and what they mean (",
+       std::to_string(model.fields.weights.size()),
+       " weights).\n\n## Training\n\n`troupe train grammar --seed ", std::to_string(options.seed),
+       " --made-up ", std::to_string(options.made_up), "` with ",
+       std::to_string(learnt_from.size()), " labelled protocols", learnt_from.empty() ? "" : ": ",
+       join(learnt_from, ", ", [](const auto* protocol) { return protocol->traffic.name; }),
+       ".\n\n## Figures\n\nThese are scores of field boundaries and, as V, of message types. F1@12 "
+       "is from 12 messages.\n",
+       figures,
+       "\n## Limits\n\n"
+       "- A fold leaves a protocol out of the training, but not out of the design of the evidence "
+       "and rules.\n"
+       "- Bytes that never change do not show where their fields begin. The cuts there follow "
+       "habit.\n"
+       "- Text is cut by rules, not by the networks.\n"});
 }
 
 }  // namespace troupe::grammar

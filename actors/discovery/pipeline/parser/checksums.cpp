@@ -1,141 +1,132 @@
 #include "actors/discovery/pipeline/parser/checksums.hpp"
 
 #include <algorithm>
-#include <array>
+#include <functional>
+#include <numeric>
+#include <string>
+
+#include "actors/discovery/pipeline/parser/numbers.hpp"
+#include "messages/text.hpp"
 
 namespace troupe::parser {
 
 namespace {
 
-using enum checksum_relation::algorithm;
-
-constexpr std::uint32_t fletcher_modulus = 255;
-constexpr std::uint32_t adler_modulus = 65521;  // the largest prime under 65536
-
-/// The lookup table of a CRC whose register shifts right (reflected polynomial).
-constexpr std::array<std::uint32_t, 256> reflected_table(std::uint32_t polynomial) {
-  std::array<std::uint32_t, 256> table{};
-  for (std::uint32_t i = 0; i < 256; ++i) {
-    auto remainder = i;
-    for (int bit = 0; bit < 8; ++bit)
-      remainder = remainder >> 1 ^ ((remainder & 1) != 0 ? polynomial : 0);
-    table[i] = remainder;
-  }
-  return table;
+std::uint32_t shifted_left(const checksum_relation& rule, std::uint32_t value) {
+  return (value << 1U & all_ones(rule.bits)) ^ (value >> (rule.bits - 1)) * rule.polynomial;
 }
 
-/// The lookup table of a 16-bit CRC whose register shifts left.
-constexpr std::array<std::uint32_t, 256> forward_table(std::uint32_t polynomial) {
-  std::array<std::uint32_t, 256> table{};
-  for (std::uint32_t i = 0; i < 256; ++i) {
-    auto remainder = i << 8;
-    for (int bit = 0; bit < 8; ++bit)
-      remainder = (remainder << 1 ^ ((remainder & 0x8000) != 0 ? polynomial : 0)) & 0xffff;
-    table[i] = remainder;
-  }
-  return table;
+std::uint32_t plain_sum(const checksum_relation& rule, std::span<const std::uint8_t> bytes) {
+  const std::uint64_t modulus = rule.modulus != 0 ? rule.modulus : std::uint64_t{1} << rule.bits;
+  const auto sum = std::accumulate(bytes.begin(), bytes.end(), std::uint64_t{rule.init}) % modulus;
+  return static_cast<std::uint32_t>(rule.negated && sum != 0 ? modulus - sum : sum);
 }
 
-constexpr auto crc32_table = reflected_table(0xedb88320);
-constexpr auto modbus_table = reflected_table(0xa001);
-constexpr auto ccitt_table = forward_table(0x1021);
+std::uint32_t internet_sum(std::span<const std::uint8_t> bytes) {
+  std::uint64_t sum = 0;
+  for (std::size_t i = 0; i < bytes.size(); ++i)
+    sum += std::uint64_t{bytes[i]} << (i % 2 == 0 ? 8U : 0U);
+  while (sum > 0xffff) sum = (sum & 0xffffU) + (sum >> 16U);
+  return static_cast<std::uint32_t>(sum ^ 0xffffU);
+}
 
-std::uint32_t initial_register(checksum::algorithm kind) noexcept {
-  switch (kind) {
-    case adler32: return 1;
-    case crc16_ccitt:
-    case crc16_modbus: return 0xffff;
-    case crc32: return 0xffffffff;
-    case sum8:
-    case xor8:
-    case internet:
-    case fletcher16: break;
+std::uint32_t running_sums(const checksum_relation& rule, std::span<const std::uint8_t> bytes) {
+  std::uint64_t low = rule.init;
+  std::uint64_t high = 0;
+  for (const auto byte : bytes) {
+    low += byte;
+    high += low;
+    if (high >> 62U != 0) high %= rule.modulus;
   }
-  return 0;
+  return static_cast<std::uint32_t>(high % rule.modulus << rule.bits / 2 | low % rule.modulus);
 }
 
 }  // namespace
 
-checksum::checksum(algorithm kind) noexcept : kind_(kind), low_(initial_register(kind)) {}
+std::uint32_t reflect(std::uint32_t value, std::uint32_t bits) noexcept {
+  std::uint32_t reflected = 0;
+  for (std::uint32_t bit = 0; bit < bits; ++bit) reflected = reflected << 1U | (value >> bit & 1U);
+  return reflected;
+}
 
-void checksum::add_byte(std::uint8_t byte) noexcept {
-  switch (kind_) {
-    case sum8: low_ = (low_ + byte) & 0xff; break;
-    case xor8: low_ ^= byte; break;
-    case internet:
-      low_ += odd_ ? byte : std::uint32_t{byte} << 8;
-      low_ = (low_ & 0xffff) + (low_ >> 16);
-      odd_ = !odd_;
-      break;
-    case fletcher16:
-      low_ = (low_ + byte) % fletcher_modulus;
-      high_ = (high_ + low_) % fletcher_modulus;
-      break;
-    case adler32:
-      low_ = (low_ + byte) % adler_modulus;
-      high_ = (high_ + low_) % adler_modulus;
-      break;
-    case crc16_ccitt: low_ = (low_ << 8 & 0xffff) ^ ccitt_table[(low_ >> 8 ^ byte) & 0xff]; break;
-    case crc16_modbus: low_ = low_ >> 8 ^ modbus_table[(low_ ^ byte) & 0xff]; break;
-    case crc32: low_ = low_ >> 8 ^ crc32_table[(low_ ^ byte) & 0xff]; break;
+bool is_computable(const checksum_relation& rule) noexcept {
+  using enum checksum_relation::algorithm;
+  if (rule.bits != 8 && rule.bits != 16 && rule.bits != 32) return false;
+  if (std::max({rule.polynomial, rule.init, rule.final_xor, rule.modulus}) > all_ones(rule.bits))
+    return false;
+  if ((rule.reflected && rule.kind != crc) || (rule.negated && rule.kind != sum)) return false;
+  if (rule.kind != fletcher && rule.kind != adler) return rule.kind != internet || rule.bits == 16;
+  return rule.modulus > rule.init && rule.modulus <= 1U << rule.bits / 2;
+}
+
+checksum_function::checksum_function(const checksum_relation& rule) noexcept
+    : rule_(rule), initial_register_(rule.reflected ? reflect(rule.init, rule.bits) : rule.init) {
+  if (rule.kind != checksum_relation::algorithm::crc) return;
+  // The table is linear, so the entries of single bits give all others.
+  const auto polynomial = rule.reflected ? reflect(rule.polynomial, rule.bits) : rule.polynomial;
+  auto remainder = polynomial;
+  for (std::uint32_t bit = 0; bit < 8; ++bit) {
+    table_[rule.reflected ? 128U >> bit : 1U << bit] = remainder;
+    remainder = rule.reflected ? remainder >> 1U ^ (remainder & 1U) * polynomial
+                               : shifted_left(rule, remainder);
+  }
+  for (std::size_t high = 2; high < table_.size(); high *= 2) {
+    const auto entry = table_[high];
+    for (std::size_t low = 0; low < high; ++low) table_[high + low] = entry ^ table_[low];
   }
 }
 
-void checksum::add(std::span<const std::uint8_t> bytes) noexcept {
-  for (const auto byte : bytes) add_byte(byte);
-}
-
-void checksum::add_zeros(std::size_t count) noexcept {
-  for (std::size_t i = 0; i < count; ++i) add_byte(0);
-}
-
-std::uint32_t checksum::value() const noexcept {
-  switch (kind_) {
-    case internet: return ~low_ & 0xffff;
-    case fletcher16: return high_ << 8 | low_;
-    case adler32: return high_ << 16 | low_;
-    case crc32: return ~low_;
-    case sum8:
-    case xor8:
-    case crc16_ccitt:
-    case crc16_modbus: break;
+std::uint32_t checksum_function::crc(std::span<const std::uint8_t> bytes) const noexcept {
+  auto value = initial_register_;
+  if (rule_.reflected) {
+    for (const auto byte : bytes) value = value >> 8U ^ table_[(value ^ byte) & 0xffU];
+  } else {
+    for (const auto byte : bytes)
+      value = value << 8U ^ table_[(value >> (rule_.bits - 8) ^ byte) & 0xffU];
   }
-  return low_;
+  return value & all_ones(rule_.bits);
 }
 
-std::uint32_t checksum_of(checksum::algorithm kind, std::span<const std::uint8_t> bytes) noexcept {
-  checksum sum(kind);
-  sum.add(bytes);
-  return sum.value();
-}
-
-std::uint32_t width_of(checksum::algorithm kind) noexcept {
-  switch (kind) {
-    case sum8:
-    case xor8: return 1;
-    case internet:
-    case fletcher16:
-    case crc16_ccitt:
-    case crc16_modbus: return 2;
-    case adler32:
-    case crc32: break;
+std::uint32_t checksum_function::operator()(std::span<const std::uint8_t> bytes) const noexcept {
+  using algorithm = checksum_relation::algorithm;
+  auto value = rule_.init;
+  switch (rule_.kind) {
+    case algorithm::sum: value = plain_sum(rule_, bytes); break;
+    case algorithm::exclusive_or:
+      for (const auto byte : bytes) value ^= byte;
+      break;
+    case algorithm::crc: value = crc(bytes); break;
+    case algorithm::shift:
+      for (const auto byte : bytes) value = shifted_left(rule_, value) ^ byte;
+      break;
+    case algorithm::internet: value = internet_sum(bytes); break;
+    case algorithm::fletcher:
+    case algorithm::adler: value = running_sums(rule_, bytes); break;
   }
-  return 4;
+  return value ^ rule_.final_xor;
 }
 
-std::uint32_t expected_checksum(const checksum_relation& relation,
-                                std::span<const std::uint8_t> message, std::size_t offset,
-                                std::size_t size) noexcept {
-  const std::size_t end =
-      message.size() - std::min<std::size_t>(message.size(), relation.skip_at_end);
-  const std::size_t begin = std::min<std::size_t>(relation.from, end);
-  const auto field_begin = std::clamp(offset, begin, end);
-  const auto field_end = std::clamp(offset + size, field_begin, end);
-  checksum sum(relation.kind);
-  sum.add(message.subspan(begin, field_begin - begin));
-  sum.add_zeros(field_end - field_begin);
-  sum.add(message.subspan(field_end, end - field_end));
-  return sum.value();
+std::optional<std::uint32_t> expected_checksum(const checksum_relation& rule,
+                                               std::span<const std::uint8_t> message,
+                                               std::size_t offset, std::size_t size) {
+  const auto end = message.size() - std::min<std::size_t>(message.size(), rule.skip_at_end);
+  const auto begin = std::min<std::size_t>(rule.from, end);
+  const bool is_text = rule.written == checksum_relation::encoding::hex_message;
+  std::optional<std::string> covered(as_text(message.subspan(begin, end - begin)));
+  for (auto own = std::max(offset, begin); own < std::min(offset + size, end); ++own)
+    (*covered)[own - begin] = is_text ? '0' : '\0';
+  if (is_text) covered = decode_hex(as_bytes(*covered));
+  if (!covered) return std::nullopt;
+  return checksum_function(rule)(as_bytes(*covered));
+}
+
+std::optional<std::uint64_t> stored_checksum(checksum_relation::encoding written,
+                                             std::span<const std::uint8_t> bytes,
+                                             byte_order order) {
+  if (written == checksum_relation::encoding::binary) return read_number(bytes, order);
+  if (written == checksum_relation::encoding::bcd) return read_bcd(bytes, order);
+  const auto decoded = decode_hex(bytes);
+  return decoded ? std::optional(read_number(as_bytes(*decoded), order)) : std::nullopt;
 }
 
 }  // namespace troupe::parser

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
+#include "actors/discovery/pipeline/parser/numbers.hpp"
 #include "messages/hex.hpp"
 #include "messages/text.hpp"
 
@@ -122,13 +124,26 @@ std::string scaled(std::string value, std::uint32_t unit, std::int64_t bias) {
   return value;
 }
 
+field_kind exported_kind(const field& field) noexcept {
+  if (field.number.written == number_format::digits::binary) return field.kind;
+  return field.number.written == number_format::digits::bcd ? field_kind::opaque : field_kind::text;
+}
+
+std::string describe(const escaping& escapes) {
+  return join(escapes.replacements, ", ", [&](const auto& pair) {
+    return concat({hex_number(escapes.mark, 2), " ", hex_number(pair.first, 2), " stands for ",
+                   hex_number(pair.second, 2)});
+  });
+}
+
 std::vector<std::string> describe(const field& field) {
   std::vector<std::string> lines{std::string(to_string(field.kind))};
   if (!field.values.empty()) lines.push_back("values: " + values_text(field.values));
   if (field.measures) lines.push_back("says: " + relation_text(*field.measures));
-  if (field.sums)
-    lines.push_back(std::string(to_string(field.sums->kind)) + " from byte " +
-                    std::to_string(field.sums->from));
+  if (field.sums) lines.push_back(describe(*field.sums));
+  if (!field.meaning.empty()) lines.push_back(field.meaning);
+  if (const auto scale = scale_text(field.number); !scale.empty())
+    lines.push_back("scale: " + scale);
   lines.insert(lines.end(), field.evidence.begin(), field.evidence.end());
   return lines;
 }

@@ -39,6 +39,12 @@ class unique_names {
 /// Whether fields of this kind are shown as integers.
 [[nodiscard]] bool is_integer_kind(field_kind kind) noexcept;
 
+/// Returns the kind that an export shows: digits are text, and BCD is left as bytes.
+[[nodiscard]] field_kind exported_kind(const field& field) noexcept;
+
+/// Returns for example "7d 5d stands for 7d, 7d 5e for 7e".
+[[nodiscard]] std::string describe(const escaping& escapes);
+
 /// Describes a field for people, in lines: its kind, values, relations and evidence.
 [[nodiscard]] std::vector<std::string> describe(const field& field);
 

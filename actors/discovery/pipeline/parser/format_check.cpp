@@ -1,8 +1,11 @@
 #include "actors/discovery/pipeline/parser/format_check.hpp"
 
+#include <cmath>
 #include <cstddef>
 #include <string>
 #include <variant>
+
+#include "actors/discovery/pipeline/parser/checksums.hpp"
 
 namespace troupe::parser {
 
@@ -61,6 +64,10 @@ class format_checker {
                   std::uint32_t /*depth*/) {
     require(f.size.kind != size_kind::inlined, path, "a field cannot be inlined");
     check_size_rule(f.size, elements, index, path);
+    require(!f.sums || is_computable(*f.sums), path,
+            "the parameters of the checksum do not fit its algorithm");
+    require(std::isfinite(f.number.factor) && std::isfinite(f.number.bias), path,
+            "a factor or bias is not finite");
     if (!f.measures) return;
     require(is_number(elements[index]), path, "a length or count must be a number of 1 to 8 bytes");
     require(f.measures->unit > 0, path, "the unit of a length or count is zero");
@@ -94,6 +101,8 @@ class format_checker {
                        const std::string& path) {
     require(size.kind != size_kind::align || size.bytes > 0, path, "a boundary of zero bytes");
     require(size.kind != size_kind::until || !size.delimiter.empty(), path, "an empty delimiter");
+    require(!size.excludes_delimiter || size.delimiter.size() == 1, path,
+            "only a delimiter of one byte can be excluded");
     if (size.kind != size_kind::counted) return;
     require(size.unit > 0, path, "the unit of a size is zero");
     check_bias(size.bias, path);

@@ -5,6 +5,7 @@
 
 #include "actors/discovery/pipeline/parser/kaitai_writer.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
+#include "messages/number_text.hpp"
 #include "messages/text.hpp"
 
 namespace troupe::parser {
@@ -128,7 +129,11 @@ std::string kaitai_writer::write(const format& format, std::string_view protocol
 
   std::string text = "meta:\n  id: " + unique_names().take(protocol_name) + '\n';
   text += "  title: " + quoted(protocol_name) + '\n';
-  text += "doc: " + quoted("Inferred from traffic. " + join(format.evidence, "; ")) + '\n';
+  // Kaitai Struct can only do this with code in the target language.
+  const auto escapes =
+      format.escapes ? "Replace escapes before parsing: " + describe(*format.escapes) + ". " : "";
+  text +=
+      "doc: " + quoted("Inferred from traffic. " + escapes + join(format.evidence, "; ")) + '\n';
   text += "params:\n- id: server_to_client\n  type: bool\n  doc: who sent the message\n";
   text += "seq:\n" + root.seq + "instances:\n" + root.instances + "types:\n";
   for (const auto& type : written_) text += indented(type);
@@ -152,7 +157,13 @@ std::string kaitai_writer::body_type(std::string_view preferred_name, const body
 std::string kaitai_writer::write_node(const field& f, body_context& context) {
   auto lines = field_lines(f, context);
   lines.push_back("doc: " + quoted(join(describe(f), "; ")));
-  return context.type.attribute(f.name, lines);
+  auto id = context.type.attribute(f.name, lines);
+  const bool is_numeric = lines.front().starts_with("type: ");
+  if (is_numeric && !scale_text(f.number).empty())
+    context.type.instance(id + "_scaled",
+                          {concat({"value: ", id, " * ", fixed_number(f.number.factor, 12), " + ",
+                                   fixed_number(f.number.bias, 12)})});
+  return id;
 }
 
 std::vector<std::string> kaitai_writer::field_lines(const field& f, body_context& context) {
@@ -164,15 +175,19 @@ std::vector<std::string> kaitai_writer::field_lines(const field& f, body_context
   if (is_referenced) return sized;
   const auto is_fixed = f.size.kind == size_kind::fixed;
   const auto is_wide = f.size.bytes == 8;
-  if (is_fixed && is_integer_kind(f.kind) && (is_wide || is_machine_width(f.size.bytes)))
-    return {primitive('u', f)};
-  if (is_fixed && f.kind == field_kind::real && (is_wide || f.size.bytes == 4))
+  const auto kind = exported_kind(f);
+  if (is_fixed && is_integer_kind(kind) && (is_wide || is_machine_width(f.size.bytes)))
+    return {primitive(f.number.is_signed ? 's' : 'u', f)};
+  if (is_fixed && kind == field_kind::real && (is_wide || f.size.bytes == 4))
     return {primitive('f', f)};
-  if (f.kind == field_kind::text) return {sized[0], "type: str", "encoding: ISO-8859-1"};
+  if (kind == field_kind::text) return {sized[0], "type: str", "encoding: ISO-8859-1"};
   return sized;
 }
 
 std::vector<std::string> kaitai_writer::until_lines(const field& f, body_context& context) {
+  if (f.size.excludes_delimiter)
+    return {"terminator: " + std::to_string(as_bytes(f.size.delimiter).front()), "consume: false",
+            "eos-error: false"};
   const auto probe = context.type.instance(
       f.name + "_probe", {"pos: _io.pos", "type: " + until_type(f.size.delimiter)});
   return {"size: " + quoted("_io.eof ? 0 : " + probe + ".size")};

@@ -102,6 +102,7 @@ void kaitai_writer::keyword_instance(const keyword& type_keyword, std::size_t nu
       root.instance(name, {"pos: " + width, "type: " + ber_enter_type(type_keyword.offset)});
       break;
     case keyword::source::direction:
+    case keyword::source::length:
     case keyword::source::size: break;
   }
 }
@@ -152,6 +153,10 @@ std::string keyword_condition(const keyword& type_keyword, std::size_t number,
       return byte_value > 1    ? "false"
              : byte_value == 1 ? "server_to_client"
                                : "not server_to_client";
+    case keyword::source::length:
+      return byte_value > 255 ? "false"
+                              : (byte_value == 255 ? "_io.size >= " : "_io.size == ") +
+                                    std::to_string(byte_value);
     case keyword::source::size: return byte_value > 63 ? "false" : size_condition(byte_value);
     case keyword::source::tag:
       return value.size() > 1 ? "false" : tag_condition(type_keyword, name, value);

@@ -4,8 +4,12 @@
 #include <utility>
 #include <variant>
 
+#include "actors/discovery/pipeline/parser/checksums.hpp"
 #include "actors/discovery/pipeline/parser/export_text.hpp"
 #include "actors/discovery/pipeline/parser/lua_runtime.hpp"
+#include "actors/discovery/pipeline/parser/numbers.hpp"
+#include "messages/number_text.hpp"
+#include "messages/text.hpp"
 
 namespace troupe::parser {
 
@@ -26,8 +30,12 @@ std::string_view field_type(const field& f) {
   constexpr std::array<std::string_view, 9> integers{"bytes", "uint8", "uint16", "uint24", "uint32",
                                                      "bytes", "bytes", "bytes",  "uint64"};
   const auto size = f.size.kind == size_kind::fixed && f.size.bytes <= 16 ? f.size.bytes : 0;
-  if (is_integer_kind(f.kind)) return size <= 8 ? integers[size] : "bytes";
-  if (f.kind == field_kind::text) return "string";
+  const auto kind = exported_kind(f);
+  if (is_integer_kind(kind)) {
+    const auto type = size <= 8 ? integers[size] : "bytes";
+    return f.number.is_signed && type.starts_with('u') ? type.substr(1) : type;
+  }
+  if (kind == field_kind::text) return "string";
   if (f.kind == field_kind::ipv4 && size == 4) return "ipv4";
   if (f.kind == field_kind::ipv6 && size == 16) return "ipv6";
   if (f.kind == field_kind::mac && size == 6) return "ether";
@@ -55,9 +63,39 @@ std::string_view source_name(keyword::source from) {
     case direction: return "direction";
     case word: return "word";
     case size: return "size";
+    case length: return "length";
     case tag: break;
   }
   return "tag";
+}
+
+std::string checksum_table(const checksum_relation& rule) {
+  const auto bits = [&](std::uint32_t value) {
+    return rule.reflected ? reflect(value, rule.bits) : value;
+  };
+  auto text =
+      concat({", sums = {algorithm = ", lua_string(to_string(rule.kind)),
+              ", written = ", lua_string(to_string(rule.written)),
+              rule.reflected ? ", reflected = true" : "", rule.negated ? ", negated = true" : ""});
+  for (const auto& [name, value] : {std::pair{"from", rule.from},
+                                    {"skip_at_end", rule.skip_at_end},
+                                    {"bits", rule.bits},
+                                    {"polynomial", bits(rule.polynomial)},
+                                    {"init", bits(rule.init)},
+                                    {"final_xor", rule.final_xor},
+                                    {"modulus", rule.modulus}})
+    text += concat({", ", name, " = ", std::to_string(value)});
+  return text + '}';
+}
+
+std::string escapes_table(const escaping& escapes) {
+  return concat(
+      {",\n  escapes = {mark = ", std::to_string(escapes.mark), ", ",
+       join(escapes.replacements, ", ",
+            [](const auto& pair) {
+              return concat({"[", std::to_string(pair.first), "] = ", std::to_string(pair.second)});
+            }),
+       "}"});
 }
 
 class lua_writer {
@@ -78,14 +116,16 @@ class lua_writer {
     text += "local protocol = Proto(" + lua_string(protocol_) + ", " + lua_string(title) + ")\n";
     text += "local does_not_fit = ProtoExpert.new(" + lua_string(protocol_ + ".does_not_fit") +
             ", \"the format does not fit\", expert.group.MALFORMED, expert.severity.ERROR)\n";
-    text += "protocol.experts = {does_not_fit}\n";
+    text += "local wrong_checksum = ProtoExpert.new(" + lua_string(protocol_ + ".wrong_checksum") +
+            ", \"the checksum is wrong\", expert.group.CHECKSUM, expert.severity.ERROR)\n";
+    text += "protocol.experts = {does_not_fit, wrong_checksum}\n";
     text +=
         "protocol.prefs.server_to_client = Pref.bool(\"USER0 messages come from the server\", "
         "false)\n\n";
     text += fields_ + "local unparsed = " + unparsed_ + "\n\n" + table;
     text += "local declared = {}\nfor i, each in ipairs(fields) do declared[i] = each.field end\n";
     text += "protocol.fields = declared\n";
-    text += lua_runtime();
+    text.append(lua_values()).append(lua_runtime());
     return text + lua_registration(binding);
   }
 
@@ -101,6 +141,7 @@ class lua_writer {
   std::string format_table(const format& format) {
     std::string text =
         "local format = {\n  fallback = " + std::to_string(format.type_selector.fallback + 1);
+    if (format.escapes) text += escapes_table(*format.escapes);
     text += ",\n  keywords = {\n";
     for (const auto& type_keyword : format.type_selector.keywords)
       text += "    {from = " + lua_string(source_name(type_keyword.from)) +
@@ -149,7 +190,8 @@ class lua_writer {
                ", unit = " + std::to_string(rule.unit) + ", bias = " + std::to_string(rule.bias) +
                '}';
       case size_kind::until:
-        return ", size = {how = \"until\", delimiter = " + lua_string(rule.delimiter) + '}';
+        return ", size = {how = \"until\", delimiter = " + lua_string(rule.delimiter) +
+               (rule.excludes_delimiter ? ", excluded = true}" : "}");
       case size_kind::inlined: break;
     }
     return "";
@@ -160,7 +202,12 @@ class lua_writer {
     for (const auto& line : describe(f)) fields_ += comment("", line);
     const auto id =
         declare_field(path + '.' + f.name, f.name, field_type(f), f.order == byte_order::little);
-    return "sort = \"field\", id = " + id + size_table(f.size, elements);
+    auto text = "sort = \"field\", id = " + id + size_table(f.size, elements);
+    if (f.sums) text += checksum_table(*f.sums);
+    if (is_integer_kind(exported_kind(f)) && !scale_text(f.number).empty())
+      text += concat({", factor = ", exact_number(f.number.factor), ", bias = ",
+                      exact_number(f.number.bias), f.number.is_signed ? ", signed = true" : ""});
+    return text;
   }
 
   std::string node_table(const list& l, const body& elements, const std::string& path,

@@ -19,12 +19,9 @@ end
 local function add(run, tree, id, at, size)
   if size == 0 then return end
   local declared = fields[id]
-  if declared.little then
-    tree:add_le(declared.field, run.tvb:range(at, size))
-  else
-    tree:add(declared.field, run.tvb:range(at, size))
-  end
   run.used = at + size
+  if declared.little then return tree:add_le(declared.field, run.tvb:range(at, size)) end
+  return tree:add(declared.field, run.tvb:range(at, size))
 end
 
 local function take(run, tree, id, scope, size)
@@ -66,7 +63,7 @@ end
 sizes["until"] = function(run, size, scope, here)
   local _, last = run.raw:find(size.delimiter, scope.at + 1, true)
   if not last or last > scope.stop then return scope.stop - scope.at end
-  return last - scope.at
+  return last - scope.at - (size.excluded and 1 or 0)
 end
 
 function sizes.align(run, size, scope, here)
@@ -98,7 +95,10 @@ local function subtree(run, tree, scope, label, inner)
 end
 
 function readers.field(run, element, scope, tree, here)
-  take(run, tree, element.id, scope, size_of(run, element, scope, here))
+  local size = size_of(run, element, scope, here)
+  local item = add(run, tree, element.id, scope.at, size)
+  if item then annotate(item, element, run.raw, scope.at, size) end
+  scope.at = scope.at + size
 end
 
 function readers.list(run, element, scope, tree, here)
@@ -319,6 +319,8 @@ function keyword_values.size(run, word)
   return string.char(bits)
 end
 
+function keyword_values.length(run, word) return string.char(math.min(#run.raw, 255)) end
+
 function keyword_values.tag(run, word)
   local at = word.width
   for _ = 1, word.offset do
@@ -343,6 +345,7 @@ end
 local function dissect_message(tvb, pinfo, root, server_to_client)
   pinfo.cols.protocol = protocol.name
   local tree = root:add(protocol, tvb:range())
+  tvb = unescaped(tvb)
   local run = {tvb = tvb, raw = tvb:raw(), used = 0, server_to_client = server_to_client}
   local kind = type_of(run)
   tree:append_text(", " .. kind.name)

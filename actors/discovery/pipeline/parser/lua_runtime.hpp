@@ -19,4 +19,7 @@ namespace troupe::parser {
 /// The bytes as a Lua string literal.
 [[nodiscard]] std::string lua_string(std::string_view bytes);
 
+/// The Lua code for checksums, scaled values and escapes. It stands before `lua_runtime`.
+[[nodiscard]] std::string_view lua_values() noexcept;
+
 }  // namespace troupe::parser

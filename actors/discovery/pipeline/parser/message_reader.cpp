@@ -7,6 +7,7 @@
 #include "actors/discovery/pipeline/parser/format_check.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
 #include "actors/discovery/pipeline/parser/parser.hpp"
+#include "messages/text.hpp"
 
 namespace troupe::parser {
 
@@ -121,7 +122,12 @@ std::optional<std::uint32_t> message_reader::size_of(const size_rule& rule, std:
   std::uint32_t size = 0;
   switch (rule.kind) {
     case size_kind::counted: return counted_size(rule, name, scope, context);
-    case size_kind::until: return size_until(rule.delimiter, scope);
+    case size_kind::until:
+      size = size_until(rule.delimiter, scope);
+      if (rule.excludes_delimiter &&
+          as_text(bytes_.subspan(scope.offset, size)).ends_with(rule.delimiter))
+        --size;
+      break;
     case size_kind::fixed: size = rule.bytes; break;
     case size_kind::align: {
       const auto misalignment = (scope.offset - context.start) % rule.bytes;

@@ -1,7 +1,9 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
+#include <string>
 
 #include <troupe/discovery/format.hpp>
 
@@ -18,5 +20,28 @@ namespace troupe::parser {
   }
   return value;
 }
+
+/// Reads 1 to 8 bytes as an integer in two's complement.
+[[nodiscard]] constexpr std::int64_t read_signed(std::span<const std::uint8_t> bytes,
+                                                 byte_order order) noexcept {
+  const auto unused_bits = 64 - 8 * bytes.size();
+  return static_cast<std::int64_t>(read_number(bytes, order) << unused_bits) >> unused_bits;
+}
+
+/// Reads up to 8 bytes with two decimal digits each. Returns `nullopt` if a digit is over 9.
+[[nodiscard]] std::optional<std::uint64_t> read_bcd(std::span<const std::uint8_t> bytes,
+                                                    byte_order order) noexcept;
+
+/// Decodes pairs of hexadecimal digits. Returns `nullopt` if there is anything else, even a space.
+[[nodiscard]] std::optional<std::string> decode_hex(std::span<const std::uint8_t> text);
+
+/// Returns the quantity that the bytes of a field stand for, or `nullopt` if they are no finite
+/// number of this format.
+[[nodiscard]] std::optional<double> read_quantity(std::span<const std::uint8_t> bytes,
+                                                  field_kind kind, byte_order order,
+                                                  const number_format& number);
+
+/// Returns factor and bias as a person would write them: "/10", "*0.3 -40", or "" for 1 and 0.
+[[nodiscard]] std::string scale_text(const number_format& number);
 
 }  // namespace troupe::parser

@@ -4,6 +4,7 @@ namespace troupe::parser {
 
 void parse_tree::clear() {
   type = {};
+  unescaped = {};
   leaves.clear();
   path_nodes.clear();
   extents.clear();

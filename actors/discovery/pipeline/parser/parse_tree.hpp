@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <troupe/discovery/findings.hpp>
+#include "actors/discovery/pipeline/parser/escapes.hpp"
 #include "actors/discovery/pipeline/parser/selection.hpp"
 
 namespace troupe::parser {
@@ -53,6 +54,10 @@ struct parse_tree {
     std::uint32_t parent = 0;  // index into `path_nodes`
   };
 
+  /// The bytes that all offsets of the tree refer to: the message, or `unescaped.bytes` if the
+  /// format has escapes.
+  std::span<const std::uint8_t> bytes;
+  unescaped_message unescaped;
   selected_type type;
   std::vector<leaf> leaves;  // they cover the message without gaps or overlaps
   std::vector<path_node> path_nodes;

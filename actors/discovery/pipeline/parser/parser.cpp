@@ -27,12 +27,17 @@ message_parser message_parser::borrowing(const format& message_format) {
 std::uint32_t message_parser::type_of(std::span<const std::uint8_t> bytes, direction dir) const {
   if (format_error_) return 0;
   std::vector<std::string> scratch;
+  if (const auto& escapes = executed_format_->escapes)
+    return select_type(executed_format_->type_selector, unescape(*escapes, bytes).bytes, dir,
+                       scratch)
+        .type;
   return select_type(executed_format_->type_selector, bytes, dir, scratch).type;
 }
 
 void message_parser::parse_into(parse_tree& out, std::span<const std::uint8_t> bytes,
                                 direction dir) const {
   out.clear();
+  out.bytes = bytes;
   const auto reject = [&](std::string reason) {
     static const body empty_body;
     out.type.known = false;
@@ -41,6 +46,10 @@ void message_parser::parse_into(parse_tree& out, std::span<const std::uint8_t> b
   };
   if (format_error_) return reject(format_error_.text);
   if (bytes.size() > max_message_bytes) return reject("the message has more than 2 GiB");
+  if (const auto& escapes = executed_format_->escapes) {
+    out.unescaped = unescape(*escapes, bytes);
+    out.bytes = bytes = out.unescaped.bytes;
+  }
   out.type = select_type(executed_format_->type_selector, bytes, dir, out.keyword_values);
   message_reader(out, bytes).read_message(executed_format_->types[out.type.type].elements);
 }
@@ -53,12 +62,17 @@ parsed_message message_parser::parse(std::span<const std::uint8_t> bytes, direct
                         .fields = {},
                         .error = std::move(tree.error)};
   parsed.fields.reserve(tree.leaves.size());
+  const auto wire_offset = [&offsets = tree.unescaped.wire_offsets](std::uint32_t offset) {
+    return offsets.empty() ? offset : offsets[offset];
+  };
   for (const auto& leaf : tree.leaves)
-    parsed.fields.push_back({.offset = leaf.offset,
-                             .size = leaf.size,
-                             .kind = leaf.kind,
-                             .order = leaf.order,
-                             .path = tree.path_of(leaf)});
+    parsed.fields.push_back(
+        {.offset = wire_offset(leaf.offset),
+         .size = wire_offset(leaf.offset + leaf.size) - wire_offset(leaf.offset),
+         .kind = leaf.kind,
+         .order = leaf.order,
+         .path = tree.path_of(leaf),
+         .number = leaf.source != nullptr ? leaf.source->number : number_format{}});
   return parsed;
 }
 

@@ -4,10 +4,12 @@
 #include <utility>
 #include <variant>
 
+#include "actors/discovery/pipeline/parser/checksum_code.hpp"
 #include "actors/discovery/pipeline/parser/export_text.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
 #include "actors/discovery/pipeline/parser/scapy_runtime.hpp"
 #include "messages/hex.hpp"
+#include "messages/number_text.hpp"
 #include "messages/text.hpp"
 
 namespace troupe::parser {
@@ -25,7 +27,7 @@ constexpr std::string_view reserved_field_names =
     "payload problem read_size route show show2 sniffed_on sprintf summary time underlayer "
     "wirelen and as assert async await break class continue def del elif else except finally "
     "for from global if import in is lambda nonlocal not or pass raise return try while with "
-    "yield ";
+    "yield checksum_rule expected_checksum checksum_is_right with_checksum ";
 
 /// Names that a class must not have, because the module already uses them, in snake case.
 constexpr std::string_view reserved_class_names =
@@ -95,6 +97,7 @@ std::string_view source_name(keyword::source from) {
     case direction: return "direction_keyword";
     case word: return "word_keyword";
     case size: return "size_keyword";
+    case length: return "length_keyword";
     case tag: break;
   }
   return "tag_keyword";
@@ -144,7 +147,13 @@ class scapy_writer {
                      "Seen " + std::to_string(type.seen) + " times. " + join(type.evidence, "; ")));
       text += written_;
     }
-    return text + selector_code(format.type_selector, types) +
+    text += "ESCAPES = {";
+    if (const auto& escapes = format.escapes) {
+      for (const auto& [code, byte] : escapes->replacements)
+        text += concat({"b\"\\x", hex_number(escapes->mark, 2), "\\x", hex_number(code, 2),
+                        "\": b\"\\x", hex_number(byte, 2), "\", "});
+    }
+    return text + '}' + selector_code(format.type_selector, types) +
            registration_code(message_class, binding);
   }
 
@@ -155,7 +164,7 @@ class scapy_writer {
 
   static std::string import_code(const protocol_binding& binding) {
     std::string text =
-        "\nfrom scapy.fields import (\n"
+        "\nimport re\n\nfrom scapy.fields import (\n"
         "    ByteField, Field, IntField, IP6Field, IPField, LEIntField, LELongField, "
         "LEShortField,\n"
         "    LongField, MACField, PacketField, PacketListField, ShortField, StrField,\n)\n";
@@ -210,11 +219,29 @@ class scapy_writer {
     for (const auto& element : elements)
       fields +=
           std::visit([&](const auto& n) { return this->node_lines(n, context); }, element.node);
+    const auto checksum = checksum_line(elements, context.ids);
     written_.append("class ").append(name).append("(").append(base).append("):\n");
     written_.append("    ").append(text_literal(doc)).append("\n\n");
     written_.append("    name = ").append(text_literal(name)).append("\n    fields_desc = [\n");
-    written_.append(fields).append("    ]\n\n\n");
+    written_.append(fields).append("    ]\n").append(checksum).append("\n\n");
     return name;
+  }
+
+  /// Returns the rule of a body's checksum, and writes its function if that is new.
+  std::string checksum_line(const body& elements, const std::vector<std::string>& ids) {
+    for (std::size_t i = 0; i < elements.size(); ++i) {
+      const auto* f = std::get_if<field>(&elements[i].node);
+      if (f == nullptr || !f->sums) continue;
+      const auto [function, is_new] = checksum_functions_.try_emplace(
+          checksum_in_python(*f->sums, ""),
+          concat({"compute_checksum_", std::to_string(checksum_functions_.size())}));
+      if (is_new) written_.append(checksum_in_python(*f->sums, function->second)).append("\n\n");
+      return concat({"    checksum_rule = (", text_literal(ids[i]), ", ", function->second, ", ",
+                     std::to_string(f->sums->from), ", ", std::to_string(f->sums->skip_at_end),
+                     ", ", order_name(f->order), ", ", text_literal(to_string(f->sums->written)),
+                     ")\n"});
+    }
+    return {};
   }
 
   /// The body that is being written.
@@ -242,7 +269,9 @@ class scapy_writer {
       case size_kind::fixed: return "fixed(" + bytes + ')';
       case size_kind::rest: return "rest(" + bytes + ')';
       case size_kind::align: return "aligned(" + bytes + ')';
-      case size_kind::until: return "until(" + bytes_literal(rule.delimiter) + ')';
+      case size_kind::until:
+        return "until(" + bytes_literal(rule.delimiter) +
+               (rule.excludes_delimiter ? ", True)" : ")");
       case size_kind::counted:
         return "counted(" + context.number_call(rule.length_field) + ", " +
                std::to_string(rule.unit) + ", " + std::to_string(rule.bias) + ')';
@@ -263,12 +292,12 @@ class scapy_writer {
   static std::string field_call(const field& f, const std::string& name, const std::string& size) {
     const auto bytes = f.size.kind == size_kind::fixed ? f.size.bytes : 0;
     const auto big = f.order == byte_order::big;
-    if (is_integer_kind(f.kind) && bytes >= 1 && bytes <= 8) return integer_call(f, name);
+    if (is_integer_kind(exported_kind(f)) && bytes >= 1 && bytes <= 8) return integer_call(f, name);
     if (f.kind == field_kind::ipv4 && bytes == 4) return "IPField(" + name + ", \"0.0.0.0\")";
     if (f.kind == field_kind::ipv6 && bytes == 16) return "IP6Field(" + name + ", \"::\")";
     if (f.kind == field_kind::mac && bytes == 6)
       return "MACField(" + name + ", \"00:00:00:00:00:00\")";
-    if (f.kind == field_kind::real && (bytes == 4 || bytes == 8)) {
+    if (exported_kind(f) == field_kind::real && (bytes == 4 || bytes == 8)) {
       std::string call = "Field(" + name + ", 0, \"";
       return call.append(big ? ">" : "<").append(bytes == 4 ? "f\")" : "d\")");
     }
@@ -281,10 +310,12 @@ class scapy_writer {
     const std::vector<std::uint8_t> bytes(default_value.begin(), default_value.end());
     const auto value = std::to_string(read_number(bytes, f.order));
     const auto field_class = integer_class(f.size.bytes, f.order == byte_order::big);
-    if (!field_class.empty()) return std::string(field_class) + '(' + name + ", " + value + ')';
+    if (!field_class.empty() && f.number == number_format{})
+      return std::string(field_class) + '(' + name + ", " + value + ')';
     std::string call = "NumberField(" + name + ", " + value + ", ";
     call.append(std::to_string(f.size.bytes)).append(", ");
-    return call.append(order_name(f.order)).append(")");
+    return concat({call, order_name(f.order), f.number.is_signed ? ", True, (" : ", False, (",
+                   exact_number(f.number.factor), ", ", exact_number(f.number.bias), "))"});
   }
 
   std::string node_lines(const list& l, body_context& context) {
@@ -339,6 +370,7 @@ class scapy_writer {
 
   unique_names class_names_;
   std::string written_;
+  std::map<std::string, std::string> checksum_functions_;  // their names, by their code
 };
 
 }  // namespace

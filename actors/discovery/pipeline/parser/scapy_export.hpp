@@ -16,7 +16,7 @@ namespace troupe::parser {
 ///
 /// Each leaf of `parser` becomes one field, also in messages with an error, whose unread bytes are
 /// a Raw payload. A packet that is built from a class has the most frequent values; its lengths and
-/// checksums are not computed. TCP streams are not reassembled: each segment counts as one message.
+/// checksums are not computed, except by `with_checksum()`. TCP streams are not reassembled: each segment counts as one message.
 [[nodiscard]] std::string to_scapy(const format& format, std::string_view protocol_name,
                                    const protocol_binding& binding);
 

@@ -102,10 +102,10 @@ def aligned(step):
     return lambda pkt, s: need(s, -(len(pkt.original) - len(s)) % step)
 
 
-def until(delimiter):
+def until(delimiter, excluded=False):
     def size(pkt, s):
         at = s.find(delimiter)
-        return len(s) if at < 0 else at + len(delimiter)
+        return len(s) if at < 0 else at if excluded else at + len(delimiter)
 
     return size
 
@@ -140,26 +140,27 @@ class BytesField(StrField):
 
 
 class NumberField(BytesField):
-    """An integer of a width that Scapy has no field for."""
+    """An integer that is signed or scaled, or has a width that Scapy has no field for."""
 
-    __slots__ = ["order"]
+    __slots__ = ["order", "signed", "scale"]
 
-    def __init__(self, name, default, size, order):
+    def __init__(self, name, default, size, order, signed=False, scale=(1, 0)):
         super().__init__(name, default, fixed(size))
-        self.sz, self.order = size, order
+        self.sz, self.order, self.signed, self.scale = size, order, signed, scale
 
     def getfield(self, pkt, s):
         s, value = super().getfield(pkt, s)
-        return s, int.from_bytes(value, self.order)
+        return s, int.from_bytes(value, self.order, signed=self.signed)
 
     def addfield(self, pkt, s, value):
-        return s + int(value or 0).to_bytes(self.sz, self.order)
+        return s + (int(value or 0) % 256**self.sz).to_bytes(self.sz, self.order)
 
     def any2i(self, pkt, x):
         return x
 
     def i2repr(self, pkt, x):
-        return repr(x)
+        factor, bias = self.scale
+        return repr(x) if x is None or self.scale == (1, 0) else "%d = %g" % (x, x * factor + bias)
 
 
 class ChoiceField(PacketField):
@@ -246,7 +247,45 @@ std::string_view scapy_dispatch() noexcept {
 class Message(Body):
     """A whole message. Where the format does not fit, the unread rest becomes a Raw payload."""
 
+    # The field's name, a function, the bytes that it skips at both ends, its byte order and encoding.
+    checksum_rule = None
+
+    def expected_checksum(self):
+        """The bytes that the checksum of a dissected message should have, or None."""
+        if not self.checksum_rule or self.checksum_rule[0] not in self.extents:
+            return None
+        name, compute, start, skip_at_end, order, written = self.checksum_rule
+        begin, end = self.extents[name]
+        is_text = written == "hex of every byte"
+        data = self.original[:begin] + (b"0" if is_text else b"\0") * (end - begin) + self.original[end:]
+        data = data[start:max(0, len(data) - skip_at_end)]
+        try:
+            value = compute(bytes.fromhex(data.decode()) if is_text else data)
+            if written.startswith("hex"):
+                return value.to_bytes((end - begin) // 2, order).hex().upper().encode()
+            return (value if written == "binary" else int(str(value), 16)).to_bytes(end - begin, order)
+        except (ValueError, OverflowError):  # wrong digits, or a value that the field cannot hold
+            return b""
+
+    def checksum_is_right(self):
+        """True or False; None if the message has no checksum."""
+        expected = self.expected_checksum()
+        if expected is None:
+            return None
+        stored = self.bytes_of(self.checksum_rule[0])
+        return expected == (stored.upper() if self.checksum_rule[-1].startswith("hex") else stored)
+
+    def with_checksum(self):
+        """The bytes of a message that was built or changed, with the right checksum and without escapes."""
+        built = read(type(self), bytes(self), None)
+        expected = built.expected_checksum()
+        if not expected:
+            return built.original
+        begin, end = built.extents[self.checksum_rule[0]]
+        return built.original[:begin] + expected + built.original[end:]
+
     def dissect(self, s):
+        self.original = s = unescaped(s)
         self.do_dissect(s)
         used = 0
         for at, part, _ in leaves(self):
@@ -273,6 +312,17 @@ def size_keyword(s, server_to_client, offset, width):
     return bytes([len(s).bit_length()])
 
 
+def length_keyword(s, server_to_client, offset, width):
+    return bytes([min(len(s), 255)])
+
+
+def unescaped(s):
+    if not ESCAPES or len(s) < 4:
+        return s
+    pairs = b"|".join(map(re.escape, ESCAPES))
+    return s[:1] + re.sub(pairs, lambda pair: ESCAPES[pair.group()], s[1:-1]) + s[-1:]
+
+
 def tag_keyword(s, server_to_client, offset, width):
     try:
         for _ in range(offset):
@@ -290,7 +340,7 @@ BLANKS = bytes.maketrans(b"\t\r\n", b"   ")
 
 def type_of(message, server_to_client=False):
     """The class of a message, by its keywords."""
-    values = tuple(source(message, server_to_client, *where) for source, *where in KEYWORDS)
+    values = tuple(source(unescaped(message), server_to_client, *where) for source, *where in KEYWORDS)
     for known in range(len(values), -1, -1):
         if values[:known] in TYPES:
             return TYPES[values[:known]]

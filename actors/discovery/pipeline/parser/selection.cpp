@@ -1,5 +1,6 @@
 #include "actors/discovery/pipeline/parser/selection.hpp"
 
+#include <algorithm>
 #include <bit>
 
 #include "actors/discovery/pipeline/parser/ber.hpp"
@@ -51,6 +52,9 @@ void keyword_value(const keyword& type_keyword, std::span<const std::uint8_t> by
     case keyword::source::word: word_value(type_keyword.offset, bytes, value); break;
     case keyword::source::size:
       value.push_back(static_cast<char>(std::bit_width(bytes.size())));
+      break;
+    case keyword::source::length:
+      value.push_back(static_cast<char>(std::min<std::size_t>(bytes.size(), 255)));
       break;
     case keyword::source::tag: tag_value(type_keyword, bytes, value); break;
   }

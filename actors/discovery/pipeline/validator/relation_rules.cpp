@@ -4,6 +4,7 @@
 #include <optional>
 #include <variant>
 
+#include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
 #include "actors/discovery/pipeline/parser/checksums.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
 #include "messages/hex.hpp"
@@ -63,9 +64,12 @@ std::string broken_relation(const parser::parse_tree& tree,
   }
   if (f.sums) {
     const auto expected = parser::expected_checksum(*f.sums, message, extent.begin, size);
-    if (expected != value)
-      return std::string(to_string(f.sums->kind)) + " is " + hex_number(expected) +
-             ", the field says " + hex_number(value);
+    const auto stored =
+        parser::stored_checksum(f.sums->written, message.subspan(extent.begin, size), f.order);
+    if (!expected || !stored) return "the checksum or the bytes that it covers have a wrong digit";
+    if (expected != stored)
+      return parser::checksum_name(*f.sums) + " is " + hex_number(*expected) + ", the field says " +
+             hex_number(*stored);
   }
   return {};
 }

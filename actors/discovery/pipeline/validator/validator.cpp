@@ -62,8 +62,8 @@ class group_validator {
     number_ = number;
     message_violations_ = 0;
     const auto& message = group_.messages[number];
-    const auto bytes = group_.payload(message);
-    parser_.parse_into(tree_, bytes, message.dir);
+    parser_.parse_into(tree_, group_.payload(message), message.dir);
+    const auto bytes = tree_.bytes;
     const bool fits = !tree_.error && (tree_.type.known || types_are_known_);
     if (tree_.error && (parser_.format_error() || is_settled()))
       report(validation_level::basic, tree_.error->offset, tree_.error->path, tree_.error->reason);
@@ -182,7 +182,8 @@ class group_validator {
   /// Counters inside lists and choices are not checked, because they do not count messages.
   static bool is_counter(const field& f, const parser::parse_tree::parsed_body& run,
                          std::span<const std::uint8_t> value) {
-    return f.kind == field_kind::sequence && run.parent == 0 && !value.empty() && value.size() <= 8;
+    return f.kind == field_kind::sequence && f.step && run.parent == 0 && !value.empty() &&
+           value.size() <= 8;
   }
 
   void check_state(const troupe::message& message) {

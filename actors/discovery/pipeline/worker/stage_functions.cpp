@@ -32,8 +32,7 @@ error run_grammar(const grammar::grammar_model* model, const stage_input& input,
     return {errc::grammar_failed, "the group has no message with payload"};
   }
   found.grammar =
-      keep(grammar::infer_format(input.traffic, *found.stats, input.context, {model->weights}),
-           cut_short);
+      keep(grammar::infer_format(input.traffic, *found.stats, input.context, *model), cut_short);
   return {};
 }
 

@@ -86,6 +86,7 @@ struct parsed_field {
   field_kind kind = field_kind::opaque;
   byte_order order = byte_order::big;
   std::string path;  // "options[2].length"
+  number_format number = {};
 
   friend bool operator==(const parsed_field&, const parsed_field&) = default;
 };

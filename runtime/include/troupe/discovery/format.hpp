@@ -8,6 +8,8 @@
 #include <variant>
 #include <vector>
 
+#include <troupe/discovery/checksum.hpp>
+
 namespace troupe {
 
 // An inferred message format as plain data. The parser stage executes it, the exporters print it,
@@ -77,6 +79,8 @@ struct size_rule {
   std::uint32_t unit = 1;
   std::int64_t bias = 0;
   std::string delimiter;
+  // For `until` with a delimiter of one byte: the field ends before the delimiter.
+  bool excludes_delimiter = false;
 
   friend bool operator==(const size_rule&, const size_rule&) = default;
 };
@@ -106,28 +110,22 @@ struct length_relation {
   friend bool operator==(const length_relation&, const length_relation&) = default;
 };
 
-/// The bytes that a checksum field covers: [from, message end - skip_at_end). The checksum field
-/// itself counts as zero.
-struct checksum_relation {
-  enum class algorithm : std::uint8_t {
-    sum8,
-    xor8,
-    internet,
-    fletcher16,
-    adler32,
-    crc16_ccitt,
-    crc16_modbus,
-    crc32
+/// How the bytes of a field give a quantity: factor * number + bias.
+struct number_format {
+  enum class digits : std::uint8_t {
+    binary,
+    bcd,      // two decimal digits in each byte
+    hex,      // each byte of the number is written as two hexadecimal characters
+    decimal,  // text such as "-21.5"
   };
 
-  algorithm kind = algorithm::internet;
-  std::uint32_t from = 0;
-  std::uint32_t skip_at_end = 0;
+  digits written = digits::binary;
+  bool is_signed = false;  // two's complement
+  double factor = 1;
+  double bias = 0;
 
-  friend bool operator==(const checksum_relation&, const checksum_relation&) = default;
+  friend bool operator==(const number_format&, const number_format&) = default;
 };
-
-[[nodiscard]] std::string_view to_string(checksum_relation::algorithm algorithm) noexcept;
 
 /// One leaf of a format.
 struct field {
@@ -148,6 +146,9 @@ struct field {
   double confidence = 0;                    // 0..1 that the boundaries and the kind are right
   // For people: "equals the bytes that follow in 998 of 1000 messages".
   std::vector<std::string> evidence;
+  number_format number = {};
+  // For people, what the field contains: "seconds since 1970: 2024-01-15 10:00:00 to 10:08:20".
+  std::string meaning = {};
 
   friend bool operator==(const field&, const field&) = default;
 };
@@ -264,6 +265,7 @@ struct keyword {
     // The BER tag byte that is found by starting at byte `width` and entering constructed elements
     // `offset` times.
     tag,
+    length,  // one byte: the length of the message, or 255 if it is longer
   };
 
   source from = source::bytes;
@@ -333,6 +335,33 @@ struct transition {
   friend bool operator==(const transition&, const transition&) = default;
 };
 
+/// Byte stuffing: between the first and the last byte of a message, `mark` and the byte behind it
+/// stand for one byte. The format describes messages in which these pairs have been replaced.
+struct escaping {
+  std::uint8_t mark = 0;
+  std::map<std::uint8_t, std::uint8_t> replacements;  // the key is the byte behind the mark
+
+  friend bool operator==(const escaping&, const escaping&) = default;
+};
+
+/// What a user knows about a field. Inference takes it as true and goes on around it.
+struct field_hint {
+  std::string name = {};  // [a-z][a-z0-9_]*
+  std::string type = {};  // the name of a message type; empty means all types that have the bytes
+  std::uint32_t offset = 0;  // bytes from the start of the message
+  std::uint32_t width = 1;   // bytes
+  // Instead of `offset` and `width`: the name that inference gives to the field. This reaches
+  // fields in lists and in text, whose offsets vary.
+  std::string inferred_name = {};
+  field_kind kind = field_kind::number;
+  byte_order order = byte_order::big;
+  number_format number = {};
+  // With `inferred_name`: the field keeps its kind, byte order, sign and digits.
+  bool keeps_notation = false;
+
+  friend bool operator==(const field_hint&, const field_hint&) = default;
+};
+
 /// The result of the grammar stage. It has at least one type, and `type_selector` refers only to
 /// existing types.
 struct format {
@@ -346,6 +375,7 @@ struct format {
   bool cut_short = false;  // the stage was stopped early: the best result so far
   std::vector<std::string> evidence;
   message_ends ends;  // of all messages of all types
+  std::optional<escaping> escapes = {};
 
   friend bool operator==(const format&, const format&) = default;
 };

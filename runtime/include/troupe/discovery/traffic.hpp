@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include <troupe/discovery/format.hpp>
 #include <troupe/error.hpp>
 #include <troupe/ids.hpp>
 
@@ -121,6 +122,9 @@ struct traffic_group {
   std::uint64_t messages_seen = 0;          // including messages that were sampled away
   std::uint64_t bytes_seen = 0;
   std::vector<unused_input> unused;
+  // The capture time at which `message::since_start` is zero; in captures, since 1970 in UTC.
+  duration start_time{0};
+  std::vector<field_hint> hints = {};
 
   [[nodiscard]] std::span<const std::uint8_t> payload(const message& m) const {
     return std::span(bytes).subspan(m.offset, m.size);
@@ -137,7 +141,7 @@ using traffic_group_ptr = std::shared_ptr<const traffic_group>;
 /// defect. `read_capture` returns valid groups only.
 [[nodiscard]] error check(const traffic_group& group);
 
-/// Hashes everything in a group that can change a result: messages, directions, flows, times and
+/// Hashes everything in a group that can change a result: messages, directions, flows, times, hints and
 /// openings. Names and addresses do not matter.
 [[nodiscard]] content_hash hash_of(const traffic_group& group);
 

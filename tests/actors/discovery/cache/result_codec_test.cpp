@@ -53,7 +53,8 @@ discovery_result full() {
   number.minimum = 3;
   number.measures = length_relation{
       .covered = length_relation::covers::items, .target = 1, .unit = 2, .bias = -3};
-  number.sums = checksum_relation{checksum_relation::algorithm::crc32, 1, 2};
+  number.sums =
+      checksum_relation{checksum_relation::algorithm::crc, 1, 2, 16, 0x1021, 0xffff, true};
   number.step = -1;
   list items;
   items.name = "l";

@@ -42,7 +42,8 @@ const field& field_at(const format& format, std::size_t type, std::size_t index)
 TEST(refine, more_messages_that_fit_change_the_counts_but_not_the_version) {
   std::mt19937_64 random(1);
   const auto stored = test::infer(group_of(messages(2, 60, random)));
-  const auto found = refine(stored, group_of(messages(2, 40, random)), {}, test::shipped_cuts());
+  const auto found =
+      refine(stored, group_of(messages(2, 40, random)), {}, *test::shipped_grammar());
   EXPECT_EQ(found.fitting, 40U);
   EXPECT_EQ(found.not_fitting, 0U);
   EXPECT_TRUE(found.remarks.empty());
@@ -67,7 +68,7 @@ TEST(refine, a_new_tag_in_a_tree_is_added_to_the_known_ones) {
   const auto stored = test::infer(traffic_with_tag(4));
   const std::vector<known_value> before{{"\x02", 40}, {"\x04", 40}, {"\x30", 40}};
   ASSERT_EQ(tags(stored), before);
-  const auto found = refine(stored, traffic_with_tag(5), {}, test::shipped_cuts());
+  const auto found = refine(stored, traffic_with_tag(5), {}, *test::shipped_grammar());
   const std::vector<known_value> after{{"\x02", 80}, {"\x04", 80}, {"\x30", 80}, {"\x05", 40}};
   EXPECT_EQ(tags(found.updated), after);
   const auto& tree = std::get<ber_tree>(found.updated.types.at(0).elements.at(0).node);
@@ -82,7 +83,7 @@ TEST(refine, a_new_keyword_value_makes_a_new_type_and_a_new_version) {
   std::vector<payload> fresh;
   for (std::uint16_t i = 0; i < 20; ++i) fresh.push_back(message_of(9, i, 3 + i % 7U, random));
   const auto group = group_of(fresh);
-  const auto found = refine(stored, group, {}, test::shipped_cuts());
+  const auto found = refine(stored, group, {}, *test::shipped_grammar());
   ASSERT_EQ(found.updated.types.size(), 3U);
   EXPECT_EQ(found.updated.version, stored.version + 1);
   EXPECT_EQ(found.updated.types[2].seen, 20U);
@@ -91,7 +92,7 @@ TEST(refine, a_new_keyword_value_makes_a_new_type_and_a_new_version) {
   EXPECT_FALSE(parser::check_format(found.updated));
   EXPECT_EQ(parser::parse_all(found.updated, group, {}).parsed, 20U);
   // The second time, the type is already known.
-  const auto again = refine(found.updated, group, {}, test::shipped_cuts());
+  const auto again = refine(found.updated, group, {}, *test::shipped_grammar());
   EXPECT_EQ(again.updated.version, found.updated.version);
   EXPECT_EQ(again.fitting, 20U);
 }
@@ -117,7 +118,7 @@ format one_byte_format(field_kind kind, std::vector<known_value> values) {
 
 TEST(refine, a_constant_with_a_second_value_becomes_an_enumeration) {
   const auto stored = one_byte_format(field_kind::constant, {{"\x07", 10}});
-  const auto found = refine(stored, group_of({{7}, {9}, {9}}), {}, test::shipped_cuts());
+  const auto found = refine(stored, group_of({{7}, {9}, {9}}), {}, *test::shipped_grammar());
   const auto& refined = field_at(found.updated, 0, 0);
   EXPECT_EQ(refined.kind, field_kind::enumeration);
   EXPECT_EQ(refined.values, (std::vector<known_value>{{"\x07", 11}, {"\x09", 2}}));
@@ -130,11 +131,12 @@ TEST(refine, an_enumeration_keeps_16_values_and_becomes_a_number_with_17) {
   std::vector<payload> other_values;
   for (std::uint8_t value = 8; value < 23; ++value) other_values.push_back({value});
   const auto stored = one_byte_format(field_kind::enumeration, {{"\x07", 10}});
-  EXPECT_EQ(field_at(refine(stored, group_of(other_values), {}, test::shipped_cuts()).updated, 0, 0)
-                .values.size(),
-            16U);
+  EXPECT_EQ(
+      field_at(refine(stored, group_of(other_values), {}, *test::shipped_grammar()).updated, 0, 0)
+          .values.size(),
+      16U);
   other_values.push_back({23});
-  const auto many = refine(stored, group_of(other_values), {}, test::shipped_cuts()).updated;
+  const auto many = refine(stored, group_of(other_values), {}, *test::shipped_grammar()).updated;
   EXPECT_EQ(field_at(many, 0, 0).kind, field_kind::number);
   EXPECT_TRUE(field_at(many, 0, 0).values.empty());
 }
@@ -142,20 +144,20 @@ TEST(refine, an_enumeration_keeps_16_values_and_becomes_a_number_with_17) {
 TEST(refine, a_body_is_inferred_again_if_more_messages_contradict_it_than_fit) {
   std::vector<payload> longer(10, payload{7, 1});
   const auto stored = one_byte_format(field_kind::constant, {{"\x07", 10}});
-  const auto kept = refine(stored, group_of(longer), {}, test::shipped_cuts());
+  const auto kept = refine(stored, group_of(longer), {}, *test::shipped_grammar());
   EXPECT_EQ(kept.not_fitting, 10U);
   EXPECT_EQ(kept.updated.version, 1U);
   ASSERT_EQ(kept.remarks.size(), 1U);
   longer.push_back({7, 2});
   const auto group = group_of(longer);
-  const auto replaced = refine(stored, group, {}, test::shipped_cuts());
+  const auto replaced = refine(stored, group, {}, *test::shipped_grammar());
   EXPECT_EQ(replaced.updated.version, 2U);
   EXPECT_EQ(parser::parse_all(replaced.updated, group, {}).parsed, 11U);
 }
 
 TEST(refine, an_empty_group_changes_nothing) {
   const auto stored = one_byte_format(field_kind::constant, {{"\x07", 10}});
-  EXPECT_EQ(refine(stored, group_of({}), {}, test::shipped_cuts()).updated, stored);
+  EXPECT_EQ(refine(stored, group_of({}), {}, *test::shipped_grammar()).updated, stored);
 }
 
 TEST(merged_ends, merged_ends_equal_the_ends_of_all_messages_together) {

@@ -5,17 +5,15 @@
 #include <string_view>
 
 #include "actors/discovery/pipeline/grammar/ber_shape.hpp"
-#include "actors/discovery/pipeline/grammar/checksum_fields.hpp"
 #include "actors/discovery/pipeline/grammar/choices.hpp"
-#include "actors/discovery/pipeline/grammar/cuts.hpp"
 #include "actors/discovery/pipeline/grammar/field_description.hpp"
+#include "actors/discovery/pipeline/grammar/grammar_model.hpp"
 #include "actors/discovery/pipeline/grammar/item_lists.hpp"
 #include "actors/discovery/pipeline/grammar/keywords.hpp"
 #include "actors/discovery/pipeline/grammar/length_fields.hpp"
 #include "actors/discovery/pipeline/grammar/name_chains.hpp"
 #include "actors/discovery/pipeline/grammar/opaque_tail.hpp"
 #include "actors/discovery/pipeline/grammar/text_shape.hpp"
-#include "actors/discovery/pipeline/parser/checksums.hpp"
 #include "tests/actors/discovery/pipeline/grammar/synthetic_traffic.hpp"
 
 namespace troupe::grammar {
@@ -35,28 +33,30 @@ std::vector<payload> with_length(std::size_t width, std::uint64_t bias, std::uin
 
 TEST(length_fields, a_big_endian_length_of_the_rest_is_found_with_its_bias) {
   const synthetic_traffic traffic(with_length(2, 0, 1));
-  const auto found = find_length_field(traffic.scopes, 0.95, 3);
-  ASSERT_TRUE(found);
+  const auto lengths = find_length_fields(traffic.scopes, 0.95, 3);
+  ASSERT_EQ(lengths.size(), 1U);
+  const auto* found = &lengths.front();
   EXPECT_EQ(found->offset + found->width, 4U);
   EXPECT_EQ(found->order, byte_order::big);
   EXPECT_EQ(found->bias, 4);
 }
 
-TEST(length_fields, a_little_endian_length_is_found_with_its_zero_bytes) {
+TEST(length_fields, a_little_endian_length_is_found_without_its_zero_bytes) {
   auto payloads = with_length(4, 6, 2);
   for (auto& message : payloads) std::reverse(message.begin() + 2, message.begin() + 6);
   const synthetic_traffic traffic(payloads);
-  const auto found = find_length_field(traffic.scopes, 0.95, 3);
-  ASSERT_TRUE(found);
+  const auto lengths = find_length_fields(traffic.scopes, 0.95, 3);
+  ASSERT_EQ(lengths.size(), 1U);
+  const auto* found = &lengths.front();
   EXPECT_EQ(found->order, byte_order::little);
   EXPECT_EQ(found->offset, 2U);
-  EXPECT_EQ(found->width, 4U);
+  EXPECT_EQ(found->width, 2U);
   EXPECT_EQ(found->bias, 0);
 }
 
 TEST(length_fields, messages_of_one_size_prove_no_length_field) {
   const synthetic_traffic traffic(std::vector<payload>(20, payload{0, 0, 0, 4}));
-  EXPECT_FALSE(find_length_field(traffic.scopes, 0.95, 2));
+  EXPECT_TRUE(find_length_fields(traffic.scopes, 0.95, 2).empty());
 }
 
 payload ber(std::uint8_t tag, const payload& value) {
@@ -262,7 +262,7 @@ TEST(keywords, the_byte_that_determines_the_layout_is_the_keyword) {
                        (query ? payload(6, 0) : text("answer") + noise(random, 4)));
   }
   const synthetic_traffic traffic(payloads);
-  const auto found = choose_keywords(traffic.samples, {});
+  const auto found = infer(traffic.group).type_selector;
   ASSERT_FALSE(found.keywords.empty());
   EXPECT_EQ(found.keywords.front().from, keyword::source::bytes);
   EXPECT_EQ(found.keywords.front().offset, 2U);
@@ -311,46 +311,6 @@ TEST(text_shapes, the_line_style_depends_on_delimiters_and_words) {
   EXPECT_EQ(shape_of_text(lines.scopes).first_line, text_lines::style::whole);
 }
 
-TEST(cuts, big_endian_words_begin_where_variety_falls) {
-  std::mt19937_64 random(8);
-  std::vector<payload> payloads;
-  for (int i = 0; i < 100; ++i) {
-    payload message;
-    for (int word = 0; word < 8; ++word) message = message + big(random() % 900, 2);
-    payloads.push_back(message);
-  }
-  const synthetic_traffic traffic(payloads);
-  const auto table = describe_columns(traffic.scopes, traffic.samples, 16);
-  const auto weights = test::shipped_cuts().weights;
-  EXPECT_EQ(choose_cuts(boundary_log_odds(table, evaluate_gaps(table, {}, byte_order::big, weights),
-                                          byte_order::big, weights)),
-            (std::vector<std::uint32_t>{0, 2, 4, 6, 8, 10, 12, 14}));
-}
-
-double evidence_named(const gap_evidence& evidence, std::string_view name) {
-  const auto found = std::ranges::find(gap_evidence_names, name);
-  return evidence.at(static_cast<std::size_t>(found - gap_evidence_names.begin()));
-}
-
-TEST(cuts, evidence_from_all_messages_and_from_the_start_needs_the_same_offset_in_all_scopes) {
-  const synthetic_traffic traffic({{7, 7, 1}, {7, 7, 2}, {7, 7, 3}});
-  const auto table = describe_columns(traffic.scopes, traffic.samples, 3);
-  const std::vector<double> message_log_odds{9, 9, 9, 9, 9, 2};  // up to offset 5
-  const auto evidence = evaluate_gaps(table, {4, true, message_log_odds}, byte_order::big, {});
-  EXPECT_DOUBLE_EQ(evidence_named(evidence[1], "whole_messages"), std::tanh(1.0));
-  EXPECT_EQ(evidence_named(evidence[2], "whole_messages"), 0) << "beyond what was compared";
-  EXPECT_DOUBLE_EQ(evidence_named(evidence[2], "near_start"), std::exp(-6.0 / 24));
-  EXPECT_EQ(evidence_named(evidence[1], "right_constant"), 1);
-  EXPECT_EQ(evidence_named(evidence[1], "both_constant"), 1);
-  EXPECT_EQ(evidence_named(evidence[2], "right_constant"), 0);
-  EXPECT_EQ(evidence_named(evidence[2], "left_constant"), 1);
-  EXPECT_EQ(evidence_named(evidence[2], "both_constant"), 0);
-  EXPECT_EQ(evidence_named(evidence[1], "odd_place"), 1);
-  const auto elsewhere = evaluate_gaps(table, {4, false, message_log_odds}, byte_order::big, {});
-  EXPECT_EQ(evidence_named(elsewhere[1], "whole_messages"), 0);
-  EXPECT_EQ(evidence_named(elsewhere[1], "near_start"), 0);
-}
-
 TEST(choices, the_field_that_predicts_the_size_selects_the_rest) {
   std::vector<payload> payloads;
   for (std::uint8_t i = 0; i < 40; ++i) {
@@ -362,23 +322,6 @@ TEST(choices, the_field_that_predicts_the_size_selects_the_rest) {
   const auto found = find_choice(traffic.scopes, fields);
   ASSERT_TRUE(found);
   EXPECT_EQ(found->element, 1U);
-}
-
-TEST(checksum_fields, a_checksum_is_verified_by_computation) {
-  std::mt19937_64 random(9);
-  std::vector<payload> payloads;
-  for (int i = 0; i < 20; ++i) {
-    const auto body = noise(random, 12);
-    payloads.push_back(
-        body + big(parser::checksum_of(checksum_relation::algorithm::crc16_modbus, body), 2));
-  }
-  const synthetic_traffic traffic(payloads);
-  auto last = describe_field(traffic.scopes, traffic.samples, 12, 2, byte_order::big);
-  detect_checksum(last, traffic.scopes, traffic.samples, 12);
-  EXPECT_EQ(last.kind, field_kind::checksum);
-  auto other = describe_field(traffic.scopes, traffic.samples, 4, 2, byte_order::big);
-  detect_checksum(other, traffic.scopes, traffic.samples, 4);
-  EXPECT_EQ(other.kind, field_kind::number);
 }
 
 }  // namespace

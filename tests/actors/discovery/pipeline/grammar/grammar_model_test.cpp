@@ -6,17 +6,19 @@
 #include <filesystem>
 #include <fstream>
 
+#include "actors/discovery/pipeline/grammar/predictor.hpp"
 #include "tests/support/contains.hpp"
-#include "tests/support/shipped_grammar.hpp"
 
 namespace troupe::grammar {
 namespace {
 
 grammar_model some_model() {
-  grammar_model out{"some name 7", {}};
-  for (std::size_t i = 0; i < out.weights.size(); ++i) {
-    out.weights[i] = 0.1 * static_cast<double>(i) - 1.0 / 3;
-  }
+  grammar_model out{"some name 7",
+                    {feature_count<keyword_evidence>, 1, 1, 1},
+                    {feature_count<column_evidence>, 1, 1, feature_count<column_prediction>}};
+  for (auto* net : {&out.keywords, &out.fields}) net->weights.assign(net->weight_count(), 1);
+  out.keywords.weights[1] = -0.125F;
+  out.fields.weights.back() = 1.0F / 3;
   return out;
 }
 
@@ -51,16 +53,17 @@ TEST(grammar_model, truncated_text_and_changed_bytes_are_rejected_with_their_lin
 TEST(grammar_model, a_rejection_says_what_is_wrong_in_which_line) {
   const auto text = encode_grammar_model(some_model());
   EXPECT_TRUE(contains(rejection_text(""), "line 1: expected \"troupe grammar model ...\""));
-  EXPECT_TRUE(contains(rejection_text(replaced(text, "model 1", "model 2")),
-                       "line 1: layout 2, this program reads 1: train the model again"));
+  EXPECT_TRUE(contains(rejection_text(replaced(text, "model 2", "model 1")),
+                       "line 1: layout 1, this program reads 2: train the model again"));
   EXPECT_TRUE(contains(rejection_text(replaced(text, "some name 7", "")),
                        "line 2: a name has 1 to 100 bytes"));
-  EXPECT_TRUE(contains(rejection_text(replaced(text, "left_small", "left_tiny")),
-                       "line 4: expected \"weight left_small ...\""));
+  EXPECT_TRUE(contains(rejection_text(replaced(text, "keywords 1 1", "keywords 2 1")),
+                       "line 4: there are "));
+  EXPECT_TRUE(contains(rejection_text(replaced(text, "fields 1 1", "fields 256 1")),
+                       "line 5: expected the numbers"));
   for (const auto* const invalid : {"nan", "inf", "100.5", "-1e300", "1,5", "", " 1", "1 "}) {
-    const auto reason =
-        rejection_text(replaced(text, "left_zero -0.1333", std::string("left_zero ") + invalid));
-    EXPECT_TRUE(contains(reason, "line 5: ")) << invalid << ": " << reason;
+    const auto reason = rejection_text(replaced(text, "-0.125", invalid));
+    EXPECT_TRUE(contains(reason, "line 4: ")) << invalid << ": " << reason;
   }
   EXPECT_TRUE(contains(rejection_text(replaced(text, "some name 7", "some name 8")), "damaged"));
   EXPECT_TRUE(contains(rejection_text(text + "\n"), "behind this last line"));
@@ -104,11 +107,7 @@ TEST_F(grammar_model_files, rejections_name_the_path) {
   std::ofstream(path()) << std::string(grammar_model_limit_bytes, 'x');
   EXPECT_TRUE(contains(rejection_of_file(path()), "line 1: "));
   std::ofstream(path()) << std::string(grammar_model_limit_bytes + 1, 'x');
-  EXPECT_TRUE(contains(rejection_of_file(path()), "more than 65536 bytes"));
-}
-
-TEST_F(grammar_model_files, the_shipped_model_has_a_weight_for_every_kind_of_evidence) {
-  for (const auto weight : test::shipped_grammar()->weights) EXPECT_NE(weight, 0);
+  EXPECT_TRUE(contains(rejection_of_file(path()), "more than 2097152 bytes"));
 }
 
 }  // namespace

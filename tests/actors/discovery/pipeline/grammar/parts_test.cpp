@@ -8,12 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "actors/discovery/pipeline/grammar/keyword_vetoes.hpp"
 #include "actors/discovery/pipeline/grammar/keywords.hpp"
 #include "actors/discovery/pipeline/grammar/prefixed_text.hpp"
 #include "actors/discovery/pipeline/grammar/record_lists.hpp"
 #include "actors/discovery/pipeline/grammar/text_shape.hpp"
-#include "actors/discovery/pipeline/grammar/wide_text.hpp"
 #include "tests/actors/discovery/pipeline/grammar/synthetic_traffic.hpp"
 
 namespace {
@@ -112,31 +110,6 @@ TEST(record_lists, blocks_of_a_cipher_are_no_records) {
   EXPECT_FALSE(find_records(synthetic_traffic(payloads).scopes)) << "seed " << seed;
 }
 
-TEST(wide_text, utf16_text_ends_behind_its_terminator) {
-  EXPECT_EQ(wide_text_size(payload{'a', 0, 'b', 0, 0, 0, 9}), 6U);
-  EXPECT_EQ(wide_text_size(payload{'a', 0, 'b', 0}), 4U);
-  EXPECT_EQ(wide_text_size(payload{0, 0}), 0U);
-  EXPECT_EQ(wide_text_size(payload{'a'}), 0U);
-}
-
-TEST(wide_text, utf16_text_is_one_field) {
-  std::mt19937_64 random(seed);
-  std::vector<payload> payloads;
-  for (int i = 0; i < 40; ++i) {
-    auto message = big(0x9000 + random() % 2, 2);
-    for (const auto letter : words(random, 5 + random() % 5))
-      message = message + payload{letter, 0};
-    payloads.push_back(message + payload{0, 0} + big(0x81828384 + random() % 9, 4));
-  }
-  const synthetic_traffic traffic(payloads);
-  EXPECT_EQ(find_wide_text(traffic.scopes, 16), 2U);
-  const auto found = infer(traffic.group);
-  for (std::size_t i = 0; i < payloads.size(); ++i) {
-    const auto end = static_cast<std::uint32_t>(payloads[i].size()) - 4;
-    for (const auto cut : boundaries(found, traffic.group, i)) EXPECT_TRUE(cut <= 2 || cut >= end);
-  }
-}
-
 TEST(framed_text, a_token_in_brackets_and_the_prose_behind_it_are_two_fields) {
   const std::vector<std::string> prose{"kernel: eth0 is up", "Jan 1 10:00, reboot", "a=1;b=2;c=3",
                                        "(root) command", "73: link down: port 4"};
@@ -157,18 +130,6 @@ TEST(framed_text, delimiters_that_agree_are_structure_and_no_prose) {
   std::vector<payload> payloads;
   for (std::uint8_t i = 0; i < 30; ++i) payloads.push_back(text("<1>user=") + big('A' + i, 1));
   EXPECT_FALSE(find_frame(synthetic_traffic(payloads).scopes));
-}
-
-TEST(keywords, a_length_of_a_part_is_no_keyword) {
-  std::vector<payload> payloads;
-  std::mt19937_64 random(seed);
-  for (std::uint64_t i = 0; i < 60; ++i) {
-    const auto size = i % 6;
-    payloads.push_back(big(random() % 2, 1) + big(size, 1) + noise(random, size + 3 * (i / 6 % 2)));
-  }
-  const synthetic_traffic traffic(payloads);
-  EXPECT_TRUE(measures_size(traffic.samples, 1)) << "seed " << seed;
-  EXPECT_FALSE(measures_size(traffic.samples, 0)) << "seed " << seed;
 }
 
 TEST(infer_format, noise_of_any_sizes_has_no_boundaries) {

@@ -74,7 +74,7 @@ struct synthetic_traffic {
 
 inline format infer(const traffic_group& group, work_context work = {}) {
   return grammar::infer_format(group, statistics::compute_statistics(group, work), work,
-                               shipped_cuts());
+                               *shipped_grammar());
 }
 
 /// Returns the offsets at which the leaves of a message begin, without 0.

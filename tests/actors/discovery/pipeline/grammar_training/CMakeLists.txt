@@ -1,3 +1,3 @@
 troupe_test(grammar_training_test
-  SOURCES boundary_scores_test.cpp cut_training_test.cpp labelled_protocol_test.cpp training_evaluation_test.cpp
+  SOURCES boundary_scores_test.cpp grammar_trainer_test.cpp labelled_protocol_test.cpp
   LIBRARIES troupe_core_grammar_training)

@@ -13,6 +13,7 @@ labelled_protocol truth_of(const std::vector<std::uint32_t>& sizes,
                            const std::vector<std::size_t>& gaps = {}) {
   labelled_protocol out;
   out.traffic.flows.resize(1);
+  out.types = {"only"};
   auto& fields = out.fields.emplace_back();
   std::uint32_t end = 0;
   for (const auto size : sizes) {

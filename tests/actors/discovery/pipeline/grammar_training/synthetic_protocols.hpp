@@ -30,6 +30,7 @@ inline grammar::labelled_protocol word_protocol(const std::string& name, std::ui
       fields.push_back({.offset = word * width, .size = width, .name = "word", .type = "uint"});
     }
     out.traffic.messages.push_back(message);
+    out.types.emplace_back();
   }
   return out;
 }

@@ -54,7 +54,7 @@ struct labelled_group {
 };
 
 labelled_group read(const std::filesystem::path& file) {
-  labelled_group out{test::read_labelled_traffic(file), test::read_labels(file), {}};
+  labelled_group out{test::read_labelled(file).traffic, test::read_labelled(file).fields, {}};
   for (std::size_t i = 0; i < out.labels.size(); ++i) {
     const auto bytes = out.traffic.payload(out.traffic.messages[i]);
     for (const auto& label : out.labels[i])
@@ -233,7 +233,7 @@ int main(int count, char** values) {
       const auto known = part_of(protocol, other, options.partition, part, false, damage::none);
       const work_context work{quality_mode::balanced, 1, {}};
       const auto found = grammar::infer_format(known, statistics::compute_statistics(known, work),
-                                               work, test::shipped_cuts());
+                                               work, *test::shipped_grammar());
       for (std::size_t kind = 0; kind < damages; ++kind) {
         const auto judged =
             part_of(protocol, other, options.partition, part, true, static_cast<damage>(kind));

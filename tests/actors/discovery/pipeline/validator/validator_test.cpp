@@ -245,10 +245,10 @@ TEST(validator, strict_compares_count_fields_with_the_items) {
 
 TEST(validator, strict_computes_checksums) {
   auto sum = leaf("sum", fixed(1), field_kind::checksum);
-  sum.sums = checksum_relation{checksum_relation::algorithm::sum8, 0, 0};
+  sum.sums = checksum_relation{checksum_relation::algorithm::sum, 0, 0};
   const auto format = format_of({{leaf("data", rest(1))}, {sum}});
   EXPECT_EQ(verdict_on(format, {"010203 06", "010203 07"}, strict),
-            "1 3 strict sum: sum8 is 6, the field says 7");
+            "1 3 strict sum: SUM-8 is 6, the field says 7");
 }
 
 format counter(std::int64_t step) {

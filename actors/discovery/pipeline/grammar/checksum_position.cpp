@@ -1,0 +1,77 @@
+#include "actors/discovery/pipeline/grammar/checksum_position.hpp"
+
+#include <algorithm>
+#include <array>
+#include <set>
+
+#include "actors/discovery/pipeline/parser/checksums.hpp"
+
+namespace troupe::grammar {
+
+namespace {
+
+/// Returns the values at a position, in the order of the messages that have one.
+std::vector<std::uint64_t> values_at(std::span<const bytes_view> messages,
+                                     const checksum_position& position) {
+  std::vector<std::uint64_t> values;
+  for (const auto message : messages) {
+    const auto offset = position.offset_in(message.size());
+    if (!offset) continue;
+    if (const auto value = parser::stored_checksum(
+            position.written, message.subspan(*offset, position.width), byte_order::big))
+      values.push_back(*value);
+  }
+  return values;
+}
+
+bool may_be_checksum(std::span<const bytes_view> messages, const checksum_position& position) {
+  auto values = values_at(messages, position);
+  if (values.size() * 4 < messages.size() * 3) return false;
+  // Where the last byte is the XOR of all others, a counter is the XOR of all others too.
+  std::size_t increments = 0;
+  for (std::size_t i = 1; i < values.size(); ++i)
+    increments += values[i] - values[i - 1] == 1 ? 1U : 0U;
+  if (!position.in_trailer && increments * 3 > values.size()) return false;
+  std::ranges::sort(values);
+  const auto distinct = values.size() - std::ranges::unique(values).size();
+  return distinct >= std::max<std::size_t>(3, values.size() / 6);
+}
+
+}  // namespace
+
+std::optional<std::uint32_t> checksum_position::offset_in(std::size_t size) const {
+  if (size < distance + (in_trailer ? 1 : width)) return std::nullopt;
+  return in_trailer ? static_cast<std::uint32_t>(size) - distance : distance;
+}
+
+std::uint32_t end_mark_size(std::span<const bytes_view> messages) {
+  std::uint32_t size = 0;
+  for (; size < 4 && !messages.empty(); ++size) {
+    std::array<std::size_t, 256> counts{};
+    for (const auto message : messages)
+      if (message.size() > size) ++counts[message[message.size() - 1 - size]];
+    if (std::ranges::max(counts) * 10 < messages.size() * 9) break;
+  }
+  return size;
+}
+
+std::vector<checksum_position> checksum_positions(std::span<const bytes_view> messages) {
+  using enum checksum_relation::encoding;
+  constexpr std::uint32_t max_header_bytes = 24;
+  std::vector<checksum_position> positions;
+  // The upper bytes of a sum can look like an end mark, so shorter marks are tried as well.
+  for (auto mark = end_mark_size(messages) + 1; mark-- > 0;) {
+    for (const auto& [width, written] :
+         {std::pair{2U, binary}, {1U, binary}, {4U, binary}, {1U, bcd}, {2U, hex}, {4U, hex}})
+      positions.push_back(
+          {.in_trailer = true, .distance = mark + width, .width = width, .written = written});
+  }
+  for (std::uint32_t offset = 0; offset < max_header_bytes; ++offset)
+    for (const auto width : {2U, 1U, 4U})
+      positions.push_back({.in_trailer = false, .distance = offset, .width = width});
+  std::erase_if(positions,
+                [&](const auto& position) { return !may_be_checksum(messages, position); });
+  return positions;
+}
+
+}  // namespace troupe::grammar

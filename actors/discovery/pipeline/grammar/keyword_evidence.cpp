@@ -1,0 +1,259 @@
+#include "actors/discovery/pipeline/grammar/keyword_evidence.hpp"
+
+#include <algorithm>
+#include <bitset>
+#include <utility>
+
+#include <troupe/rng.hpp>
+#include "actors/discovery/pipeline/grammar/ber_shape.hpp"
+#include "actors/discovery/pipeline/grammar/byte_class.hpp"
+
+namespace troupe::grammar {
+
+namespace {
+
+constexpr std::uint32_t max_keyword_offsets = 40;
+constexpr std::size_t max_groups = 80;
+
+/// Compresses an entropy so that the little of it which a rare type has still shows.
+float entropy_feature(double bits) {
+  return std::min(1.0F, std::sqrt(fraction(std::max(bits, 0.0), 5)));
+}
+
+/// Sets apart the shortest messages of each group. That tells a request from its answer where the
+/// direction is unknown.
+partition by_being_shortest(std::span<const scope> bodies, const partition& groups) {
+  std::vector<std::uint32_t> min_sizes(groups.group_count(), UINT32_MAX);
+  for (std::size_t i = 0; i < bodies.size(); ++i)
+    min_sizes[groups.group_of[i]] = std::min(min_sizes[groups.group_of[i]], bodies[i].size());
+  return partition_by(bodies, [&, index = std::size_t{0}](const scope& body) mutable {
+    return body.size() == min_sizes[groups.group_of[index++]];
+  });
+}
+
+double count_pairs(const partition& groups) {
+  double pairs = 0;
+  for (const double size : groups.group_sizes) pairs += size * (size - 1);
+  return pairs;
+}
+
+float fixed_by_flow(const partition& values, const partition& flows) {
+  const auto count = static_cast<double>(values.group_of.size());
+  const auto anywhere = fraction(count_pairs(values), count * (count - 1));
+  const auto within = fraction(count_pairs(intersect(values, flows)), count_pairs(flows));
+  return std::max(0.0F, fraction(within - anywhere, 1 - anywhere));
+}
+
+/// Returns the largest fraction of the bodies, of at least four sizes, in which the byte is a length.
+float gives_size(std::span<const scope> bodies, std::uint32_t offset) {
+  std::array<std::bitset<256>, 256> values{};  // by the difference to the size
+  std::array<int, 256> counts{};
+  int best = 0;
+  for (const auto& body : bodies) {
+    if (offset >= body.size()) continue;
+    const auto difference = (body.size() - body.bytes[offset]) % 256;
+    ++counts[difference];
+    if (values[difference].set(body.bytes[offset]).count() >= 4)
+      best = std::max(best, counts[difference]);
+  }
+  return fraction(best, bodies.size());
+}
+
+/// Two messages, compared once for all candidates.
+class compared_pair {
+ public:
+  compared_pair(const scope& left, const scope& right, const sample_list& samples)
+      : size_(std::min({left.size(), right.size(), max_bytes})) {
+    const auto& first = samples[left.sample_index];
+    const auto& second = samples[right.sample_index];
+    whole_ = {.same_size = indicator(left.size() == right.size()),
+              .size_ratio = fraction(std::min(left.size(), right.size()),
+                                     std::max(left.size(), right.size())),
+              .same_flow = indicator(first.flow == second.flow),
+              .same_direction = indicator(first.dir == second.dir)};
+    for (std::uint32_t i = 0; i < size_; ++i) {
+      same_bytes_[i + 1] = same_bytes_[i] + indicator(left.bytes[i] == right.bytes[i]);
+      same_classes_[i + 1] = same_classes_[i] + indicator(byte_class_of(left.bytes[i]) ==
+                                                          byte_class_of(right.bytes[i]));
+    }
+  }
+
+  void add_to(likeness& sum, std::uint32_t offset) const {
+    const auto before = std::min(offset, size_);
+    const auto behind = std::min(offset + 1, size_);
+    sum.pairs += 1;
+    sum.same_size += whole_.same_size;
+    sum.size_ratio += whole_.size_ratio;
+    sum.same_flow += whole_.same_flow;
+    sum.same_direction += whole_.same_direction;
+    sum.same_bytes_before += fraction(same_bytes_[before], before);
+    sum.same_bytes_behind += fraction(same_bytes_[size_] - same_bytes_[behind], size_ - behind);
+    sum.same_classes_behind +=
+        fraction(same_classes_[size_] - same_classes_[behind], size_ - behind);
+  }
+
+ private:
+  static constexpr std::uint32_t max_bytes = 56;
+
+  std::uint32_t size_;
+  likeness whole_;
+  std::array<float, max_bytes + 1> same_bytes_{};  // before each offset
+  std::array<float, max_bytes + 1> same_classes_{};
+};
+
+void take_mean(likeness& sum, std::size_t all_pairs) {
+  for (auto* value : {&sum.same_size, &sum.size_ratio, &sum.same_flow, &sum.same_direction,
+                      &sum.same_bytes_before, &sum.same_bytes_behind, &sum.same_classes_behind})
+    *value = fraction(*value, sum.pairs);
+  sum.pairs = std::sqrt(fraction(sum.pairs, all_pairs));
+}
+
+}  // namespace
+
+keyword_rounds::keyword_rounds(const sample_list& samples, const message_frame& frame,
+                               std::size_t max_messages)
+    : samples_(samples),
+      frame_(frame),
+      bodies_(subsample_runs(frame.bodies, max_messages)),
+      layout_(bodies_),
+      sizes_(partition_by(bodies_, [](const scope& body) { return body.size() % 4096; })),
+      directions_(
+          partition_by(bodies_, [&](const scope& body) { return samples[body.sample_index].dir; })),
+      flows_(partition_by(
+          bodies_, [&](const scope& body) { return samples[body.sample_index].flow % 4096; })) {
+  for (const auto& body : bodies_) first_.messages.push_back(samples[body.sample_index].message);
+  first_.groups = partition_by(bodies_, [](const scope&) { return 0; });
+  const auto tree = find_ber_tree(bodies_);
+  for (std::uint32_t offset = 0;
+       offset < max_keyword_offsets && frame.columns[offset].present > 0.5F; ++offset)
+    add_byte(offset, tree ? std::optional(tree->begin) : std::nullopt);
+  first_.candidates.push_back({{keyword::source::direction, 0, 1}, directions_});
+  first_.evidence.emplace_back().source[1] = 1;
+  first_.candidates.push_back({{keyword::source::length, 0, 1}, {}});
+  first_.evidence.emplace_back().source[2] = 1;
+  for (auto& evidence : first_.evidence) evidence.protocol = frame.features;
+}
+
+void keyword_rounds::add_byte(std::uint32_t offset, std::optional<std::uint32_t> tree_begin) {
+  const auto varying_before = std::ranges::count_if(first_.evidence, [](const auto& earlier) {
+    return earlier.own.is_constant + earlier.is_in_frame == 0;
+  });
+  auto& out = first_.evidence.emplace_back();
+  out.own = frame_.columns[offset];
+  out.source[0] = 1;
+  out.near_start = {nearness(offset, 2), nearness(offset, 16), nearness(varying_before, 2)};
+  const auto few = subsample(bodies_, 12);
+  for (const auto& body : few) {
+    if (offset >= body.size()) continue;
+    out.increments += fraction(increments(samples_, body.sample_index, offset, false), few.size());
+    if (tree_begin && offset >= *tree_begin)
+      out.is_ber_tag +=
+          fraction(is_ber_tag(body.bytes.subspan(*tree_begin), offset - *tree_begin), few.size());
+  }
+  auto values = partition_by(bodies_, [&](const scope& body) {
+    const auto message = samples_[body.sample_index].bytes;
+    return offset < message.size() ? message[offset] : 256;
+  });
+  if (values.group_count() > 1) out.fixed_by_flow = fixed_by_flow(values, flows_);
+  if (values.group_count() >= 4) out.gives_size = gives_size(bodies_, offset);
+  out.log_flows = log_scale(flows_.group_count() - 1, 6);
+  const bool is_length = std::ranges::any_of(frame_.lengths, [&](const auto& length) {
+    return length.sizes > 2 && offset - length.offset < length.width;
+  });
+  out.is_in_frame = indicator(frame_.explains(offset) || is_length ||
+                              (tree_begin && offset >= *tree_begin && out.is_ber_tag < 0.5F));
+  int steps = 0;
+  for (std::size_t i = 1; i < bodies_.size(); ++i) {
+    if (samples_[bodies_[i].sample_index].flow != samples_[bodies_[i - 1].sample_index].flow)
+      continue;
+    ++steps;
+    out.changes_in_flow += indicator(values.group_of[i] != values.group_of[i - 1]);
+  }
+  out.changes_in_flow = fraction(out.changes_in_flow, steps);
+  first_.candidates.push_back({{keyword::source::bytes, offset, 1}, std::move(values)});
+}
+
+void keyword_rounds::describe_split(keyword_evidence& out, const partition& groups,
+                                    const partition& split) const {
+  const auto beside_size = intersect(split, sizes_).entropy();
+  const auto groups_beside_size = intersect(groups, sizes_).entropy();
+  out.is_eligible = 1;
+  out.log_groups = {log_scale(groups.group_count() - 1, 6), log_scale(split.group_count() - 1, 6)};
+  out.size_entropy = {entropy_feature(groups_beside_size - groups.entropy()),
+                      entropy_feature(beside_size - split.entropy())};
+  out.single_messages =
+      std::sqrt(fraction(std::ranges::count(split.group_sizes, 1U), bodies_.size()));
+  out.added_entropy = entropy_feature(split.entropy() - groups.entropy());
+  out.entropy_beside_size = entropy_feature(beside_size - groups_beside_size);
+  out.entropy_beside_direction = entropy_feature(intersect(split, directions_).entropy() -
+                                                 intersect(groups, directions_).entropy());
+  for (std::size_t i = 0; i < bodies_.size(); ++i) {
+    const auto group_size = groups.group_sizes[groups.group_of[i]];
+    if (split.group_sizes[split.group_of[i]] == group_size) continue;
+    out.split_messages += fraction(1, bodies_.size());
+    out.split_groups += fraction(1, group_size * groups.group_count());
+  }
+}
+
+void keyword_rounds::compare_pairs(keyword_round& round) const {
+  std::vector<std::vector<std::size_t>> members(round.groups.group_count());
+  for (std::size_t i = 0; i < bodies_.size(); ++i) members[round.groups.group_of[i]].push_back(i);
+  rng random(bodies_.size());
+  const auto pair_count = std::min<std::size_t>(4 * bodies_.size(), 256);
+  for (std::size_t pair = 0; pair < pair_count; ++pair) {
+    const auto left = pair * bodies_.size() / pair_count;
+    const auto& group = members[round.groups.group_of[left]];
+    const auto right = group[random.below(group.size())];
+    if (left == right) continue;
+    const compared_pair compared(bodies_[left], bodies_[right], samples_);
+    for (std::size_t i = 0; i < round.candidates.size(); ++i) {
+      const auto& [key, split, gain] = round.candidates[i];
+      if (split.group_count() > 0)
+        compared.add_to(
+            round.evidence[i].pairs[split.group_of[left] == split.group_of[right] ? 1 : 0],
+            key.offset);
+    }
+  }
+  for (auto& evidence : round.evidence)
+    for (auto& sum : evidence.pairs) take_mean(sum, pair_count);
+}
+
+keyword_round keyword_rounds::prepare(std::span<const keyword> chosen,
+                                      const partition& groups) const {
+  auto round = first_;
+  if (!chosen.empty()) round.groups = groups;
+  round.candidates.back().groups = chosen.empty() || directions_.group_count() > 1
+                                       ? round.groups
+                                       : by_being_shortest(bodies_, round.groups);
+  const auto costs = layout_.costs(round.groups);
+  double max_gain = 0;
+  for (std::size_t i = 0; i < round.candidates.size(); ++i) {
+    auto& candidate = round.candidates[i];
+    auto& out = round.evidence[i];
+    out.round.at(chosen.size()) = 1;
+    out.is_chosen = indicator(std::ranges::count(chosen, candidate.key) > 0);
+    const auto values = std::exchange(candidate.groups, {});
+    auto split = intersect(round.groups, values);
+    if (out.is_in_frame > 0 || split.group_count() == round.groups.group_count() ||
+        split.group_count() > max_groups)
+      continue;
+    describe_split(out, round.groups, split);
+    out.implies_groups = fraction(values.entropy(), split.entropy());
+    out.repeats_earlier_byte =
+        indicator(std::ranges::any_of(round.candidates, [&](const auto& other) {
+          return &other < &candidate && other.groups.group_of == split.group_of;
+        }));
+    candidate.gain = layout_.gain(
+        costs, split, out.source[0] > 0 ? std::optional(candidate.key.offset) : std::nullopt);
+    candidate.groups = std::move(split);
+    max_gain = std::max(max_gain, candidate.gain);
+  }
+  for (std::size_t i = 0; i < round.candidates.size(); ++i) {
+    round.evidence[i].gain = std::sqrt(static_cast<float>(round.candidates[i].gain));
+    round.evidence[i].relative_gain = fraction(round.candidates[i].gain, max_gain);
+  }
+  compare_pairs(round);
+  return round;
+}
+
+}  // namespace troupe::grammar

@@ -1,0 +1,123 @@
+#include "actors/discovery/pipeline/grammar/network.hpp"
+
+#include <Eigen/Core>
+#include <algorithm>
+
+namespace troupe::grammar {
+
+namespace {
+
+using Eigen::Index;
+using Eigen::MatrixXf;
+using matrix_view = Eigen::Map<const MatrixXf>;
+
+matrix_view view_of(std::span<const float> values, Index rows) {
+  return {values.data(), rows, std::ssize(values) / rows};
+}
+matrix_view view_of(const MatrixXf& matrix) {
+  return {matrix.data(), matrix.rows(), matrix.cols()};
+}
+
+Index rows_of(const network& net, std::uint32_t step) {
+  return step > net.layers ? net.outputs : net.channels;
+}
+
+/// Returns W x + b of one step.
+std::vector<float> apply_step(const network& net, std::uint32_t step, const matrix_view& input) {
+  const matrix_view weights(&net.weights[net.first_weight(step)], rows_of(net, step), input.rows());
+  std::vector<float> values(static_cast<std::size_t>(weights.rows() * input.cols()));
+  Eigen::Map<MatrixXf> output(values.data(), weights.rows(), input.cols());
+  output.colwise() =
+      Eigen::Map<const Eigen::VectorXf>(weights.data() + weights.size(), weights.rows());
+  output.noalias() += weights * input;
+  return values;
+}
+
+/// Writes the derivative by the weights of one step into `gradient`. Returns the derivative by the
+/// step's input, except for step 0.
+MatrixXf derive_step(const network& net, std::uint32_t step, const matrix_view& input,
+                     const MatrixXf& by_output, std::vector<float>& gradient) {
+  Eigen::Map<MatrixXf> by_weights(&gradient[net.first_weight(step)], by_output.rows(),
+                                  input.rows());
+  by_weights.noalias() = by_output * input.transpose();
+  const Eigen::VectorXf by_bias = by_output.rowwise().sum();
+  std::copy_n(by_bias.data(), by_bias.size(), by_weights.data() + by_weights.size());
+  if (step == 0) return {};
+  return matrix_view(&net.weights[net.first_weight(step)], by_output.rows(), input.rows())
+             .transpose() *
+         by_output;
+}
+
+/// Calls `visit(left, right, count)` for each sequence: the `count` positions from `left` on are the
+/// left neighbours, in this layer, of those from `right` on.
+template <class Visit>
+void for_each_neighbour(std::span<const std::uint32_t> lengths, std::uint32_t layer, Visit visit) {
+  const Index dilation = Index{1} << layer % 5;
+  Index begin = 0;
+  for (const Index length : lengths) {
+    if (length > dilation) visit(begin, begin + dilation, length - dilation);
+    begin += length;
+  }
+}
+
+MatrixXf stack_neighbours(const matrix_view& hidden, std::span<const std::uint32_t> lengths,
+                          std::uint32_t layer) {
+  const auto channels = hidden.rows();
+  MatrixXf stacked = MatrixXf::Zero(3 * channels, hidden.cols());
+  stacked.middleRows(channels, channels) = hidden;
+  for_each_neighbour(lengths, layer, [&](Index left, Index right, Index count) {
+    stacked.block(0, right, channels, count) = hidden.middleCols(left, count);
+    stacked.block(2 * channels, left, channels, count) = hidden.middleCols(right, count);
+  });
+  return stacked;
+}
+
+}  // namespace
+
+std::size_t network::first_weight(std::uint32_t step) const {
+  if (step == 0) return 0;
+  const std::size_t width = channels;
+  return width * (inputs + 1) + std::min(step - 1, layers) * width * (3 * width + 1) +
+         (step > layers + 1 ? outputs * (width + 1) : 0);
+}
+
+network_pass::network_pass(const network& net, std::span<const float> inputs,
+                           std::span<const std::uint32_t> lengths)
+    : net_(net), inputs_(inputs), lengths_(lengths) {
+  hidden_.push_back(apply_step(net, 0, view_of(inputs, net.inputs)));
+  for (auto& value : hidden_.back()) value = std::max(value, 0.0F);
+  for (std::uint32_t layer = 0; layer < net.layers; ++layer) {
+    const auto& before = hidden_.back();
+    auto after = apply_step(
+        net, layer + 1, view_of(stack_neighbours(view_of(before, net.channels), lengths, layer)));
+    for (std::size_t i = 0; i < after.size(); ++i)
+      after[i] = std::max(before[i] + after[i], before[i]);
+    hidden_.push_back(std::move(after));
+  }
+  outputs_ = apply_step(net, net.layers + 1, view_of(hidden_.back(), net.channels));
+}
+
+std::vector<float> network_pass::gradient(std::span<const float> output_gradient) const {
+  const Index channels = net_.channels;
+  std::vector<float> gradient(net_.weights.size());
+  MatrixXf by_hidden = derive_step(net_, net_.layers + 1, view_of(hidden_.back(), channels),
+                                   view_of(output_gradient, net_.outputs), gradient);
+  for (auto layer = net_.layers; layer-- > 0;) {
+    const auto before = view_of(hidden_[layer], channels);
+    const MatrixXf by_sum =
+        (view_of(hidden_[layer + 1], channels).array() > before.array()).cast<float>() *
+        by_hidden.array();
+    const auto by_stack = derive_step(
+        net_, layer + 1, view_of(stack_neighbours(before, lengths_, layer)), by_sum, gradient);
+    by_hidden += by_stack.middleRows(channels, channels);
+    for_each_neighbour(lengths_, layer, [&](Index left, Index right, Index count) {
+      by_hidden.middleCols(left, count) += by_stack.block(0, right, channels, count);
+      by_hidden.middleCols(right, count) += by_stack.block(2 * channels, left, channels, count);
+    });
+  }
+  by_hidden.array() *= (view_of(hidden_.front(), channels).array() > 0).cast<float>();
+  derive_step(net_, 0, view_of(inputs_, net_.inputs), by_hidden, gradient);
+  return gradient;
+}
+
+}  // namespace troupe::grammar

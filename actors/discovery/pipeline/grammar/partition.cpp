@@ -1,0 +1,94 @@
+#include "actors/discovery/pipeline/grammar/partition.hpp"
+
+#include <algorithm>
+#include <bit>
+#include <cmath>
+#include <numbers>
+
+#include "actors/discovery/pipeline/grammar/byte_class.hpp"
+#include "actors/discovery/pipeline/grammar/entropy.hpp"
+
+namespace troupe::grammar {
+
+namespace {
+
+double sum_of_n_log_n(std::span<const std::uint32_t> counts) {
+  double sum = 0;
+  for (const auto count : counts) sum += n_log_n(count);
+  return sum;
+}
+
+}  // namespace
+
+partition::partition(std::span<const std::uint32_t> values) {
+  if (values.empty()) return;
+  std::vector<std::uint16_t> group_number(std::ranges::max(values) +
+                                          std::size_t{1});  // the group plus 1
+  group_of.reserve(values.size());
+  for (const auto value : values) {
+    if (group_number[value] == 0) {
+      group_sizes.push_back(0);
+      group_number[value] = static_cast<std::uint16_t>(group_sizes.size());
+    }
+    ++group_sizes[group_of.emplace_back(group_number[value] - 1)];
+  }
+}
+
+double partition::entropy() const {
+  return entropy_bits(sum_of_n_log_n(group_sizes), group_of.size());
+}
+
+partition intersect(const partition& left, const partition& right) {
+  auto pairs = right.group_of;
+  for (std::size_t i = 0; i < pairs.size(); ++i)
+    pairs[i] += left.group_of[i] * static_cast<std::uint32_t>(right.group_count());
+  return partition(pairs);
+}
+
+layout_description::layout_description(std::span<const scope> scopes) {
+  for (std::uint32_t offset = 0; offset < std::min(max_size(scopes), 32U); ++offset) {
+    const auto class_at = [&](const scope& scope) {
+      return offset < scope.size() ? byte_class_of(scope.bytes[offset]) : byte_class_count;
+    };
+    properties_.push_back({partition_by(scopes, class_at), offset});
+  }
+  properties_.push_back(
+      {partition_by(scopes, [](const scope& scope) { return scope.size() % 4096; }), {}});
+  properties_.push_back(
+      {partition_by(scopes, [](const scope& scope) { return std::bit_width(scope.size()); }), {}});
+  std::erase_if(properties_, [](const property& entry) { return entry.values.group_count() < 2; });
+  for (const auto& entry : properties_)
+    total_nats_ += entry.values.entropy() * std::numbers::ln2 * static_cast<double>(scopes.size());
+}
+
+std::vector<double> layout_description::costs(const partition& groups) const {
+  const auto count = groups.group_of.size();
+  const auto cell_nats = std::log(static_cast<double>(count)) / 2;
+  const auto group_nats = sum_of_n_log_n(groups.group_sizes);
+  std::vector<double> nats;
+  std::vector<std::uint32_t> cells;
+  for (const auto& [values, offset] : properties_) {
+    const auto row_size = values.group_count();
+    cells.assign(groups.group_count() * row_size, 0);
+    for (std::size_t i = 0; i < count; ++i)
+      ++cells[groups.group_of[i] * row_size + values.group_of[i]];
+    std::erase(cells, 0U);
+    nats.push_back(group_nats - sum_of_n_log_n(cells) +
+                   cell_nats * static_cast<double>(cells.size()));
+  }
+  return nats;
+}
+
+double layout_description::gain(std::span<const double> costs_before, const partition& groups,
+                                std::optional<std::uint32_t> own_offset) const {
+  const auto costs_after = costs(groups);
+  double saved = 0;
+  for (std::size_t i = 0; i < properties_.size(); ++i) {
+    const auto offset = properties_[i].offset;
+    if (offset && own_offset && *offset + 2 >= *own_offset && *offset <= *own_offset + 2) continue;
+    saved += std::max(0.0, costs_before[i] - costs_after[i]);
+  }
+  return saved > 0 ? saved / total_nats_ : 0;
+}
+
+}  // namespace troupe::grammar

@@ -1,0 +1,61 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "actors/discovery/pipeline/grammar/scopes.hpp"
+
+namespace troupe::grammar {
+
+/// A division of up to some thousand messages into groups, which are numbered as they first occur.
+struct partition {
+  partition() = default;
+  /// Messages with the same value form a group.
+  explicit partition(std::span<const std::uint32_t> values);
+
+  [[nodiscard]] std::size_t group_count() const { return group_sizes.size(); }
+  [[nodiscard]] double entropy() const;  // bits
+
+  std::vector<std::uint32_t> group_of;  // by message
+  std::vector<std::uint32_t> group_sizes;
+};
+
+template <class ValueOf>
+[[nodiscard]] partition partition_by(std::span<const scope> scopes, ValueOf value_of) {
+  std::vector<std::uint32_t> values;
+  values.reserve(scopes.size());
+  for (const auto& scope : scopes) values.push_back(static_cast<std::uint32_t>(value_of(scope)));
+  return partition(values);
+}
+
+/// Returns the groups of the messages that are together in both partitions.
+[[nodiscard]] partition intersect(const partition& left, const partition& right);
+
+/// The layout of scopes: their sizes and the classes of their first 32 bytes. It measures how much
+/// shorter this can be described if the scopes are divided into groups (minimum description length:
+/// each cell of a table costs half a logarithm of the number of scopes).
+class layout_description {
+ public:
+  explicit layout_description(std::span<const scope> scopes);
+
+  /// Returns the nats that each varying property of the layout takes if the groups are known.
+  [[nodiscard]] std::vector<double> costs(const partition& groups) const;
+
+  /// Returns what `groups` save compared with `costs_before`, as a fraction of the whole description. The bytes
+  /// around `own_offset` do not count, since they may belong to the field that makes the groups.
+  [[nodiscard]] double gain(std::span<const double> costs_before, const partition& groups,
+                            std::optional<std::uint32_t> own_offset) const;
+
+ private:
+  struct property {
+    partition values;
+    std::optional<std::uint32_t> offset;
+  };
+
+  std::vector<property> properties_;
+  double total_nats_ = 0;
+};
+
+}  // namespace troupe::grammar

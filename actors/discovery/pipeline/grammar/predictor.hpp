@@ -1,0 +1,40 @@
+#pragma once
+
+#include <span>
+#include <vector>
+
+#include <troupe/interface.hpp>
+#include "actors/discovery/pipeline/grammar/column_evidence.hpp"
+#include "actors/discovery/pipeline/grammar/grammar_model.hpp"
+#include "actors/discovery/pipeline/grammar/keyword_evidence.hpp"
+
+namespace troupe::grammar {
+
+/// Answers the two questions of inference that no rule can prove. In use, the networks of the
+/// grammar model answer. In training, the labels answer, and the questions become the examples.
+class predictor : public interface {
+ public:
+  /// Returns for each candidate the log-odds that it is a better next keyword than none.
+  [[nodiscard]] virtual std::vector<float> rate_keywords(const keyword_round& round) = 0;
+
+  /// Returns one prediction for each row of `evidence`, which describes the first columns of the scopes.
+  [[nodiscard]] virtual std::vector<column_prediction> predict_columns(
+      std::span<const scope> scopes, const sample_list& samples,
+      std::span<const column_evidence> evidence) = 0;
+};
+
+/// Answers with the networks of a model, which must outlive it.
+class model_predictor : public predictor {
+ public:
+  explicit model_predictor(const grammar_model& model) : model_(model) {}
+
+  std::vector<float> rate_keywords(const keyword_round& round) override;
+  std::vector<column_prediction> predict_columns(
+      std::span<const scope> scopes, const sample_list& samples,
+      std::span<const column_evidence> evidence) override;
+
+ private:
+  const grammar_model& model_;
+};
+
+}  // namespace troupe::grammar

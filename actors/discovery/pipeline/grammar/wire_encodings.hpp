@@ -1,0 +1,35 @@
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+
+#include "actors/discovery/pipeline/grammar/scopes.hpp"
+
+// Binary messages that are changed as a whole for the wire. Inference works on the decoded bytes.
+
+namespace troupe::grammar {
+
+/// Each byte is written as two hexadecimal digits, between a start and an end that are not.
+struct hex_text {
+  std::string start;
+  std::string end;
+  bool is_upper_case = true;
+};
+
+/// Recognises hexadecimal text in 19 of 20 messages.
+[[nodiscard]] std::optional<hex_text> find_hex_text(std::span<const scope> messages);
+
+/// Recognises the byte stuffing of HDLC, SLIP and their relatives: all messages end with a flag that
+/// none has inside, and a usual mark is only ever followed by its codes.
+[[nodiscard]] std::optional<escaping> find_escaping(std::span<const scope> messages);
+
+/// Return the group with decoded messages. One that is no hexadecimal text stays as it is.
+[[nodiscard]] traffic_group decoded(const traffic_group& group, const hex_text& text);
+[[nodiscard]] traffic_group decoded(const traffic_group& group, const escaping& escapes);
+
+/// Turns the format of the decoded messages into that of the text, except for sizes and ends of
+/// messages. It may only have fields, lists and choices, none of them with a size that a field gives.
+void encode_format(format& inferred, const hex_text& text);
+
+}  // namespace troupe::grammar

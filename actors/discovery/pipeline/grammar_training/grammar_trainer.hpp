@@ -1,0 +1,44 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "actors/discovery/pipeline/grammar_training/training_examples.hpp"
+
+namespace troupe::grammar {
+
+struct grammar_training_options {
+  std::uint64_t seed = 1;
+  std::string name = "grammar 2";
+  /// The number of made-up protocols. The number of steps, the time and the memory grow with it.
+  std::uint32_t made_up = 24'000;
+};
+
+/// Receives texts for people about the progress of the training.
+using training_progress = std::function<void(const std::string&)>;
+
+/// Trains a model in two stages: on made-up protocols, and then briefly on labelled ones among them.
+/// The second stage can be repeated with other protocols, as cross-validation needs. One program on
+/// one kind of processor gives the same model for the same arguments, bit for bit.
+class grammar_trainer {
+ public:
+  /// Runs the first stage.
+  grammar_trainer(grammar_training_options options, training_progress report);
+
+  /// Runs the second stage. Without protocols, it returns the model of the first.
+  [[nodiscard]] grammar_model fine_tuned(std::span<const labelled_protocol* const> protocols) const;
+
+ private:
+  void announce(const std::string& text) const;
+
+  grammar_training_options options_;
+  training_progress report_;
+  grammar_model model_;
+  std::vector<training_example> keyword_examples_;
+  std::vector<training_example> field_examples_;
+};
+
+}  // namespace troupe::grammar

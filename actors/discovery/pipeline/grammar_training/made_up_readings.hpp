@@ -1,0 +1,35 @@
+#pragma once
+
+#include "actors/discovery/pipeline/grammar_training/message_writer.hpp"
+
+namespace troupe::made_up {
+
+/// Makes the bodies of one device's messages. Several types may show the same measurements.
+class readings_maker {
+ public:
+  explicit readings_maker(chooser& random);
+
+  /// Returns what a device reports. Its most frequent message nearly always has measurements.
+  [[nodiscard]] writer report(bool is_most_frequent);
+
+  /// Returns a question or an acknowledgement, which is empty or short.
+  [[nodiscard]] writer short_body();
+
+ private:
+  [[nodiscard]] std::vector<writer> some_measurements(std::size_t max_count);
+  [[nodiscard]] writer readings();
+  [[nodiscard]] writer records();
+  [[nodiscard]] writer tagged();
+
+  chooser& random_;
+  std::vector<writer> measurements_;
+  writer clock_;  // may be empty
+};
+
+/// Returns seconds since 1970, milliseconds since the device started, or a date in six parts.
+[[nodiscard]] writer device_clock(chooser& random);
+
+/// Returns the number of a device: binary, BCD or text. Those of one maker begin alike.
+[[nodiscard]] writer serial_number(chooser& random);
+
+}  // namespace troupe::made_up

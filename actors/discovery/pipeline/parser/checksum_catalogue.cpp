@@ -1,0 +1,154 @@
+#include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
+
+#include <array>
+#include <vector>
+
+#include "messages/hex.hpp"
+#include "messages/text.hpp"
+
+namespace troupe::parser {
+
+namespace {
+
+using algorithm = checksum_relation::algorithm;
+
+constexpr checksum_relation forward_crc(std::uint32_t bits, std::uint32_t polynomial,
+                                        std::uint32_t init, std::uint32_t final_xor) {
+  return {.kind = algorithm::crc,
+          .bits = bits,
+          .polynomial = polynomial,
+          .init = init,
+          .final_xor = final_xor};
+}
+
+constexpr checksum_relation reflected_crc(std::uint32_t bits, std::uint32_t polynomial,
+                                          std::uint32_t init, std::uint32_t final_xor) {
+  auto rule = forward_crc(bits, polynomial, init, final_xor);
+  rule.reflected = true;
+  return rule;
+}
+
+constexpr auto catalogue = std::to_array<named_checksum>({
+    {"XOR", {.kind = algorithm::exclusive_or}, 0x31},
+    {"SUM-8", {}, 0xdd},
+    {"SUM-8 negated", {.negated = true}, 0x23},
+    {"SUM-8 complemented", {.final_xor = 0xff}, 0x22},
+    {"XOR complemented", {.kind = algorithm::exclusive_or, .init = 0xff}, 0xce},
+    {"SUM modulo 100", {.modulus = 100}, 77},
+    {"SUM modulo 128", {.modulus = 128}, 0x5d},
+    {"SUM modulo 128 negated", {.negated = true, .modulus = 128}, 0x23},
+    {"SUM modulo 255", {.modulus = 255}, 0xde},
+    {"SUM-16", {.bits = 16}, 0x01dd},
+    {"SUM-16 negated", {.bits = 16, .negated = true}, 0xfe23},
+    {"SUM-16 complemented", {.bits = 16, .final_xor = 0xffff}, 0xfe22},
+    {"Internet checksum", {.kind = algorithm::internet, .bits = 16}, 0xf62a},
+    {"Fletcher-16", {.kind = algorithm::fletcher, .bits = 16, .modulus = 255}, 0x1ede},
+    {"Fletcher-16 modulo 256", {.kind = algorithm::fletcher, .bits = 16, .modulus = 256}, 0x15dd},
+    {"SUM-32", {.bits = 32}, 0x01dd},
+    {"Adler-32", {.kind = algorithm::adler, .bits = 32, .init = 1, .modulus = 65521}, 0x091e01de},
+    {"CRC-8/SMBUS", forward_crc(8, 0x07, 0, 0), 0xf4},
+    {"CRC-8/MAXIM-DOW", reflected_crc(8, 0x31, 0, 0), 0xa1},
+    {"CRC-8/NRSC-5", forward_crc(8, 0x31, 0xff, 0), 0xf7},
+    {"CRC-8/SAE-J1850", forward_crc(8, 0x1d, 0xff, 0xff), 0x4b},
+    {"CRC-8/AUTOSAR", forward_crc(8, 0x2f, 0xff, 0xff), 0xdf},
+    {"CRC-8/DVB-S2", forward_crc(8, 0xd5, 0, 0), 0xbc},
+    {"CRC-8/WCDMA", reflected_crc(8, 0x9b, 0, 0), 0x25},
+    {"CRC-8/ROHC", reflected_crc(8, 0x07, 0xff, 0), 0xd0},
+    {"CRC-8/BLUETOOTH", reflected_crc(8, 0xa7, 0, 0), 0x26},
+    {"CRC-8/CDMA2000", forward_crc(8, 0x9b, 0xff, 0), 0xda},
+    {"CRC-8/DARC", reflected_crc(8, 0x39, 0, 0), 0x15},
+    {"CRC-8/GSM-A", forward_crc(8, 0x1d, 0, 0), 0x37},
+    {"CRC-8/GSM-B", forward_crc(8, 0x49, 0, 0xff), 0x94},
+    {"CRC-8/HITAG", forward_crc(8, 0x1d, 0xff, 0), 0xb4},
+    {"CRC-8/I-432-1", forward_crc(8, 0x07, 0, 0x55), 0xa1},
+    {"CRC-8/I-CODE", forward_crc(8, 0x1d, 0xfd, 0), 0x7e},
+    {"CRC-8/LTE", forward_crc(8, 0x9b, 0, 0), 0xea},
+    {"CRC-8/MIFARE-MAD", forward_crc(8, 0x1d, 0xc7, 0), 0x99},
+    {"CRC-8/OPENSAFETY", forward_crc(8, 0x2f, 0, 0), 0x3e},
+    {"CRC-8/TECH-3250", reflected_crc(8, 0x1d, 0xff, 0), 0x97},
+    {"CRC-16/MODBUS", reflected_crc(16, 0x8005, 0xffff, 0), 0x4b37},
+    {"CRC-16/CCITT-FALSE", forward_crc(16, 0x1021, 0xffff, 0), 0x29b1},
+    {"CRC-16/XMODEM", forward_crc(16, 0x1021, 0, 0), 0x31c3},
+    {"CRC-16/X-25", reflected_crc(16, 0x1021, 0xffff, 0xffff), 0x906e},
+    {"CRC-16/KERMIT", reflected_crc(16, 0x1021, 0, 0), 0x2189},
+    {"CRC-16/ARC", reflected_crc(16, 0x8005, 0, 0), 0xbb3d},
+    {"CRC-16/UMTS", forward_crc(16, 0x8005, 0, 0), 0xfee8},
+    {"CRC-16/USB", reflected_crc(16, 0x8005, 0xffff, 0xffff), 0xb4c8},
+    {"CRC-16/AUG-CCITT", forward_crc(16, 0x1021, 0x1d0f, 0), 0xe5cc},
+    {"CRC-16/GENIBUS", forward_crc(16, 0x1021, 0xffff, 0xffff), 0xd64e},
+    {"CRC-16/MCRF4XX", reflected_crc(16, 0x1021, 0xffff, 0), 0x6f91},
+    {"CRC-16/DNP", reflected_crc(16, 0x3d65, 0, 0xffff), 0xea82},
+    {"CRC-16/EN-13757", forward_crc(16, 0x3d65, 0, 0xffff), 0xc2b7},
+    {"CRC-16/MAXIM-DOW", reflected_crc(16, 0x8005, 0, 0xffff), 0x44c2},
+    {"CRC-16/CDMA2000", forward_crc(16, 0xc867, 0xffff, 0), 0x4c06},
+    {"CRC-16/CMS", forward_crc(16, 0x8005, 0xffff, 0), 0xaee7},
+    {"CRC-16/DDS-110", forward_crc(16, 0x8005, 0x800d, 0), 0x9ecf},
+    {"CRC-16/DECT-R", forward_crc(16, 0x0589, 0, 0x0001), 0x007e},
+    {"CRC-16/DECT-X", forward_crc(16, 0x0589, 0, 0), 0x007f},
+    {"CRC-16/GSM", forward_crc(16, 0x1021, 0, 0xffff), 0xce3c},
+    {"CRC-16/ISO-IEC-14443-3-A", reflected_crc(16, 0x1021, 0xc6c6, 0), 0xbf05},
+    {"CRC-16/LJ1200", forward_crc(16, 0x6f63, 0, 0), 0xbdf4},
+    {"CRC-16/M17", forward_crc(16, 0x5935, 0xffff, 0), 0x772b},
+    {"CRC-16/NRSC-5", reflected_crc(16, 0x080b, 0xffff, 0), 0xa066},
+    {"CRC-16/OPENSAFETY-A", forward_crc(16, 0x5935, 0, 0), 0x5d38},
+    {"CRC-16/OPENSAFETY-B", forward_crc(16, 0x755b, 0, 0), 0x20fe},
+    {"CRC-16/PROFIBUS", forward_crc(16, 0x1dcf, 0xffff, 0xffff), 0xa819},
+    {"CRC-16/RIELLO", reflected_crc(16, 0x1021, 0xb2aa, 0), 0x63d0},
+    {"CRC-16/T10-DIF", forward_crc(16, 0x8bb7, 0, 0), 0xd0db},
+    {"CRC-16/TELEDISK", forward_crc(16, 0xa097, 0, 0), 0x0fb3},
+    {"CRC-16/TMS37157", reflected_crc(16, 0x1021, 0x89ec, 0), 0x26b1},
+    {"CRC-32/ISO-HDLC", reflected_crc(32, 0x04c11db7, 0xffffffff, 0xffffffff), 0xcbf43926},
+    {"CRC-32/ISCSI", reflected_crc(32, 0x1edc6f41, 0xffffffff, 0xffffffff), 0xe3069283},
+    {"CRC-32/MPEG-2", forward_crc(32, 0x04c11db7, 0xffffffff, 0), 0x0376e6e7},
+    {"CRC-32/BZIP2", forward_crc(32, 0x04c11db7, 0xffffffff, 0xffffffff), 0xfc891918},
+    {"CRC-32/JAMCRC", reflected_crc(32, 0x04c11db7, 0xffffffff, 0), 0x340bc6d9},
+    {"CRC-32/AIXM", forward_crc(32, 0x814141ab, 0, 0), 0x3010bf7f},
+    {"CRC-32/AUTOSAR", reflected_crc(32, 0xf4acfb13, 0xffffffff, 0xffffffff), 0x1697d06a},
+    {"CRC-32/BASE91-D", reflected_crc(32, 0xa833982b, 0xffffffff, 0xffffffff), 0x87315576},
+    {"CRC-32/CD-ROM-EDC", reflected_crc(32, 0x8001801b, 0, 0), 0x6ec2edc4},
+    {"CRC-32/CKSUM", forward_crc(32, 0x04c11db7, 0, 0xffffffff), 0x765e7680},
+    {"CRC-32/MEF", reflected_crc(32, 0x741b8cd7, 0xffffffff, 0), 0xd2c22f51},
+    {"CRC-32/XFER", forward_crc(32, 0x000000af, 0, 0), 0xbd0be338},
+});
+
+}  // namespace
+
+std::span<const named_checksum> checksum_catalogue() { return catalogue; }
+
+std::string checksum_name(const checksum_relation& rule) {
+  auto bare = rule;
+  bare.from = bare.skip_at_end = 0;
+  bare.written = checksum_relation::encoding::binary;
+  for (const auto& entry : catalogue)
+    if (entry.rule == bare) return std::string(entry.name);
+  return concat({std::to_string(rule.bits), "-bit ", to_string(rule.kind), " (",
+                 checksum_parameters(rule), ")"});
+}
+
+std::string checksum_parameters(const checksum_relation& rule) {
+  std::vector<std::string> parts;
+  const auto add = [&](std::string_view name, std::uint32_t value) {
+    parts.push_back(concat({name, " 0x", hex_number(value, rule.bits / 4)}));
+  };
+  const bool is_crc = rule.kind == algorithm::crc;
+  if (rule.polynomial != 0) add("polynomial", rule.polynomial);
+  add("init", rule.init);
+  if (is_crc) parts.emplace_back(rule.reflected ? "reflected" : "not reflected");
+  if (rule.negated) parts.emplace_back("negated");
+  if (rule.modulus != 0) parts.push_back(concat({"modulo ", std::to_string(rule.modulus)}));
+  if (is_crc || rule.final_xor != 0) add("final XOR", rule.final_xor);
+  return join(parts, ", ");
+}
+
+std::string describe(const checksum_relation& rule) {
+  std::vector<std::string> skipped;
+  if (rule.from > 0) skipped.push_back(concat({"the first ", std::to_string(rule.from)}));
+  if (rule.skip_at_end > 0)
+    skipped.push_back(concat({"the last ", std::to_string(rule.skip_at_end)}));
+  constexpr std::array<std::string_view, 4> encodings{"", ", as BCD", ", as hex digits",
+                                                      ", decoded from hex digits"};
+  return concat({checksum_name(rule), " of all bytes", skipped.empty() ? "" : " but ",
+                 join(skipped, " and "), encodings.at(static_cast<std::size_t>(rule.written))});
+}
+
+}  // namespace troupe::parser

@@ -1,0 +1,93 @@
+#include "actors/discovery/pipeline/parser/checksum_code.hpp"
+
+#include <vector>
+
+#include "actors/discovery/pipeline/parser/checksums.hpp"
+#include "messages/hex.hpp"
+#include "messages/text.hpp"
+
+namespace troupe::parser {
+
+namespace {
+
+/// A checksum as statements that mean the same in C and in Python.
+struct checksum_steps {
+  std::vector<std::string> variables;
+  std::vector<std::string> for_each_byte = {};
+  std::string for_each_bit = {};
+  std::string result = "value";
+};
+
+checksum_steps steps_of(const checksum_relation& rule) {
+  using method = checksum_relation::algorithm;
+  const auto hex = [&](std::uint32_t value) {
+    return concat({"0x", hex_number(value, rule.bits / 4)});
+  };
+  const auto mask = hex(all_ones(rule.bits));
+  const auto modulus = std::to_string(rule.modulus);
+  const auto reduced = rule.modulus == 0 ? concat({" & ", mask}) : concat({" % ", modulus});
+  const auto shift_left =
+      concat({"value = ((value << 1) & ", mask, ") ^ ((value >> ", std::to_string(rule.bits - 1),
+              ") * ", hex(rule.polynomial), ")"});
+  const bool is_reflected = rule.kind == method::crc && rule.reflected;
+  checksum_steps steps{
+      {concat({"value = ", hex(is_reflected ? reflect(rule.init, rule.bits) : rule.init)})}};
+  switch (rule.kind) {
+    case method::sum:
+      steps.for_each_byte = {concat({"value = (value + data[i])", reduced})};
+      if (rule.negated) steps.result = concat({"((", modulus, " - value)", reduced, ")"});
+      break;
+    case method::exclusive_or: steps.for_each_byte = {"value ^= data[i]"}; break;
+    case method::shift: steps.for_each_byte = {shift_left, "value ^= data[i]"}; break;
+    case method::crc:
+      steps.for_each_byte = {is_reflected || rule.bits == 8
+                                 ? "value ^= data[i]"
+                                 : concat({"value ^= byte << ", std::to_string(rule.bits - 8)})};
+      if (!is_reflected && rule.bits > 8) {
+        steps.variables.emplace_back("byte = 0");
+        steps.for_each_byte.insert(steps.for_each_byte.begin(), "byte = data[i]");
+      }
+      steps.for_each_bit = is_reflected ? concat({"value = (value >> 1) ^ ((value & 1) * ",
+                                                  hex(reflect(rule.polynomial, rule.bits)), ")"})
+                                        : shift_left;
+      break;
+    case method::internet:
+      steps.for_each_byte = {"value += data[i] << (8 - i % 2 * 8)",
+                             "value = (value & 0xffff) + (value >> 16)"};
+      steps.result = "value ^ 0xffff";
+      break;
+    case method::fletcher:
+    case method::adler:
+      steps.variables.emplace_back("high = 0");
+      steps.for_each_byte = {concat({"value = (value + data[i])", reduced}),
+                             concat({"high = (high + value)", reduced})};
+      steps.result = concat({"((high << ", std::to_string(rule.bits / 2), ") | value)"});
+      break;
+  }
+  if (rule.final_xor != 0) steps.result += concat({" ^ ", hex(rule.final_xor)});
+  return steps;
+}
+
+}  // namespace
+
+std::string checksum_in_c(const checksum_relation& rule, std::string_view name) {
+  const auto steps = steps_of(rule);
+  auto code = concat({"uint32_t ", name, "(const uint8_t *data, size_t size) {\n  uint32_t ",
+                      join(steps.variables, ", "), ";\n  for (size_t i = 0; i < size; i++) {\n    ",
+                      join(steps.for_each_byte, ";\n    "), ";\n"});
+  if (!steps.for_each_bit.empty())
+    code += concat({"    for (int bit = 0; bit < 8; bit++)\n      ", steps.for_each_bit, ";\n"});
+  return concat({code, "  }\n  return ", steps.result, ";\n}\n"});
+}
+
+std::string checksum_in_python(const checksum_relation& rule, std::string_view name) {
+  const auto steps = steps_of(rule);
+  auto code = concat({"def ", name, "(data):\n    ", join(steps.variables, "\n    "),
+                      "\n    for i in range(len(data)):\n        ",
+                      join(steps.for_each_byte, "\n        "), "\n"});
+  if (!steps.for_each_bit.empty())
+    code += concat({"        for _ in range(8):\n            ", steps.for_each_bit, "\n"});
+  return concat({code, "    return ", steps.result, "\n"});
+}
+
+}  // namespace troupe::parser

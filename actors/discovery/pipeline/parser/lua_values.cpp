@@ -1,0 +1,90 @@
+#include "actors/discovery/pipeline/parser/lua_runtime.hpp"
+
+namespace troupe::parser {
+
+std::string_view lua_values() noexcept {
+  return R"lua(
+-- Checksums, scaled values and escapes. Wireshark has the library `bit` in every version of Lua.
+
+local function xor(a, b) return bit.bxor(a, b) % 4294967296 end
+
+local function unsigned(bytes, little)
+  local value = 0
+  for i = 1, #bytes do value = value * 256 + bytes:byte(little and -i or i) end
+  return value
+end
+
+local function shifted(rule, value)
+  if rule.reflected then return xor(math.floor(value / 2), value % 2 * rule.polynomial) end
+  local limit = 2 ^ rule.bits
+  return xor(value * 2 % limit, value * 2 >= limit and rule.polynomial or 0)
+end
+
+local function checksum_of(rule, data)
+  local algorithm, value, high = rule.algorithm, rule.init, 0
+  local modulus = rule.modulus > 0 and rule.modulus or 2 ^ rule.bits
+  for i = 1, #data do
+    local byte = data:byte(i)
+    if algorithm == "crc" then
+      value = xor(value, rule.reflected and byte or byte * 2 ^ (rule.bits - 8))
+      for _ = 1, 8 do value = shifted(rule, value) end
+    elseif algorithm == "xor" or algorithm == "shift" then
+      value = xor(algorithm == "shift" and shifted(rule, value) or value, byte)
+    elseif algorithm == "internet" then
+      value = value + (i % 2 == 1 and 256 or 1) * byte
+      if value > 65535 then value = value - 65535 end
+    else
+      value = (value + byte) % modulus
+      high = (high + value) % modulus
+    end
+  end
+  if algorithm == "internet" then value = 65535 - value end
+  if algorithm == "fletcher" or algorithm == "adler" then value = high * 2 ^ (rule.bits / 2) + value end
+  return xor(rule.negated and -value % modulus or value, rule.final_xor)
+end
+
+local function from_hex(text)
+  if #text % 2 == 1 or text:find("%X") then return nil end
+  return (text:gsub("..", function(pair) return string.char(tonumber(pair, 16)) end))
+end
+
+local function checksum_holds(rule, raw, at, size, little)
+  local is_text = rule.written == "hex of every byte"
+  local stored = raw:sub(at + 1, at + size)
+  local data = raw:sub(1, at) .. string.rep(is_text and "0" or "\0", size) .. raw:sub(at + size + 1)
+  data = data:sub(rule.from + 1, math.max(0, #raw - rule.skip_at_end))
+  if is_text then data = from_hex(data) end
+  if is_text or rule.written == "hex" then stored = from_hex(stored) end
+  if not data or not stored then return false end
+  local value = checksum_of(rule, data)
+  if rule.written == "decimal digits" then value = tonumber(string.format("%d", value), 16) end
+  return value == unsigned(stored, little)
+end
+
+local function annotate(item, element, raw, at, size)
+  local little = fields[element.id].little
+  if element.sums and checksum_holds(element.sums, raw, at, size, little) then
+    item:append_text(" [correct]")
+  elseif element.sums then
+    item:add_proto_expert_info(wrong_checksum)
+  elseif element.factor then
+    local value = unsigned(raw:sub(at + 1, at + size), little)
+    if element.signed and value >= 256 ^ size / 2 then value = value - 256 ^ size end
+    item:append_text(" = " .. (value * element.factor + element.bias))
+  end
+end
+
+local function unescaped(tvb)
+  if not format.escapes then return tvb end
+  local raw, digits, i = tvb:raw(), {}, 1
+  while i <= #raw do
+    local replacement = i > 1 and i + 1 < #raw and raw:byte(i) == format.escapes.mark and format.escapes[raw:byte(i + 1)]
+    digits[#digits + 1] = string.format("%02x", replacement or raw:byte(i))
+    i = i + (replacement and 2 or 1)
+  end
+  return #digits == #raw and tvb or ByteArray.new(table.concat(digits)):tvb("Unescaped")
+end
+)lua";
+}
+
+}  // namespace troupe::parser

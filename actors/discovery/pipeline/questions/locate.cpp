@@ -1,0 +1,300 @@
+#include "actors/discovery/pipeline/questions/locate.hpp"
+
+#include <algorithm>
+#include <cmath>
+#include <set>
+
+#include "actors/discovery/pipeline/parser/export_text.hpp"
+#include "actors/discovery/pipeline/parser/numbers.hpp"
+#include "actors/discovery/pipeline/questions/linear_fit.hpp"
+#include "messages/hex.hpp"
+#include "messages/number_text.hpp"
+#include "messages/text.hpp"
+
+namespace troupe::questions {
+
+namespace {
+
+using occurrence_list = std::vector<value_series::occurrence>;
+
+/// The prior weight of a window of bytes, where that of an inferred number is 1.
+constexpr double window_weight = 0.01;
+constexpr double impossible = -1e9;  // a logarithm
+
+double log_of_sum(double left, double right) {
+  return std::max(left, right) + std::log1p(std::exp(-std::abs(left - right)));
+}
+
+/// Which occurrence each reading shows, for a range of shifts of the clock.
+struct alignment {
+  double shift = 0;
+  double prior = 0;
+  std::vector<std::size_t> indices;
+};
+
+/// Sets of messages that may each come from one device, by their description. The empty one has all.
+using sender_map = std::map<std::string, std::set<std::uint32_t>>;
+
+sender_map senders_of(const traffic_group& group, const parsed_traffic& traffic,
+                      const parsed_traffic::type_series& type) {
+  constexpr std::size_t max_devices = 16;
+  sender_map senders;
+  const auto divide = [&](const occurrence_list& occurrences, auto condition_of) {
+    sender_map parts;
+    for (const auto& value : occurrences) parts[condition_of(value)].insert(value.message);
+    if (!senders.empty() && (parts.size() > max_devices || parts.size() * 3 > occurrences.size()))
+      return;
+    for (auto& part : parts)
+      if (std::ranges::none_of(senders,
+                               [&](const auto& known) { return known.second == part.second; }))
+        senders.insert(std::move(part));
+  };
+  divide(type.messages.occurrences, [](const auto&) { return std::string(); });
+  for (const auto& series :
+       std::span(type.fields).first(std::min<std::size_t>(type.fields.size(), 6))) {
+    const auto kind = series.field.kind;
+    if (kind == field_kind::id || kind == field_kind::enumeration || kind == field_kind::text ||
+        series.field.name.starts_with("header_"))
+      divide(series.occurrences, [&](const auto& value) {
+        return concat({series.field.name, " = ", to_hex(traffic.bytes_of(value))});
+      });
+  }
+  divide(type.messages.occurrences, [&](const auto& value) {
+    return concat({"flow ", std::to_string(group.messages[value.message].flow)});
+  });
+  return senders;
+}
+
+/// Returns the ways to read bytes of one width.
+std::vector<field_hint> notations_of(field_hint field) {
+  std::vector<field_hint> notations;
+  const bool is_binary = field.number.written == number_format::digits::binary;
+  field.kind = field_kind::number;
+  field.number.is_signed = false;
+  for (const auto order : {byte_order::big, byte_order::little}) {
+    field.order = order;
+    notations.push_back(field);
+    notations.emplace_back(field).number.is_signed = true;
+    if (field.width >= 4) notations.emplace_back(field).kind = field_kind::real;
+    if (is_binary) notations.emplace_back(field).number.written = number_format::digits::bcd;
+    if (field.width == 1) break;
+  }
+  return notations;
+}
+
+class locator {
+ public:
+  locator(const traffic_group& group, const parsed_traffic& traffic, const readings& measured,
+          double max_shift)
+      : group_(group),
+        traffic_(traffic),
+        measured_(measured),
+        max_shift_(max_shift),
+        fit_(measured) {}
+
+  std::vector<location> run() {
+    for (const auto& type : traffic_.types()) {
+      const auto senders = senders_of(group_, traffic_, type);
+      for (const auto& [condition, messages] : senders) {
+        condition_ = condition;
+        // Readings are likelier to come from a type that is sent often.
+        const auto weight = static_cast<double>(messages.size());
+        for (const auto& series : type.fields) try_field(sent_by(series, messages), weight);
+        try_windows(sent_by(type.messages, messages), weight * window_weight);
+      }
+    }
+    return ranked();
+  }
+
+ private:
+  struct candidate {
+    location found;
+    double log_posterior = impossible;
+  };
+
+  static value_series sent_by(value_series series, const std::set<std::uint32_t>& messages) {
+    std::erase_if(series.occurrences,
+                  [&](const auto& value) { return !messages.contains(value.message); });
+    return series;
+  }
+
+  [[nodiscard]] std::vector<alignment> align(const occurrence_list& occurrences) const {
+    std::vector<alignment> alignments;
+    if (measured_.seconds.empty() || occurrences.empty()) {
+      for (std::size_t i = 0; i < occurrences.size(); ++i)
+        alignments.push_back({0, 1 / static_cast<double>(occurrences.size()), {i}});
+      return alignments;
+    }
+    std::vector<double> times;
+    for (const auto& value : occurrences)
+      times.push_back(
+          std::chrono::duration<double>(group_.messages[value.message].since_start).count());
+    const auto interval =
+        std::max(0.1, (times.back() - times.front()) / static_cast<double>(times.size()));
+    // Only those shifts are tried that leave the middle reading near the messages.
+    const auto middle = measured_.seconds[measured_.seconds.size() / 2];
+    const auto first_shift = std::clamp(times.front() - middle, -max_shift_, max_shift_);
+    const auto last_shift = std::clamp(times.back() + interval - middle, -max_shift_, max_shift_);
+    const auto steps =
+        static_cast<int>(std::clamp(8 * (last_shift - first_shift) / interval, 120.0, 2000.0));
+    const auto step = (last_shift - first_shift) / steps;
+    std::vector<std::size_t> indices;
+    for (int i = 0; i <= steps; ++i) {
+      const auto shift = first_shift + i * step;
+      indices.clear();
+      for (const auto seconds : measured_.seconds)
+        indices.push_back(static_cast<std::size_t>(
+            std::upper_bound(times.begin() + 1, times.end(), seconds + shift) - times.begin() - 1));
+      if (alignments.empty() || alignments.back().indices != indices)
+        alignments.push_back({shift - step / 2, 0, indices});
+      alignments.back().shift += step / 2;
+      alignments.back().prior += 1.0 / (steps + 1);
+    }
+    return alignments;
+  }
+
+  void try_field(value_series series, double weight) {
+    using enum field_kind;
+    const auto kind = series.field.kind;
+    if (series.field.width > 16 || kind == checksum || kind == length) return;
+    // A sensor that has no value yet sends an empty cell or a NaN.
+    std::erase_if(series.occurrences, [&](const auto& value) {
+      return !parser::read_quantity(traffic_.bytes_of(value), kind, series.field.order,
+                                    series.field.number);
+    });
+    const auto alignments = align(series.occurrences);
+    if (kind != real) series.field.kind = number;
+    series.field.number.factor = 1;
+    series.field.number.bias = 0;
+    evaluate(series, alignments,
+             kind == number || kind == real || kind == enumeration ? weight : weight / 10);
+    // The windows do not reach a field that moves or is written in digits.
+    if (series.field.inferred_name.empty() &&
+        series.field.number.written != number_format::digits::hex)
+      return;
+    for (auto& notation : notations_of(series.field)) {
+      series.field = std::move(notation);
+      evaluate(series, alignments, weight * window_weight);
+    }
+  }
+
+  void try_windows(value_series messages, double weight) {
+    std::vector<alignment> alignments;
+    for (std::uint32_t end = 1; end <= 256 && !messages.occurrences.empty(); ++end) {
+      if (std::erase_if(messages.occurrences,
+                        [&](const auto& message) { return message.size < end; }) > 0 ||
+          end == 1)
+        alignments = align(messages.occurrences);
+      for (std::uint32_t width = 1; width <= std::min(end, 4U); ++width) {
+        auto window = messages;
+        for (auto& value : window.occurrences) value = {value.message, end - width, width};
+        for (auto& notation :
+             notations_of({.type = messages.field.type, .offset = end - width, .width = width})) {
+          window.field = std::move(notation);
+          evaluate(window, alignments, width == 3 ? weight / 10 : weight);
+        }
+      }
+    }
+  }
+
+  void evaluate(const value_series& series, const std::vector<alignment>& alignments,
+                double weight) {
+    const auto& field = series.field;
+    std::vector<double> values;
+    for (const auto& value : series.occurrences) {
+      const auto quantity =
+          parser::read_quantity(traffic_.bytes_of(value), field.kind, field.order, field.number);
+      if (!quantity) return;
+      values.push_back(*quantity);
+    }
+    if (values.empty() ||
+        (field.number.is_signed && std::ranges::min(values) >= 0 && field.name.empty()))
+      return;
+    const auto is_constant = [](const auto& numbers) {
+      return std::ranges::min(numbers) == std::ranges::max(numbers);
+    };
+    if (is_constant(values) && !is_constant(measured_.values)) return;
+    total_weight_ += weight;
+    candidate out{{.field = field, .can_be_hinted = series.can_be_hinted, .condition = condition_}};
+    double best = impossible;
+    std::vector<double> numbers(measured_.values.size());
+    for (const auto& [shift, prior, indices] : alignments) {
+      std::ranges::transform(indices, numbers.begin(), [&](auto index) { return values[index]; });
+      const auto fit = fit_(numbers);
+      if (!fit) continue;
+      out.log_posterior =
+          log_of_sum(out.log_posterior, fit->log_bayes_factor + std::log(prior * weight));
+      // Of equally good shifts the smallest is shown.
+      if (const auto rank = fit->log_bayes_factor - 1e-6 * std::abs(shift); rank > best) {
+        best = rank;
+        out.found.field.number.factor = fit->factor;
+        out.found.field.number.bias = fit->bias;
+        out.found.clock_shift = shift;
+        out.found.error = fit->error;
+      }
+    }
+    if (best > impossible) candidates_.push_back(std::move(out));
+  }
+
+  std::vector<location> ranked() {
+    constexpr std::size_t max_locations = 20;
+    std::ranges::stable_sort(candidates_, std::greater{}, &candidate::log_posterior);
+    const auto log_unrelated = std::log(total_weight_);
+    std::map<std::string, double> log_total_by_type;
+    std::vector<candidate> distinct;
+    for (const auto& entry : candidates_) {
+      const auto& field = entry.found.field;
+      auto& total = log_total_by_type.try_emplace(field.type, log_unrelated).first->second;
+      total = log_of_sum(total, entry.log_posterior);
+      const auto better = std::ranges::find_if(distinct, [&](const candidate& kept) {
+        const auto& other = kept.found.field;
+        return other.type == field.type && other.offset < field.offset + field.width &&
+               field.offset < other.offset + other.width;
+      });
+      if (better != distinct.end()) {
+        better->log_posterior = log_of_sum(better->log_posterior, entry.log_posterior);
+      } else if (distinct.size() < max_locations) {
+        distinct.push_back(entry);
+      }
+    }
+    std::vector<location> locations;
+    for (auto& [found, log_posterior] : distinct) {
+      found.field.name = measured_.name;
+      for (auto* number : {&found.field.number.factor, &found.field.number.bias})
+        *number = parse_number<double>(short_number(*number, 6)).value_or(*number);
+      // A Bayes factor of B or more has a chance of at most 1/B (Markov's inequality).
+      found.p_value = std::min(1.0, std::exp(log_unrelated - log_posterior));
+      found.confidence =
+          std::min(1.0, std::exp(log_posterior - log_total_by_type[found.field.type]));
+      if (found.p_value <= 0.05 || measured_.values.size() < 3)
+        locations.push_back(std::move(found));
+    }
+    return locations;
+  }
+
+  const traffic_group& group_;
+  const parsed_traffic& traffic_;
+  const readings& measured_;
+  double max_shift_;
+  linear_fitter fit_;
+  std::string condition_;  // of the sender that is being tried
+  double total_weight_ = 0;
+  std::vector<candidate> candidates_;
+};
+
+}  // namespace
+
+std::vector<location> locate(const traffic_group& group, const parsed_traffic& traffic,
+                             const readings& measured, double max_shift) {
+  constexpr std::size_t max_readings = 64;
+  auto subset = measured;
+  for (auto* column : {&subset.seconds, &subset.values}) {
+    if (column->size() <= max_readings) continue;
+    for (std::size_t i = 0; i < max_readings; ++i)
+      (*column)[i] = (*column)[i * column->size() / max_readings];
+    column->resize(max_readings);
+  }
+  return locator(group, traffic, subset, max_shift).run();
+}
+
+}  // namespace troupe::questions

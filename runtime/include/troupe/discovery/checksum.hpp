@@ -1,0 +1,45 @@
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+namespace troupe {
+
+/// How a checksum is computed. It covers the bytes [from, message end - skip_at_end), and the
+/// checksum field itself counts as zero. `final_xor` is applied to the result of every algorithm.
+struct checksum_relation {
+  enum class algorithm : std::uint8_t {
+    sum,           // `init` plus all bytes, negated if `negated`, modulo `modulus`
+    exclusive_or,  // of `init` and all bytes
+    crc,           // with the parameters of R. Williams, "A Painless Guide to CRC ...", 1993
+    shift,         // like a CRC, but the register moves by one bit for each byte, not by eight
+    internet,      // RFC 1071
+    fletcher,      // two running sums modulo `modulus`, the second one in the upper half
+    adler,         // RFC 1950 section 8.2
+  };
+  enum class encoding : std::uint8_t {
+    binary,
+    bcd,          // two decimal digits in each byte
+    hex,          // as hexadecimal text
+    hex_message,  // the covered bytes are hexadecimal text too, and are decoded first
+  };
+
+  algorithm kind = algorithm::sum;
+  std::uint32_t from = 0;
+  std::uint32_t skip_at_end = 0;
+  std::uint32_t bits = 8;        // 8, 16 or 32
+  std::uint32_t polynomial = 0;  // without its highest bit, and never reflected
+  std::uint32_t init = 0;
+  bool reflected = false;  // a CRC reverses the bits of each byte and of its result
+  std::uint32_t final_xor = 0;
+  bool negated = false;
+  std::uint32_t modulus = 0;  // for a sum, 0 means 2 to the power of `bits`
+  encoding written = encoding::binary;
+
+  friend bool operator==(const checksum_relation&, const checksum_relation&) = default;
+};
+
+[[nodiscard]] std::string_view to_string(checksum_relation::algorithm algorithm) noexcept;
+[[nodiscard]] std::string_view to_string(checksum_relation::encoding encoding) noexcept;
+
+}  // namespace troupe

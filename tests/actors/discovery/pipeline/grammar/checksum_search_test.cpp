@@ -1,0 +1,127 @@
+#include "actors/discovery/pipeline/grammar/checksum_search.hpp"
+
+#include <gtest/gtest.h>
+
+#include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
+#include "actors/discovery/pipeline/parser/checksums.hpp"
+#include "tests/actors/discovery/pipeline/grammar/synthetic_traffic.hpp"
+
+namespace troupe::grammar {
+namespace {
+
+using namespace troupe::test;
+using algorithm = checksum_relation::algorithm;
+
+/// Returns messages of two sizes: a start mark, data, their checksum and an end mark.
+std::vector<payload> framed(const checksum_relation& rule, std::size_t count, std::uint64_t seed,
+                            byte_order order = byte_order::big) {
+  std::mt19937_64 random(seed);
+  std::vector<payload> out;
+  while (out.size() < count) {
+    const auto data = noise(random, 5 + out.size() % 2 * 3);
+    auto sum = big(parser::checksum_function(rule)(data), rule.bits / 8);
+    if (order == byte_order::little) std::ranges::reverse(sum);
+    out.push_back(payload{0x68, 0x93} + data + sum + payload{0x16});
+  }
+  return out;
+}
+
+std::optional<found_checksum> search(const std::vector<payload>& messages) {
+  return find_checksum(synthetic_traffic(messages).scopes, {.effort = quality_mode::accurate});
+}
+
+TEST(checksum_search, every_checksum_of_the_catalogue_is_found_by_name_in_both_byte_orders) {
+  for (const auto& entry : parser::checksum_catalogue()) {
+    for (const auto order : {byte_order::big, byte_order::little}) {
+      const auto found = search(framed(entry.rule, 12, 1, order));
+      ASSERT_TRUE(found) << entry.name;
+      EXPECT_EQ(parser::checksum_name(found->rule), entry.name);
+      for (const auto& fresh : framed(entry.rule, 4, 2, order))
+        EXPECT_TRUE(found->holds_in(fresh)) << entry.name;
+    }
+  }
+}
+
+TEST(checksum_search, unknown_polynomials_and_initial_values_are_solved_for) {
+  for (std::uint64_t seed = 0; seed < 24; ++seed) {
+    std::mt19937_64 random(seed);
+    const auto bits = 8U << seed % 3;
+    const auto any = [&] { return static_cast<std::uint32_t>(random()) & parser::all_ones(bits); };
+    const checksum_relation rule{.kind = algorithm::crc,
+                                 .bits = bits,
+                                 .polynomial = any() | 3U,
+                                 .init = any(),
+                                 .reflected = seed % 2 == 0};
+    const auto found = search(framed(rule, 20, seed));
+    ASSERT_TRUE(found) << "seed " << seed;
+    EXPECT_EQ(found->rule.polynomial, rule.polynomial) << "seed " << seed;
+    for (const auto& fresh : framed(rule, 4, 99))
+      EXPECT_TRUE(found->holds_in(fresh)) << "seed " << seed;
+  }
+}
+
+TEST(checksum_search, sums_do_not_use_up_the_time_that_a_crc_of_long_messages_needs) {
+  const parser::checksum_function modbus({.kind = algorithm::crc,
+                                          .bits = 16,
+                                          .polynomial = 0x8005,
+                                          .init = 0xffff,
+                                          .reflected = true});
+  for (const auto& [effort, size] :
+       {std::pair{quality_mode::balanced, 200U}, {quality_mode::accurate, 8000U}}) {
+    std::mt19937_64 random(1);
+    std::vector<payload> messages;
+    while (messages.size() < 8) {
+      const auto data = noise(random, size);
+      messages.push_back(data + big(modbus(data), 2));
+    }
+    EXPECT_TRUE(find_checksum(synthetic_traffic(messages).scopes, {.effort = effort})) << size;
+  }
+}
+
+TEST(checksum_search, eight_bits_need_four_different_messages) {
+  EXPECT_FALSE(search(framed({}, 3, 1)));
+  EXPECT_TRUE(search(framed({}, 4, 1)));
+}
+
+TEST(checksum_search, any_one_damaged_message_does_not_hide_the_checksum) {
+  for (std::size_t damaged = 0; damaged < 12; ++damaged) {
+    auto messages = framed({}, 12, 1);
+    messages[damaged][3] ^= 1;
+    EXPECT_TRUE(search(messages)) << damaged;
+  }
+}
+
+TEST(checksum_search, of_bytes_whose_xor_is_zero_only_the_last_is_the_checksum) {
+  const auto found = search(framed({.kind = algorithm::exclusive_or}, 30, 1));
+  ASSERT_TRUE(found);
+  EXPECT_TRUE(found->position.in_trailer);
+  EXPECT_EQ(found->position.distance, 2U);
+}
+
+TEST(checksum_search, a_copy_of_a_field_or_its_complement_is_no_checksum) {
+  for (const auto mask : {0U, 0xffU}) {
+    std::vector<payload> messages;
+    for (unsigned i = 0; i < 30; ++i)
+      messages.push_back(payload{0x68, 0} + big(i * 7, 1) + payload{0} + big(i * 7 ^ mask, 1));
+    EXPECT_FALSE(search(messages));
+  }
+}
+
+TEST(checksum_search, a_checksum_in_the_header_counts_as_zero) {
+  std::mt19937_64 random(1);
+  std::vector<payload> messages;
+  for (unsigned i = 0; i < 20; ++i) {
+    const auto rest = big(i, 2) + noise(random, 8);
+    messages.push_back(payload{8, 0} +
+                       big(parser::checksum_function({.kind = algorithm::internet, .bits = 16})(
+                               payload{8, 0, 0, 0} + rest),
+                           2) +
+                       rest);
+  }
+  const auto found = search(messages);
+  ASSERT_TRUE(found);
+  EXPECT_EQ(found->position.offset_in(14), 2U);
+}
+
+}  // namespace
+}  // namespace troupe::grammar

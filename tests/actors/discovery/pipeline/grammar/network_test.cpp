@@ -1,0 +1,70 @@
+#include "actors/discovery/pipeline/grammar/network.hpp"
+
+#include <gtest/gtest.h>
+
+#include <numeric>
+#include <troupe/rng.hpp>
+
+#include "actors/discovery/pipeline/grammar/cuts.hpp"
+
+namespace troupe::grammar {
+namespace {
+
+using offsets = std::vector<std::uint32_t>;
+
+std::vector<float> random_values(std::size_t count, std::uint64_t seed) {
+  rng random(seed);
+  std::vector<float> values(count);
+  for (auto& value : values) value = static_cast<float>(random.uniform() - 0.4);
+  return values;
+}
+
+network small_network() {
+  network net{.inputs = 3, .channels = 4, .layers = 3, .outputs = 2};
+  net.weights = random_values(net.weight_count(), 1);
+  return net;
+}
+
+TEST(network, the_gradient_agrees_with_finite_differences) {
+  auto net = small_network();
+  const offsets lengths{6, 1, 3};
+  const auto inputs = random_values(30, 2);
+  const auto slopes = random_values(20, 3);
+  const auto gradient = network_pass(net, inputs, lengths).gradient(slopes);
+  for (std::size_t i = 0; i < net.weights.size(); ++i) {
+    const auto loss = [&](float change) {
+      auto changed = net;
+      changed.weights[i] += change;
+      return std::inner_product(slopes.begin(), slopes.end(),
+                                network_pass(changed, inputs, lengths).outputs().begin(), 0.0);
+    };
+    EXPECT_NEAR((loss(2e-4F) - loss(-2e-4F)) / 4e-4, gradient[i], 0.01) << "weight " << i;
+  }
+}
+
+TEST(network, a_sequence_does_not_see_the_others_of_its_batch) {
+  const auto net = small_network();
+  const auto inputs = random_values(30, 2);
+  const auto together = network_pass(net, inputs, offsets{6, 4}).outputs();
+  const auto alone = network_pass(net, std::span(inputs).subspan(18), offsets{4}).outputs();
+  for (std::size_t i = 0; i < alone.size(); ++i) EXPECT_NEAR(alone[i], together[12 + i], 1e-5);
+}
+
+TEST(cuts, a_field_begins_where_the_probability_exceeds_the_limit) {
+  std::vector<column_prediction> columns(6);
+  columns[2].boundary = 0.51F;
+  columns[4].boundary = 0.49F;
+  EXPECT_EQ(choose_cuts(columns, 0.5F), (offsets{0, 2, 6}));
+  columns[2].width[1] = 0.5F;  // a likely field of two bytes tips the balance
+  EXPECT_EQ(choose_cuts(columns, 0.5F), (offsets{0, 2, 4, 6}));
+}
+
+TEST(cuts, a_forced_field_overrides_the_prediction) {
+  std::vector<column_prediction> columns(6);
+  columns[2].boundary = 1;
+  force_field(columns, 1, 3);
+  EXPECT_EQ(choose_cuts(columns, 0.5F), (offsets{0, 1, 4, 6}));
+}
+
+}  // namespace
+}  // namespace troupe::grammar

@@ -1,0 +1,17 @@
+// Reads any text as a table of readings and as a hint.
+
+#include "actors/discovery/pipeline/questions/hint_text.hpp"
+#include "actors/discovery/pipeline/questions/readings.hpp"
+#include "messages/text.hpp"
+#include "tests/fuzz/must.hpp"
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  using namespace troupe;
+  const auto text = as_text({data, size});
+  if (const auto columns = questions::parse_readings(text, 1.7e9))
+    for (const auto& column : *columns)
+      fuzz::must(!column.values.empty() && column.values.size() == column.seconds.size());
+  if (const auto hint = questions::parse_hint(text))
+    fuzz::must(hint->width > 0 && !questions::hint_text(*hint).empty());
+  return 0;
+}
