@@ -44,7 +44,7 @@ CAPTURES = {
 
 def frames_of(path):
     """The packets of a classic pcap file, as bytes."""
-    data = path.read_capture()
+    data = path.read_bytes()
     order = "<" if data[:4] in (b"\xd4\xc3\xb2\xa1", b"\x4d\x3c\xb2\xa1") else ">"
     frames, at = [], 24
     while at + 16 <= len(data):

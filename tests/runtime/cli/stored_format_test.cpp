@@ -12,6 +12,11 @@ namespace {
 
 using nlohmann::json;
 
+/// Returns messages of two types with different layouts.
+std::string battery_log() {
+  return join(test::battery_messages(), "\n", [](const auto& message) { return to_hex(message); });
+}
+
 json format_in(const std::string& path) {
   return json::parse(content_of(path))["results"][0]["result"]["format"];
 }
@@ -35,9 +40,7 @@ TEST(stored_format, refining_with_messages_of_known_types_keeps_version_and_iden
 
 TEST(stored_format, a_new_message_type_is_reported_and_raises_the_version) {
   const temporary_folder folder;
-  const auto first = folder.write(
-      "a.hex",
-      join(test::battery_messages(), "\n", [](const auto& message) { return to_hex(message); }));
+  const auto first = folder.write("a.hex", battery_log());
   const auto stored = folder.path("a.json");
   const auto refined = folder.path("b.json");
   ASSERT_EQ(run_cli({"discover", "--format", "json", "-o", stored, first}).code, exit_code::done);
@@ -95,7 +98,8 @@ TEST(exports, grammar_state_machine_and_scapy_module_are_written) {
       contains(run_cli({"discover", "--format", "grammar", lines}).out, "format a: binary"));
   EXPECT_TRUE(contains(run_cli({"discover", "--format", "dot", lines}).out, "digraph \"a\""));
   EXPECT_TRUE(contains(run_cli({"discover", "--format", "scapy", lines}).out, "class A(Message)"));
-  EXPECT_TRUE(contains(run_cli({"discover", "--explain", lines}).out, "Order of messages"));
+  EXPECT_TRUE(contains(run_cli({"discover", "--explain", folder.write("b.hex", battery_log())}).out,
+                       "Order of messages"));
 }
 
 }  // namespace

@@ -233,8 +233,18 @@ bool body_builder::try_opaque_part(body_draft& draft) {
   constexpr std::uint32_t doubtful_bytes = 32;
   const auto found = find_opaque_tail(draft.remaining);
   if (!found) return false;
-  add_columns(draft, std::min(*found + doubtful_bytes, min_size(draft.remaining)), true);
-  if (!draft.finished && max_size(draft.remaining) > 0) add_rest(draft);
+  const auto scopes_before = draft.remaining;
+  const auto size = std::min(*found + doubtful_bytes, min_size(scopes_before));
+  add_columns(draft, size, true);
+  if (draft.finished || max_size(draft.remaining) == 0) return true;
+  // The columns end anywhere in the payload, which is no reason for a boundary.
+  const auto& last = std::get<field>(draft.elements.back().node);
+  if (const auto begin = size - last.size.bytes;
+      last.kind == field_kind::opaque && last.name.empty() && begin >= *found) {
+    draft.elements.pop_back();
+    advance(draft.remaining = scopes_before, begin);
+  }
+  add_rest(draft);
   return true;
 }
 

@@ -226,7 +226,7 @@ std::optional<item_list> body_builder::known_list(const body_draft& draft) const
 std::optional<item_list> body_builder::inner_list(const body_draft& draft) const {
   constexpr std::uint32_t last_begin = 16;
   for (auto shape : known_shapes_) {
-    // With lengths of one byte the F1 of ospf fell by 0.011 (docs/format-inference.md).
+    // With lengths of one byte the F1 of ospf fell by 0.011.
     if (shape.length_width == 1) continue;
     const auto size = min_size(draft.remaining);
     for (shape.begin = 0; shape.begin <= last_begin && shape.begin < size; ++shape.begin) {

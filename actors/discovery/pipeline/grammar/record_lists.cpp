@@ -17,7 +17,7 @@ namespace {
 constexpr double min_evidence = 4.0;  // nats; a chance of less than 2 in 100
 // The sizes of aligned strings and numbers differ by multiples of 2 and 4 bytes too. So telling the
 // positions of a record apart must save a quarter of the description. With a tenth the F1 of pim
-// fell by 0.06 and that of afs_rx by 0.03 (docs/format-inference.md).
+// fell by 0.06 and that of afs_rx by 0.03.
 constexpr double max_cost_ratio = 0.75;
 // Chosen by hand; no measurement is recorded.
 constexpr std::uint32_t max_record_bytes = 256;

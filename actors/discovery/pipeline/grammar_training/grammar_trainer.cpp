@@ -12,7 +12,7 @@ namespace troupe::grammar {
 
 namespace {
 
-// docs/format-inference.md has the measurements behind the sizes, rates and ratios in this file.
+// The sizes, rates and ratios in this file were chosen as docs/format-inference.md says.
 
 void append(std::vector<training_example>& all, std::vector<training_example> added) {
   std::ranges::move(added, std::back_inserter(all));
