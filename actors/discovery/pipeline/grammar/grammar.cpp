@@ -111,7 +111,7 @@ class inference {
         return describe_records(*records, lines);
       });
     }
-    if (const auto frame = find_frame(messages_)) {
+    if (const auto frame = find_bracketed_token(messages_)) {
       if (!single_type_)
         choice = {{{keyword::source::bytes, 0, frame->max_token_bytes}},
                   {"a token in brackets begins the messages, prose follows"}};

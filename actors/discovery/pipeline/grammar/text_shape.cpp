@@ -101,7 +101,7 @@ double text_ratio(const sample_list& samples) {
   return static_cast<double>(text) / static_cast<double>(samples.size());
 }
 
-std::optional<framed_text> find_frame(std::span<const scope> scopes) {
+std::optional<framed_text> find_bracketed_token(std::span<const scope> scopes) {
   constexpr std::size_t min_framed = 4;
   std::map<std::string_view, double> delimiter_counts;
   std::map<char, std::size_t> closings;

@@ -30,7 +30,7 @@ struct framed_text {
 /// Finds such a token if nearly all messages begin with one and are followed by prose: the
 /// delimiters behind the next word agree in at most four of ten pairs of messages, so no more
 /// fields can be told apart.
-[[nodiscard]] std::optional<framed_text> find_frame(std::span<const scope> scopes);
+[[nodiscard]] std::optional<framed_text> find_bracketed_token(std::span<const scope> scopes);
 
 [[nodiscard]] body describe_framed(const framed_text& frame, std::span<const scope> scopes);
 

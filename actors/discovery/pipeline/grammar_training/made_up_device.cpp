@@ -71,7 +71,7 @@ class device_frame {
     const auto master = random.pick({0U, 0U, 0xfeU, 0xffU, random.small(255)});
     const auto width = random.chance(0.9) ? 1U : 2U;
     return [=, has_both = random.chance(0.5)](message_writer& out) {
-      const auto own = out.from.id % 8 * (out.fixed(1) % 3 == 0 ? 0x20 : step);
+      const auto own = out.from.id % 8 * (out.per_sender(1) % 3 == 0 ? 0x20 : step);
       if (has_both && !out.is_answer) out.number(master, width, "id");
       out.number(own, width, "id");
       if (has_both && out.is_answer) out.number(master, width, "id");
@@ -170,7 +170,7 @@ grammar::labelled_protocol device_protocol(std::uint64_t seed) {
   auto devices =
       several(frame.has_address ? random.pick({1U, 1U, 1U, 1U, 2U, 2U, 3U, 4U, 7U, 12U}) : 1,
               [&, address = 0U]() mutable { return sender{random() << 3U | ++address}; });
-  const auto count = whole(8 * std::pow(31, random.uniform()));
+  const auto count = to_unsigned(8 * std::pow(31, random.uniform()));
   const bool drops_metadata = random.chance(0.4);  // a log without directions and times
   const auto pause = random.small(120) / 2.0;
   const auto jitter = random.pick({0.0, 0.2, 0.2, 2.0});
@@ -183,7 +183,7 @@ grammar::labelled_protocol device_protocol(std::uint64_t seed) {
     const auto flow = is_polled ? 0 : static_cast<std::uint32_t>(index);
     const auto sequence =
         first_sequence +
-        whole(++devices[flow].state.try_emplace(0, flow * random.small(200)).first->second);
+        to_unsigned(++devices[flow].state.try_emplace(0, flow * random.small(200)).first->second);
     const auto topic_index = random.zipf(topics.size(), skew);
     for (const auto half : {0U, 1U}) {
       const auto& [code, body] = topics[topic_index][half];
@@ -193,7 +193,7 @@ grammar::labelled_protocol device_protocol(std::uint64_t seed) {
       frame.write(out, code, sequence, body);
       const message origin{.flow = flow,
                            .dir = static_cast<direction>(half),
-                           .since_start = duration(whole(now * 1e9))};
+                           .since_start = duration(to_unsigned(now * 1e9))};
       capture.add(drops_metadata ? message{} : origin, as_bytes(out.bytes), std::move(out.fields),
                   std::to_string(2 * topic_index + half));
     }

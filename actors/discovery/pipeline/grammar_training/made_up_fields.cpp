@@ -19,8 +19,8 @@ std::uint64_t chosen_value(chooser& random, std::uint32_t width) {
     return random.chance(width == 1 ? 0.5 : 0.15) ? ~std::uint64_t{0} : random();
   if (random.chance(0.35)) return std::uint64_t{1} << random.below(std::min(8 * width, 21U));
   const auto round = random.pick({1U, 1U, 2U, 3U, 5U, 6U, 12U, 15U, 18U, 36U});
-  return round *
-         whole(std::pow(10, random.between(1, static_cast<int>(std::min(width + width / 2, 5U)))));
+  return round * to_unsigned(std::pow(
+                     10, random.between(1, static_cast<int>(std::min(width + width / 2, 5U)))));
 }
 
 writer zero_field(chooser&, std::uint32_t width) { return constant_number(0, width); }
@@ -53,9 +53,10 @@ writer request_id_field(chooser& random, std::uint32_t width) {
   const auto key = random();
   const auto form = random.below(3);  // random, counted from anywhere, counted from 1
   return [=](message_writer& out) {
-    const auto count = whole(out.state(key, 0) += out.is_answer ? 0 : 1);
-    out.number(form == 0 ? out.fixed(key + count) : count + (form == 1 ? out.fixed(key) : 0), width,
-               form == 0 ? "id" : "sequence");
+    const auto count = to_unsigned(out.state(key, 0) += out.is_answer ? 0 : 1);
+    out.number(
+        form == 0 ? out.per_sender(key + count) : count + (form == 1 ? out.per_sender(key) : 0),
+        width, form == 0 ? "id" : "sequence");
   };
 }
 
@@ -66,7 +67,7 @@ writer counter_field(chooser& random, std::uint32_t width) {
   return [=](message_writer& out) {
     const auto own_key = key + (out.is_answer ? 1 : 0);
     const auto count = out.state(own_key, -1) += step < 100 ? step : out.random.between(1, step);
-    out.number(whole(count) + (out.fixed(own_key) & start_mask), width,
+    out.number(to_unsigned(count) + (out.per_sender(own_key) & start_mask), width,
                step < 100 ? "sequence" : "uint");
   };
 }
@@ -78,7 +79,7 @@ writer measurement_field(chooser& random, std::uint32_t width) {
   return [=, is_signed = random.chance(0.2)](message_writer& out) {
     auto& deviation = out.state(key, out.random.normal() * spread);
     deviation = 0.95 * deviation + out.random.normal() * spread / 4;
-    out.number(whole(is_signed ? deviation : std::abs(mean + deviation)), width, "uint");
+    out.number(to_unsigned(is_signed ? deviation : std::abs(mean + deviation)), width, "uint");
   };
 }
 
@@ -97,8 +98,8 @@ writer session_field(chooser& random, std::uint32_t width) {
   const auto values = several(1 + random.small(10),
                               [&] { return is_random ? random() : chosen_value(random, width); });
   return [=, by_side = random.chance(0.4)](message_writer& out) {
-    out.number(values[out.fixed(key + (by_side && out.is_answer ? 1 : 0)) % values.size()], width,
-               is_random ? "id" : "uint");
+    out.number(values[out.per_sender(key + (by_side && out.is_answer ? 1 : 0)) % values.size()],
+               width, is_random ? "id" : "uint");
   };
 }
 
@@ -169,9 +170,10 @@ writer address_field(habits& style) {
   if (style.random.chance(0.25)) hosts = {style.random.pick(hosts)};
   const auto key = style.random();
   return [=, is_own = style.random.chance(0.65)](message_writer& out) {
-    out.put(hosts[(is_own ? out.fixed(key + (out.is_answer ? 1 : 0)) + out.record : out.random()) %
-                  hosts.size()],
-            "address");
+    out.put(
+        hosts[(is_own ? out.per_sender(key + (out.is_answer ? 1 : 0)) + out.record : out.random()) %
+              hosts.size()],
+        "address");
   };
 }
 
@@ -187,7 +189,7 @@ writer hash_field(habits& style) {
   const auto key = style.random();
   const auto width = style.random.pick({8U, 8U, 8U, 12U, 16U, 16U, 16U, 20U, 32U});
   return [=, is_fresh = style.random.chance(0.5)](message_writer& out) {
-    out.put(chooser(is_fresh ? out.random() : out.fixed(key)).bytes(width), "bytes");
+    out.put(chooser(is_fresh ? out.random() : out.per_sender(key)).bytes(width), "bytes");
   };
 }
 

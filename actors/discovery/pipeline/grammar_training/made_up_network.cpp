@@ -28,7 +28,7 @@ class network_generator {
   }
 
   grammar::labelled_protocol capture() {
-    const auto count = whole(10 * std::pow(25, random_.uniform()));
+    const auto count = to_unsigned(10 * std::pow(25, random_.uniform()));
     auto flows = several(random_.small(30), [&] {
       return sender{random_(), random_.uniform() * 1000};
     });
@@ -43,7 +43,7 @@ class network_generator {
       auto& index = flows[flow].state.try_emplace(0, -1).first->second;
       if (index < 0 || !random_.chance(habit_chance))
         index = static_cast<double>(random_.zipf(exchanges_.size(), skew));
-      const auto& [request, answer] = exchanges_[whole(index)];
+      const auto& [request, answer] = exchanges_[to_unsigned(index)];
       send(request, flows[flow], flow, !answer && !is_one_way && random_.chance(0.3));
       if (answer) send(*answer, flows[flow], flow, !is_one_way);
     }
@@ -119,7 +119,7 @@ class network_generator {
     const auto start = random_.chance(0.5) ? common : fixed_fields(style_, random_.small(8) - 1);
     return [=, by_host = random_.chance(0.65)](message_writer& out) {
       start(out);
-      const auto index = (by_host ? out.fixed(0) : out.random()) % variants.size();
+      const auto index = (by_host ? out.per_sender(0) : out.random()) % variants.size();
       if (!by_host) out.number(key % 32 + index, 1, "enum");
       variants[index](out);
     };
@@ -190,7 +190,7 @@ class network_generator {
                byte_order::big);
     out_.add({.flow = static_cast<std::uint32_t>(flow),
               .dir = static_cast<direction>(is_answer),
-              .since_start = duration(whole(from.seconds * 1e9))},
+              .since_start = duration(to_unsigned(from.seconds * 1e9))},
              as_bytes(out.bytes), std::move(out.fields), sent.name);
   }
 

@@ -38,7 +38,7 @@ writer measurement(chooser& random, std::uint32_t width, bool is_float) {
     if (mean == size) value = std::abs(value);
     if (!is_noise) state = value;
     if (is_float) return out.real(value / divisor, 4);
-    out.number(whole(value), width, "uint");
+    out.number(to_unsigned(value), width, "uint");
   };
 }
 
@@ -49,7 +49,7 @@ writer total(chooser& random) {
   return [=, step = static_cast<int>(random.small(width == 2 ? 2 : 100))](message_writer& out) {
     auto& value = out.state(key, width == 2 ? between_magnitudes(out.random, 5, 4e4)
                                             : between_magnitudes(out.random, 300, 8e6));
-    out.number(whole(value += out.random.between(0, step)), width, "uint");
+    out.number(to_unsigned(value += out.random.between(0, step)), width, "uint");
   };
 }
 
@@ -61,7 +61,7 @@ writer switched(chooser& random, std::vector<std::uint32_t> values, std::uint32_
           chance = random.pick({0.02, 0.05, 0.08, 0.4})](message_writer& out) {
     auto& value = out.state(key, out.random.pick(values));
     if (out.random.chance(chance)) value = out.random.pick(values);
-    out.number(whole(value), width, type);
+    out.number(to_unsigned(value), width, type);
   };
 }
 
@@ -98,11 +98,12 @@ writer device_clock(chooser& random) {
   const auto start = 1.3e9 + 6e8 * random.uniform();
   const auto form = random.uniform();
   if (form < 0.38)
-    return
-        [=](message_writer& out) { out.number(whole(start + out.from.seconds), 4, "timestamp"); };
+    return [=](message_writer& out) {
+      out.number(to_unsigned(start + out.from.seconds), 4, "timestamp");
+    };
   if (form < 0.56)
     return [max = random.pick({1U << 24U, ~0U, ~0U})](message_writer& out) {
-      out.number(out.fixed(0) % max + whole(out.from.seconds * 1000), 4, "timestamp");
+      out.number(out.per_sender(0) % max + to_unsigned(out.from.seconds * 1000), 4, "timestamp");
     };
   return [=, layout = random.below(8)](message_writer& out) {
     const auto now = static_cast<std::time_t>(start + out.from.seconds);
@@ -111,7 +112,7 @@ writer device_clock(chooser& random) {
     std::string parts;
     for (const auto part : {date.tm_year - 100, date.tm_mon + 1, date.tm_mday, date.tm_hour,
                             date.tm_min, date.tm_sec})
-      parts += form < 0.78 ? bcd_of(whole(part)) : static_cast<char>(part);
+      parts += form < 0.78 ? bcd_of(to_unsigned(part)) : static_cast<char>(part);
     if (layout == 0) std::ranges::reverse(parts);
     if (layout == 1) std::swap(parts[0], parts[2]);
     out.put(parts, "timestamp");
@@ -123,7 +124,7 @@ namespace {
 writer identity(chooser& random) {
   const auto key = random();
   return [=, padded_size = random.pick({0U, 0U, 8U, 12U, 16U, 20U})](message_writer& out) {
-    chooser own(out.fixed(key));
+    chooser own(out.per_sender(key));
     auto model = own.bytes(2 + own.below(5));
     for (auto& character : model)
       character =
@@ -144,14 +145,15 @@ writer serial_number(chooser& random) {
   const auto form = random.uniform();
   if (form < 0.55)
     return [=](message_writer& out) {
-      out.number((maker & 0x7fffffffU) ^ out.fixed(maker) % (form < 0.4 ? 1U << 16U : 1U << 28U), 4,
-                 "id");
+      out.number(
+          (maker & 0x7fffffffU) ^ out.per_sender(maker) % (form < 0.4 ? 1U << 16U : 1U << 28U), 4,
+          "id");
     };
   return [=, size = form > 0.93 ? random.pick({10U, 15U})
                                 : random.pick({4U, 6U, 8U, 8U, 8U})](message_writer& out) {
     std::string digits;
     for (std::uint32_t i = 0; i < size; ++i) {
-      const auto value = 2 * i < size ? rng(maker + i)() : out.fixed(maker + i);
+      const auto value = 2 * i < size ? rng(maker + i)() : out.per_sender(maker + i);
       digits += form > 0.93 ? static_cast<char>('0' + value % 10) : bcd_of(value);
     }
     out.put(digits, "id");

@@ -90,7 +90,7 @@ struct message_writer {
     return from.state.try_emplace(key + 2 * record, initial).first->second;
   }
   /// Returns a random number that is always the same for this sender and key.
-  [[nodiscard]] std::uint64_t fixed(std::uint64_t key) const { return rng(key ^ from.id)(); }
+  [[nodiscard]] std::uint64_t per_sender(std::uint64_t key) const { return rng(key ^ from.id)(); }
 };
 
 using writer = std::function<void(message_writer&)>;
@@ -105,7 +105,7 @@ using writer = std::function<void(message_writer&)>;
 }
 
 /// Returns a number in two's complement.
-[[nodiscard]] constexpr std::uint64_t whole(double value) {
+[[nodiscard]] constexpr std::uint64_t to_unsigned(double value) {
   return static_cast<std::uint64_t>(static_cast<std::int64_t>(value));
 }
 

@@ -46,42 +46,42 @@ end
 
 local sizes = {}
 
-function sizes.fixed(run, size, scope, here) return need(scope, size.bytes) end
+function sizes.fixed(run, size, scope, enclosing) return need(scope, size.bytes) end
 
-function sizes.rest(run, size, scope, here)
+function sizes.rest(run, size, scope, enclosing)
   need(scope, size.bytes)
   return scope.stop - scope.at - size.bytes
 end
 
-function sizes.counted(run, size, scope, here)
-  local value = number(run, here.extents[size.by], size.little)
+function sizes.counted(run, size, scope, enclosing)
+  local value = number(run, enclosing.extents[size.by], size.little)
   local bytes = value * size.unit + size.bias
   if bytes < 0 then fail(scope.at, "its length field says " .. value) end
   return need(scope, bytes)
 end
 
-sizes["until"] = function(run, size, scope, here)
+sizes["until"] = function(run, size, scope, enclosing)
   local _, last = run.raw:find(size.delimiter, scope.at + 1, true)
   if not last or last > scope.stop then return scope.stop - scope.at end
   return last - scope.at - (size.excluded and 1 or 0)
 end
 
-function sizes.align(run, size, scope, here)
-  local beyond = (scope.at - here.start) % size.bytes
+function sizes.align(run, size, scope, enclosing)
+  local beyond = (scope.at - enclosing.start) % size.bytes
   return beyond == 0 and 0 or need(scope, size.bytes - beyond)
 end
 
 local read_body
 local readers = {}
 
-local function size_of(run, element, scope, here)
-  return sizes[element.size.how](run, element.size, scope, here)
+local function size_of(run, element, scope, enclosing)
+  return sizes[element.size.how](run, element.size, scope, enclosing)
 end
 
 -- A scope of its own, which must be used up, or the enclosing one.
-local function scoped(run, element, scope, here, inner)
+local function scoped(run, element, scope, enclosing, inner)
   if not element.size then return inner(scope) end
-  local own = {at = scope.at, stop = scope.at + size_of(run, element, scope, here)}
+  local own = {at = scope.at, stop = scope.at + size_of(run, element, scope, enclosing)}
   inner(own)
   scope.at = own.at
   if own.at < own.stop then fail(own.at, (own.stop - own.at) .. " bytes are left at its end") end
@@ -94,17 +94,17 @@ local function subtree(run, tree, scope, label, inner)
   item:set_len(scope.at - begin)
 end
 
-function readers.field(run, element, scope, tree, here)
-  local size = size_of(run, element, scope, here)
+function readers.field(run, element, scope, tree, enclosing)
+  local size = size_of(run, element, scope, enclosing)
   local item = add(run, tree, element.id, scope.at, size)
   if item then annotate(item, element, run.raw, scope.at, size) end
   scope.at = scope.at + size
 end
 
-function readers.list(run, element, scope, tree, here)
-  scoped(run, element, scope, here, function(inner)
+function readers.list(run, element, scope, tree, enclosing)
+  scoped(run, element, scope, enclosing, function(inner)
     local count = 0
-    local wanted = element.count_by and number(run, here.extents[element.count_by], element.little)
+    local wanted = element.count_by and number(run, enclosing.extents[element.count_by], element.little)
     while (wanted and count < wanted) or (not wanted and inner.at < inner.stop) do
       if element.end_mark and byte_at(run, inner.at) == element.end_mark then
         take(run, tree, element.id, inner, 1)
@@ -112,7 +112,7 @@ function readers.list(run, element, scope, tree, here)
       end
       local begin = inner.at
       subtree(run, tree, inner, element.name .. "[" .. count .. "]", function(item)
-        read_body(run, element.item, inner, item, here.depth + 1)
+        read_body(run, element.item, inner, item, enclosing.depth + 1)
       end)
       if inner.at == begin then fail(begin, "an item of the list has no bytes") end
       count = count + 1
@@ -120,12 +120,12 @@ function readers.list(run, element, scope, tree, here)
   end)
 end
 
-function readers.choice(run, element, scope, tree, here)
-  local on = here.extents[element.on]
+function readers.choice(run, element, scope, tree, enclosing)
+  local on = enclosing.extents[element.on]
   local picked = element.cases[run.raw:sub(on.at + 1, on.stop)] or element.otherwise
-  scoped(run, element, scope, here, function(inner)
+  scoped(run, element, scope, enclosing, function(inner)
     subtree(run, tree, inner, element.name, function(item)
-      read_body(run, picked, inner, item, here.depth + 1)
+      read_body(run, picked, inner, item, enclosing.depth + 1)
     end)
   end)
 end
@@ -176,7 +176,7 @@ local function ber_element(run, ids, scope, tree, depth)
   scope.at = value.stop
 end
 
-function readers.ber_tree(run, element, scope, tree, here)
+function readers.ber_tree(run, element, scope, tree, enclosing)
   while scope.at < scope.stop do
     subtree(run, tree, scope, element.name, function(item)
       ber_element(run, element.ids, scope, item, 1)
@@ -239,7 +239,7 @@ function lines.named(run, element, content, tree)
   parameters(run, element, content, tree)
 end
 
-function readers.text_lines(run, element, scope, tree, here)
+function readers.text_lines(run, element, scope, tree, enclosing)
   local style = element.first_line
   while scope.at < scope.stop do
     if style == "rest" then
@@ -267,7 +267,7 @@ function readers.text_lines(run, element, scope, tree, here)
   end
 end
 
-function readers.name_chain(run, element, scope, tree, here)
+function readers.name_chain(run, element, scope, tree, enclosing)
   local at = scope.at
   local head
   repeat
@@ -281,11 +281,11 @@ function readers.name_chain(run, element, scope, tree, here)
 end
 
 function read_body(run, body, scope, tree, depth)
-  local here = {start = scope.at, extents = {}, depth = depth}
+  local enclosing = {start = scope.at, extents = {}, depth = depth}
   for i, element in ipairs(body) do
     local begin = scope.at
-    readers[element.sort](run, element, scope, tree, here)
-    here.extents[i] = {at = begin, stop = scope.at}
+    readers[element.sort](run, element, scope, tree, enclosing)
+    enclosing.extents[i] = {at = begin, stop = scope.at}
   end
 end
 

@@ -118,7 +118,7 @@ TEST(framed_text, a_token_in_brackets_and_the_prose_behind_it_are_two_fields) {
     payloads.push_back(text("<2") + big('0' + i % 3, 1) + text(">") + text(prose[i % 5]));
   }
   const synthetic_traffic traffic(payloads);
-  const auto frame = find_frame(traffic.scopes);
+  const auto frame = find_bracketed_token(traffic.scopes);
   ASSERT_TRUE(frame);
   EXPECT_EQ(frame->closing, '>');
   EXPECT_EQ(frame->max_token_bytes, 4U);
@@ -129,7 +129,7 @@ TEST(framed_text, a_token_in_brackets_and_the_prose_behind_it_are_two_fields) {
 TEST(framed_text, delimiters_that_agree_are_structure_and_no_prose) {
   std::vector<payload> payloads;
   for (std::uint8_t i = 0; i < 30; ++i) payloads.push_back(text("<1>user=") + big('A' + i, 1));
-  EXPECT_FALSE(find_frame(synthetic_traffic(payloads).scopes));
+  EXPECT_FALSE(find_bracketed_token(synthetic_traffic(payloads).scopes));
 }
 
 TEST(infer_format, noise_of_any_sizes_has_no_boundaries) {
