@@ -24,9 +24,8 @@ find_package(Eigen3 REQUIRED NO_MODULE)       # libeigen3-dev: linear algebra of
 find_package(CLI11 REQUIRED)                  # libcli11-dev: the command line
 find_package(CURL REQUIRED)                   # libcurl4-openssl-dev: the HTTP client of live chaos runs and of `troupe sla report`
 
-find_path(TROUPE_TINS_INCLUDE tins/tins.h REQUIRED)
-find_library(TROUPE_TINS tins REQUIRED)       # libtins-dev: packet headers and TCP reassembly
-find_library(TROUPE_PCAP pcap REQUIRED)       # libpcap-dev: link types by name; libtins stands on it
+find_library(TROUPE_PCAP pcap REQUIRED)       # libpcap-dev: live capture, and link types by name
+find_library(TROUPE_RE2 re2 REQUIRED)         # libre2-dev: patterns in logs; its time is linear whatever the input
 find_path(TROUPE_XXHASH_INCLUDE xxhash.h REQUIRED)
 find_library(TROUPE_XXHASH xxhash REQUIRED)   # libxxhash-dev: 128-bit content hashes
 
@@ -38,9 +37,11 @@ add_library(troupe_hiredis INTERFACE)
 target_include_directories(troupe_hiredis SYSTEM INTERFACE ${TROUPE_HIREDIS_INCLUDE})
 target_link_libraries(troupe_hiredis INTERFACE ${TROUPE_HIREDIS})
 
-add_library(troupe_tins INTERFACE)
-target_include_directories(troupe_tins SYSTEM INTERFACE ${TROUPE_TINS_INCLUDE})
-target_link_libraries(troupe_tins INTERFACE ${TROUPE_TINS} ${TROUPE_PCAP})
+add_library(troupe_pcap INTERFACE)
+target_link_libraries(troupe_pcap INTERFACE ${TROUPE_PCAP})
+
+add_library(troupe_re2 INTERFACE)
+target_link_libraries(troupe_re2 INTERFACE ${TROUPE_RE2})
 
 add_library(troupe_xxhash INTERFACE)
 target_include_directories(troupe_xxhash SYSTEM INTERFACE ${TROUPE_XXHASH_INCLUDE})

@@ -98,7 +98,7 @@ set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libtroupe-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
   "libcaf-dev, libssl-dev, libspdlog-dev, prometheus-cpp-dev, zlib1g-dev, libyaml-cpp-dev, nlohmann-json3-dev")
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_RECOMMENDS
-  "troupe, libprotobuf-dev, libeigen3-dev, libcli11-dev, libcurl4-openssl-dev, libtins-dev, libpcap-dev, libxxhash-dev, libhiredis-dev, libsqlitecpp-dev, libsqlite3-dev, libpq-dev")
+  "troupe, libprotobuf-dev, libeigen3-dev, libcli11-dev, libcurl4-openssl-dev, libre2-dev, libpcap-dev, libxxhash-dev, libhiredis-dev, libsqlitecpp-dev, libsqlite3-dev, libpq-dev")
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_PACKAGING_INSTALL_PREFIX /usr)
 include(CPack)

@@ -234,6 +234,8 @@ ingest:
 models:
   # model file of the classifier; a relative path starts at models/ beside default.yaml
   classifier: classifier.model
+  # file of own protocol names, from `troupe train classifier --add`; empty means none
+  names: ""
   # model file with the weights for field boundaries; a node does not start without it
   grammar: grammar.model
 

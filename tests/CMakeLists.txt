@@ -5,7 +5,8 @@ add_subdirectory(messages)
 foreach(folder base resilience sla cluster)
   add_subdirectory(actors/${folder})
 endforeach()
-foreach(folder ingest pipeline/statistics pipeline/grammar pipeline/grammar_training pipeline/parser pipeline/classifier
+foreach(folder ingest ingest/logs pipeline/statistics pipeline/grammar pipeline/grammar_training pipeline/parser pipeline/classifier
+    pipeline/classifier_members
                pipeline/validator pipeline/formats pipeline/questions pipeline/worker breaker cache coordinator)
   add_subdirectory(actors/discovery/${folder})
 endforeach()

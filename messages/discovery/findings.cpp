@@ -13,6 +13,16 @@ std::string_view to_string(content_kind kind) noexcept {
   return "unknown";
 }
 
+std::string_view to_string(verdict::source source) noexcept {
+  switch (source) {
+    case verdict::source::payload: return "payload";
+    case verdict::source::payload_and_port: return "payload and port";
+    case verdict::source::header: return "header";
+    case verdict::source::own_name: return "own name";
+  }
+  return "";
+}
+
 std::string_view to_string(validation_level level) noexcept {
   switch (level) {
     case validation_level::basic: return "basic";

@@ -22,6 +22,13 @@ std::string_view to_string(transport l4) noexcept {
     case transport::tcp: return "TCP";
     case transport::raw_ip: return "IP";
     case transport::ethernet: return "Ethernet";
+    case transport::sctp: return "SCTP";
+    case transport::ppp: return "PPP";
+    case transport::can: return "CAN";
+    case transport::ieee802154: return "802.15.4";
+    case transport::bluetooth: return "Bluetooth";
+    case transport::usb: return "USB";
+    case transport::user_link: return "User";
   }
   return "";
 }
@@ -110,6 +117,9 @@ content_hash hash_of(const traffic_group& group) {
     add(group.bytes.data() + m.offset, m.size);
   }
   for (const auto& f : group.flows) {
+    number((std::uint64_t{f.client_port} << 16U) | f.server_port);
+    for (const auto* text : {&f.declared.name, &f.declared.evidence})
+      add(text->c_str(), text->size() + 1);
     number(f.opening.size());
     for (const auto& s : f.opening) {
       number((std::uint64_t{s.wire_size} << 1U) | static_cast<std::uint64_t>(s.dir));

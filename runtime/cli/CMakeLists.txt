@@ -8,12 +8,13 @@ troupe_library(troupe_cli
           report/verdicts.cpp report/violations.cpp report/formatting.cpp
           help_commands.cpp manual.cpp node_access.cpp token_commands.cpp cluster_command.cpp store_commands.cpp
           checksum_command.cpp compare_command.cpp locate_command.cpp question.cpp hints.cpp report/field_text.cpp
+          packet_stream.cpp stream_session.cpp teach_names.cpp messages_command.cpp
   LIBRARIES troupe_discovery troupe_wire troupe_config troupe_core_ingest troupe_core_parser troupe_core_grammar troupe_core_formats
-            troupe_core_classifier troupe_core_questions troupe_core_grammar_training troupe_sla_report troupe_http_get troupe_cache_io
+            troupe_core_classifier_members troupe_core_questions troupe_core_grammar_training troupe_sla_report troupe_http_get troupe_cache_io
             CLI11::CLI11 nlohmann_json::nlohmann_json)
 troupe_embed(troupe_cli troupe::cli::topic_files
   ../../docs/configuration.md ../../docs/formats.md ../../docs/http.md ../../docs/metrics.md ../../docs/operations.md
-  ../../docs/troubleshooting.md ../../docs/cluster.md ../../docs/store.md)
+  ../../docs/troubleshooting.md ../../docs/cluster.md ../../docs/store.md ../../docs/inputs.md)
 target_precompile_headers(troupe_cli PRIVATE <CLI/CLI.hpp>)  # 8 s in each file that includes it
 target_compile_definitions(troupe_cli PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 # GCC 12 warns of an overlap in `"text" + std::string` that does not exist (GCC bug 105651).

@@ -9,6 +9,7 @@ namespace {
 
 struct classify_request {
   std::vector<std::string> files;
+  live_source live;
   std::string format = "text";
   std::string target;
   std::string color = "auto";
@@ -18,8 +19,11 @@ struct classify_request {
 constexpr const char* classify_examples =
     "Examples:\n"
     "  troupe classify capture.pcap\n"
+    "  troupe classify --interface eth0 --filter 'not port 22'\n"
+    "  tcpdump -U -w - | troupe classify -\n"
     "  troupe classify --format jsonl *.pcap | jq -r .label | sort | uniq -c\n\n"
-    "A flow is named only when the model is sure enough; others are \"unknown\" (label null).\n\n";
+    "A flow is named only when the model is sure enough; others are \"unknown\" (label null),\n"
+    "and grouped by likeness. `troupe train classifier --add` teaches your own names.\n\n";
 
 exit_code classify(const classify_request& request, console& io) {
   auto loaded = load_settings(request.settings, io);
@@ -29,6 +33,7 @@ exit_code classify(const classify_request& request, console& io) {
   }
   auto& settings = *loaded;
   make_embedded(settings);
+  use_default_names(settings, io);
   auto opened = output::open(request.target, request.files, io);
   if (!opened) {
     print_error(io, opened.error().text);
@@ -37,11 +42,15 @@ exit_code classify(const classify_request& request, console& io) {
   auto flow_output = *std::move(opened);
   discovery_parameters parameters;
   parameters.seed = settings.values.node.seed;
+  parameters.live = request.live;
   parameters.only_stages = {stage_id::classifier};
   const auto color = request.color == "auto" && !flow_output.is_stream() ? "never" : request.color;
-  const auto sink = request.format == "jsonl"
-                        ? flow_lines_sink(std::move(flow_output))
-                        : flow_table_sink(std::move(flow_output), style_for(io, color));
+  auto style = style_for(io, color);
+  // Nothing is cut for a program or a file.
+  constexpr std::size_t unlimited_width = 1000;
+  if (!io.out_is_terminal || !flow_output.is_stream()) style.width = unlimited_width;
+  const auto sink = request.format == "jsonl" ? flow_lines_sink(std::move(flow_output))
+                                              : flow_table_sink(std::move(flow_output), style);
   return session(io, settings.values, parameters).run(request.files, *sink);
 }
 
@@ -51,11 +60,7 @@ void add_classify_command(CLI::App& program, chosen_command& chosen) {
   auto request = std::make_shared<classify_request>();
   auto& command = *program.add_subcommand("classify", "Name the protocol of each flow");
   command.footer(std::string(classify_examples) + exit_codes_help);
-  command
-      .add_option("file", request->files,
-                  "Captures (pcap, pcapng), plain or gzip; - is the standard input")
-      ->required()
-      ->type_name("FILE");
+  add_input_options(command, request->files, request->live, request->settings);
   command.add_option("--format", request->format, "What to write")
       ->check(CLI::IsMember({"text", "jsonl"}))
       ->capture_default_str();

@@ -37,6 +37,7 @@ exit_code run(const std::vector<std::string>& arguments, console& io) {
   add_compare_command(program, chosen);
   add_diff_command(program, chosen);
   add_classify_command(program, chosen);
+  add_messages_command(program, chosen);
   add_node_command(program, chosen);
   add_cluster_command(program, chosen);
   add_audit_command(program, chosen);

@@ -28,6 +28,7 @@ void add_locate_command(CLI::App& program, chosen_command& chosen);
 void add_compare_command(CLI::App& program, chosen_command& chosen);
 void add_diff_command(CLI::App& program, chosen_command& chosen);
 void add_classify_command(CLI::App& program, chosen_command& chosen);
+void add_messages_command(CLI::App& program, chosen_command& chosen);
 void add_node_command(CLI::App& program, chosen_command& chosen);
 void add_cluster_command(CLI::App& program, chosen_command& chosen);
 void add_audit_command(CLI::App& program, chosen_command& chosen);

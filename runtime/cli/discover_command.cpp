@@ -16,6 +16,7 @@ namespace {
 
 struct discover_request {
   std::vector<std::string> files;
+  live_source live;
   std::string mode = "accurate";
   std::string deadline = "60s";
   std::string level;
@@ -40,7 +41,8 @@ constexpr const char* discover_examples =
     "  troupe discover --format ksy --output parsers/ *.pcap\n"
     "  troupe discover --format dot --group TCP/502 capture.pcap | dot -Tsvg > states.svg\n"
     "  troupe discover --refine monday.json --format json -o tuesday.json tuesday.pcap\n"
-    "  tcpdump -w - -c 1000 | troupe discover -\n\n"
+    "  troupe discover serial.log\n"
+    "  tcpdump -U -w - port 502 | troupe discover -\n\n"
     "A hint is \"[TYPE] OFFSET:WIDTH = NAME [WORD...]\", or has the name of a field instead of the "
     "numbers.\n"
     "Words: be le signed bcd hex decimal float text flags id sequence timestamp bytes /10 *0.5 "
@@ -78,6 +80,7 @@ exit_code discover(const discover_request& request, console& io) {
   if (!loaded) return reject(loaded.error().text);
   auto& settings = *loaded;
   make_embedded(settings);
+  use_default_names(settings, io);
   auto opened = output::open(request.target, request.files, io);
   if (!opened) return reject(opened.error().text);
 
@@ -86,6 +89,7 @@ exit_code discover(const discover_request& request, console& io) {
   const auto& level = request.level.empty() ? settings.values.discovery.level : request.level;
   parameters.level = wire::level_named(level).value_or(validation_level::standard);
   parameters.budget = *budget;
+  parameters.live = request.live;
   parameters.seed = request.seed.value_or(settings.values.node.seed);
   parameters.groups = request.groups;
   auto hints = load_hints(request.hints, request.hints_file);
@@ -113,12 +117,7 @@ void add_discover_command(CLI::App& program, chosen_command& chosen) {
   auto& command = *program.add_subcommand(
       "discover", "Find out the format, protocol and validity of captured traffic");
   command.footer(std::string(discover_examples) + exit_codes_help);
-  command
-      .add_option("file", request->files,
-                  "Captures (pcap, pcapng), JSONL messages or hex lines, plain or gzip; - is "
-                  "the standard input")
-      ->required()
-      ->type_name("FILE");
+  add_input_options(command, request->files, request->live, request->settings);
   command.add_option("--mode", request->mode, "How hard to try")
       ->check(CLI::IsMember({"fast", "balanced", "accurate"}))
       ->capture_default_str();

@@ -43,6 +43,8 @@ class export_writer : public result_sink {
     if (!group.outcome) return {};  // the session reports the error
     const auto& result = *group.outcome;
     if (result == nullptr) return no_format("it has no payload");
+    if (group.input->messages.empty())  // Without any payload, it is the outside of a tunnel.
+      return group.input->opening_bytes.empty() ? error{} : no_format("it has no whole message");
     if (!result->found.grammar) return no_format(missing_stage_reason(*result, stage_id::grammar));
     const auto& grammar = *result->found.grammar;
     const bool from_text = group.input->l4 == transport::none;

@@ -3,6 +3,9 @@
 #include <nlohmann/json.hpp>
 #include <ostream>
 
+#include "actors/discovery/pipeline/classifier/flow_tracker.hpp"
+#include "actors/discovery/pipeline/classifier/unknown_groups.hpp"
+#include "messages/text.hpp"
 #include "runtime/cli/report/formatting.hpp"
 #include "runtime/cli/report/input_report.hpp"
 #include "runtime/cli/report/table.hpp"
@@ -14,107 +17,120 @@ namespace {
 
 /// A flow and the protocol that the classifier found for it.
 struct named_flow {
-  std::string l4;
-  std::string client;
-  std::string server;
-  verdict protocol;
-  std::string unnamed_reason;  // why there is no verdict; empty if there is one
+  const traffic_group* group = nullptr;
+  const flow* record = nullptr;
+  const verdict* protocol = nullptr;  // null if the classifier has not evaluated the flow
+  std::string unnamed_reason = {};    // why it has not
+  std::uint64_t packets = 0;
+  std::string tunnels = {};
+  std::uint64_t unknown_group = 0;
+
+  [[nodiscard]] std::string label() const {
+    return protocol != nullptr ? wire::clean_text(protocol->label.value_or("")) : "";
+  }
+
+  /// "TCP", "ICMP" or "CAN/0x123". With the endpoints it identifies the flow.
+  [[nodiscard]] std::string l4() const {
+    if (has_ports(group->l4) || group->l4 == transport::raw_ip || group->l4 == transport::none)
+      return transport_name(*group);
+    return group->name.substr(group->name.rfind(concat({to_string(group->l4), "/"})));
+  }
 };
 
-// Returns why a flow has no verdict, or an empty text if the classifier evaluated it.
-std::string find_unnamed_reason(const wire::group_result& group, std::size_t flow_index,
-                                bool has_messages) {
-  if (!group.outcome) return group.outcome.error().text;
-  if (group.input->flows[flow_index].opening.empty())
-    return has_messages ? "opening not kept" : "no payload";
-  const auto& result = *group.outcome;
-  if (result == nullptr) return "payload cut by the capture";
-  const auto* protocol = result->found.protocol.get();
-  if (protocol == nullptr) return missing_stage_reason(*result, stage_id::classifier);
-  if (flow_index < protocol->flows.size() && protocol->flows[flow_index].segments_used > 0)
-    return {};
-  return protocol->cut_short ? "not reached in time" : "not classified";
-}
-
-std::vector<bool> flows_with_messages(const traffic_group& input) {
-  std::vector<bool> out(input.flows.size());
-  for (const auto& one : input.messages) out[one.flow] = true;
-  return out;
-}
-
-std::vector<named_flow> flows_of(const wire::group_result& group) {
-  const classification* protocol =
-      group.outcome && *group.outcome ? (*group.outcome)->found.protocol.get() : nullptr;
-  const auto has_messages = flows_with_messages(*group.input);
-  std::vector<named_flow> out;
-  for (std::size_t index = 0; index < group.input->flows.size(); ++index) {
-    const auto& flow = group.input->flows[index];
-    named_flow named{.l4 = transport_name(*group.input),
-                     .client = flow.client,
-                     .server = flow.server,
-                     .protocol = {},
-                     .unnamed_reason = {}};
-    named.unnamed_reason = find_unnamed_reason(group, index, has_messages[index]);
-    if (named.unnamed_reason.empty()) named.protocol = protocol->flows[index];
-    out.push_back(std::move(named));
+named_flow name_flow(const wire::group_result& group, std::size_t index) {
+  const auto& flow = group.input->flows[index];
+  named_flow named{.group = group.input.get(),
+                   .record = &flow,
+                   .packets = flow.packets,
+                   .tunnels = group.input->tunnels};
+  if (!group.outcome) {
+    named.unnamed_reason = group.outcome.error().text;
+  } else if (*group.outcome == nullptr || (flow.opening.empty() && flow.declared.name.empty())) {
+    const bool lost_openings = std::ranges::any_of(group.input->unused, [](const auto& unused) {
+      return unused.reason.starts_with("opening");
+    });
+    named.unnamed_reason = lost_openings ? "no payload kept" : "no payload";
+  } else if (const auto& found = (*group.outcome)->found.protocol; !found) {
+    named.unnamed_reason = missing_stage_reason(**group.outcome, stage_id::classifier);
+  } else if (index < found->flows.size() && found->flows[index] != verdict{}) {
+    named.protocol = &found->flows[index];
+  } else {
+    named.unnamed_reason = found->cut_short ? "not reached in time" : "not classified";
   }
-  return out;
+  return named;
 }
 
-// Returns why a flow has no label, also if the classifier evaluated it and abstained.
-std::string unknown_reason(const named_flow& flow) {
-  if (!flow.unnamed_reason.empty()) return flow.unnamed_reason;
-  return flow.protocol.evidence.empty() ? "abstained" : flow.protocol.evidence.back();
-}
-
-/// The flows of one input in the order in which they came. Flows between the same two endpoints are
-/// listed once: the first one that has a label is kept.
-class flow_list {
- public:
-  void add(named_flow flow) {
-    // The endpoints are sorted, so that both directions have the same key.
-    const auto& [first, second] = std::minmax(flow.client, flow.server);
-    const auto key = flow.l4 + ' ' + first + ' ' + second;
-    const auto [known, is_new] = index_.try_emplace(key, flows_.size());
-    if (is_new) {
-      flows_.push_back(std::move(flow));
-    } else if (!flows_[known->second].protocol.label && flow.protocol.label) {
-      flows_[known->second] = std::move(flow);
+/// A flow that came in several ways, as with a tunnel for each direction, is listed once, unless its names differ.
+std::vector<named_flow> merged_flows(std::span<const wire::group_result> groups) {
+  std::vector<named_flow> flows;
+  std::map<std::string, std::size_t> index_by_key;
+  for (const auto& group : groups) {
+    for (std::size_t index = 0; index < group.input->flows.size(); ++index) {
+      auto flow = name_flow(group, index);
+      const auto& [first, second] = std::minmax(flow.record->client, flow.record->server);
+      const auto [known, is_new] =
+          index_by_key.try_emplace(concat({flow.l4(), " ", first, " ", second}), flows.size());
+      const auto known_label = is_new ? "" : flows[known->second].label();
+      if (is_new || (!known_label.empty() && !flow.label().empty() && known_label != flow.label() &&
+                     flow.group->l4 != transport::none)) {
+        flows.push_back(std::move(flow));
+        continue;
+      }
+      auto& kept = flows[known->second];
+      if (kept.protocol == nullptr || (kept.label().empty() && !flow.label().empty()))
+        std::swap(kept, flow);
+      kept.packets += flow.packets;
+      if (!flow.tunnels.empty()) kept.tunnels = join(std::array{kept.tunnels, flow.tunnels}, " + ");
     }
   }
+  return flows;
+}
 
-  void clear() {
-    flows_.clear();
-    index_.clear();
-  }
-
-  [[nodiscard]] const std::vector<named_flow>& all() const noexcept { return flows_; }
-
- private:
-  std::vector<named_flow> flows_;
-  std::map<std::string, std::size_t> index_;
-};
-
+/// Writes the flows of an input at its end, or those of a live stream as soon as they have payload.
 class flow_sink : public result_sink {
  public:
   flow_sink(output output, std::string extension)
       : output_(std::move(output)), extension_(std::move(extension)) {}
 
   error begin(const std::string& path, const ingest_result& input) override {
-    path_ = path;
-    flows_.clear();
-    stream_ = &output_.stream_for(stem_of(path), extension_);
-    write_header(input);
+    if (!tracker_) open(path);
+    input_ = {tracker_ ? std::vector<traffic_group_ptr>() : input.groups, input.report};
     return {};
   }
 
+  live_output while_live() const override { return live_output::flows; }
+
+  void begin_interim(const std::string& path, std::uint64_t /*packets*/) override {
+    if (tracker_) return;
+    tracker_.emplace();
+    open(path);
+  }
+
+  traffic_group_ptr unreported_part(const traffic_group_ptr& group) override {
+    return tracker_ && group->l4 != transport::none ? tracker_->update(*group) : group;
+  }
+
   error add(const wire::group_result& group) override {
-    for (auto& flow : flows_of(group)) flows_.add(std::move(flow));
+    if (!tracker_) {
+      groups_.push_back(group);
+      return {};
+    }
+    for (auto& flow : merged_flows({&group, 1})) {
+      if (!tracker_->record_label(*flow.group, *flow.record, flow.label())) continue;
+      group_if_unknown(flow);
+      write_live(flow);
+    }
+    stream_->flush();
     return {};
   }
 
   void end(const error& error) override {
-    write(flows_.all(), error);
+    auto flows = merged_flows(groups_);
+    for (auto& flow : flows) group_if_unknown(flow);
+    write(input_, flows, error);
+    groups_.clear();
+    input_ = {};
+    tracker_.reset();
     stream_->flush();
     output_.end_part();
   }
@@ -124,18 +140,35 @@ class flow_sink : public result_sink {
   bool abandoned() const override { return output_.abandoned(); }
 
  protected:
-  virtual void write_header(const ingest_result& input) = 0;
-  virtual void write(const std::vector<named_flow>& flows, const error& error) = 0;
+  virtual void write_live(const named_flow& flow) = 0;
+  virtual void write(const ingest_result& input, std::span<const named_flow> flows,
+                     const error& error) = 0;
+
+  [[nodiscard]] const classifier::unknown_groups& unknown() const { return unknown_; }
 
   [[nodiscard]] std::ostream& stream() { return *stream_; }
   [[nodiscard]] const std::string& path() const { return path_; }
 
  private:
+  void open(const std::string& path) {
+    path_ = path;
+    stream_ = &output_.stream_for(stem_of(path), extension_);
+  }
+
+  void group_if_unknown(named_flow& flow) {
+    if (flow.protocol != nullptr && !flow.protocol->label)
+      flow.unknown_group =
+          unknown_.add(classifier::opening_of(*flow.group, *flow.record), flow.group->name);
+  }
+
   output output_;
   std::string extension_;
   std::string path_;
   std::ostream* stream_ = nullptr;
-  flow_list flows_;
+  ingest_result input_;
+  std::vector<wire::group_result> groups_;
+  std::optional<classifier::flow_tracker> tracker_;  // set while the input is live
+  classifier::unknown_groups unknown_;               // of all inputs
 };
 
 class flow_lines : public flow_sink {
@@ -143,22 +176,34 @@ class flow_lines : public flow_sink {
   explicit flow_lines(output output) : flow_sink(std::move(output), ".jsonl") {}
 
  protected:
-  void write_header(const ingest_result&) override {}
-
-  void write(const std::vector<named_flow>& flows, const error&) override {
-    for (const auto& flow : flows) {
-      nlohmann::ordered_json line;
-      line["file"] = wire::clean_text(base_name(path()));
-      line["l4"] = flow.l4;
-      line["endpoint_a"] = std::min(flow.client, flow.server);
-      line["endpoint_b"] = std::max(flow.client, flow.server);
-      line["label"] = nullptr;
-      if (flow.protocol.label) line["label"] = wire::clean_text(*flow.protocol.label);
-      line["confidence"] = flow.protocol.confidence;
-      line["packets_used"] = flow.protocol.packets_used;
-      if (!flow.protocol.label) line["why"] = wire::clean_text(unknown_reason(flow));
-      stream() << line.dump() << '\n';
+  void write_live(const named_flow& flow) override {
+    const auto& protocol = flow.protocol != nullptr ? *flow.protocol : verdict{};
+    nlohmann::ordered_json line;
+    line["file"] = wire::clean_text(base_name(path()));
+    line["l4"] = flow.l4();
+    line["endpoint_a"] = std::min(flow.record->client, flow.record->server);
+    line["endpoint_b"] = std::max(flow.record->client, flow.record->server);
+    line["label"] = nullptr;
+    line["confidence"] = protocol.confidence;
+    line["packets"] = flow.packets;
+    line["packets_used"] = protocol.packets_used;
+    if (!flow.tunnels.empty()) line["tunnels"] = flow.tunnels;
+    if (flow.unknown_group != 0) line["unknown_group"] = flow.unknown_group;
+    if (protocol.label) {
+      line["label"] = flow.label();
+      line["named_by"] = to_string(protocol.named_by);
+      for (const auto& sentence : protocol.evidence)
+        line["evidence"].push_back(wire::clean_text(sentence));
+    } else {
+      line["why"] = wire::clean_text(protocol.evidence.empty() ? flow.unnamed_reason
+                                                               : protocol.evidence.back());
     }
+    stream() << line.dump() << '\n';
+  }
+
+  void write(const ingest_result& /*input*/, std::span<const named_flow> flows,
+             const error& /*error*/) override {
+    for (const auto& flow : flows) write_live(flow);
   }
 };
 
@@ -167,49 +212,96 @@ class flow_table : public flow_sink {
   flow_table(output output, style style) : flow_sink(std::move(output), ".txt"), style_(style) {}
 
  protected:
-  void write_header(const ingest_result& input) override {
-    if (!first_) stream() << '\n';
-    first_ = false;
-    stream() << input_header(path(), input.report, input.groups, style_);
+  // The widths are fixed, because later rows are not known. A longer cell moves the others.
+  void write_live(const named_flow& flow) override {
+    if (std::exchange(first_, false))
+      write_row({{""}, {"client"}, {"server"}, {"protocol"}, {"sure"}, {"packets so far"}});
+    write_row(cells_of(flow));
   }
 
-  void write(const std::vector<named_flow>& flows, const error& error) override {
-    const bool is_wide = style_.width >= 120;
-    std::vector<column> columns{{"", false, false},      {"client", false, true},
-                                {"server", false, true}, {"protocol", false, true},
-                                {"sure", true, false},   {"packets", true, false}};
-    if (is_wide) columns.push_back({"why", false, true});
+  void write_row(const std::vector<cell>& cells) {
+    constexpr std::size_t widths[] = {4, 21, 21, 18, 5, 3, 0};
+    for (std::size_t index = 0; const auto& [text, meaning] : cells)
+      stream() << ' '
+               << paint(style_, meaning, fitted(text, std::max(widths[index++], columns_of(text))));
+    stream() << '\n';
+  }
+
+  void write(const ingest_result& input, std::span<const named_flow> flows,
+             const error& error) override {
+    if (!std::exchange(first_, false)) stream() << '\n';
+    stream() << input_header(path(), input.report, input.groups, style_);
+    std::vector<column> columns{{""},         {"client"},     {"server"},
+                                {"protocol"}, {"sure", true}, {"packets", true}};
+    if (is_wide()) columns.push_back({"why", false, true});
     table rows(std::move(columns));
+    std::set<std::string> explained;
+    std::set<std::uint64_t> unknown_numbers;
     for (const auto& flow : flows) {
-      const auto& protocol = flow.protocol;
-      std::vector<cell> cells{
-          {flow.l4, ink::dim},
-          {flow.client},
-          {flow.server},
-          protocol.label ? cell{wire::clean_text(*protocol.label), ink::strong}
-                         : unnamed_cell(flow),
-          protocol.label ? cell{percent(protocol.confidence), score_ink(protocol.confidence)}
-                         : cell{},
-          {protocol.packets_used == 0 ? "" : std::to_string(protocol.packets_used)}};
-      if (is_wide) cells.push_back({evidence_text(protocol), ink::dim});
-      rows.add(std::move(cells));
+      rows.add(cells_of(flow));
+      if (!is_wide() && !flow.label().empty() && explained.insert(flow.label()).second)
+        rows.note(evidence_text(flow), 1);
+      unknown_numbers.insert(flow.unknown_group);
     }
     if (!flows.empty()) stream() << rows.text(style_, 2);
+    write_unknown_groups(unknown_numbers);
     if (error) stream() << incomplete_line(error, style_);
   }
 
  private:
-  static cell unnamed_cell(const named_flow& flow) {
-    if (!flow.unnamed_reason.empty()) return {wire::clean_text(flow.unnamed_reason), ink::dim};
-    const auto& protocol = flow.protocol;
-    if (protocol.candidates.empty()) return {"unknown", ink::doubtful};
-    const auto& best = protocol.candidates.front();
-    return {"unknown (" + wire::clean_text(best.label) + "? " + percent(best.confidence) + ")",
-            ink::doubtful};
+  [[nodiscard]] bool is_wide() const { return style_.width >= 120; }
+
+  [[nodiscard]] std::vector<cell> cells_of(const named_flow& flow) const {
+    cell name{wire::clean_text(flow.unnamed_reason), ink::dim};
+    cell confidence;
+    if (flow.unknown_group != 0) {
+      name = {"unknown group " + std::to_string(flow.unknown_group), ink::doubtful};
+    } else if (const auto* protocol = flow.protocol) {
+      constexpr const char* remarks[] = {"", " (with port)", " (header)",
+                                         " (own)"};  // by `verdict::source`
+      name = {flow.label() + remarks[static_cast<std::size_t>(protocol->named_by)], ink::strong};
+      confidence = {percent(protocol->confidence), score_ink(protocol->confidence)};
+    }
+    std::vector<cell> cells{{join(std::array{flow.tunnels, flow.l4()}, " / "), ink::dim},
+                            {flow.record->client},
+                            {flow.record->server},
+                            name,
+                            confidence,
+                            {std::to_string(flow.packets)}};
+    if (is_wide()) cells.push_back({evidence_text(flow), ink::dim});
+    return cells;
   }
 
-  static std::string evidence_text(const verdict& protocol) {
-    return protocol.evidence.empty() ? "" : wire::clean_text(protocol.evidence.front());
+  static std::string evidence_text(const named_flow& flow) {
+    const auto* protocol = flow.protocol;
+    if (protocol == nullptr || protocol->evidence.empty()) return {};
+    if (protocol->label || protocol->candidates.empty())
+      return wire::clean_text(protocol->evidence.front());
+    if (protocol->confidence < 0.1) return "like no known protocol";
+    return concat({"closest: ", wire::clean_text(protocol->candidates.front().label), " ",
+                   percent(protocol->confidence)});
+  }
+
+  // Without numbers, as after a live stream, all groups are considered.
+  void write_unknown_groups(const std::set<std::uint64_t>& numbers) {
+    constexpr std::size_t max_shown = 12;
+    auto groups = unknown().largest_first();
+    std::erase_if(groups, [&](const auto& group) {
+      return !numbers.empty() && !numbers.contains(group.number);
+    });
+    if (groups.empty()) return;
+    stream() << '\n';
+    for (const auto& group : std::span(groups).first(std::min(groups.size(), max_shown))) {
+      const auto& bytes = group.first_bytes[0];
+      stream() << "unknown group " << group.number << ", " << counted(group.flows, "flow")
+               << ": the first is in " << wire::clean_text(group.service) << " and begins "
+               << (std::ranges::all_of(bytes, is_text_byte) ? cli::quoted(bytes, 24)
+                                                            : hex_bytes(bytes, 8))
+               << '\n';
+    }
+    if (groups.size() > max_shown) stream() << "There are smaller groups too.\n";
+    stream() << "To name one: troupe train classifier --add NAME=CAPTURE --group '"
+             << wire::clean_text(groups.front().service) << "'\n";
   }
 
   style style_;

@@ -14,6 +14,8 @@ class json_writer : public result_sink {
     answer_ = {};
     answer_.input = path;
     answer_.unused = input.report.rejected;
+    answer_.read_as = input.report.read_as;
+    answer_.notes = input.report.notes;
     return {};
   }
 

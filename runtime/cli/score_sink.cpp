@@ -73,7 +73,7 @@ class score_writer : public result_sink {
   }
 
   error add(const wire::group_result& group) override {
-    if (!group.outcome || *group.outcome == nullptr) return {};
+    if (!group.outcome || group.input->messages.empty()) return {};
     const auto& result = **group.outcome;
     score_object object(*group.input);
     if (result.found.grammar) {

@@ -9,6 +9,7 @@
 #include "messages/text.hpp"
 #include "runtime/cli/hints.hpp"
 #include "runtime/cli/output.hpp"
+#include "runtime/cli/packet_stream.hpp"
 #include "runtime/cli/refine_group.hpp"
 #include "runtime/cli/report/formatting.hpp"
 #include "runtime/config/units.hpp"
@@ -18,13 +19,19 @@ namespace {
 
 time_point clock_now() { return std::chrono::steady_clock::now(); }
 
-ingest_options options_of(const options& settings, std::uint64_t seed) {
+ingest_options options_of(const options& settings, const discovery_parameters& parameters) {
   ingest_options out;
   out.group_budget_bytes = settings.ingest.group_budget_bytes;
   out.group_budget_messages = settings.ingest.group_budget_messages;
   out.stream_budget_bytes = settings.ingest.stream_budget_bytes;
   out.message_limit_bytes = settings.ingest.message_limit_bytes;
-  out.seed = seed;
+  out.seed = parameters.seed;
+  if (parameters.only_stages ==
+      std::vector{stage_id::classifier}) {  // The memory of messages is free for flows.
+    out.keeps_messages = false;
+    out.groups_limit = out.flows_limit;
+    out.opening_budget_bytes *= 2;
+  }
   return out;
 }
 
@@ -43,9 +50,6 @@ std::set<std::string> names_of(const std::vector<traffic_group_ptr>& groups) {
   for (const auto& group : groups) out.insert(group->name);
   return out;
 }
-
-// Returns the name of an input for error messages.
-std::string input_name(const std::string& path) { return path == "-" ? "standard input" : path; }
 
 // Returns the error that explains why a group has no result at all. There is no error if the group
 // has a result, or no payload to look at.
@@ -72,7 +76,8 @@ session::session(console& io, options settings, discovery_parameters parameters)
 session::~session() = default;
 
 exit_code session::run(const std::vector<std::string>& files, result_sink& sink) {
-  for (const auto& path : files) {
+  const auto& interface_name = parameters_.live.interface;
+  for (const auto& path : interface_name.empty() ? files : std::vector{interface_name}) {
     if (interrupted() || fatal_error_ || sink.abandoned()) break;
     process_input(path, sink);
   }
@@ -127,11 +132,14 @@ void session::process_input(const std::string& path, result_sink& sink) {
     if (interrupted()) stop.request_stop();
     line.show_reading(base_name(path), done, total, clock_now());
   };
-  const auto read =
-      read_capture(path, options_of(settings_, parameters_.seed), on_progress, stop.get_token());
+  const auto limits = options_of(settings_, parameters_);
+  const bool is_stream = !parameters_.live.interface.empty() || is_pipe(path);
+  const auto read = is_stream ? read_stream(path, limits, sink)
+                              : read_capture(path, limits, on_progress, stop.get_token());
+  if (fatal_error_) return;
   line.clear();
   if (read) return process_groups(path, *read, sink);
-  if (stop.stop_requested()) {
+  if (!signal_.empty()) {
     stop_position_ = " before anything of " + input_name(path) + " could be used";
     return sink.reject(path, {errc::cancelled, "stopped by " + signal_ + stop_position_});
   }
@@ -158,7 +166,7 @@ void session::process_groups(const std::string& path, const ingest_result& input
                              result_sink& sink) {
   const ingest_result chosen{select_groups(input), input.report};
   troupe::error error;
-  if (chosen.groups.empty()) {
+  if (chosen.groups.empty() && !input.groups.empty()) {
     error = {errc::bad_input,
              "no group of that name; there are " + list_of(names_of(input.groups))};
   }
@@ -185,13 +193,14 @@ std::size_t session::discover_groups(const std::string& path,
                                      const std::vector<traffic_group_ptr>& groups,
                                      result_sink& sink) {
   std::size_t answered = 0;
-  for (const auto& group : groups) {
+  for (const auto& whole_group : groups) {
     if (sink.abandoned()) break;
+    const auto group = sink.unreported_part(whole_group);
     wire::group_result answer{group, discovery_result_ptr{}};
     if (interrupted()) {
       answer.outcome = error{errc::cancelled, "stopped by " + signal_};
-    } else if (!group->messages.empty()) {
-      answer.outcome = discover_group(path, group, answered, groups.size());
+    } else if (has_work(*group)) {
+      answer.outcome = discover_group(path, group, answered, groups.size(), parameters_.budget);
       if (fatal_error_) break;
     }
     const auto output_error = sink.add(answer);
@@ -200,6 +209,15 @@ std::size_t session::discover_groups(const std::string& path,
     ++answered;
   }
   return answered;
+}
+
+// Flows can be named even if the capture cut all their messages.
+bool session::has_work(const traffic_group& group) const {
+  const auto can_be_named = [](const flow& flow) {
+    return !flow.opening.empty() || !flow.declared.name.empty();
+  };
+  return !group.messages.empty() ||
+         (!parameters_.stored && std::ranges::any_of(group.flows, can_be_named));
 }
 
 void session::count_outcome(const std::string& path, const wire::group_result& answer,
@@ -246,7 +264,8 @@ void session::report_unused(const std::string& path, const ingest_result& input,
 
 result<discovery_result_ptr> session::discover_group(const std::string& path,
                                                      const traffic_group_ptr& group,
-                                                     std::size_t groups_done, std::size_t groups) {
+                                                     std::size_t groups_done, std::size_t groups,
+                                                     duration budget) {
   if (parameters_.stored) return refine(path, group, groups == 1);
   if (auto error = start_node()) {
     fatal_error_ = error;
@@ -261,9 +280,10 @@ result<discovery_result_ptr> session::discover_group(const std::string& path,
   }
   request.mode = parameters_.mode;
   request.level = parameters_.level;
-  request.budget = parameters_.budget;
+  request.budget = budget;
   request.seed = parameters_.seed;
-  request.only_stages = parameters_.only_stages;
+  request.only_stages =
+      group->messages.empty() ? std::vector{stage_id::classifier} : parameters_.only_stages;
   // Each file is processed once, and the reported times must be those of real work.
   request.use_cache = false;
   progress_line line(io_, started_);
@@ -274,9 +294,11 @@ result<discovery_result_ptr> session::discover_group(const std::string& path,
     if (auto outcome = pending.wait_until(now + std::chrono::milliseconds(100))) {
       return *std::move(outcome);
     }
-    if (interrupted()) return error{errc::cancelled, "stopped by " + signal_};
-    line.show_discovery(base_name(path), groups_done, groups, group->name, now - started,
-                        parameters_.budget, now);
+    // Naming takes no long time, and the flows of a live stream would be lost.
+    if (!group->messages.empty() && interrupted())
+      return error{errc::cancelled, "stopped by " + signal_};
+    line.show_discovery(base_name(path), groups_done, groups, group->name, now - started, budget,
+                        now);
   }
 }
 

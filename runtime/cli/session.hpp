@@ -20,6 +20,13 @@
 
 namespace troupe::cli {
 
+/// What a sink writes while a live stream goes on.
+enum class live_output : std::uint8_t {
+  none,     // It has one result, at the end.
+  flows,    // Each packet is passed on once.
+  reports,  // The latest packets are analysed again and again, and all of them at the end.
+};
+
 /// Writes the results of a command. There is one implementation for each --format.
 class result_sink : public interface {
  public:
@@ -37,11 +44,29 @@ class result_sink : public interface {
   /// Called after the last input. If `has_results` is false, the report of an earlier run stays in
   /// place. The error says what could not be written.
   [[nodiscard]] virtual error finish(bool has_results) = 0;
+  [[nodiscard]] virtual live_output while_live() const { return live_output::none; }
+  /// Called before groups of a live stream are added. `begin` follows when the stream has ended.
+  virtual void begin_interim(const std::string& /*path*/, std::uint64_t /*packets*/) {}
+  /// Returns the part of a group about which the sink wants a result.
+  [[nodiscard]] virtual traffic_group_ptr unreported_part(const traffic_group_ptr& group) {
+    return group;
+  }
   /// Whether the output itself lists the parts of the input that were not used.
   [[nodiscard]] virtual bool shows_unused() const { return false; }
   /// Whether the reader of the output has gone away.
   [[nodiscard]] virtual bool abandoned() const = 0;
 };
+
+/// A network interface to capture on, instead of reading files.
+struct live_source {
+  std::string interface;  // empty means none
+  std::string filter;
+};
+
+/// Returns the name of an input for error messages.
+[[nodiscard]] inline std::string input_name(const std::string& path) {
+  return path == "-" ? "standard input" : path;
+}
 
 /// What to discover in each group, and how.
 struct discovery_parameters {
@@ -54,6 +79,7 @@ struct discovery_parameters {
   // Names of the groups to look at. Empty means all groups.
   std::vector<std::string> groups;
   std::vector<field_hint> hints;
+  live_source live;
   // The formats to refine. Null means that formats are discovered anew.
   std::shared_ptr<const std::vector<stored_format>> stored;
   // The weights for refining.
@@ -78,6 +104,10 @@ class session {
   };
 
   void process_input(const std::string& path, result_sink& sink);
+  [[nodiscard]] result<ingest_result> read_stream(const std::string& path,
+                                                  const ingest_options& options, result_sink& sink);
+  void report_interim(const std::string& path, const ingest_result& recent, result_sink& sink);
+  [[nodiscard]] bool has_work(const traffic_group& group) const;
   void process_groups(const std::string& path, const ingest_result& input, result_sink& sink);
   [[nodiscard]] std::vector<traffic_group_ptr> select_groups(const ingest_result& input);
   /// Runs discovery on the groups and passes the results to `sink`. Returns how many groups were
@@ -88,7 +118,7 @@ class session {
   [[nodiscard]] result<discovery_result_ptr> discover_group(const std::string& path,
                                                             const traffic_group_ptr& group,
                                                             std::size_t groups_done,
-                                                            std::size_t groups);
+                                                            std::size_t groups, duration budget);
   [[nodiscard]] result<discovery_result_ptr> refine(const std::string& path,
                                                     const traffic_group_ptr& group,
                                                     bool is_only_group);

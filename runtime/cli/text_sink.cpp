@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <ostream>
 
+#include "runtime/cli/report/formatting.hpp"
 #include "runtime/cli/report/group_report.hpp"
 #include "runtime/cli/report/input_report.hpp"
 #include "runtime/cli/sinks.hpp"
@@ -22,6 +23,21 @@ class report_writer : public result_sink {
     return output_.flush();
   }
 
+  live_output while_live() const override {
+    return output_.is_stream() ? live_output::reports : live_output::none;
+  }
+
+  void begin_interim(const std::string& path, std::uint64_t packets) override {
+    stream_ = &output_.stream_for(stem_of(path), ".txt");
+    first_ = false;
+    summary_.clear();
+    *stream_ << heading("So far",
+                        "the largest groups of the last " + counted(packets, "packet") +
+                            "; Ctrl-C reports all",
+                        style_)
+             << std::flush;
+  }
+
   error add(const wire::group_result& group) override {
     summary_.push_back(summary_of(group));
     if (!group.outcome) {
@@ -29,7 +45,7 @@ class report_writer : public result_sink {
       if (group.outcome.error().code == errc::cancelled) return {};
       *stream_ << '\n'
                << group_line(*group.input, "no result: " + group.outcome.error().text, style_);
-    } else if (const auto& result = *group.outcome) {
+    } else if (const auto& result = *group.outcome; result && !group.input->messages.empty()) {
       *stream_ << '\n' << group_report({group.input, result}, style_);
     }
     stream_->flush();

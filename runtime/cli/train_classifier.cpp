@@ -1,7 +1,7 @@
 #include "runtime/cli/train_classifier.hpp"
 
-#include <cstdio>
 #include <ostream>
+#include <set>
 #include <span>
 #include <utility>
 #include <vector>
@@ -9,17 +9,18 @@
 #include <troupe/discovery/capture.hpp>
 #include <troupe/result.hpp>
 #include "actors/discovery/pipeline/classifier/evaluation.hpp"
+#include "actors/discovery/pipeline/classifier/generic_text.hpp"
 #include "actors/discovery/pipeline/classifier/labelled_folder.hpp"
 #include "actors/discovery/pipeline/classifier/model_file.hpp"
 #include "actors/discovery/pipeline/classifier/training.hpp"
+#include "actors/discovery/pipeline/classifier_members/members.hpp"
 #include "messages/number_text.hpp"
+#include "runtime/cli/report/table.hpp"
 
 namespace troupe::cli {
 namespace {
 
-// The rows "answers 85 %" use the threshold at which this fraction of the flows gets a label.
-constexpr double answered_fraction = 0.85;
-constexpr double never_early = 2;  // above every confidence: never decides early
+using classifier::port_view;
 
 result<std::vector<traffic_group_ptr>> read_groups(const std::string& path) {
   auto read = read_capture(path, ingest_options{});
@@ -27,84 +28,109 @@ result<std::vector<traffic_group_ptr>> read_groups(const std::string& path) {
   return std::move(read->groups);
 }
 
-std::string line(const char* method, const char* rule, const classifier::score_card& card) {
-  char text[200];
-  std::snprintf(text, sizeof text, "%-15s %-25s %6zu %7zu %7.3f %7.3f %9.3f %8.3f %8.3f %6.3f\n",
-                method, rule, card.flows, card.labels, card.right, card.wrong, card.abstained,
-                card.right_by_capture, card.macro_f1, card.calibration_error);
-  return text;
+cell figure(double fraction) { return {fixed_number(100 * fraction, 1) + " %"}; }
+
+void print_evaluation(const classifier::trial_set& trials, std::ostream& out) {
+  const classifier::evaluation results(trials);
+  table rows({{"flows"},
+              {"count", true},
+              {"right", true},
+              {"wrong", true},
+              {"right by capture", true},
+              {"wrong by capture", true}});
+  const auto add = [&](const std::string& title, const classifier::trial_filter& filter) {
+    const auto card = results.score(filter);
+    rows.add({{title},
+              {std::to_string(card.flows)},
+              figure(card.right),
+              figure(card.wrong),
+              figure(card.right_by_capture),
+              figure(card.wrong_by_capture)});
+  };
+  add("source left out, protocol known", {});
+  for (std::set<std::string> shown;
+       const auto& fold : std::span(trials.folds).first(trials.source_fold_count))
+    if (shown.insert(fold.name).second) add("  of " + fold.name, {.fold_name = fold.name});
+  add("  without ports", {.ports = port_view::hidden});
+  add("source left out, protocol unknown", {.foreign = true});
+  add("  on the port of a known one", {.foreign = true, .ports = port_view::misleading});
+  add("each label left out in turn", {.foreign = true, .labels_left_out = true});
+  const auto all = results.score({.foreign = std::nullopt});
+  out << rows.text({.width = 120}, 0) << "Of the names shown with 90 % or more, "
+      << figure(all.right_if_sure).text << " are right. The calibration error is "
+      << figure(all.calibration_error).text << ".\n";
 }
 
-void print_packets(const classifier::score_card& card, std::ostream& out) {
-  out << "decided by the first payload message: " << percent_text(card.by_first_message)
-      << " of the cross-validated flows";
-  for (const auto& [l4, median] : card.packets_used) {
-    out << ", " << to_string(l4) << " median packet " << median;
+void print_comparison(const classifier::trial_set& trials,
+                      const classifier::training_options& options, std::ostream& out) {
+  table rows({{"members"},
+              {"alone", true},
+              {"right", true},
+              {"wrong", true},
+              {"right by capture", true},
+              {"and without ports", true},
+              {"unknown named", true},
+              {"left-out labels named", true}});
+  const auto add = [&](const std::string& title, const cell& alone,
+                       const classifier::trial_set& extended) {
+    const classifier::evaluation results(extended);
+    const auto known = results.score({});
+    rows.add({{title},
+              alone,
+              figure(known.right),
+              figure(known.wrong),
+              figure(known.right_by_capture),
+              figure(results.score({.ports = port_view::hidden}).right_by_capture),
+              figure(results.score({.foreign = true}).wrong),
+              figure(results.score({.foreign = true, .labels_left_out = true}).wrong)});
+  };
+  add("votes and ridge", {}, trials);
+  for (const auto& [title, train] : {std::pair("+ random forest", &classifier::train_random_forest),
+                                     {"+ convolutional", &classifier::train_convolutional},
+                                     {"+ recurrent", &classifier::train_recurrent}}) {
+    auto extended = trials;
+    const auto alone = classifier::add_member(extended, train, options);
+    add(title, figure(alone), extended);
   }
-  out << '\n';
-}
-
-void print_evaluation(std::span<const classifier::labelled_flow> flows,
-                      const classifier::training_options& options,
-                      const train_classifier_request& request, std::ostream& out) {
-  const std::vector<std::string> kept_sources{request.kept_source};
-  const classifier::evaluation results(flows, options, kept_sources);
-  const classifier::decision_rule forced{0, never_early};
-  const classifier::decision_rule selective{
-      results.threshold_for_answer_ratio(answered_fraction, never_early), never_early};
-  const classifier::decision_rule shipped{options.threshold, options.early_threshold};
-  char rule[40];
-  std::snprintf(rule, sizeof rule, "answers 85 %% (>= %.2f)", selective.threshold);
-  out << "validation      rule                       flows  labels   right   wrong abstained"
-         "  capture macro-F1    ECE\n"
-      << line("5 folds", "always answers", results.cross_validation(forced))
-      << line("5 folds", rule, results.cross_validation(selective))
-      << line("5 folds", "as shipped", results.cross_validation(shipped))
-      << line("other sources", "always answers", results.other_sources(forced))
-      << line("other sources", rule, results.other_sources(selective))
-      << line("other sources", "as shipped", results.other_sources(shipped))
-      << line("labels left out", rule, results.foreign_labels(selective))
-      << line("labels left out", "as shipped", results.foreign_labels(shipped));
-  print_packets(results.cross_validation(shipped), out);
-}
-
-exit_code write_model(std::span<const classifier::labelled_flow> flows,
-                      const classifier::training_options& options, const std::string& path,
-                      console& io) {
-  const auto trained = classifier::train_classifier(flows, options);
-  if (!trained) {
-    print_error(io, trained.error().text);
-    return exit_code::bad_input;
-  }
-  const auto& model = *trained;
-  if (const error error = classifier::save_model(model, path)) {
-    print_error(io, error.text);
-    return exit_code::usage;
-  }
-  io.out << path << ": " << model.name << ", " << model.ensemble.labels.size() << " labels, "
-         << model.ensemble.vocab.entries().size() << " features\n";
-  return exit_code::done;
+  out << rows.text({.width = 140}, 0);
 }
 
 }  // namespace
 
 exit_code train_classifier_command(const train_classifier_request& request, console& io) {
-  auto read = classifier::read_labelled_folder(request.folder, read_groups);
-  if (!read) {
-    print_error(io, read.error().text);
-    return exit_code::bad_input;
+  const auto reject = [&](const error& error, exit_code code) {
+    print_error(io, error.text);
+    return code;
+  };
+  std::vector<classifier::labelled_flow> flows;
+  bool all_read = true;
+  for (const auto& path : request.folders) {
+    auto folder = classifier::read_labelled_folder(path, read_groups);
+    if (!folder) return reject(folder.error(), exit_code::bad_input);
+    for (const std::string& problem : folder->problems) print_error(io, problem);
+    all_read = all_read && folder->problems.empty();
+    io.out << path << ": " << folder->flows.size() << " labelled flows, and "
+           << folder->declared_flows << " that their headers name\n";
+    std::ranges::move(folder->flows, std::back_inserter(flows));
   }
-  const auto& folder = *read;
-  for (const std::string& problem : folder.problems) print_error(io, problem);
-  io.out << request.folder << ": " << folder.flows.size() << " labelled flows\n";
-  classifier::training_options options;
-  options.seed = request.seed;
-  options.name = request.name;
-  if (request.evaluate) print_evaluation(folder.flows, options, request, io.out);
-  if (request.model.empty()) return exit_code::done;
-  const exit_code written = write_model(folder.flows, options, request.model, io);
-  const bool all_read = folder.problems.empty() || written != exit_code::done;
-  return all_read ? written : exit_code::some_rejected;
+  std::ranges::move(classifier::make_up_generic_text(request.seed), std::back_inserter(flows));
+  classifier::training_options options{.seed = request.seed, .name = request.name};
+  if (io.err_is_terminal)
+    options.on_progress = [&](std::size_t done, std::size_t folds) {
+      io.err << "\rfold " << done << " of " << folds << (done == folds ? "\n" : "") << std::flush;
+    };
+  const auto trials = classifier::run_trials(flows, options);
+  if (!trials) return reject(trials.error(), exit_code::bad_input);
+  if (request.evaluate) print_evaluation(*trials, io.out);
+  if (request.compare_members) print_comparison(*trials, options, io.out);
+  if (!request.model.empty()) {
+    const auto model = classifier::train_classifier(*trials, options);
+    if (const error error = classifier::save_model(model, request.model))
+      return reject(error, exit_code::usage);
+    io.out << request.model << ": " << model.name << ", " << model.ensemble.labels.size()
+           << " labels, " << model.ensemble.vocab.entries().size() << " features\n";
+  }
+  return all_read ? exit_code::done : exit_code::some_rejected;
 }
 
 }  // namespace troupe::cli

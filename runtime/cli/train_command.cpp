@@ -1,6 +1,7 @@
 #include <CLI/CLI.hpp>
 
 #include "runtime/cli/command_line.hpp"
+#include "runtime/cli/teach_names.hpp"
 #include "runtime/cli/train_classifier.hpp"
 #include "runtime/cli/train_grammar.hpp"
 
@@ -11,13 +12,37 @@ namespace {
 void add_classifier(CLI::App& train, chosen_command& chosen) {
   auto request = std::make_shared<train_classifier_request>();
   auto& classifier = *train.add_subcommand("classifier", "The model that names protocols");
+  auto teaching = std::make_shared<teach_request>();
   classifier.footer(
+      "With --add it learns a name of your own within seconds, which `classify` and `discover` "
+      "then use.\n"
+      "With FOLDER it trains a whole new model.\n"
       "Examples:\n"
-      "  troupe train classifier --model classifier.model labelled/\n"
-      "  troupe train classifier --model '' --evaluate labelled/");
-  classifier.add_option("folder", request->folder, "With pcap/, captures.tsv and flows.tsv")
-      ->required()
-      ->type_name("FOLDER");
+      "  troupe train classifier --add my_protocol=captures/\n"
+      "  troupe train classifier --add heat_pump=home.pcap --group UDP/9999\n"
+      "  troupe train classifier --model classifier.model --evaluate labelled/");
+  auto* folders =
+      classifier.add_option("folder", request->folders, "With pcap/, captures.tsv and flows.tsv")
+          ->type_name("FOLDER");
+  classifier.add_option("--add", teaching->additions, "Teach a name; may be repeated")
+      ->type_name("NAME=FILE|FOLDER")
+      ->allow_extra_args(false)
+      ->excludes(folders);
+  classifier.add_option("--remove", teaching->removals, "Forget a name")
+      ->type_name("NAME")
+      ->allow_extra_args(false)
+      ->excludes(folders);
+  classifier
+      .add_option("--group", teaching->groups,
+                  "The traffic to learn, such as UDP/9999; else the largest group without a name")
+      ->type_name("NAME")
+      ->allow_extra_args(false)
+      ->needs("--add");
+  classifier
+      .add_option("--names", teaching->settings.names,
+                  "Where names are kept; else $XDG_DATA_HOME/troupe/names.model")
+      ->type_name("FILE")
+      ->excludes(folders);
   classifier.add_option("-o,--model", request->model, "Is written; empty: only figures")
       ->type_name("FILE")
       ->capture_default_str();
@@ -28,9 +53,20 @@ void add_classifier(CLI::App& train, chosen_command& chosen) {
       ->type_name("N")
       ->capture_default_str();
   classifier.add_flag("--evaluate", request->evaluate,
-                      "Print how well it does on captures that it was not trained on");
-  classifier.callback([request, &chosen] {
-    chosen = [request](console& io) { return train_classifier_command(*request, io); };
+                      "Print how well it does on sources that it was not trained on");
+  classifier.add_flag(
+      "--compare-members", request->compare_members,
+      "Print what a random forest and two neural networks would add; takes minutes");
+  for (const auto* name : {"--model", "--name", "--evaluate", "--compare-members"})
+    classifier.get_option(name)->needs(folders);
+  add_settings_options(classifier, teaching->settings);
+  classifier.callback([request, teaching, &chosen] {
+    if (request->folders.empty() && teaching->additions.empty() && teaching->removals.empty())
+      throw CLI::RequiredError("--add or folder");
+    chosen = [request, teaching](console& io) {
+      return request->folders.empty() ? teach_names_command(*teaching, io)
+                                      : train_classifier_command(*request, io);
+    };
   });
 }
 

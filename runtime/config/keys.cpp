@@ -254,6 +254,8 @@ std::vector<config_key> make_keys() {
 
       text("models.classifier", slot_of<&o::models, &models_section::classifier>,
            "model file of the classifier; a relative path starts at models/ beside default.yaml"),
+      text("models.names", slot_of<&o::models, &models_section::names>,
+           "file of own protocol names, from `troupe train classifier --add`; empty means none"),
       text("models.grammar", slot_of<&o::models, &models_section::grammar>,
            "model file with the weights for field boundaries; a node does not start without it"),
 

@@ -124,6 +124,8 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
     auto& result = *read;
     inputs_ = std::move(result.groups);
     answer_.unused = std::move(result.report.rejected);
+    answer_.read_as = std::move(result.report.read_as);
+    answer_.notes = std::move(result.report.notes);
     if (!result.report.problem.empty()) {
       answer_.error = {errc::bad_input, std::move(result.report.problem)};
     }

@@ -40,6 +40,11 @@ result<std::shared_ptr<const classifier::classifier_model>> configured_classifie
   if (path.empty()) return nullptr;
   auto loaded = classifier::load_model(path);
   if (!loaded) return std::move(loaded).error();
+  if (!settings.models.names.empty()) {
+    auto names = classifier::load_own_names(model_path(settings, settings.models.names));
+    if (!names) return std::move(names).error();
+    loaded->own_names = *std::move(names);
+  }
   return std::make_shared<const classifier::classifier_model>(*std::move(loaded));
 }
 

@@ -62,7 +62,7 @@ node_parts load_stages(const options& settings) {
   node_parts out;
   auto versions = grammar::encode_grammar_model(*grammar);
   if (model) {
-    versions.insert(0, model->name + '\n');
+    versions.insert(0, model->name + '\n' + classifier::encode_own_names(model->own_names));
   } else {
     out.model_note =
         "no classifier model: there is no configuration folder, or models.classifier is empty";

@@ -37,7 +37,7 @@ expect("asks 5, and alice owes 5" sh -c "cd ${work} && mkfifo ended && build/clu
 
 # A program with services of its own carries no part of protocol discovery.
 step(ldd ${work}/build/first_service)
-if(output MATCHES "(tins|pcap|protobuf|tcmalloc|curl|hiredis|xxhash|sqlite3|pq)")
+if(output MATCHES "(libre2|pcap|protobuf|tcmalloc|curl|hiredis|xxhash|sqlite3|pq)")
   message(FATAL_ERROR "troupe::runtime links lib${CMAKE_MATCH_1}:\n${output}")
 endif()
 

@@ -11,6 +11,7 @@ namespace troupe::cache {
 // numbers. A test fails if a value was added behind one of these.
 constexpr auto last_of(quality_mode) { return quality_mode::accurate; }
 constexpr auto last_of(stage_id) { return stage_id::validator; }
+constexpr auto last_of(verdict::source) { return verdict::source::own_name; }
 constexpr auto last_of(stage_report::outcome) { return stage_report::outcome::late; }
 constexpr auto last_of(content_kind) { return content_kind::unknown; }
 constexpr auto last_of(validation_level) { return validation_level::enterprise; }

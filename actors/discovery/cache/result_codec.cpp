@@ -218,7 +218,8 @@ void members(Archive& w, T& v) {
   } else if constexpr (std::is_same_v<V, verdict::candidate>) {
     walk_all(w, v.label, v.confidence);
   } else if constexpr (std::is_same_v<V, verdict>) {
-    walk_all(w, v.label, v.confidence, v.candidates, v.segments_used, v.packets_used, v.evidence);
+    walk_all(w, v.label, v.confidence, v.candidates, v.segments_used, v.packets_used, v.evidence,
+             v.named_by);
   } else if constexpr (std::is_same_v<V, classification>) {
     walk_all(w, v.overall, v.flows, v.model, v.cut_short);
   } else if constexpr (std::is_same_v<V, violation>) {

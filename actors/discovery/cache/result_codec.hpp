@@ -51,6 +51,6 @@ struct stored_result {
 /// Like `decode`, but accepts any key and model version.
 [[nodiscard]] std::variant<stored_result, decode_error> decode_any(std::string_view bytes);
 
-inline constexpr std::uint32_t stored_format = 4;
+inline constexpr std::uint32_t stored_format = 5;
 
 }  // namespace troupe::cache

@@ -64,6 +64,8 @@ class file_source final : public byte_source {
     return 0;
   }
 
+  bool is_idle() override { return may_wait_ && !poll_readable(); }
+
  private:
   void report_progress() {
     reported_ = done_;
@@ -178,6 +180,38 @@ class inflating_source final : public byte_source {
   bool inside_member_ = false;
 };
 
+class utf16_source final : public byte_source {
+ public:
+  utf16_source(std::unique_ptr<byte_reader> reader, bool little_endian)
+      : reader_(std::move(reader)), little_endian_(little_endian) {}
+
+  std::size_t read(std::span<std::uint8_t> buffer) override {
+    if (converted_.empty()) convert();
+    const auto size = converted_.copy(reinterpret_cast<char*>(buffer.data()), buffer.size());
+    converted_.erase(0, size);
+    return size;
+  }
+
+ private:
+  void convert() {
+    if (const auto rest = reader_->peek(2); rest.size() < 2)
+      problem_ = rest.empty() ? reader_->problem() : "the UTF-16 text ends inside a character";
+    const auto bytes = reader_->buffered();
+    for (std::size_t offset = 0; offset + 2 <= bytes.size(); offset += 2) {
+      const auto unit = load(bytes.subspan(offset), 2, little_endian_);
+      if (unit >= 0x800) converted_ += static_cast<char>(0xe0U | unit >> 12U);
+      if (unit >= 0x80)
+        converted_ += static_cast<char>((unit >= 0x800 ? 0x80U : 0xc0U) | (unit >> 6U & 0x3fU));
+      converted_ += static_cast<char>(unit >= 0x80 ? 0x80U | (unit & 0x3fU) : unit);
+    }
+    reader_->skip(bytes.size() / 2 * 2);
+  }
+
+  std::unique_ptr<byte_reader> reader_;
+  bool little_endian_;
+  std::string converted_;
+};
+
 error cannot_open(const std::string& path, const std::string& reason) {
   return {errc::bad_input, (path == "-" ? "standard input" : path) + ": cannot be read: " + reason +
                                "; check the name and the rights"};
@@ -209,6 +243,10 @@ std::unique_ptr<byte_source> inflate(std::unique_ptr<byte_reader> reader) {
   return std::make_unique<inflating_source>(std::move(reader));
 }
 
+std::unique_ptr<byte_source> from_utf16(std::unique_ptr<byte_reader> reader, bool little_endian) {
+  return std::make_unique<utf16_source>(std::move(reader), little_endian);
+}
+
 byte_reader::byte_reader(std::unique_ptr<byte_source> source, std::uint64_t limit)
     : source_(std::move(source)), limit_(limit), window_(window_bytes) {}
 
@@ -218,7 +256,7 @@ byte_view byte_reader::peek(std::size_t size) {
               window_.begin() + static_cast<std::ptrdiff_t>(end_), window_.begin());
     end_ -= begin_;
     begin_ = 0;
-    if (window_.size() < size) window_.resize(size);
+    if (window_.size() < size) window_.resize(std::max(size, 2 * window_.size()));
   }
   while (end_ - begin_ < size && !ended_) {
     auto space = std::span(window_).subspan(end_);
@@ -232,6 +270,11 @@ byte_view byte_reader::peek(std::size_t size) {
     received_ += received;
   }
   return at_most(std::span(window_).subspan(begin_, end_ - begin_), size);
+}
+
+bool byte_reader::read_more() {
+  const auto size = end_ - begin_;
+  return peek(size + 1).size() > size;
 }
 
 bool byte_reader::has_more() {

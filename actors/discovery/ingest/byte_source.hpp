@@ -20,6 +20,9 @@ class byte_source : public interface {
   /// Reads at most as many bytes as fit into the buffer and returns their number. 0 means the end.
   virtual std::size_t read(std::span<std::uint8_t> buffer) = 0;
 
+  /// Waits for a moment, and returns whether a `read` would still block, as it does for a slow pipe.
+  [[nodiscard]] virtual bool is_idle() { return false; }
+
   /// Why the source ended too early; empty if it did not.
   [[nodiscard]] const std::string& problem() const noexcept { return problem_; }
 
@@ -45,6 +48,14 @@ class byte_reader {
   /// Returns the next `size` bytes, fewer only at the end. They are valid until the next `peek` or
   /// `skip`.
   [[nodiscard]] byte_view peek(std::size_t size);
+  /// Returns the bytes that can be had without reading.
+  [[nodiscard]] byte_view buffered() const noexcept {
+    return byte_view(window_).subspan(begin_, end_ - begin_);
+  }
+  /// Reads at least one more byte into the buffer. Returns false at the end.
+  bool read_more();
+  [[nodiscard]] bool is_idle() { return source_->is_idle(); }
+
   /// Consumes `size` bytes. Returns false if the source ended before.
   bool skip(std::uint64_t size);
   /// Bytes consumed so far.
@@ -68,5 +79,9 @@ class byte_reader {
 /// Decompresses gzip members (RFC 1952), one after the other, while it is read. Data after the last
 /// member is reported as a problem unless it is all zeros.
 [[nodiscard]] std::unique_ptr<byte_source> inflate(std::unique_ptr<byte_reader> reader);
+
+/// Converts UTF-16 to UTF-8 while it is read. Surrogates are not combined, because no log needs them.
+[[nodiscard]] std::unique_ptr<byte_source> from_utf16(std::unique_ptr<byte_reader> reader,
+                                                      bool little_endian);
 
 }  // namespace troupe::ingest

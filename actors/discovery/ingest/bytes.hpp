@@ -27,9 +27,23 @@ using byte_view = std::span<const std::uint8_t>;
   return static_cast<std::uint32_t>(load(bytes.subspan(offset), 4, false));
 }
 
+[[nodiscard]] constexpr std::uint16_t little16(byte_view bytes, std::size_t offset) noexcept {
+  return static_cast<std::uint16_t>(load(bytes.subspan(offset), 2, true));
+}
+
+[[nodiscard]] constexpr std::uint32_t little32(byte_view bytes, std::size_t offset) noexcept {
+  return static_cast<std::uint32_t>(load(bytes.subspan(offset), 4, true));
+}
+
 /// Returns the first `size` bytes, or all bytes if there are fewer.
 [[nodiscard]] constexpr byte_view at_most(byte_view bytes, std::size_t size) noexcept {
   return bytes.first(size < bytes.size() ? size : bytes.size());
+}
+
+/// Empties a vector and frees its memory, which neither `clear()` nor `= {}` does.
+template <class Vector>
+void free_memory(Vector& vector) {
+  Vector().swap(vector);
 }
 
 }  // namespace troupe::ingest

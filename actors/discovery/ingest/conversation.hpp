@@ -8,17 +8,15 @@
 
 #include <troupe/discovery/traffic.hpp>
 #include "actors/discovery/ingest/cutter.hpp"
-#include "actors/discovery/ingest/service.hpp"
+#include "actors/discovery/ingest/decoded_packet.hpp"
+#include "actors/discovery/ingest/sctp_stream.hpp"
 #include "actors/discovery/ingest/tcp_stream.hpp"
 
 namespace troupe::ingest {
 
-/// Identifies a service: a transport with the server's port, an IP protocol, or an EtherType.
-struct service_key {
-  transport l4 = transport::none;
-  std::uint16_t number = 0;
-
-  friend auto operator<=>(const service_key&, const service_key&) = default;
+struct sctp_state {
+  sctp_stream streams[2];              // sent by endpoint `a`, sent by endpoint `b`
+  std::uint32_t payload_protocol = 0;  // the first one that was stated
 };
 
 /// A piece of a TCP stream that waits until the framing rule of its group is known.
@@ -52,13 +50,21 @@ struct conversation {
   service_key key;       // provisional until all input was read
   endpoint a;            // the endpoint that sent first
   endpoint b;
-  std::optional<bool> a_is_server;  // set only if a handshake shows it
+  std::optional<bool> a_is_server;  // set only if a handshake or a header shows it
   std::uint64_t packets = 0;
   std::uint64_t messages = 0;  // including those that were sampled away
   std::uint64_t bytes = 0;
   std::vector<opening_segment> opening;
   std::vector<std::uint8_t> opening_bytes;
   std::unique_ptr<tcp_state> tcp;
+  std::unique_ptr<sctp_state> sctp;
+  std::string_view tunnel_protocol;  // see `decoded_packet`
+
+  /// Bytes that wait because earlier or later ones are missing.
+  [[nodiscard]] std::uint64_t held_bytes() const noexcept {
+    if (sctp) return sctp->streams[0].held_bytes() + sctp->streams[1].held_bytes();
+    return tcp ? tcp->streams[0].held_bytes() + tcp->streams[1].held_bytes() : 0;
+  }
 };
 
 }  // namespace troupe::ingest

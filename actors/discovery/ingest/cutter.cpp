@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "actors/discovery/ingest/framing_rule.hpp"
+#include "messages/text.hpp"
 
 namespace troupe::ingest {
 
@@ -90,6 +91,9 @@ void stream_cutter::feed_delimited(const stream_piece& piece, bool from_a, const
   const auto size = rule_.delimiter.size();  // at most four
   const auto expected = static_cast<std::uint32_t>(load({delimiter, size}, size, false));
   const auto mask = ~std::uint32_t{0} >> (32U - 8U * size);
+  // Without a handshake, a first packet that ends with the delimiter is taken to begin a message.
+  if (side.order == 0 && !piece.gap_before && as_text(piece.bytes).ends_with(rule_.delimiter))
+    side.synced = true;
   for (const auto& byte : piece.bytes) {
     collect(side, byte_view(&byte, 1), piece);
     side.last_four_bytes = (side.last_four_bytes << 8U) | byte;
@@ -161,7 +165,7 @@ void stream_cutter::finish(const sink& on_message) {
       if (side.wire_bytes > 0) side.synced = false;
       discard(side, cut_end);
     }
-    side.pending = {};
+    free_memory(side.pending);
   }
 }
 

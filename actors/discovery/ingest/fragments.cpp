@@ -17,7 +17,8 @@ std::optional<reassembled_datagram> fragment_table::add(const ip_packet& packet,
   // Addresses and id identify an IPv6 datagram (RFC 8200, section 4.5). In IPv4, the protocol is
   // part of the identification too.
   const key datagram_key{packet.source, packet.destination, packet.part->id,
-                         packet.source.size == 4 ? packet.protocol : std::uint8_t{0}};
+                         packet.source.size == 4 ? packet.protocol : std::uint8_t{0},
+                         packet.tunnels};
   auto found = waiting_.find(datagram_key);
   if (found == waiting_.end()) {
     found = waiting_.emplace(datagram_key, datagram{}).first;
@@ -78,6 +79,7 @@ reassembled_datagram fragment_table::join(const key& datagram_key, datagram& par
   reassembled_datagram joined;
   joined.source = std::get<0>(datagram_key);
   joined.destination = std::get<1>(datagram_key);
+  joined.tunnels = std::get<std::string>(datagram_key);
   joined.protocol = partial.protocol;
   joined.first_packet = partial.first_packet;
   joined.time = partial.time;

@@ -22,6 +22,7 @@ struct reassembled_datagram {
   duration time{0};                // of that fragment
   std::uint64_t fragments = 0;
   std::uint64_t received_bytes = 0;  // of all fragments
+  std::string tunnels;
 };
 
 /// Reassembles IPv4 and IPv6 datagrams from fragments in any order. Where fragments overlap, the
@@ -47,7 +48,7 @@ class fragment_table {
   [[nodiscard]] std::vector<reassembled_datagram> take_incomplete(bool include_waiting);
 
  private:
-  using key = std::tuple<address, address, std::uint32_t, std::uint8_t>;
+  using key = std::tuple<address, address, std::uint32_t, std::uint8_t, std::string>;
   struct datagram {
     std::map<std::uint32_t, std::vector<std::uint8_t>> parts;  // by offset, never overlapping
     std::optional<std::uint32_t> end;

@@ -6,7 +6,9 @@
 #include <tuple>
 #include <unordered_map>
 
+#include "actors/discovery/ingest/header_numbers.hpp"
 #include "messages/hex.hpp"
+#include "messages/text.hpp"
 
 namespace troupe::ingest {
 
@@ -20,10 +22,13 @@ flow make_flow(conversation& conversation, bool a_is_server,
                std::vector<std::uint8_t>& opening_bytes) {
   flow result;
   result.l4 = conversation.key.l4;
-  result.client = to_text(a_is_server ? conversation.b.host : conversation.a.host,
-                          a_is_server ? conversation.b.port : conversation.a.port);
-  result.server = to_text(a_is_server ? conversation.a.host : conversation.b.host,
-                          a_is_server ? conversation.a.port : conversation.b.port);
+  const auto& client = a_is_server ? conversation.b : conversation.a;
+  const auto& server = a_is_server ? conversation.a : conversation.b;
+  result.client = to_text(client.host, client.port);
+  result.server = to_text(server.host, server.port);
+  result.client_port = client.port;
+  result.server_port = server.port;
+  result.declared = declared_protocol_of(conversation);
   result.opener_seen = conversation.a_is_server.has_value();
   result.packets = conversation.packets;
   // Segments behind a hole are delivered late, possibly after newer ones of the other side.
@@ -37,8 +42,8 @@ flow make_flow(conversation& conversation, bool a_is_server,
   }
   opening_bytes.insert(opening_bytes.end(), conversation.opening_bytes.begin(),
                        conversation.opening_bytes.end());
-  conversation.opening = {};
-  conversation.opening_bytes = {};
+  free_memory(conversation.opening);
+  free_memory(conversation.opening_bytes);
   return result;
 }
 
@@ -69,23 +74,18 @@ std::uint64_t group_parts::bytes_seen() const {
 
 bool a_is_server(const conversation& flow, const service_census& census) {
   if (flow.a_is_server) return *flow.a_is_server;
-  if (flow.key.l4 != transport::tcp && flow.key.l4 != transport::udp) return false;
+  if (!has_ports(flow.key.l4)) return false;
   return census.first_is_server(flow.key.l4, flow.a, flow.b);
 }
 
 std::string group_name(const service_key& key) {
-  const std::string number = std::to_string(key.number);
-  switch (key.l4) {
-    case transport::ethernet:
-      return key.number < min_ether_type
-                 ? "Ethernet/LLC-0x" + hex_number(static_cast<std::uint8_t>(key.number), 2)
-                 : "Ethernet/0x" + hex_number(key.number, 4);
-    case transport::none: return number;
-    case transport::udp:
-    case transport::tcp:
-    case transport::raw_ip: return std::string(to_string(key.l4)) + "/" + number;
+  auto service = key.channel.empty() ? std::to_string(key.number) : key.channel;
+  if (key.l4 == transport::ethernet && key.number < min_ether_type) {
+    service = concat({"LLC-0x", hex_number(key.number, 2)});
+  } else if (key.l4 == transport::ethernet || key.l4 == transport::ppp) {
+    service = concat({"0x", hex_number(key.number, 4)});
   }
-  return number;
+  return concat({key.tunnels, key.tunnels.empty() ? "" : " / ", to_string(key.l4), "/", service});
 }
 
 traffic_group_ptr make_group(group_parts& parts, const service_census& census,
@@ -93,28 +93,28 @@ traffic_group_ptr make_group(group_parts& parts, const service_census& census,
   auto group = std::make_shared<traffic_group>();
   group->name = group_name(parts.key);
   group->l4 = parts.key.l4;
-  const bool has_port = parts.key.l4 == transport::tcp || parts.key.l4 == transport::udp;
-  group->server_port = has_port ? parts.key.number : std::uint16_t{0};
+  group->tunnels = parts.key.tunnels;
+  group->server_port = has_ports(parts.key.l4) ? parts.key.number : std::uint16_t{0};
   group->frames.kind = framing::method::datagram;
   if (parts.rule) group->frames = *parts.rule;
   group->messages_seen = parts.messages_seen();
   group->bytes_seen = parts.bytes_seen();
-  std::uint32_t last_id = 0;
-  for (const auto* flow : parts.flows) last_id = std::max(last_id, flow->id);
-  std::vector<std::uint32_t> flow_index(std::size_t{last_id} + 1);
+  for (auto& message : parts.pool->messages())
+    message.flow = static_cast<std::uint32_t>(
+        std::ranges::lower_bound(parts.flows, message.flow, {}, &conversation::id) -
+        parts.flows.begin());
   std::vector<bool> a_is_server_by_flow;
   for (auto* flow : parts.flows) {
-    flow_index[flow->id] = static_cast<std::uint32_t>(a_is_server_by_flow.size());
     a_is_server_by_flow.push_back(a_is_server(*flow, census));
     group->flows.push_back(make_flow(*flow, a_is_server_by_flow.back(), group->opening_bytes));
   }
   group->unused = parts.unused->take();
-  fill_messages(*group, *parts.pool, flow_index, a_is_server_by_flow, options, "packet ");
+  fill_messages(*group, *parts.pool, a_is_server_by_flow, options, "packet ");
   return group;
 }
 
 void fill_messages(traffic_group& group, message_pool& pool,
-                   const std::vector<std::uint32_t>& flow_index,
+
                    const std::vector<bool>& a_is_server_by_flow, const ingest_options& options,
                    const std::string& source_prefix) {
   auto& pooled = pool.messages();
@@ -125,7 +125,7 @@ void fill_messages(traffic_group& group, message_pool& pool,
   group.messages.reserve(pooled.size());
   for (const auto& message : pooled) {
     if (group.messages.empty()) group.start_time = message.time;
-    const auto flow = flow_index[message.flow];
+    const auto flow = message.flow;
     const auto bytes = pool.bytes_of(message);
     group.messages.push_back({.flow = flow,
                               .dir = direction_of(message.from_a, a_is_server_by_flow[flow]),
@@ -152,20 +152,20 @@ void fill_messages(traffic_group& group, message_pool& pool,
 namespace troupe {
 
 std::string transport_name(const traffic_group& group) {
-  static constexpr std::array<std::pair<std::string_view, std::string_view>, 7> known = {{
+  static constexpr std::array<std::pair<std::string_view, std::string_view>, 6> known = {{
       {"IP/1", "ICMP"},
       {"IP/2", "IGMP"},
       {"IP/47", "GRE"},
       {"IP/50", "ESP"},
       {"IP/51", "AH"},
       {"IP/58", "ICMPV6"},
-      {"IP/132", "SCTP"},
   }};
   if (group.l4 != transport::raw_ip) return std::string(to_string(group.l4));
+  auto innermost = group.name.substr(group.name.rfind(' ') + 1);
   for (const auto& [name, common] : known) {
-    if (group.name == name) return std::string(common);
+    if (innermost == name) return std::string(common);
   }
-  return group.name;
+  return innermost;
 }
 
 }  // namespace troupe

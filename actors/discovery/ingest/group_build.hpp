@@ -27,18 +27,18 @@ struct group_parts {
 /// Returns whether endpoint `a` of a flow, which sent first, is the server.
 [[nodiscard]] bool a_is_server(const conversation& flow, const service_census& census);
 
-/// Returns the name of a group: "UDP/53", "IP/89", "Ethernet/0x88b8", "Ethernet/LLC-0x42".
+/// Returns the name of a group: "UDP/53", "IP/89", "Ethernet/0x88b8", "GRE / TCP/80".
 [[nodiscard]] std::string group_name(const service_key& key);
 
 /// Builds a group with its messages in capture order. The parts are empty afterwards.
 [[nodiscard]] traffic_group_ptr make_group(group_parts& parts, const service_census& census,
                                            const ingest_options& options);
 
-/// Moves the messages of a pool into a group, in capture order. `flow_index` maps the flows of the
-/// pool to those of the group. Messages that the pool sampled away are counted as unused;
+/// Moves the messages of a pool into a group, in capture order. Their flows must be indices into
+/// those of the group. Messages that the pool sampled away are counted as unused;
 /// `source_prefix` ("packet " or "line ") precedes the number of the first one.
 void fill_messages(traffic_group& group, message_pool& pool,
-                   const std::vector<std::uint32_t>& flow_index,
+
                    const std::vector<bool>& a_is_server_by_flow, const ingest_options& options,
                    const std::string& source_prefix);
 

@@ -14,6 +14,11 @@ constexpr std::uint64_t enough_to_learn_bytes = std::uint64_t{4} << 20U;
 
 constexpr std::uint64_t with_slack(std::uint64_t budget) noexcept { return budget + budget / 4; }
 
+void count_message(conversation& flow, std::uint64_t bytes) {
+  ++flow.messages;
+  flow.bytes += bytes;
+}
+
 // Adds the held pieces of one flow to the samples from which a framing rule is learnt.
 void add_stream_samples(const conversation& flow, std::vector<stream_sample>& samples) {
   std::optional<std::size_t> open_samples[2];
@@ -41,6 +46,7 @@ void group_store::add_flow(conversation& flow) { services_[flow.key].flow_ids.pu
 
 void group_store::add_message(conversation& flow, byte_view bytes, bool from_a,
                               const packet_origin& origin) {
+  if (!options_.keeps_messages) return count_message(flow, bytes.size());
   auto& service = services_[flow.key];
   const auto kept = at_most(bytes, options_.message_limit_bytes);
   pool_message(service, flow,
@@ -58,8 +64,7 @@ void group_store::add_unused(conversation& flow, std::string_view reason, std::u
 
 void group_store::pool_message(service_traffic& service, conversation& flow,
                                const cut_message& message) {
-  ++flow.messages;
-  flow.bytes += message.wire_bytes;
+  count_message(flow, message.wire_bytes);
   if (message.wire_bytes > message.bytes.size()) {
     service.unused.add("end of a message over the limit of " +
                            std::to_string(options_.message_limit_bytes) + " bytes",
@@ -112,6 +117,7 @@ void group_store::fit_budgets(service_traffic& service) {
 }
 
 void group_store::add_piece(conversation& flow, const stream_piece& piece, bool from_a) {
+  if (!options_.keeps_messages) return count_message(flow, piece.wire_bytes);
   auto& service = services_[flow.key];
   auto& tcp = *flow.tcp;
   if (service.rule) {
@@ -198,8 +204,8 @@ void group_store::cut_held(service_traffic& service, conversation& flow) {
     held.piece.bytes = byte_view(tcp.held_bytes).subspan(offsets[i], held.size);
     cut(service, flow, held.piece, held.from_a);
   }
-  tcp.held_pieces = {};
-  tcp.held_bytes = {};
+  free_memory(tcp.held_pieces);
+  free_memory(tcp.held_bytes);
 }
 
 void group_store::release_held() {
@@ -240,7 +246,7 @@ void group_store::regroup(const service_census& census) {
   }
   for (auto& flow : flows_) {
     const bool is_cut = flow.tcp && flow.tcp->cutter;
-    if (!is_cut && (flow.key.l4 == transport::tcp || flow.key.l4 == transport::udp)) {
+    if (!is_cut && has_ports(flow.key.l4)) {
       flow.key.number = a_is_server(flow, census) ? flow.a.port : flow.b.port;
     }
     auto& service = services_[flow.key];
@@ -295,7 +301,7 @@ std::vector<group_parts> group_store::select_groups(tally& rejected) {
 std::vector<traffic_group_ptr> group_store::finish(const service_census& census, tally& rejected) {
   regroup(census);
   for (auto& [key, service] : services_) {
-    if (key.l4 != transport::tcp) continue;
+    if (key.l4 != transport::tcp || !options_.keeps_messages) continue;
     learn_rule(service);
     finish_cutting(service);
   }
@@ -304,6 +310,8 @@ std::vector<traffic_group_ptr> group_store::finish(const service_census& census,
     group.pool->shrink(options_.group_budget_bytes, options_.group_budget_messages);
     groups.push_back(make_group(group, census, options_));
   }
+  services_.clear();
+  pooled_bytes_ = held_bytes_ = pending_bytes_ = 0;
   return groups;
 }
 

@@ -6,19 +6,19 @@
 #include <string_view>
 #include <utility>
 
-#include "actors/discovery/ingest/capture_file.hpp"
+#include "actors/discovery/ingest/input.hpp"
 #include "actors/discovery/ingest/link_type.hpp"
-#include "actors/discovery/ingest/text_input.hpp"
-#include "actors/discovery/ingest/traffic_builder.hpp"
 #include "messages/hex.hpp"
+#include "messages/text.hpp"
 
-namespace troupe {
-
+namespace troupe::ingest {
 namespace {
 
-using read_result = result<ingest_result>;
-
-constexpr std::size_t head_bytes = std::size_t{64} << 10U;
+constexpr auto readable_forms =
+    "give a capture (pcap, pcapng, btsnoop), a log with bytes (55 AA, 55AA, 55:AA, 0x55, 85 170, "
+    "\\x55), a dump (xxd, hexdump, "
+    "tshark -x or -T json), CSV, JSONL, or an export of candump, sigrok or Saleae; see `troupe "
+    "help inputs`";
 
 error reject(const std::string& name, const std::string& reason, const std::string& advice) {
   return {errc::bad_input, name + ": " + reason + "; " + advice};
@@ -43,104 +43,136 @@ ingest_options within_limits(ingest_options options) {
     *budget = std::min(*budget, max_budget);
   }
   options.message_limit_bytes =
-      std::max(options.message_limit_bytes, ingest::stream_cutter::min_limit_bytes);
+      std::max(options.message_limit_bytes, stream_cutter::min_limit_bytes);
   return options;
 }
 
-read_result read_packets(ingest::byte_reader& reader, ingest::capture_file& capture,
-                         ingest_result result, const std::string& name,
-                         const ingest_options& options) {
-  auto& report = result.report;
-  ingest::traffic_builder builder(options);
-  while (const auto packet = capture.next()) {
-    ++report.packets;
-    builder.add(*packet);
-  }
-  result.groups = builder.finish();
-  auto rejected = capture.rejected();
-  rejected.add(builder.rejected().records());
-  report.rejected = rejected.take();
-  report.problem = capture.problem();
-  report.bytes = reader.position();
-  for (const auto type : capture.link_types()) {
-    report.link_types.push_back(ingest::link_type_name(type));
-  }
-  if (!result.groups.empty()) return result;
-  if (!report.problem.empty()) {
-    return reject(name, report.problem, "capture it again or repair the file");
-  }
-  if (report.packets == 0) {
-    return reject(name, "the capture has no packets", "give one with traffic in it");
-  }
-  return reject(name,
-                "none of its " + std::to_string(report.packets) +
-                    " packets could be used: " + summarize(report.rejected),
-                "supported are Ethernet, raw IP, Linux cooked, null/loopback, PPP and Cisco HDLC");
+std::string log_name(const std::string& path) {
+  const auto file_name = std::filesystem::path(path).filename().string();
+  return file_name.substr(0, file_name.find('.'));
 }
 
-read_result read_lines(ingest::byte_reader& reader, ingest::text_format format,
-                       ingest_result result, const std::string& name,
-                       const ingest_options& options) {
-  const auto file_name = std::filesystem::path(name).filename().string();
-  ingest::tally rejected;
-  const auto text =
-      read_text(reader, format, file_name.substr(0, file_name.find('.')), options, rejected);
-  if (text.group) result.groups.push_back(text.group);
-  result.report.packets = text.lines;
-  result.report.bytes = reader.position();
-  result.report.rejected = rejected.take();
-  result.report.problem = reader.problem();
-  if (text.group) return result;
-  const auto reason = result.report.rejected.empty() ? std::string("it has no messages")
-                                                     : summarize(result.report.rejected);
-  return reject(name, "no line could be used: " + reason, "correct the lines");
+// UTF-16 begins with a byte order mark, or with characters whose high bytes are zero.
+bool looks_like_utf16(byte_view head, bool little_endian) {
+  if (head.size() >= 2 && load(head, 2, little_endian) == 0xfeff) return true;
+  for (std::size_t offset = 0; offset < 8; offset += 2)
+    if (offset + 2 > head.size() ||
+        !is_text_byte(static_cast<int>(load(head.subspan(offset), 2, little_endian))))
+      return false;
+  return true;
 }
 
-read_result read_source(std::unique_ptr<ingest::byte_source> source, const std::string& name,
-                        const ingest_options& requested) {
-  const auto options = within_limits(requested);
-  ingest_result result;
-  auto reader = std::make_unique<ingest::byte_reader>(std::move(source), options.input_limit_bytes);
-  if (const auto magic = reader->peek(2);
-      magic.size() == 2 && magic[0] == 0x1f && magic[1] == 0x8b) {
-    result.report.format = "gzip, ";
-    reader = std::make_unique<ingest::byte_reader>(ingest::inflate(std::move(reader)),
-                                                   options.input_limit_bytes);
-  }
-  const auto head = reader->peek(head_bytes);
-  if (head.empty()) {
-    const bool damaged = !reader->problem().empty();
-    return reject(name, damaged ? reader->problem() : "it is empty",
-                  "give a pcap, a pcapng, JSONL or hex lines");
-  }
-  const bool is_pcapng = ingest::looks_like_pcapng(head);
-  if (is_pcapng || ingest::looks_like_pcap(head)) {
-    result.report.format += is_pcapng ? "pcapng" : "pcap";
-    const auto capture = is_pcapng ? ingest::open_pcapng(*reader) : ingest::open_pcap(*reader);
-    return read_packets(*reader, *capture, std::move(result), name, options);
-  }
-  const auto format = ingest::recognise_text(head);
-  if (format == ingest::text_format::none) {
-    return reject(name, "not a capture, it begins with " + to_hex(ingest::at_most(head, 8), " "),
-                  "give a pcap, a pcapng, JSONL or hex lines, plain or gzip-compressed");
-  }
-  result.report.format += format == ingest::text_format::jsonl ? "JSONL" : "hex lines";
-  return read_lines(*reader, format, std::move(result), name, options);
+result<ingest_result> read_source(std::unique_ptr<byte_source> source, const std::string& name,
+                                  const ingest_options& options) {
+  const auto input = open_input(std::move(source), name, options.input_limit_bytes);
+  if (!input) return input.error();
+  group_collector collector(name, options);
+  std::uint64_t count = 0;
+  for (; const auto packet = input->packets->next(); ++count) collector.add(*packet);
+  auto collected = collector.finish(input->report(count));
+  if (collected.groups.empty()) return nothing_usable(name, collected.report);
+  return collected;
 }
 
 }  // namespace
+
+result<packet_input> open_input(std::unique_ptr<byte_source> source, const std::string& name,
+                                std::uint64_t limit_bytes) {
+  packet_input input;
+  auto& reader = input.reader;
+  reader = std::make_unique<byte_reader>(std::move(source), limit_bytes);
+  if (as_text(reader->peek(2)) == "\x1f\x8b") {
+    input.encodings = "gzip, ";
+    reader = std::make_unique<byte_reader>(inflate(std::move(reader)), limit_bytes);
+  }
+  if (const bool little_endian = looks_like_utf16(reader->peek(8), true);
+      little_endian || looks_like_utf16(reader->peek(8), false)) {
+    input.encodings += "UTF-16, ";
+    reader = std::make_unique<byte_reader>(from_utf16(std::move(reader), little_endian));
+  }
+  const auto head = reader->peek(8);
+  if (head.empty())
+    return reject(name, reader->problem().empty() ? "it is empty" : reader->problem(),
+                  readable_forms);
+  const auto open = looks_like_pcap(head)      ? open_pcap
+                    : looks_like_pcapng(head)  ? open_pcapng
+                    : looks_like_btsnoop(head) ? open_btsnoop
+                                               : open_log;
+  input.packets = open(*reader);
+  if (!input.packets)
+    return reject(
+        name, "not a capture or a log with bytes, it begins with " + to_hex(reader->peek(8), " "),
+        readable_forms);
+  return input;
+}
+
+ingest_report packet_input::report(std::uint64_t packet_count) const {
+  ingest_report summary;
+  summary.packets = packet_count;
+  summary.bytes = reader ? reader->position() : 0;
+  summary.problem = packets->problem();
+  summary.rejected = packets->rejected().records();
+  for (const auto type : packets->link_types()) summary.link_types.push_back(link_type_name(type));
+  packets->describe(summary);
+  summary.format.insert(0, encodings);
+  const auto packet_facts =
+      summary.link_types.empty()
+          ? ""
+          : concat({" (", join(summary.link_types, ", "), "), ", std::to_string(packet_count),
+                    packet_count == 1 ? " packet" : " packets"});
+  summary.read_as =
+      concat({summary.format, packet_facts, summary.read_as.empty() ? "" : ", ", summary.read_as});
+  return summary;
+}
+
+group_collector::group_collector(const std::string& name, const ingest_options& options)
+    : options_(within_limits(options)), builder_(options_), log_(log_name(name), options_) {}
+
+void group_collector::add(const raw_packet& packet) {
+  if (packet.link_type == link_log_message) return log_.add(packet, builder_.rejected());
+  builder_.add(packet);
+}
+
+ingest_result group_collector::finish(ingest_report report) {
+  auto groups = builder_.finish();
+  if (auto group = log_.finish()) groups.push_back(std::move(group));
+  std::ranges::move(builder_.rejected().take(), std::back_inserter(report.rejected));
+  std::ranges::move(builder_.notes(), std::back_inserter(report.notes));
+  return {std::move(groups), std::move(report)};
+}
+
+error nothing_usable(const std::string& name, const ingest_report& report) {
+  if (!report.problem.empty())
+    return reject(name, report.problem, "capture it again or repair the file");
+  const auto reasons = report.rejected.empty() ? "it has no messages" : summarize(report.rejected);
+  if (report.link_types.empty() && !report.format.ends_with("pcapng"))
+    return reject(name, concat({"no line could be used as ", report.format, ": ", reasons}),
+                  readable_forms);
+  if (report.packets == 0)
+    return reject(name, "the capture has no packets", "give one with traffic in it");
+  return reject(
+      name,
+      concat({"none of its ", std::to_string(report.packets), " packets could be used: ", reasons}),
+      "supported are Ethernet, raw IP, Linux cooked, loopback, PPP, Cisco HDLC, 802.11, CAN, "
+      "802.15.4, Bluetooth HCI and USB; "
+      "`editcap -T user0` makes each packet of any link a message");
+}
+
+}  // namespace troupe::ingest
+
+namespace troupe {
 
 result<ingest_result> read_capture(const std::string& path, const ingest_options& options,
                                    const progress_callback& on_progress,
                                    const std::stop_token& stop) {
   auto opened = ingest::open_file(path, on_progress, stop);
   if (!opened) return opened.error();
-  return read_source(*std::move(opened), path == "-" ? "standard input" : path, options);
+  return ingest::read_source(*std::move(opened), path == "-" ? "standard input" : path, options);
 }
 
 result<ingest_result> read_capture(std::span<const std::uint8_t> bytes, const std::string& name,
                                    const ingest_options& options) {
-  return read_source(ingest::open_memory(bytes), name, options);
+  return ingest::read_source(ingest::open_memory(bytes), name, options);
 }
 
 }  // namespace troupe

@@ -4,7 +4,9 @@
 
 #include <algorithm>
 
+#include "actors/discovery/ingest/link_type.hpp"
 #include "messages/hex.hpp"
+#include "messages/text.hpp"
 
 namespace troupe::ingest {
 
@@ -19,6 +21,7 @@ constexpr int extensions_limit = 16;
 // (segmentation offload). Then the length of the frame is used.
 void set_payload(ip_packet& packet, const frame& frame, std::size_t header_bytes,
                  std::size_t payload_bytes) {
+  packet.tunnels = frame.tunnels;
   const bool offloaded = payload_bytes == 0;
   packet.wire_bytes =
       static_cast<std::uint32_t>(offloaded ? frame.wire_bytes - header_bytes : payload_bytes);
@@ -112,34 +115,49 @@ address make_address(byte_view bytes) noexcept {
   return result;
 }
 
+address named_address(std::string_view name) noexcept {
+  auto named = make_address(as_bytes(name));
+  named.is_name = true;
+  return named;
+}
+
 std::string to_text(const address& address, std::uint16_t port) {
-  if (address.size == 6) return to_hex(byte_view(address.bytes).first(6), ":");
-  if (address.size == 0) return {};
+  const auto bytes = byte_view(address.bytes).first(address.size);
+  if (address.is_name) return std::string(as_text(bytes));
+  if (address.size != 4 && address.size != 16) return to_hex(bytes, ":");
   std::array<char, INET6_ADDRSTRLEN> buffer{};
   ::inet_ntop(address.size == 4 ? AF_INET : AF_INET6, address.bytes.data(), buffer.data(),
               buffer.size());
-  std::string text = buffer.data();
-  if (address.size == 16) {
-    for (auto position = text.find(":0:"); position != std::string::npos;
-         position = text.find(":0:", position)) {
-      text.replace(position, 3, "::");
-      position += 2;
-    }
-    text = "[" + text + "]";
-  }
-  return text + ":" + std::to_string(port);
+  const bool is_ipv6 = address.size == 16;
+  return concat({is_ipv6 ? "[" : "", buffer.data(), is_ipv6 ? "]:" : ":", std::to_string(port)});
 }
 
 std::variant<ip_packet, rejection> open_ip(const frame& frame) {
   return frame.ether_type == ether_type_ipv4 ? open_ipv4(frame) : open_ipv6(frame);
 }
 
-std::variant<ip_packet, rejection> open_tunnel(const ip_packet& outer) {
-  frame inner;
-  inner.ether_type = outer.protocol == protocol_ipv4 ? ether_type_ipv4 : ether_type_ipv6;
-  inner.payload = outer.payload;
-  inner.wire_bytes = outer.wire_bytes;
-  return open_ip(inner);
+bool holds_valid_ip(const frame_result& opened) {
+  const auto* inner = std::get_if<frame>(&opened);
+  if (inner == nullptr || !inner->is_ip() || !std::holds_alternative<ip_packet>(open_ip(*inner)))
+    return false;
+  const auto bytes = inner->payload;
+  if (inner->ether_type == ether_type_ipv6)
+    return big16(bytes, 4) + ipv6_header_bytes == inner->wire_bytes;
+  constexpr std::uint32_t min_ethernet_payload = 46;
+  if (big16(bytes, 10) == 0)
+    return big16(bytes, 2) == inner->wire_bytes ||
+           (big16(bytes, 2) < inner->wire_bytes && inner->wire_bytes == min_ethernet_payload);
+  std::uint32_t sum = 0;  // RFC 1071
+  for (std::size_t word = 0; word < (bytes[0] & 15U) * std::size_t{2}; ++word)
+    sum += big16(bytes, 2 * word);
+  return sum % 0xffff == 0;
+}
+
+std::optional<std::uint32_t> guess_link_type(byte_view bytes, std::uint32_t wire_bytes) {
+  for (const auto type : {link_ethernet, link_raw, link_cooked, link_cooked2, link_null, link_ppp,
+                          link_radiotap, link_wifi})
+    if (holds_valid_ip(open_frame(type, {.payload = bytes, .wire_bytes = wire_bytes}))) return type;
+  return std::nullopt;
 }
 
 }  // namespace troupe::ingest

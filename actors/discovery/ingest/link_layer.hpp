@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <variant>
 
@@ -14,8 +15,16 @@ struct frame {
   std::uint16_t ether_type = 0;
   byte_view payload;             // as captured; may end with padding
   std::uint32_t wire_bytes = 0;  // length of the payload on the wire
-  byte_view source;              // MAC address; empty if the link has none
-  byte_view destination;
+  byte_view source = {};         // MAC address; empty if the link has none
+  byte_view destination = {};
+  std::uint16_t ppp_protocol = 0;  // set instead of `ether_type` for PPP that carries no IP
+  std::string tunnels = {};        // as in `traffic_group`
+
+  /// Removes a header. Returns false if the payload is shorter.
+  bool drop(std::size_t size);
+  /// Appends a name to `tunnels`. Returns false if tunnels are nested absurdly deep.
+  bool enter_tunnel(std::string_view name);
+  [[nodiscard]] bool is_ip() const noexcept;
 };
 
 /// Tells a person why a frame or packet cannot be parsed.
@@ -23,12 +32,17 @@ struct rejection {
   std::string_view reason;
 };
 
-/// Returns whether `open_frame` supports this link type.
-[[nodiscard]] bool is_supported(std::uint32_t link_type) noexcept;
+inline constexpr rejection too_short{"frame shorter than its headers"};
+inline constexpr rejection unsupported_link{"link type that is not supported"};
 
-/// Removes the link-layer headers. Supports Ethernet (with VLAN tags, PPPoE and MPLS), raw IP,
-/// Linux cooked v1 and v2, null and loopback, PPP, and Cisco HDLC.
-[[nodiscard]] std::variant<frame, rejection> open_frame(const raw_packet& packet);
+using frame_result = std::variant<frame, rejection>;
+
+/// Removes the headers of a link that can carry IP, and VLAN tags, PPPoE and MPLS behind them.
+/// `outer.payload` begins with the link's header.
+[[nodiscard]] frame_result open_frame(std::uint32_t link_type, frame outer);
+
+/// Does the same for a payload whose EtherType a tunnel's header gives.
+[[nodiscard]] frame_result open_ether_type(std::uint16_t type, frame inner);
 
 inline constexpr std::uint16_t ether_type_ipv4 = 0x0800;
 inline constexpr std::uint16_t ether_type_ipv6 = 0x86dd;

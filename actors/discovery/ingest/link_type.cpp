@@ -1,4 +1,3 @@
-// The only file that uses libpcap, for its names of link types.
 #include "actors/discovery/ingest/link_type.hpp"
 
 #include <pcap/pcap.h>
@@ -7,8 +6,7 @@ namespace troupe::ingest {
 
 std::string link_type_name(std::uint32_t link_type) {
   // Raw IP is 101 in files, but libpcap's own number for it depends on the system (pcap/dlt.h).
-  constexpr std::uint32_t raw_ip_in_files = 101;
-  const int number = link_type == raw_ip_in_files ? DLT_RAW : static_cast<int>(link_type);
+  const int number = link_type == link_raw ? DLT_RAW : static_cast<int>(link_type);
   const char* name = ::pcap_datalink_val_to_name(number);
   return name != nullptr ? std::string(name) : "link type " + std::to_string(link_type);
 }

@@ -69,7 +69,7 @@ void message_pool::shrink(std::uint64_t max_bytes, std::uint64_t max_messages) {
   payload_bytes_ = 0;
   std::uint32_t freed = 0;
   for (auto& message : messages_) {
-    while (freed < message.block) old_blocks[freed++] = {};
+    while (freed < message.block) free_memory(old_blocks[freed++]);
     const auto bytes = byte_view(old_blocks[message.block]).subspan(message.offset, message.size);
     store(message, bytes);
   }

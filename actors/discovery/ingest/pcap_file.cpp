@@ -32,6 +32,8 @@ class pcap_file final : public capture_file {
     reader_.skip(file_header_bytes);
   }
 
+  void describe(ingest_report& report) const override { report.format = "pcap"; }
+
   std::optional<raw_packet> next() override {
     if (!problem_.empty()) return std::nullopt;
     reader_.skip(pending_);

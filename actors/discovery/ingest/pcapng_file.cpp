@@ -44,6 +44,8 @@ class pcapng_file final : public capture_file {
  public:
   explicit pcapng_file(byte_reader& reader) : reader_(reader) {}
 
+  void describe(ingest_report& report) const override { report.format = "pcapng"; }
+
   std::optional<raw_packet> next() override {
     while (problem_.empty()) {
       reader_.skip(pending_);

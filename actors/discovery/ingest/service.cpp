@@ -1,5 +1,7 @@
 #include "actors/discovery/ingest/service.hpp"
 
+#include <algorithm>
+
 namespace troupe::ingest {
 
 namespace {
@@ -28,6 +30,9 @@ bool service_census::first_is_server(transport l4, const endpoint& first,
   const bool first_known = servers_.contains({l4, first});
   const bool second_known = servers_.contains({l4, second});
   if (first_known != second_known) return first_known;
+  // A client may use one port for many services.
+  const auto [low, high] = std::minmax(first.port, second.port);
+  if (low < first_unreserved_port && high >= first_ephemeral_port) return first.port == low;
   const auto first_flows = flow_count(l4, first.port);
   const auto second_flows = flow_count(l4, second.port);
   if (first_flows != second_flows) return first_flows > second_flows;

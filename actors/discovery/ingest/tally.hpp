@@ -52,4 +52,8 @@ class tally {
   return "packet " + std::to_string(number);
 }
 
+[[nodiscard]] inline std::string line_label(std::uint64_t number) {
+  return "line " + std::to_string(number);
+}
+
 }  // namespace troupe::ingest

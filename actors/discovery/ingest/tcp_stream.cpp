@@ -17,6 +17,7 @@ constexpr std::uint32_t packets_before_skip = 8;
 constexpr std::uint64_t held_overhead_bytes = 128;  // of one map node
 // If a stream has more holes, the two oldest are merged, together with the bytes between them.
 constexpr std::size_t holes_limit = 8;
+constexpr std::uint64_t max_earlier_bytes = std::uint64_t{1} << 20U;
 
 }  // namespace
 
@@ -25,6 +26,7 @@ void tcp_stream::restart(std::uint32_t sequence, bool handshake) noexcept {
   handshake_ = handshake;
   gap_ = false;
   has_stray_ = false;
+  earlier_ = {};
   holes_.clear();
   next_sequence_ = sequence;
   start_ = next_ = initial_position;
@@ -35,6 +37,11 @@ void tcp_stream::begin(std::uint32_t sequence, const sink& on_piece) {
   if (started_) {
     // The SYN is repeated, or the capture has it after the first data.
     const auto position = unwrap(first_byte);
+    if (awaits_start_ && position <= start_ && start_ - position <= max_earlier_bytes) {
+      move_start(position);
+      handshake_ = true;
+      settle_start(on_piece);
+    }
     if (position == start_) return;
     flush(on_piece);
   }
@@ -48,7 +55,10 @@ std::uint64_t tcp_stream::unwrap(std::uint32_t sequence) const noexcept {
 
 tcp_stream::verdict tcp_stream::add(const tcp_segment& segment, const sink& on_piece) {
   if (segment.wire_bytes == 0) return verdict::used;
-  if (!started_) restart(segment.sequence, false);
+  if (!started_) {
+    restart(segment.sequence, false);
+    awaits_start_ = true;
+  }
   const auto position = unwrap(segment.sequence);
   const auto end = position + segment.wire_bytes;
   if (position > next_ + max_ahead_bytes) {
@@ -61,6 +71,15 @@ tcp_stream::verdict tcp_stream::add(const tcp_segment& segment, const sink& on_p
     gap_ = true;
     return add(segment, on_piece);
   }
+  // One byte before the stream is a keep-alive probe (RFC 9293, 3.8.4).
+  if (!handshake_ && position < start_ && start_ - position <= max_earlier_bytes &&
+      segment.wire_bytes > 1) {
+    if (awaits_start_) {
+      move_start(position);
+    } else if (deliver_earlier(position, segment, on_piece) && end <= next_) {
+      return verdict::used;
+    }
+  }
   count_late(position, std::min(end, next_));
   if (end <= next_) return end <= start_ ? verdict::before_start : verdict::repeated;
   auto fresh = segment;
@@ -69,7 +88,10 @@ tcp_stream::verdict tcp_stream::add(const tcp_segment& segment, const sink& on_p
     fresh.wire_bytes -= static_cast<std::uint32_t>(overlap);
     fresh.bytes = fresh.bytes.subspan(std::min(overlap, fresh.bytes.size()));
   }
-  if (position <= next_ && held_.empty()) {
+  if (awaits_start_) {
+    hold(std::max(position, next_), fresh);
+    if (held_.size() >= packets_before_skip || held_bytes_ > budget_bytes_) settle_start(on_piece);
+  } else if (position <= next_ && held_.empty()) {
     deliver(fresh.bytes, fresh.wire_bytes, fresh.push, fresh.origin, on_piece);
   } else {
     hold(std::max(position, next_), fresh);
@@ -78,6 +100,34 @@ tcp_stream::verdict tcp_stream::add(const tcp_segment& segment, const sink& on_p
   ++packets_since_hole_;
   while (held_bytes_ > budget_bytes_) skip_hole(on_piece);
   return verdict::used;
+}
+
+void tcp_stream::move_start(std::uint64_t position) noexcept {
+  next_sequence_ -= static_cast<std::uint32_t>(next_ - position);
+  start_ = next_ = position;
+}
+
+void tcp_stream::settle_start(const sink& on_piece) {
+  if (std::exchange(awaits_start_, false)) deliver_contiguous(on_piece);
+}
+
+// Returns false if some of the bytes may have been delivered before.
+bool tcp_stream::deliver_earlier(std::uint64_t position, const tcp_segment& segment,
+                                 const sink& on_piece) {
+  const auto end = std::min(position + segment.wire_bytes, start_);
+  if (position < earlier_.second && end > earlier_.first) return false;
+  earlier_ = {earlier_.second == 0 ? position : std::min(earlier_.first, position),
+              std::max(earlier_.second, end)};
+  order_ = std::max(order_, segment.origin.packet);
+  on_piece({.bytes = at_most(segment.bytes, end - position),
+            .wire_bytes = static_cast<std::uint32_t>(end - position),
+            .push = segment.push,
+            .gap_before = true,
+            .starts_stream = false,
+            .order = order_,
+            .origin = segment.origin});
+  gap_ = true;
+  return true;
 }
 
 void tcp_stream::count_late(std::uint64_t begin, std::uint64_t end) noexcept {
@@ -157,7 +207,7 @@ void tcp_stream::skip_hole(const sink& on_piece) {
 }
 
 void tcp_stream::acknowledge(std::uint32_t sequence, const sink& on_piece) {
-  if (held_.empty()) return;
+  if (held_.empty() || awaits_start_) return;
   ++packets_since_hole_;
   const auto position = unwrap(sequence);
   while (!held_.empty() && packets_since_hole_ >= packets_before_skip &&
@@ -167,6 +217,7 @@ void tcp_stream::acknowledge(std::uint32_t sequence, const sink& on_piece) {
 }
 
 void tcp_stream::flush(const sink& on_piece) {
+  settle_start(on_piece);
   while (!held_.empty()) skip_hole(on_piece);
 }
 

@@ -43,6 +43,9 @@ struct stream_piece {
 /// acknowledged bytes behind it (so the capture missed them), when more than `budget_bytes` wait
 /// behind it, or at the end. Bytes that come for it later are only counted.
 ///
+/// Without a SYN, the first segment of the capture need not be the first of the stream. So the first few
+/// segments wait. Still earlier bytes that come after that are delivered between two gaps.
+///
 /// libtins' DataTracker is not used, because it does not keep packet boundaries, push flags and
 /// packet numbers, which framing and the classifier need, and supports neither gaps nor a limit.
 class tcp_stream {
@@ -51,7 +54,7 @@ class tcp_stream {
   enum class verdict : std::uint8_t {
     used,          // delivered, or held until a hole is filled
     repeated,      // all bytes were seen before
-    before_start,  // older than the first byte that the capture has of the stream
+    before_start,  // older than the stream's handshake, or than bytes that can still be used
     outside,       // its sequence number is too far from the stream
   };
 
@@ -64,6 +67,8 @@ class tcp_stream {
   [[nodiscard]] std::uint64_t take_late_bytes() noexcept { return std::exchange(late_bytes_, 0); }
   /// Takes an acknowledgement: the other side has all bytes before `sequence`.
   void acknowledge(std::uint32_t sequence, const sink& on_piece);
+  /// Ends the wait for earlier segments of a stream without a SYN, because the other side has responded.
+  void settle_start(const sink& on_piece);
   /// Gives up all holes and delivers the segments behind them.
   void flush(const sink& on_piece);
 
@@ -82,6 +87,9 @@ class tcp_stream {
                const sink& on_piece);
   void deliver_contiguous(const sink& on_piece);
   void skip_hole(const sink& on_piece);
+  [[nodiscard]] bool deliver_earlier(std::uint64_t position, const tcp_segment& segment,
+                                     const sink& on_piece);
+  void move_start(std::uint64_t position) noexcept;
   void hold(std::uint64_t position, const tcp_segment& segment);
   void restart(std::uint32_t sequence, bool handshake) noexcept;
   void count_late(std::uint64_t begin, std::uint64_t end) noexcept;
@@ -89,6 +97,9 @@ class tcp_stream {
   std::uint64_t budget_bytes_;
   bool started_ = false;
   bool handshake_ = false;
+  bool awaits_start_ = false;  // Nothing was delivered yet, and earlier bytes may still come.
+  // The bytes that `deliver_earlier` has delivered lie between these positions.
+  std::pair<std::uint64_t, std::uint64_t> earlier_;
   bool gap_ = false;         // bytes are missing before the next piece
   std::uint64_t start_ = 0;  // stream position of the first byte
   std::uint64_t next_ = 0;   // stream position of the next byte to deliver

@@ -2,15 +2,13 @@
 
 #include <algorithm>
 
-#include "actors/discovery/ingest/link_type.hpp"
 #include "messages/mix.hpp"
 
 namespace troupe::ingest {
 
 namespace {
 
-constexpr int tunnels_limit = 4;
-constexpr auto fragments_missing = "IP fragments without the others of their datagram";
+constexpr auto sctp_unread = "SCTP data that is incomplete, damaged or interleaved";
 constexpr auto cut_by_capture = "packet cut by the capture (snap length)";
 
 // TCP flags, RFC 9293 section 3.1.
@@ -28,132 +26,65 @@ std::uint64_t hash_of(const endpoint& endpoint) noexcept {
 
 std::size_t traffic_builder::flow_hash::operator()(const flow_key& key) const noexcept {
   const auto service = (static_cast<std::uint64_t>(key.service.l4) << 16U) | key.service.number;
-  return mix(mix(hash_of(key.low) ^ service) ^ hash_of(key.high));
+  const std::hash<std::string> hash_text;
+  return mix(mix(hash_of(key.low) ^ service) ^ hash_of(key.high)) + hash_text(key.service.channel) +
+         hash_text(key.service.tunnels);
 }
 
-void traffic_builder::reject(const rejection& rejection, const packet_origin& origin,
-                             std::uint64_t bytes) {
-  rejected_.add(rejection.reason, 1, bytes, packet_label(origin.packet));
-}
-
-void traffic_builder::add(const raw_packet& packet) {
-  const packet_origin origin{packet.number, 0, packet.time};
-  if (!is_supported(packet.link_type)) {
-    const auto reason = "link type " + link_type_name(packet.link_type) + " is not supported";
-    return reject({reason}, origin, packet.wire_bytes);
-  }
-  const auto opened = open_frame(packet);
-  if (const auto* reason = std::get_if<rejection>(&opened))
-    return reject(*reason, origin, packet.wire_bytes);
-  const auto& inner = std::get<frame>(opened);
-  if (inner.ether_type != ether_type_ipv4 && inner.ether_type != ether_type_ipv6) {
-    return add_ethernet(inner, origin);
-  }
-  const auto ip = open_ip(inner);
-  if (const auto* reason = std::get_if<rejection>(&ip))
-    return reject(*reason, origin, packet.wire_bytes);
-  add_ip(std::get<ip_packet>(ip), origin, 0);
-}
-
-void traffic_builder::add_ethernet(const frame& inner, packet_origin origin) {
-  auto* flow = find_flow({transport::ethernet, inner.ether_type}, {make_address(inner.source), 0},
-                         {make_address(inner.destination), 0}, origin);
+void traffic_builder::add_decoded(const decoded_packet& packet) {
+  auto* flow = find_flow(packet);
   if (flow == nullptr) return;
-  const bool from_a = flow->a.host == make_address(inner.source);
-  add_payload(*flow, from_a, inner.payload, inner.wire_bytes, origin, true);
+  auto origin = packet.origin;
+  origin.flow_packet = ++flow->packets;
+  const bool from_a = flow->a == packet.source;
+  const auto l4 = packet.service.l4;
+  if (packet.source_is_server) record_handshake(*flow, *packet.source_is_server == from_a);
+  if (!packet.tunnel_protocol.empty()) flow->tunnel_protocol = packet.tunnel_protocol;
+  if (packet.payload.size() < packet.wire_bytes && !packet.lacks_fragments &&
+      options_.keeps_messages) {
+    const auto usable_bytes = l4 == transport::tcp ? packet.payload.size() : 0;
+    store_.add_unused(*flow, cut_by_capture, packet.wire_bytes - usable_bytes, origin);
+  }
+  disordered_bytes_ -= flow->held_bytes();
+  if (l4 == transport::tcp) {
+    add_tcp(*flow, from_a, packet, origin);
+  } else if (l4 == transport::sctp) {
+    add_sctp(*flow, from_a, packet.payload, origin);
+  } else {
+    add_payload(*flow, from_a, packet.usb_setup,
+                static_cast<std::uint32_t>(packet.usb_setup.size()), origin);
+    add_payload(*flow, from_a, packet.payload, packet.wire_bytes, origin);
+  }
+  disordered_bytes_ += flow->held_bytes();
+  if (disordered_bytes_ > options_.held_budget_bytes) release_disordered();
 }
 
-void traffic_builder::add_ip(const ip_packet& packet, packet_origin origin, int depth) {
-  if (!packet.part) return add_transport(packet, origin, depth);
-  if (packet.payload.size() < packet.wire_bytes) {
-    return reject({"IP fragment cut by the capture (snap length)"}, origin, packet.wire_bytes);
+void traffic_builder::add_sctp(conversation& flow, bool from_a, byte_view chunks,
+                               const packet_origin& origin) {
+  constexpr std::uint8_t init_chunk = 1;
+  if (!flow.sctp) flow.sctp = std::make_unique<sctp_state>();
+  if (!chunks.empty() && chunks[0] == init_chunk) {
+    record_handshake(flow, !from_a);
+    for (auto& stream : flow.sctp->streams) stream.begin_association();
   }
-  const auto datagram = fragments_.add(packet, origin.packet, origin.time);
-  if (datagram) add_reassembled(*datagram);
-  for (const auto& incomplete : fragments_.take_incomplete(false)) add_reassembled(incomplete);
+  const auto unread =
+      flow.sctp->streams[from_a ? 0 : 1].add(chunks, origin, [&](const sctp_message& message) {
+        if (flow.sctp->payload_protocol == 0)
+          flow.sctp->payload_protocol = message.payload_protocol;
+        add_payload(flow, from_a, message.bytes, message.wire_bytes, message.origin);
+      });
+  if (unread > 0) store_.add_unused(flow, sctp_unread, unread, origin);
 }
 
-// The flow of an incomplete datagram is only known if the capture has its first fragment.
-void traffic_builder::add_reassembled(const reassembled_datagram& datagram) {
-  const packet_origin origin{datagram.first_packet, 0, datagram.time};
-  ip_packet packet;
-  packet.source = datagram.source;
-  packet.destination = datagram.destination;
-  packet.protocol = datagram.protocol;
-  packet.payload = datagram.bytes;
-  packet.wire_bytes = datagram.wire_bytes;
-  packet.incomplete = datagram.bytes.size() < datagram.wire_bytes;
-  if (packet.incomplete) {
-    rejected_.add(fragments_missing, datagram.fragments, datagram.received_bytes,
-                  packet_label(datagram.first_packet));
-  }
-  if (packet.payload.empty()) return;
-  if (packet.source.size == 16 && !skip_extensions(packet)) {
-    return reject({"IPv6 extension headers cut or too many"}, origin, datagram.received_bytes);
-  }
-  if (packet.part)
-    return reject({"IP fragment inside a fragment"}, origin, datagram.received_bytes);
-  add_transport(packet, origin, 0);
-}
-
-void traffic_builder::add_transport(const ip_packet& packet, packet_origin origin, int depth) {
-  if (packet.protocol == protocol_udp) return add_udp(packet, origin);
-  if (packet.protocol == protocol_tcp) return add_tcp(packet, origin);
-  if ((packet.protocol == protocol_ipv4 || packet.protocol == protocol_ipv6) &&
-      depth < tunnels_limit) {
-    const auto inner = open_tunnel(packet);
-    if (const auto* opened = std::get_if<ip_packet>(&inner))
-      return add_ip(*opened, origin, depth + 1);
-  }
-  auto* flow = find_flow({transport::raw_ip, packet.protocol}, {packet.source, 0},
-                         {packet.destination, 0}, origin);
-  if (flow == nullptr) return;
-  add_payload(*flow, flow->a.host == packet.source, packet.payload, packet.wire_bytes, origin,
-              !packet.incomplete);
-}
-
-void traffic_builder::add_udp(const ip_packet& packet, packet_origin origin) {
-  constexpr std::uint32_t header_bytes = 8;
-  const auto bytes = packet.payload;
-  if (bytes.size() < header_bytes) return reject({"UDP header cut"}, origin, packet.wire_bytes);
-  const endpoint source{packet.source, big16(bytes, 0)};
-  const endpoint destination{packet.destination, big16(bytes, 2)};
-  auto* flow = find_flow({transport::udp, 0}, source, destination, origin);
-  if (flow == nullptr) return;
-  // Padding behind the datagram is not payload. A wrong length in the UDP header is ignored.
-  auto wire_bytes = packet.wire_bytes - std::min(packet.wire_bytes, header_bytes);
-  const auto claimed = std::uint32_t{big16(bytes, 4)};
-  if (claimed >= header_bytes) wire_bytes = std::min(wire_bytes, claimed - header_bytes);
-  add_payload(*flow, flow->a == source, at_most(bytes.subspan(header_bytes), wire_bytes),
-              wire_bytes, origin, !packet.incomplete);
-}
-
-void traffic_builder::add_tcp(const ip_packet& packet, packet_origin origin) {
-  constexpr std::size_t min_header_bytes = 20;
-  const auto bytes = packet.payload;
-  if (bytes.size() < min_header_bytes) return reject({"TCP header cut"}, origin, packet.wire_bytes);
-  const std::size_t header_bytes = (bytes[12] >> 4U) * std::size_t{4};
-  if (header_bytes < min_header_bytes || header_bytes > packet.wire_bytes) {
-    return reject({"TCP header with an absurd length"}, origin, packet.wire_bytes);
-  }
-  const endpoint source{packet.source, big16(bytes, 0)};
-  const endpoint destination{packet.destination, big16(bytes, 2)};
-  auto* flow = find_flow({transport::tcp, 0}, source, destination, origin);
-  if (flow == nullptr) return;
-  tcp_segment segment;
-  segment.sequence = big32(bytes, 4);
-  segment.bytes = bytes.subspan(std::min(header_bytes, bytes.size()));
-  segment.wire_bytes = packet.wire_bytes - static_cast<std::uint32_t>(header_bytes);
-  segment.push = (bytes[13] & flag_push) != 0;
-  segment.origin = origin;
-  if (segment.bytes.size() < segment.wire_bytes && !packet.incomplete) {
-    store_.add_unused(*flow, cut_by_capture, segment.wire_bytes - segment.bytes.size(), origin);
-  }
-  add_tcp_segment(*flow, flow->a == source, bytes.first(min_header_bytes), segment);
-}
-
-void traffic_builder::add_tcp_segment(conversation& flow, bool from_a, byte_view header,
-                                      tcp_segment segment) {
+void traffic_builder::add_tcp(conversation& flow, bool from_a, const decoded_packet& packet,
+                              const packet_origin& origin) {
+  const auto header = packet.tcp_header;
+  const unsigned flags = header[13];
+  tcp_segment segment{.sequence = big32(header, 4),
+                      .bytes = packet.payload,
+                      .wire_bytes = packet.wire_bytes,
+                      .push = (flags & flag_push) != 0,
+                      .origin = origin};
   if (!flow.tcp) flow.tcp = std::make_unique<tcp_state>(options_.stream_budget_bytes);
   auto& stream = flow.tcp->streams[from_a ? 0 : 1];
   auto& other_stream = flow.tcp->streams[from_a ? 1 : 0];
@@ -163,8 +94,7 @@ void traffic_builder::add_tcp_segment(conversation& flow, bool from_a, byte_view
       store_.add_piece(flow, piece, piece_from_a);
     };
   };
-  disordered_bytes_ -= stream.held_bytes() + other_stream.held_bytes();
-  const unsigned flags = header[13];
+  if (segment.wire_bytes > 0) other_stream.settle_start(make_sink(!from_a));
   if ((flags & flag_syn) != 0) {
     record_handshake(flow, (flags & flag_ack) != 0 ? from_a : !from_a);
     stream.begin(segment.sequence, make_sink(from_a));
@@ -184,15 +114,17 @@ void traffic_builder::add_tcp_segment(conversation& flow, bool from_a, byte_view
     store_.add_unused(flow, "TCP segment that came after the hole it fills was given up",
                       late_bytes, segment.origin);
   }
-  disordered_bytes_ += stream.held_bytes() + other_stream.held_bytes();
-  if (disordered_bytes_ > options_.held_budget_bytes) release_disordered();
 }
 
 void traffic_builder::flush(conversation& flow) {
+  disordered_bytes_ -= flow.held_bytes();
+  if (flow.sctp) {
+    const auto lost = flow.sctp->streams[0].flush() + flow.sctp->streams[1].flush();
+    if (lost > 0) rejected_.add(sctp_unread, 1, lost, group_name(flow.key));
+  }
+  if (!flow.tcp) return;
   for (const bool from_a : {true, false}) {
-    auto& stream = flow.tcp->streams[from_a ? 0 : 1];
-    disordered_bytes_ -= stream.held_bytes();
-    stream.flush([&](const stream_piece& piece) {
+    flow.tcp->streams[from_a ? 0 : 1].flush([&](const stream_piece& piece) {
       add_opening(flow, piece, from_a);
       store_.add_piece(flow, piece, from_a);
     });
@@ -204,9 +136,7 @@ void traffic_builder::flush(conversation& flow) {
 void traffic_builder::release_disordered() {
   std::vector<std::pair<std::uint64_t, conversation*>> holders;
   for (auto& flow : flows_) {
-    if (!flow.tcp) continue;
-    const auto held = flow.tcp->streams[0].held_bytes() + flow.tcp->streams[1].held_bytes();
-    if (held > 0) holders.emplace_back(held, &flow);
+    if (const auto held = flow.held_bytes(); held > 0) holders.emplace_back(held, &flow);
   }
   std::stable_sort(holders.begin(), holders.end(),
                    [](const auto& a, const auto& b) { return a.first > b.first; });
@@ -223,7 +153,7 @@ void traffic_builder::record_handshake(conversation& flow, bool a_is_server) {
 }
 
 void traffic_builder::add_payload(conversation& flow, bool from_a, byte_view bytes,
-                                  std::uint32_t wire_bytes, packet_origin origin, bool count_cut) {
+                                  std::uint32_t wire_bytes, const packet_origin& origin) {
   if (wire_bytes == 0) return;
   stream_piece piece;
   piece.bytes = bytes;
@@ -231,11 +161,7 @@ void traffic_builder::add_payload(conversation& flow, bool from_a, byte_view byt
   piece.order = origin.packet;
   piece.origin = origin;
   add_opening(flow, piece, from_a);
-  if (bytes.size() == wire_bytes) {
-    store_.add_message(flow, bytes, from_a, origin);
-  } else if (count_cut) {
-    store_.add_unused(flow, cut_by_capture, wire_bytes, origin);
-  }
+  if (bytes.size() == wire_bytes) store_.add_message(flow, bytes, from_a, origin);
 }
 
 void traffic_builder::add_opening(conversation& flow, const stream_piece& piece, bool from_a) {
@@ -258,16 +184,17 @@ void traffic_builder::add_opening(conversation& flow, const stream_piece& piece,
   flow.opening_bytes.insert(flow.opening_bytes.end(), kept.begin(), kept.end());
 }
 
-// Returns the flow of a packet and counts the packet in it. Returns null if the packet would begin
-// a flow over the limit of flows.
-conversation* traffic_builder::find_flow(service_key service, const endpoint& source,
-                                         const endpoint& destination, packet_origin& origin) {
+// Returns the flow of a packet, or null if the packet would begin a flow over the limit of flows.
+conversation* traffic_builder::find_flow(const decoded_packet& packet) {
+  const auto& service = packet.service;
+  const auto& source = packet.source;
+  const auto& destination = packet.destination;
   const flow_key key{service, std::min(source, destination), std::max(source, destination)};
   auto found = flow_ids_.find(key);
   if (found == flow_ids_.end()) {
     if (flows_.size() >= options_.flows_limit) {
       rejected_.add("packets of flows over the limit of " + std::to_string(options_.flows_limit), 1,
-                    0, packet_label(origin.packet));
+                    0, packet_label(packet.origin.packet));
       return nullptr;
     }
     auto& new_flow = flows_.emplace_back();
@@ -275,7 +202,7 @@ conversation* traffic_builder::find_flow(service_key service, const endpoint& so
     new_flow.a = source;
     new_flow.b = destination;
     new_flow.key = service;
-    if (service.l4 == transport::tcp || service.l4 == transport::udp) {
+    if (has_ports(service.l4)) {
       census_.add_flow(service.l4, source.port, destination.port);
       const bool source_is_server = census_.first_is_server(service.l4, source, destination);
       new_flow.key.number = source_is_server ? source.port : destination.port;
@@ -283,17 +210,21 @@ conversation* traffic_builder::find_flow(service_key service, const endpoint& so
     store_.add_flow(new_flow);
     found = flow_ids_.emplace(key, new_flow.id).first;
   }
-  auto& flow = flows_[found->second];
-  origin.flow_packet = ++flow.packets;
-  return &flow;
+  return &flows_[found->second];
 }
 
 std::vector<traffic_group_ptr> traffic_builder::finish() {
-  for (const auto& incomplete : fragments_.take_incomplete(true)) add_reassembled(incomplete);
-  for (auto& flow : flows_) {
-    if (flow.tcp) flush(flow);
-  }
-  return store_.finish(census_, rejected_);
+  decoder_.finish();
+  return take_groups();
+}
+
+std::vector<traffic_group_ptr> traffic_builder::take_groups() {
+  for (auto& flow : flows_) flush(flow);
+  auto groups = store_.finish(std::exchange(census_, {}), rejected_);
+  flows_.clear();
+  flow_ids_.clear();
+  opening_bytes_ = 0;
+  return groups;
 }
 
 }  // namespace troupe::ingest

@@ -8,26 +8,31 @@
 #include <troupe/discovery/capture.hpp>
 #include "actors/discovery/ingest/capture_file.hpp"
 #include "actors/discovery/ingest/conversation.hpp"
-#include "actors/discovery/ingest/fragments.hpp"
 #include "actors/discovery/ingest/group_store.hpp"
+#include "actors/discovery/ingest/packet_decoder.hpp"
 #include "actors/discovery/ingest/service.hpp"
 
 namespace troupe::ingest {
 
-/// Builds traffic groups from packets: parses each packet layer by layer, finds its flow, and
-/// reassembles fragments and TCP streams. Call `add` for every packet, then `finish` once.
+/// Builds traffic groups from packets: has each packet decoded, finds its flow, and
+/// reassembles TCP streams and SCTP messages. Call `add` for every packet, then `finish` once.
 class traffic_builder {
  public:
   explicit traffic_builder(const ingest_options& options)
-      : options_(options), store_(options, flows_) {}
+      : options_(options),
+        store_(options, flows_),
+        decoder_([this](const decoded_packet& packet) { add_decoded(packet); }, rejected_) {}
   traffic_builder(const traffic_builder&) = delete;
   traffic_builder& operator=(const traffic_builder&) = delete;
   ~traffic_builder() = default;
 
-  void add(const raw_packet& packet);
+  void add(const raw_packet& packet) { decoder_.add(packet); }
   [[nodiscard]] std::vector<traffic_group_ptr> finish();
+  /// Returns the groups so far and forgets their flows. Further packets may be added.
+  [[nodiscard]] std::vector<traffic_group_ptr> take_groups();
   /// Packets that could not be used at all, by reason.
   [[nodiscard]] tally& rejected() noexcept { return rejected_; }
+  [[nodiscard]] std::vector<std::string> notes() const { return decoder_.notes(); }
   /// Bytes that all TCP streams hold because earlier bytes are missing; at most
   /// `ingest_options::held_budget_bytes`.
   [[nodiscard]] std::uint64_t disordered_bytes() const noexcept { return disordered_bytes_; }
@@ -44,31 +49,25 @@ class traffic_builder {
     std::size_t operator()(const flow_key& key) const noexcept;
   };
 
-  void add_ethernet(const frame& inner, packet_origin origin);
-  void add_ip(const ip_packet& packet, packet_origin origin, int depth);
-  void add_reassembled(const reassembled_datagram& datagram);
-  void add_transport(const ip_packet& packet, packet_origin origin, int depth);
-  void add_udp(const ip_packet& packet, packet_origin origin);
-  void add_tcp(const ip_packet& packet, packet_origin origin);
-  void add_tcp_segment(conversation& flow, bool from_a, byte_view header, tcp_segment segment);
+  void add_decoded(const decoded_packet& packet);
+  void add_tcp(conversation& flow, bool from_a, const decoded_packet& packet,
+               const packet_origin& origin);
+  void add_sctp(conversation& flow, bool from_a, byte_view chunks, const packet_origin& origin);
   void flush(conversation& flow);
   void release_disordered();
-  // `count_cut`: a truncated payload must be counted as unused, because that was not done yet.
   void add_payload(conversation& flow, bool from_a, byte_view bytes, std::uint32_t wire_bytes,
-                   packet_origin origin, bool count_cut);
+                   const packet_origin& origin);
   void add_opening(conversation& flow, const stream_piece& piece, bool from_a);
   void record_handshake(conversation& flow, bool a_is_server);
-  [[nodiscard]] conversation* find_flow(service_key service, const endpoint& source,
-                                        const endpoint& destination, packet_origin& origin);
-  void reject(const rejection& rejection, const packet_origin& origin, std::uint64_t bytes);
+  [[nodiscard]] conversation* find_flow(const decoded_packet& packet);
 
   const ingest_options& options_;
   std::deque<conversation> flows_;
   std::unordered_map<flow_key, std::uint32_t, flow_hash> flow_ids_;
   service_census census_;
-  fragment_table fragments_;
   group_store store_;
   tally rejected_;
+  packet_decoder decoder_;
   std::uint64_t opening_bytes_ = 0;
   std::uint64_t disordered_bytes_ = 0;
 };

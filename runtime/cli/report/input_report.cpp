@@ -34,22 +34,26 @@ group_summary_row summary_of(const wire::group_result& group) {
     row.format_confidence = found.grammar->confidence;
   }
   row.state = time_span(result->elapsed) + (result->partial ? ", partial" : "");
+  if (group.input->messages.empty())
+    row.state = group.input->opening_bytes.empty() ? "only headers" : "no whole message";
   return row;
 }
 
 std::string input_header(const std::string& path, const ingest_report& input,
                          const std::vector<traffic_group_ptr>& groups, const style& style) {
-  const auto links = join(input.link_types, ", ");
-  const bool has_lines = input.link_types.empty() && input.format.find("pcap") == std::string::npos;
-  std::string facts = input.format + (links.empty() ? "" : " (" + links + ")") + ", " +
-                      counted(input.packets, has_lines ? "line" : "packet") + ", " +
-                      byte_count(input.bytes) + ", " + counted(groups.size(), "group");
-  return paint(style, ink::strong, wire::clean_text(path == "-" ? "standard input" : path)) + "  " +
-         wire::clean_text(facts) + '\n';
+  auto header = paint(style, ink::strong, wire::clean_text(path == "-" ? "standard input" : path));
+  if (input.bytes > 0) header += concat({"  ", byte_count(input.bytes)});
+  if (!groups.empty())
+    header += concat({input.bytes > 0 ? ", " : "  ", counted(groups.size(), "group")});
+  header += concat({"\nread as: ", wire::clean_text(input.read_as), "\n"});
+  for (const auto& note : input.notes) header += concat({"note: ", wire::clean_text(note), "\n"});
+  return header;
 }
 
 std::string group_summary(const std::vector<group_summary_row>& rows, const style& style) {
-  if (rows.empty() || (rows.size() == 1 && rows.front().has_result)) return {};
+  if (rows.empty() ||
+      (rows.size() == 1 && rows.front().has_result && !rows.front().input->messages.empty()))
+    return {};
   table groups({{"group", false, true},
                 {"flows", true, false},
                 {"messages", true, false},

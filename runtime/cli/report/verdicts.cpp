@@ -42,13 +42,15 @@ line protocol_line(const classification* protocol) {
   if (best.label) {
     out.pieces.emplace_back(wire::clean_text(*best.label), ink::strong);
     out.pieces.emplace_back("  " + percent(best.confidence), score_ink(best.confidence));
+    if (best.named_by != verdict::source::payload)
+      out.pieces.emplace_back(concat({"  by ", to_string(best.named_by)}), ink::plain);
   } else {
     out.pieces.emplace_back("unknown", ink::doubtful);
     out.pieces.emplace_back("  no candidate is sure enough", ink::dim);
   }
   std::string other_candidates;
   for (const auto& candidate : best.candidates) {
-    if (best.label && candidate.label == *best.label) continue;
+    if (candidate.label == best.label || candidate.confidence < 0.01) continue;
     other_candidates += (other_candidates.empty() ? "" : ", ") + wire::clean_text(candidate.label) +
                         " " + percent(candidate.confidence);
   }

@@ -23,6 +23,8 @@ struct discover_response {
   std::vector<unused_input> unused;  // input that belongs to no group
   troupe::error error;               // why results are missing or incomplete
   bool has_details = false;          // whether each group gets its `Details`
+  std::string read_as = {};          // as in `ingest_report`
+  std::vector<std::string> notes = {};
 };
 
 /// Returns the response as a binary DiscoverResponse (messages/discovery.proto).

@@ -76,6 +76,7 @@ void fill(Verdict& out, const verdict& verdict) {
   }
   out.set_segments_used(verdict.segments_used);
   out.set_packets_used(verdict.packets_used);
+  if (verdict.label) out.set_named_by(std::string(to_string(verdict.named_by)));
   for (const auto& line : verdict.evidence) out.add_evidence(clean_text(line));
 }
 

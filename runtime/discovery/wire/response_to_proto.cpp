@@ -102,6 +102,8 @@ void fill(DiscoverResponse& out, const discover_response& response) {
   out.set_input(clean_text(response.input));
   for (const auto& group : response.groups) fill(*out.add_results(), group, response.has_details);
   for (const auto& unused : response.unused) fill(*out.add_unused(), unused);
+  out.set_read_as(clean_text(response.read_as));
+  for (const auto& note : response.notes) out.add_notes(clean_text(note));
   if (response.error) fill(*out.mutable_error(), response.error);
   out.set_producer("troupe " TROUPE_VERSION);
 }

@@ -204,6 +204,7 @@ struct ingest_section {
 struct models_section {
   std::string classifier = "classifier.model";
   std::string grammar = "grammar.model";
+  std::string names;  // the user's own protocol names; empty means none
 };
 
 /// Faults that `troupe-chaos` injects from outside. A node never injects any itself.

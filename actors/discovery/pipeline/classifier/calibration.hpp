@@ -1,58 +1,28 @@
 #pragma once
 
-#include <array>
-#include <cstddef>
-#include <cstdint>
 #include <span>
-
-#include "actors/discovery/pipeline/classifier/ensemble.hpp"
+#include <vector>
 
 namespace troupe::classifier {
 
-inline constexpr std::size_t confidence_input_count = 11;
+/// A logistic regression that gives the probability that a candidate is the right label.
+struct calibration {
+  std::vector<double> weights;  // one for each input
+  double bias = 0;
 
-/// The inputs from which the confidence in the best label is computed, in the order of `inputs_of`.
-using confidence_inputs = std::array<double, confidence_input_count>;
+  [[nodiscard]] double confidence(std::span<const double> inputs) const;
 
-[[nodiscard]] confidence_inputs inputs_of(const ensemble_model& ensemble,
-                                          const ensemble_scores& scores, std::size_t segment_count);
-
-/// Computes the probability that the best label is right. A logistic regression, the *rejector*,
-/// tells right labels from wrong ones. It is trained on flows of known labels and on flows of
-/// labels that were left out of training. Platt scaling, fitted to a mixture of both, then
-/// calibrates it.
-class calibration {
- public:
-  struct parameters {
-    confidence_inputs mean{};    // the means of the inputs in training
-    confidence_inputs weight{};  // the weights of the inputs after their means were subtracted
-    double bias = 0;
-    // Platt scaling of the rejector's logit.
-    double slope = 1;
-    double offset = 0;
-
-    friend bool operator==(const parameters&, const parameters&) = default;
-  };
-
-  calibration() = default;
-  explicit calibration(const parameters& values) : values_(values) {}
-
-  /// The probability that the best label is right, 0..1.
-  [[nodiscard]] double confidence(const confidence_inputs& inputs) const;
-  [[nodiscard]] const parameters& values() const noexcept { return values_; }
-
- private:
-  parameters values_;
+  friend bool operator==(const calibration&, const calibration&) = default;
 };
 
-/// The scores of a flow that the ensemble was not trained on, and whether its best label is right.
+/// A candidate for a flow that the ensemble was not trained on.
 struct calibration_example {
-  confidence_inputs inputs{};
-  bool right = false;    // the best label is the true one
-  bool foreign = false;  // the true label was not in training, so every answer is wrong
+  std::vector<double> inputs;
+  bool right = false;
   double weight = 1;
 };
 
+/// There must be examples, all with the same number of inputs.
 [[nodiscard]] calibration learn_calibration(std::span<const calibration_example> examples);
 
 }  // namespace troupe::classifier

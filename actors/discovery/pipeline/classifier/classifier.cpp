@@ -6,6 +6,7 @@
 
 #include "actors/discovery/pipeline/classifier/evidence.hpp"
 #include "messages/number_text.hpp"
+#include "messages/text.hpp"
 
 namespace troupe::classifier {
 namespace {
@@ -18,31 +19,35 @@ std::string too_few_bytes_text(std::size_t bytes, std::size_t min_bytes) {
   return text.append(std::to_string(min_bytes)).append(" are needed");
 }
 
-// The best label gets the calibrated confidence. The other labels get the remaining probability by
-// their scores, but in proportion to its score none gets more than the best label. The sum can
-// therefore be less than 1: the true protocol may be none of the labels.
-std::vector<verdict::candidate> candidates_of(const ensemble_model& ensemble,
-                                              const ensemble_scores& scores, double confidence) {
-  std::vector<std::size_t> ranked_labels(scores.mean.size());
-  for (std::size_t i = 0; i < ranked_labels.size(); ++i) ranked_labels[i] = i;
-  const std::size_t count = std::min(candidate_count, ranked_labels.size());
-  std::ranges::partial_sort(
-      ranked_labels, ranked_labels.begin() + static_cast<std::ptrdiff_t>(count),
-      [&](std::size_t a, std::size_t b) {
-        return scores.mean[a] != scores.mean[b] ? scores.mean[a] > scores.mean[b] : a < b;
-      });
-  const double best = double{scores.mean[ranked_labels[0]]};
-  const double other_scores = std::max(1.0 - best, 1e-9);
-  std::vector<verdict::candidate> candidates;
-  for (std::size_t i = 0; i < count; ++i) {
-    const double score = double{scores.mean[ranked_labels[i]]};
-    const double remaining_confidence = std::min(1.0, score / other_scores) * (1 - confidence);
-    const double proportional_confidence = confidence * score / std::max(best, 1e-9);
-    candidates.push_back(
-        {ensemble.labels[ranked_labels[i]],
-         i == 0 ? confidence : std::min(remaining_confidence, proportional_confidence)});
+// The confidence is calibrated for networks, where most flows have a known protocol. People make logs of
+// protocols that nobody knows, so there the odds of every label are lower by this factor.
+constexpr double odds_in_logs = 0.05;
+
+using rated_candidate = std::pair<double, label_candidate>;
+
+// Returns the candidates with their confidences, best first.
+std::vector<rated_candidate> rate(const calibration& calibrator,
+                                  std::span<const label_candidate> candidates, bool is_log) {
+  std::vector<rated_candidate> rated;
+  double total = 0;
+  for (const auto& candidate : candidates) {
+    auto confidence = calibrator.confidence(candidate.inputs);
+    if (is_log)
+      confidence = odds_in_logs * confidence / (odds_in_logs * confidence + 1 - confidence);
+    total += rated.emplace_back(confidence, candidate).first;
   }
-  return candidates;
+  for (auto& entry : rated) entry.first /= std::max(total, 1.0);  // Only one can be right.
+  std::ranges::stable_sort(rated, std::ranges::greater{}, &rated_candidate::first);
+  return rated;
+}
+
+verdict certain(const declared_protocol& declared) {
+  return {.label = declared.name,
+          .confidence = 1,
+          .candidates = {{declared.name, 1}},
+          .packets_used = 1,
+          .evidence = {declared.evidence},
+          .named_by = verdict::source::header};
 }
 
 std::string low_confidence_text(double confidence, double threshold) {
@@ -102,6 +107,7 @@ verdict overall_of(const std::vector<verdict>& flow_verdicts, double threshold) 
   overall.confidence = overall.candidates.front().confidence;
   overall.evidence = ranked_labels.front().second.best_verdict->evidence;
   if (!ranked_labels.front().second.best_verdict->label) overall.evidence.pop_back();
+  overall.named_by = ranked_labels.front().second.best_verdict->named_by;
   apply_threshold(overall, threshold);
   return overall;
 }
@@ -109,44 +115,29 @@ verdict overall_of(const std::vector<verdict>& flow_verdicts, double threshold) 
 }  // namespace
 
 verdict flow_classifier::classify(const flow_opening& opening) {
-  if (opening.l4 != transport::none)
-    return classify_opening(opening, min_evidence::informative_bytes);
-  verdict as_udp = classify_guessed_transport({transport::udp, opening.segments, opening.bytes});
-  verdict as_tcp = classify_guessed_transport({transport::tcp, opening.segments, opening.bytes});
-  return as_tcp.confidence > as_udp.confidence ? as_tcp : as_udp;
-}
-
-verdict flow_classifier::classify_guessed_transport(const flow_opening& opening) {
-  verdict answer = classify_opening(opening, min_evidence::informative_bytes_without_transport);
-  if (answer.candidates.empty()) return answer;
-  const ensemble_scores& scores = scorer_.scores();
-  const ensemble_model& ensemble = model_->ensemble;
-  double adjusted_confidence =
-      answer.confidence * std::min(1.0, scorer_.known_ratio() / min_evidence::known_ratio);
-  if (adjusted_confidence > min_evidence::confidence_cap &&
-      scorer_.informative_bytes() < min_evidence::few_informative_bytes &&
-      ensemble.votes.captures_of_label()[scores.best] >= min_evidence::captures &&
-      supporting_captures(ensemble, opening, scorer_.segments_read(), scores.best) < 2) {
-    adjusted_confidence = std::min(adjusted_confidence, min_evidence::confidence_cap);
-  }
-  if (adjusted_confidence >= answer.confidence) return answer;
-  if (answer.label && adjusted_confidence < model_->threshold) {
-    answer.label.reset();
-    answer.evidence.push_back(low_confidence_text(adjusted_confidence, model_->threshold));
-  }
-  answer.candidates = candidates_of(ensemble, scores, adjusted_confidence);
-  answer.confidence = adjusted_confidence;
+  auto answer = classify_trained(opening);
+  if (auto taught = match_own_names(model_->own_names, opening, answer.label.value_or("")))
+    return *std::move(taught);
   return answer;
 }
 
-verdict flow_classifier::classify_opening(const flow_opening& opening, std::size_t min_bytes) {
+verdict flow_classifier::classify_trained(const flow_opening& opening) {
   verdict answer;
-  scorer_.begin(opening);
-  while (scorer_.advance()) {
-    const bool has_evidence =
-        scorer_.has_known_features() && scorer_.informative_bytes() >= min_bytes;
-    answer.confidence = has_evidence ? model_->calibrator.confidence(scorer_.inputs()) : 0.0;
-    if (answer.confidence >= model_->early_threshold) break;
+  const bool is_log = opening.l4 == transport::none;
+  if (!is_log && !has_ports(opening.l4)) {
+    answer.evidence.push_back(
+        concat({"abstained: the model knows no protocols over ", to_string(opening.l4)}));
+    return answer;
+  }
+  const auto min_bytes = (is_log ? 2 : 1) * decision_rule::min_bytes;
+  const auto ports = uses_of(model_->ensemble.ports, opening);
+  std::vector<rated_candidate> rated;
+  for (scorer_.begin(opening);
+       !model_->rule.is_final(answer.confidence, scorer_.informative_bytes()) &&
+       scorer_.advance();) {
+    if (scorer_.informative_bytes() < min_bytes) continue;
+    rated = rate(model_->calibrator, scorer_.candidates(ports), is_log);
+    answer.confidence = rated.front().first;
   }
   const auto segments = scorer_.segments_read();
   if (segments.empty()) {
@@ -160,15 +151,32 @@ verdict flow_classifier::classify_opening(const flow_opening& opening, std::size
     answer.evidence.push_back(too_few_bytes_text(bytes, min_bytes));
     return answer;
   }
-  if (!scorer_.has_known_features()) {
-    answer.evidence.emplace_back("abstained: nothing in it was seen in training");
-    return answer;
-  }
-  const ensemble_scores& scores = scorer_.scores();
-  answer.candidates = candidates_of(model_->ensemble, scores, answer.confidence);
-  answer.evidence = evidence_for(model_->ensemble, opening, segments, scores.best);
-  apply_threshold(answer, model_->threshold);
+  for (const auto& [confidence, candidate] : rated)
+    if (answer.candidates.size() < candidate_count)
+      answer.candidates.push_back({model_->ensemble.labels[candidate.label], confidence});
+  explain(rated.front().second, opening, answer);
+  apply_threshold(answer, model_->rule.threshold);
   return answer;
+}
+
+// Adds the evidence, and says if the name depends on the port.
+void flow_classifier::explain(const label_candidate& best, const flow_opening& opening,
+                              verdict& answer) const {
+  const auto& ensemble = model_->ensemble;
+  answer.evidence = evidence_for(ensemble, scorer_.features(), best.label);
+  if (const auto* variant = variant_of(ensemble.labels[best.label], opening)) {
+    answer.candidates.front().label = variant->name;
+    answer.evidence.push_back(concat(
+        {variant->format, " on port ", std::to_string(variant->port), " is ", variant->name}));
+    answer.named_by = verdict::source::payload_and_port;
+  } else if (best.port.captures > 0) {
+    answer.evidence.push_back(concat({"port ", std::to_string(best.port.port),
+                                      seen_in(ensemble, best.label, best.port.captures)}));
+    auto without_port = best.inputs;
+    std::fill_n(without_port.begin(), label_candidate::port_inputs, 0.0);
+    if (model_->calibrator.confidence(without_port) < model_->rule.threshold)
+      answer.named_by = verdict::source::payload_and_port;
+  }
 }
 
 verdict classify_flow(const classifier_model& model, const flow_opening& opening) {
@@ -186,9 +194,11 @@ classification classify(const classifier_model& model, const traffic_group& grou
       result.cut_short = true;
       break;
     }
-    result.flows[i] = classifier.classify(opening_of(group, group.flows[i]));
+    const auto& flow = group.flows[i];
+    result.flows[i] = flow.declared.name.empty() ? classifier.classify(opening_of(group, flow))
+                                                 : certain(flow.declared);
   }
-  result.overall = overall_of(result.flows, model.threshold);
+  result.overall = overall_of(result.flows, model.rule.threshold);
   return result;
 }
 

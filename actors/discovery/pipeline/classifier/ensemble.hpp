@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "actors/discovery/pipeline/classifier/features.hpp"
+#include "actors/discovery/pipeline/classifier/port_table.hpp"
 #include "actors/discovery/pipeline/classifier/ridge_model.hpp"
 #include "actors/discovery/pipeline/classifier/vocabulary.hpp"
 #include "actors/discovery/pipeline/classifier/vote_model.hpp"
@@ -20,6 +21,10 @@ struct ensemble_model {
   vocabulary vocab;
   vote_model votes;
   ridge_model ridge;
+  std::vector<port_use> ports;
+  // The following have one element per label.
+  std::vector<std::uint16_t> transports;  // a bit for each transport that the label had
+  std::vector<float> expected_votes;      // the sum of `label_votes::expected` over all features
 };
 
 [[nodiscard]] ensemble_model learn_ensemble(std::vector<std::string> labels,
@@ -28,16 +33,8 @@ struct ensemble_model {
 
 /// The scores of one flow so far. Every vector has one element per label.
 struct ensemble_scores {
-  std::vector<float> votes;                // their sum is 1
-  std::vector<float> ridge;                // decision values, about -1..1
-  std::vector<float> ridge_probabilities;  // the softmax of `ridge`
-  std::vector<float> mean;                 // the weighted mean of `votes` and `ridge_probabilities`
-  float best_vote = 0;                     // the vote for the best label before normalisation
-  std::size_t best = 0;                    // the index of the label with the largest mean
-  std::size_t second = 0;                  // the index of the label with the second largest mean
-  // The number of features of the flow, and of those that training has seen, by feature group.
-  std::array<float, feature_group_count> feature_counts{};
-  std::array<float, feature_group_count> known_feature_counts{};
+  std::vector<label_votes> votes;
+  std::vector<float> ridge;  // about 0..1
 };
 
 /// Scores one flow step by step, while its messages are read. `restart` begins a new flow.
@@ -53,12 +50,10 @@ class flow_scorer {
 
  private:
   void add_group(std::span<const feature_key> new_keys, std::size_t group);
-  void rank();
 
   const ensemble_model* ensemble_;
   std::array<std::size_t, feature_group_count> added_counts_{};
   std::array<std::vector<float>, feature_group_count> ridge_sums_;  // before normalisation
-  std::vector<float> votes_;
   std::vector<std::uint16_t> pattern_counts_;  // by pattern; all 0 between calls
   std::vector<pattern_id> touched_patterns_;
   ensemble_scores scores_;

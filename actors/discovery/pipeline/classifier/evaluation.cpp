@@ -1,234 +1,84 @@
 #include "actors/discovery/pipeline/classifier/evaluation.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cmath>
-#include <functional>
-#include <set>
-#include <utility>
+#include <map>
 
 namespace troupe::classifier {
 namespace {
 
-/// The verdict on one flow.
-struct outcome {
-  std::uint32_t flow = 0;
-  std::string answer;  // empty if the classifier abstained
-  double confidence = 0;
-  std::uint32_t segments = 0;
-  std::uint32_t packets = 0;
-};
-
-struct label_counts {
+struct answer_counts {
+  double flows = 0;
   double right = 0;
-  double missed = 0;
-  double false_alarms = 0;
+  double wrong = 0;
+  double confidence = 0;
+
+  void add(const verdict::candidate& answer, std::string_view truth) {
+    ++flows;
+    if (answer.label.empty()) return;
+    ++(answer.label == truth ? right : wrong);
+    confidence += answer.confidence;
+  }
 };
 
-double macro_f1(std::span<const labelled_flow> flows, std::span<const outcome> outcomes) {
-  std::map<std::string, label_counts> labels;
-  std::set<std::string> true_labels;
-  for (const outcome& outcome : outcomes) {
-    const std::string& label = flows[outcome.flow].label;
-    true_labels.insert(label);
-    if (outcome.answer == label) {
-      ++labels[label].right;
-    } else {
-      ++labels[label].missed;
-      ++labels[outcome.answer].false_alarms;
-    }
-  }
-  double sum = 0;
-  for (const std::string& label : true_labels) {
-    const auto& [right, missed, false_alarms] = labels[label];
-    sum += 2 * right / (2 * right + missed + false_alarms);
-  }
-  return true_labels.empty() ? 0 : sum / static_cast<double>(true_labels.size());
-}
-
-double calibration_error(std::span<const labelled_flow> flows, std::span<const outcome> outcomes) {
-  struct bin {
-    double count = 0;
-    double confidence = 0;
-    double right = 0;
-  };
-  std::array<bin, 10> bins;
-  double answered = 0;
-  for (const outcome& outcome : outcomes) {
-    if (outcome.answer.empty()) continue;
-    bin& bucket = bins[static_cast<std::size_t>(std::clamp(outcome.confidence * 10, 0.0, 9.0))];
-    ++bucket.count;
-    ++answered;
-    bucket.confidence += outcome.confidence;
-    bucket.right += outcome.answer == flows[outcome.flow].label ? 1 : 0;
-  }
-  double error = 0;
-  for (const bin& bucket : bins) error += std::abs(bucket.confidence - bucket.right);
-  return answered > 0 ? error / answered : 0;
-}
-
-// The fraction of flows for which `matches` is true, computed for each pair of capture and label
-// and then averaged over the pairs.
-double mean_by_capture(std::span<const labelled_flow> flows, std::span<const outcome> outcomes,
-                       const std::function<bool(const outcome&)>& matches) {
-  std::map<std::pair<std::string, std::string>, std::pair<double, double>> counts;
-  for (const outcome& outcome : outcomes) {
-    auto& [matching, total] = counts[{flows[outcome.flow].capture, flows[outcome.flow].label}];
-    matching += matches(outcome) ? 1 : 0;
-    ++total;
-  }
-  double sum = 0;
-  for (const auto& [flow_group, count] : counts) sum += count.first / count.second;
-  return counts.empty() ? 0 : sum / static_cast<double>(counts.size());
-}
-
-std::map<transport, double> median_packets(std::span<const labelled_flow> flows,
-                                           std::span<const outcome> outcomes) {
-  std::map<transport, std::vector<double>> packets_by_transport;
-  for (const outcome& outcome : outcomes) {
-    const labelled_flow& flow = flows[outcome.flow];
-    if (outcome.answer == flow.label) packets_by_transport[flow.l4].push_back(outcome.packets);
-  }
-  std::map<transport, double> medians;
-  for (auto& [l4, packets] : packets_by_transport) {
-    std::ranges::sort(packets);
-    medians[l4] = (packets[(packets.size() - 1) / 2] + packets[packets.size() / 2]) / 2;
-  }
-  return medians;
-}
-
-template <class ScoredTrial>
-outcome outcome_of(const ScoredTrial& scored, const decision_rule& rule) {
-  outcome result{.flow = scored.flow, .answer = {}, .confidence = 0, .segments = 0, .packets = 0};
-  for (std::size_t i = 0; i < scored.decision_points.size(); ++i) {
-    const auto& point = scored.decision_points[i];
-    result = {.flow = scored.flow,
-              .answer = point.best_label,
-              .confidence = scored.confidence[i],
-              .segments = point.segments,
-              .packets = point.packets};
-    if (result.confidence >= rule.early_threshold) break;
-  }
-  if (result.confidence < rule.threshold) result.answer.clear();
-  return result;
-}
-
-using flow_predicate = std::function<bool(const labelled_flow&)>;
-
-calibration fit_calibration(std::span<const labelled_flow> flows, std::span<const trial> known,
-                            std::span<const trial> foreign, const flow_predicate& usable) {
-  std::vector<calibration_example> examples;
-  for (const auto trials : {known, foreign}) {
-    for (const trial& trial : trials) {
-      if (!usable(flows[trial.flow])) continue;
-      for (const auto& point : trial.decision_points) examples.push_back(point.example);
-    }
-  }
-  return learn_calibration(examples);
-}
+double fraction(double part, double whole) { return whole > 0 ? part / whole : 0; }
 
 }  // namespace
 
-evaluation::evaluation(std::span<const labelled_flow> flows, const training_options& options,
-                       std::span<const std::string> kept_sources)
-    : flows_(flows) {
-  const std::vector<flow_features> features = features_of(flows);
-  const auto run = [&](const std::vector<fold>& folds) {
-    return run_trials(flows, features, folds);
-  };
-  const auto known = run(cross_validation_folds(flows, options.folds, options.seed));
-  const auto foreign = run(left_out_label_folds(flows, options.left_out_groups, options.seed));
-  const auto sources = run(source_folds(flows, kept_sources));
-  cross_fit(known, foreign, sources);
+evaluation::evaluation(const trial_set& trials) : set_(trials) {
+  for (const auto& fold : trials.folds) calibrations_.push_back(calibrate(trials, fold.test));
 }
 
-void evaluation::cross_fit(std::span<const trial> known, std::span<const trial> foreign,
-                           std::span<const trial> sources) {
-  // `group_of` returns the capture, source or label of a flow. The flow's calibration is fitted
-  // without flows of the same group.
-  const auto fit_and_score = [&](std::span<const trial> trials, std::vector<scored_trial>& output,
-                                 const std::function<std::string(const labelled_flow&)>& group_of) {
-    std::map<std::size_t, std::set<std::string>> excluded_groups;
-    for (const trial& trial : trials)
-      excluded_groups[trial.fold].insert(group_of(flows_[trial.flow]));
-    std::map<std::size_t, calibration> calibrations;
-    for (const auto& [number, groups] : excluded_groups) {
-      calibrations[number] = fit_calibration(
-          flows_, known, foreign,
-          [&](const labelled_flow& flow) { return !groups.contains(group_of(flow)); });
+verdict::candidate evaluation::decide(const trial& trial, const decision_rule& rule) const {
+  verdict::candidate best;
+  for (const auto& point : trial.decision_points) {
+    best = {};
+    double total = 0;
+    for (const auto& candidate : point.candidates) {
+      const auto confidence = calibrations_[trial.fold].confidence(candidate.inputs);
+      total += confidence;
+      if (confidence > best.confidence) best = {candidate.label, confidence};
     }
-    for (const trial& trial : trials) {
-      scored_trial& result =
-          output.emplace_back(scored_trial{trial.flow, trial.decision_points, {}});
-      for (const auto& point : trial.decision_points) {
-        result.confidence.push_back(calibrations[trial.fold].confidence(point.example.inputs));
-      }
-    }
-  };
-  fit_and_score(known, known_, [](const labelled_flow& flow) { return flow.capture; });
-  fit_and_score(sources, sources_, [](const labelled_flow& flow) { return flow.source; });
-  fit_and_score(foreign, foreign_, [](const labelled_flow& flow) { return flow.label; });
-  const auto is_foreign = [](const scored_trial& scored) {
-    return scored.decision_points.empty() || scored.decision_points.front().example.foreign;
-  };
-  std::erase_if(known_, is_foreign);
-  std::erase_if(sources_, is_foreign);
-}
-
-score_card evaluation::cross_validation(const decision_rule& rule) const {
-  return score(known_, rule);
-}
-
-score_card evaluation::other_sources(const decision_rule& rule) const {
-  return score(sources_, rule);
-}
-
-score_card evaluation::foreign_labels(const decision_rule& rule) const {
-  return score(foreign_, rule);
-}
-
-score_card evaluation::score(std::span<const scored_trial> trials,
-                             const decision_rule& rule) const {
-  std::vector<outcome> outcomes;
-  score_card card;
-  std::set<std::string> labels;
-  for (const scored_trial& trial : trials) {
-    const outcome& outcome = outcomes.emplace_back(outcome_of(trial, rule));
-    const std::string& label = flows_[trial.flow].label;
-    labels.insert(label);
-    if (outcome.answer == label) ++card.right;
-    if (outcome.answer.empty()) ++card.abstained;
-    if (outcome.segments == 1) ++card.by_first_message;
+    best.confidence /= std::max(total, 1.0);
+    if (rule.is_final(best.confidence, point.informative_bytes)) break;
   }
-  const auto count = static_cast<double>(std::max<std::size_t>(outcomes.size(), 1));
-  card.flows = outcomes.size();
-  card.labels = labels.size();
-  card.right /= count;
-  card.abstained /= count;
-  card.by_first_message /= count;
-  card.wrong = outcomes.empty() ? 0 : 1 - card.right - card.abstained;
-  card.right_by_capture = mean_by_capture(flows_, outcomes, [&](const outcome& outcome) {
-    return outcome.answer == flows_[outcome.flow].label;
-  });
-  card.abstained_by_capture = mean_by_capture(
-      flows_, outcomes, [](const outcome& outcome) { return outcome.answer.empty(); });
-  card.macro_f1 = macro_f1(flows_, outcomes);
-  card.calibration_error = calibration_error(flows_, outcomes);
-  card.packets_used = median_packets(flows_, outcomes);
+  if (best.confidence < rule.threshold) return {};
+  const auto* variant = variant_of(best.label, set_.flows[trial.flow].view());
+  if (variant != nullptr && trial.ports == port_view::as_captured) best.label = variant->name;
+  return best;
+}
+
+score_card evaluation::score(const trial_filter& filter, const decision_rule& rule) const {
+  answer_counts all;
+  answer_counts sure;
+  std::array<answer_counts, 10> bins;
+  std::map<std::pair<std::string, std::string>, answer_counts> captures;
+  for (const auto& trial : set_.trials) {
+    const bool is_selected =
+        trial.foreign == filter.foreign.value_or(trial.foreign) && trial.ports == filter.ports &&
+        (trial.fold >= set_.source_fold_count) == filter.labels_left_out &&
+        (filter.fold_name.empty() || filter.fold_name == set_.folds[trial.fold].name);
+    if (!is_selected) continue;
+    const auto& flow = set_.flows[trial.flow];
+    const auto truth =
+        trial.ports == port_view::as_captured ? flow.label : format_label(flow.label);
+    const auto answer = decide(trial, rule);
+    all.add(answer, truth);
+    captures[{flow.capture, flow.label}].add(answer, truth);
+    bins[static_cast<std::size_t>(std::min(answer.confidence * 10, 9.0))].add(answer, truth);
+    if (answer.confidence >= 0.895) sure.add(answer, truth);
+  }
+  score_card card{.flows = static_cast<std::size_t>(all.flows),
+                  .right = fraction(all.right, all.flows),
+                  .wrong = fraction(all.wrong, all.flows),
+                  .right_if_sure = fraction(sure.right, sure.flows)};
+  for (const auto& [capture, counts] : captures) {
+    card.right_by_capture += counts.right / counts.flows / static_cast<double>(captures.size());
+    card.wrong_by_capture += counts.wrong / counts.flows / static_cast<double>(captures.size());
+  }
+  for (const auto& bin : bins)
+    card.calibration_error += fraction(std::abs(bin.confidence - bin.right), all.right + all.wrong);
   return card;
-}
-
-double evaluation::threshold_for_answer_ratio(double answer_ratio, double early_threshold) const {
-  std::vector<double> confidences;
-  confidences.reserve(known_.size());
-  for (const scored_trial& trial : known_) {
-    confidences.push_back(outcome_of(trial, {0, early_threshold}).confidence);
-  }
-  if (confidences.empty()) return 0;
-  std::ranges::sort(confidences, std::greater<>());
-  const double answered_count = answer_ratio * static_cast<double>(confidences.size());
-  const auto rank = static_cast<std::size_t>(std::max(std::ceil(answered_count) - 1, 0.0));
-  return confidences[std::min(rank, confidences.size() - 1)];
 }
 
 }  // namespace troupe::classifier

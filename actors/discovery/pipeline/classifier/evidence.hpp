@@ -1,29 +1,22 @@
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
-#include <span>
 #include <string>
 #include <vector>
 
 #include "actors/discovery/pipeline/classifier/ensemble.hpp"
-#include "actors/discovery/pipeline/classifier/opening.hpp"
 
 namespace troupe::classifier {
 
 /// Describes for people which bytes support a label, for example "message 1 begins 16 03 01 (seen
-/// in 9 of 9 TLS captures)". Returns at most the three strongest matches, none of which overlap.
-/// The bytes that most captures of the label contain come first.
+/// in 9 of 9 TLS captures)". Returns at most the three strongest features, none of which overlap.
 [[nodiscard]] std::vector<std::string> evidence_for(const ensemble_model& ensemble,
-                                                    const flow_opening& opening,
-                                                    std::span<const segment> segments,
-                                                    std::size_t label);
+                                                    const feature_set& features, std::size_t label);
 
-/// Counts for each match that supports the label how many captures of the label contain it, and
-/// returns the largest count.
-[[nodiscard]] std::uint32_t supporting_captures(const ensemble_model& ensemble,
-                                                const flow_opening& opening,
-                                                std::span<const segment> segments,
-                                                std::size_t label);
+/// Returns "message 1 begins 16 03 01".
+[[nodiscard]] std::string describe(const visible_feature& feature);
+
+/// Returns " (seen in 9 of 9 TLS captures)".
+[[nodiscard]] std::string seen_in(const ensemble_model& ensemble, std::size_t label,
+                                  std::uint32_t captures);
 
 }  // namespace troupe::classifier

@@ -1,60 +1,37 @@
 #pragma once
 
 #include <array>
-#include <cstddef>
 #include <cstdint>
 #include <span>
 #include <vector>
 
-#include <troupe/discovery/traffic.hpp>
-
 namespace troupe::classifier {
 
-/// The families of features. A feature is either a value at a fixed offset of one message or a
-/// whole word. Such features also hold for captures from other sources; n-grams at any offset do
-/// not (docs/classifier.md, "Recipe"). Direction, ports and addresses are not used. The transport
-/// is part of a feature, so TCP and UDP have no features in common.
+/// The families of features (docs/classifier.md, "Recipe"). They depend on payload and its length only.
 enum class feature_group : std::uint8_t {
-  anchored,  // the value of 1 to 8 bytes at a fixed offset
-  paired,    // the values of two of the first ten bytes
-  mixed,     // an integer that may be the message length, combined with one of the first six bytes
-  token,     // a word of text; at offset 0 it is a different feature than elsewhere
+  anchored,  // 1 to 8 bytes at a fixed offset of the flow's first message
+  paired,    // two of the first ten bytes
+  word,      // a word of text, in any case
+  line,      // in text: the pattern and the end of the first line, and the first word of each line
+  length,    // the length of a message, or the position of an integer that may give it
+  shape,     // which bytes of a range are zero, small or large
+  bits,      // some bits of one of the first four bytes
+  trigram,   // three bytes anywhere in the first 48
 };
 
-inline constexpr std::size_t feature_group_count = 4;
+inline constexpr std::size_t feature_group_count = 8;
 
-/// The hash of a feature: of its transport, group, position and value. It is never 0.
+/// The hash of a feature: of its group, position and value. It is never 0.
 using feature_key = std::uint32_t;
 
-/// The position of an anchored value in a message, in bytes.
-struct anchor {
-  std::uint8_t offset = 0;
-  std::uint8_t width = 0;
+/// A feature that a person can check by looking at some bytes of a message.
+struct visible_feature {
+  feature_key key = 0;
+  feature_group group = feature_group::anchored;
+  std::size_t message = 0;
+  std::size_t offset = 0;
+  std::span<const std::uint8_t> bytes;
 };
-
-inline constexpr std::array<anchor, 19> anchors{{{0, 1},
-                                                 {0, 2},
-                                                 {0, 3},
-                                                 {0, 4},
-                                                 {0, 5},
-                                                 {0, 6},
-                                                 {0, 8},
-                                                 {1, 2},
-                                                 {1, 4},
-                                                 {2, 2},
-                                                 {2, 4},
-                                                 {4, 2},
-                                                 {4, 4},
-                                                 {5, 3},
-                                                 {6, 2},
-                                                 {8, 2},
-                                                 {8, 4},
-                                                 {10, 2},
-                                                 {12, 4}}};
-
-/// The key of the value that `bytes` has in `range`, which must lie within `bytes`.
-[[nodiscard]] feature_key anchored_key(transport l4, anchor range,
-                                       std::span<const std::uint8_t> bytes);
 
 /// Collects the distinct features of one flow, message by message. Reuse one set for many flows: it
 /// keeps its memory and soon stops allocating.
@@ -62,8 +39,7 @@ class feature_set {
  public:
   feature_set();
 
-  /// Clears the set for a new flow over the transport `l4`.
-  void restart(transport l4);
+  void restart();
 
   /// Adds the features of one message, given its first bytes and its full length on the wire.
   void add_message(std::span<const std::uint8_t> bytes, std::uint32_t wire_bytes);
@@ -74,17 +50,29 @@ class feature_set {
     return keys_[static_cast<std::size_t>(group)];
   }
 
- private:
-  void add(feature_group group, std::uint64_t position, std::uint64_t value);
-  void add_anchored(std::span<const std::uint8_t> bytes);
-  void add_paired(std::span<const std::uint8_t> bytes);
-  void add_mixed(std::span<const std::uint8_t> bytes, std::uint32_t wire_bytes);
-  void add_tokens(std::span<const std::uint8_t> bytes);
+  /// They refer to the bytes of the messages.
+  [[nodiscard]] std::span<const visible_feature> visible() const noexcept { return visible_; }
 
-  transport l4_ = transport::none;
+ private:
+  /// Returns whether the feature is new.
+  bool add(feature_group group, std::uint64_t position, std::uint64_t value);
+  /// Notes where the latest feature of a group can be seen in the current message.
+  void mark_visible(feature_group group, std::size_t offset, std::size_t width);
+  void add_values();
+  void add_shapes();
+  void add_lengths(std::uint32_t wire_bytes);
+  void add_words(std::size_t min_letters);
+  void add_lines();
+
+  std::span<const std::uint8_t> message_;
+  std::size_t message_index_ = 0;
   std::array<std::vector<feature_key>, feature_group_count> keys_;
+  std::vector<visible_feature> visible_;
   std::vector<feature_key> seen_;  // a hash table with open addressing; 0 marks a free slot
   std::size_t seen_count_ = 0;
 };
+
+/// Returns whether the first 16 bytes are text.
+[[nodiscard]] bool begins_with_text(std::span<const std::uint8_t> bytes);
 
 }  // namespace troupe::classifier

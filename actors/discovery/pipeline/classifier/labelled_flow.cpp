@@ -7,6 +7,9 @@
 #include <set>
 #include <utility>
 
+#include "actors/discovery/pipeline/classifier/generic_text.hpp"
+#include "actors/discovery/pipeline/classifier/port_table.hpp"
+
 namespace troupe::classifier {
 namespace {
 
@@ -19,7 +22,9 @@ std::vector<fold> split(std::span<const labelled_flow> flows, std::vector<fold> 
                         const std::function<bool(std::size_t, const labelled_flow&)>& is_test) {
   for (std::size_t number = 0; number < folds.size(); ++number) {
     for (std::uint32_t i = 0; i < flows.size(); ++i) {
-      (is_test(number, flows[i]) ? folds[number].test : folds[number].training).push_back(i);
+      (flows[i].label != generic_text_label && is_test(number, flows[i]) ? folds[number].test
+                                                                         : folds[number].training)
+          .push_back(i);
     }
   }
   return folds;
@@ -47,9 +52,24 @@ std::map<std::string, std::vector<std::string>> captures_by_label(
 
 }  // namespace
 
+void labelled_flow::append(const flow_opening& more) {
+  l4 = more.l4;
+  ports = more.ports;
+  for (auto segment : more.segments) {
+    if (std::ranges::count(opening, segment.dir, &segment::dir) ==
+        used_limit::segments_per_direction)
+      continue;
+    const auto payload = more.payload(segment);
+    segment.offset = static_cast<std::uint32_t>(bytes.size());
+    segment.size = static_cast<std::uint32_t>(payload.size());
+    bytes.insert(bytes.end(), payload.begin(), payload.end());
+    opening.push_back(segment);
+  }
+}
+
 std::vector<std::string> labels_of(std::span<const labelled_flow> flows) {
   std::set<std::string> labels;
-  for (const labelled_flow& flow : flows) labels.insert(flow.label);
+  for (const labelled_flow& flow : flows) labels.emplace(format_label(flow.label));
   return {labels.begin(), labels.end()};
 }
 
@@ -57,7 +77,7 @@ std::vector<flow_features> features_of(std::span<const labelled_flow> flows) {
   std::vector<flow_features> result;
   feature_set features;
   for (const labelled_flow& flow : flows) {
-    features.restart(flow.l4);
+    features.restart();
     for (const segment& segment : used_segments(flow.opening)) {
       features.add_message(flow.view().payload(segment), segment.wire_size);
     }
@@ -85,15 +105,24 @@ std::vector<fold> cross_validation_folds(std::span<const labelled_flow> flows, s
                });
 }
 
-std::vector<fold> source_folds(std::span<const labelled_flow> flows,
-                               std::span<const std::string> kept_sources) {
-  std::set<std::string> sources;
-  for (const labelled_flow& flow : flows) sources.insert(flow.source);
-  for (const std::string& source : kept_sources) sources.erase(source);
-  std::vector<fold> folds;
-  for (const std::string& source : sources) folds.push_back({source, {}, {}});
+std::vector<fold> source_folds(std::span<const labelled_flow> flows, std::size_t count,
+                               std::uint64_t seed) {
+  std::map<std::string, std::size_t> sizes;
+  for (const labelled_flow& flow : flows) ++sizes[flow.source];
+  sizes.erase(std::string(generic_text_label));
+  if (sizes.size() < 2) return cross_validation_folds(flows, count, seed);
+  std::vector<std::pair<std::string, std::size_t>> sources(sizes.begin(), sizes.end());
+  std::ranges::stable_sort(sources,
+                           [](const auto& a, const auto& b) { return a.second > b.second; });
+  std::vector<fold> folds(std::min(count, sources.size()));
+  std::map<std::string, std::size_t> fold_of;
+  for (std::size_t rank = 0; rank < sources.size(); ++rank) {
+    const auto number = rank < count ? rank : count / 2 + rank % (count - count / 2);
+    fold_of[sources[rank].first] = number;
+    folds[number].name = rank < count ? sources[rank].first : "smaller sources";
+  }
   return split(flows, folds, [&](std::size_t number, const labelled_flow& flow) {
-    return flow.source == folds[number].name;
+    return fold_of.at(flow.source) == number;
   });
 }
 
@@ -101,12 +130,13 @@ std::vector<fold> left_out_label_folds(std::span<const labelled_flow> flows, std
                                        std::uint64_t seed) {
   std::mt19937_64 random(seed);
   std::vector<std::string> labels = labels_of(flows);
+  std::erase(labels, generic_text_label);
   shuffle(labels, random);
   std::map<std::string, std::size_t> fold_of;
   for (std::size_t i = 0; i < labels.size(); ++i) fold_of[labels[i]] = i % count;
   return split(flows, named_folds("labels ", count),
                [&](std::size_t number, const labelled_flow& flow) {
-                 return fold_of.at(flow.label) == number;
+                 return fold_of.at(std::string(format_label(flow.label))) == number;
                });
 }
 

@@ -20,11 +20,15 @@ struct labelled_flow {
   transport l4 = transport::none;
   std::vector<segment> opening;
   std::vector<std::uint8_t> bytes;  // segment::offset is an index into these
+  std::array<std::uint16_t, 2> ports = {};
 
-  [[nodiscard]] flow_opening view() const { return {l4, opening, bytes}; }
+  [[nodiscard]] flow_opening view() const { return {l4, opening, bytes, ports}; }
+
+  /// Copies the segments of an opening behind those that the flow has, and takes its transport and ports.
+  void append(const flow_opening& more);
 };
 
-/// The distinct labels in ascending order.
+/// The distinct labels, as `format_label` gives them, in ascending order.
 [[nodiscard]] std::vector<std::string> labels_of(std::span<const labelled_flow> flows);
 
 /// The features of each flow's used segments.
@@ -43,9 +47,10 @@ struct fold {
 [[nodiscard]] std::vector<fold> cross_validation_folds(std::span<const labelled_flow> flows,
                                                        std::size_t count, std::uint64_t seed);
 
-/// Makes one fold per source, with its flows as the test. `kept_sources` are always in training.
+/// Makes up to `count` folds that leave whole sources out of training. Half of them are for the largest sources,
+/// one each, and the other sources share the rest. With a single source, captures are left out instead.
 [[nodiscard]] std::vector<fold> source_folds(std::span<const labelled_flow> flows,
-                                             std::span<const std::string> kept_sources);
+                                             std::size_t count, std::uint64_t seed);
 
 /// Makes `count` folds that leave whole labels out of training. The flows of these labels represent
 /// foreign traffic: protocols that the classifier does not know.

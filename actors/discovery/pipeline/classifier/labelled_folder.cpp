@@ -52,7 +52,17 @@ std::string without_zero_port(std::string endpoint) {
   return endpoint;
 }
 
+// nDPI leaves out every single zero of an IPv6 address, against RFC 5952.
+std::string without_zero_groups(std::string endpoint) {
+  for (auto position = endpoint.find(":0:"); position != endpoint.npos;
+       position = endpoint.find(":0:"))
+    endpoint.erase(position + 1, 1);
+  return endpoint;
+}
+
 flow_key key_of(std::string_view l4, std::string a, std::string b) {
+  a = without_zero_groups(std::move(a));
+  b = without_zero_groups(std::move(b));
   const bool has_ports = l4 == to_string(transport::tcp) || l4 == to_string(transport::udp);
   if (!has_ports) {
     a = without_zero_port(std::move(a));
@@ -87,13 +97,7 @@ labelled_flow make_labelled_flow(const row& flow_row, const std::string& source,
   result.label = flow_row.at("label");
   result.capture = flow_row.at("file");
   result.source = source;
-  result.l4 = captured.record->l4;
-  for (segment segment : captured.record->opening) {
-    const auto bytes = captured.group->payload(segment);
-    segment.offset = static_cast<std::uint32_t>(result.bytes.size());
-    result.bytes.insert(result.bytes.end(), bytes.begin(), bytes.end());
-    result.opening.push_back(segment);
-  }
+  result.append(opening_of(*captured.group, *captured.record));
   return result;
 }
 
@@ -107,6 +111,10 @@ void add_capture(labelled_folder& folder, const std::vector<traffic_group_ptr>& 
                              flow_row.at("endpoint_a") + ' ' + flow_row.at("endpoint_b");
     if (entry == index.end()) {
       folder.problems.push_back(name + ": no such flow in the capture");
+      continue;
+    }
+    if (!entry->second.record->declared.name.empty()) {
+      ++folder.declared_flows;
       continue;
     }
     folder.flows.push_back(make_labelled_flow(flow_row, source, entry->second));

@@ -20,6 +20,7 @@ using capture_reader =
 struct labelled_folder {
   std::vector<labelled_flow> flows;   // sorted by capture, then in the order of the table
   std::vector<std::string> problems;  // for people; each names the capture, and the flow if known
+  std::size_t declared_flows = 0;     // They are left out, because their headers name them.
 };
 
 /// Reads a folder of labelled captures:

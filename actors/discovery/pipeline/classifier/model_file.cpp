@@ -24,6 +24,9 @@ XXH128_hash_t hash_of(std::span<const std::uint8_t> bytes) {
   return XXH3_128bits(bytes.data(), bytes.size());
 }
 
+// Sums of larger numbers could overflow.
+bool is_moderate(double value) { return std::abs(value) < 1e12; }
+
 void put_labels(model_writer& writer, const ensemble_model& ensemble) {
   writer.put(static_cast<std::uint32_t>(ensemble.labels.size()));
   for (const std::string& label : ensemble.labels) writer.put_text(label);
@@ -51,7 +54,8 @@ bool get_labels(model_reader& reader, std::vector<std::string>& labels,
   if (count == 0 || count > max_stored_labels) return false;
   for (std::uint32_t i = 0; i < count; ++i) labels.push_back(reader.get_text());
   captures = reader.get_all<std::uint32_t>(count);
-  return reader.good() && std::ranges::is_sorted(labels);
+  return reader.good() &&
+         std::ranges::adjacent_find(labels, std::ranges::greater_equal{}) == labels.end();
 }
 
 bool get_vocabulary(model_reader& reader, std::vector<vocabulary::entry>& entries) {
@@ -84,19 +88,27 @@ bool get_patterns(model_reader& reader, std::size_t labels, pattern_arrays& arra
   return reader.good() &&
          std::ranges::all_of(arrays.sightings,
                              [&](const auto& sighting) { return sighting.label < labels; }) &&
-         std::ranges::all_of(arrays.scales, [](float scale) { return std::isfinite(scale); });
+         std::ranges::all_of(arrays.scales, is_moderate);
 }
 
-bool get_calibration(model_reader& reader, classifier_model& model) {
-  const auto values = reader.get<calibration::parameters>();
-  model.threshold = reader.get<double>();
-  model.early_threshold = reader.get<double>();
-  model.calibrator = calibration(values);
-  const auto finite = [](double value) { return std::isfinite(value); };
-  return reader.good() && std::ranges::all_of(values.mean, finite) &&
-         std::ranges::all_of(values.weight, finite) && finite(values.bias) &&
-         finite(values.slope) && finite(values.offset) && finite(model.threshold) &&
-         finite(model.early_threshold);
+bool get_services(model_reader& reader, std::size_t labels, ensemble_model& ensemble) {
+  ensemble.ports = reader.get_all<port_use>(reader.get<std::uint32_t>());
+  ensemble.transports = reader.get_all<std::uint16_t>(labels);
+  return reader.good() && std::ranges::is_sorted(ensemble.ports, {}, &port_use::port) &&
+         std::ranges::all_of(ensemble.ports, [&](const auto& use) { return use.label < labels; });
+}
+
+bool get_calibration(model_reader& reader, std::size_t labels, classifier_model& model) {
+  model.ensemble.expected_votes = reader.get_all<float>(labels);
+  model.calibrator.weights = reader.get_all<double>(label_candidate::input_count);
+  model.calibrator.bias = reader.get<double>();
+  model.rule = reader.get<decision_rule>();
+  return reader.good() &&
+         std::ranges::all_of(model.ensemble.expected_votes,
+                             [](float sum) { return sum >= 0 && is_moderate(sum); }) &&
+         std::ranges::all_of(model.calibrator.weights, is_moderate) &&
+         is_moderate(model.calibrator.bias) && model.rule.threshold > 0 &&
+         model.rule.early_threshold > 0;
 }
 
 error invalid_model(std::string text) { return {errc::bad_input, std::move(text)}; }
@@ -120,7 +132,9 @@ result<classifier_model> decode_body(std::span<const std::uint8_t> bytes) {
           entries, [&](const auto& entry) { return entry.pattern >= arrays.scales.size(); })) {
     return invalid_model("classifier model: its vocabulary names patterns that it does not have");
   }
-  if (!get_calibration(reader, model))
+  if (!get_services(reader, labels.size(), model.ensemble))
+    return invalid_model("classifier model: its ports do not hold");
+  if (!get_calibration(reader, labels.size(), model))
     return invalid_model("classifier model: its calibration does not hold");
   if (!reader.at_end()) return invalid_model("classifier model: there are bytes behind its end");
   const std::size_t label_count = labels.size();
@@ -146,9 +160,13 @@ std::vector<std::uint8_t> encode_model(const classifier_model& model) {
   put_labels(inner, model.ensemble);
   put_vocabulary(inner, model.ensemble.vocab);
   put_patterns(inner, model.ensemble);
-  inner.put(model.calibrator.values());
-  inner.put(model.threshold);
-  inner.put(model.early_threshold);
+  inner.put(static_cast<std::uint32_t>(model.ensemble.ports.size()));
+  inner.put_all(std::span(model.ensemble.ports));
+  inner.put_all(std::span(model.ensemble.transports));
+  inner.put_all(std::span(model.ensemble.expected_votes));
+  inner.put_all(std::span(model.calibrator.weights));
+  inner.put(model.calibrator.bias);
+  inner.put(model.rule);
   const std::vector<std::uint8_t> bytes = std::move(inner).take();
   const XXH128_hash_t hash = hash_of(bytes);
   model_writer file;

@@ -13,7 +13,7 @@ std::span<const std::uint8_t> flow_opening::payload(const segment& segment) cons
 }
 
 flow_opening opening_of(const traffic_group& group, const flow& flow) {
-  return {flow.l4, flow.opening, group.opening_bytes};
+  return {flow.l4, flow.opening, group.opening_bytes, {flow.client_port, flow.server_port}};
 }
 
 std::vector<segment> used_segments(std::span<const segment> opening) {

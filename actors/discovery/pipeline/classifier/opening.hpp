@@ -13,7 +13,8 @@ namespace troupe::classifier {
 struct flow_opening {
   transport l4 = transport::none;
   std::span<const segment> segments;
-  std::span<const std::uint8_t> bytes;  // segment::offset is an index into these
+  std::span<const std::uint8_t> bytes;      // segment::offset is an index into these
+  std::array<std::uint16_t, 2> ports = {};  // 0 if they are not known
 
   /// The segment's payload, of which at most `used_limit::segment_bytes` are returned.
   [[nodiscard]] std::span<const std::uint8_t> payload(const segment& segment) const;
@@ -21,11 +22,10 @@ struct flow_opening {
 
 [[nodiscard]] flow_opening opening_of(const traffic_group& group, const flow& flow);
 
-/// How much of an opening is used. More bytes or messages did not improve the results
-/// (docs/classifier.md, "Recipe").
+/// How much of an opening is used. A capture that keeps 160 bytes of a packet has about this much.
 struct used_limit {
   static constexpr std::uint32_t segments_per_direction = 3;
-  static constexpr std::uint32_t segment_bytes = 64;
+  static constexpr std::uint32_t segment_bytes = 96;
 };
 
 /// The segments that are used, in order: the first three of each direction.

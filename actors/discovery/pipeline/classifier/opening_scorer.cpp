@@ -1,15 +1,38 @@
 #include "actors/discovery/pipeline/classifier/opening_scorer.hpp"
 
 #include <algorithm>
+#include <cmath>
+#include <numeric>
+
+#include "actors/discovery/pipeline/classifier/generic_text.hpp"
 
 namespace troupe::classifier {
+
+namespace {
+
+// Returns the three labels with the highest scores, best first.
+template <class Score>
+std::vector<std::size_t> top_labels(std::size_t label_count, Score score_of) {
+  std::vector<std::size_t> labels(label_count);
+  std::iota(labels.begin(), labels.end(), 0);
+  const auto end = labels.begin() + std::min<std::ptrdiff_t>(3, std::ssize(labels));
+  std::ranges::partial_sort(labels, end, std::ranges::greater{}, score_of);
+  labels.erase(end, labels.end());
+  return labels;
+}
+
+std::size_t best_other(std::span<const std::size_t> ranking, std::size_t label) {
+  return ranking[ranking[0] == label && ranking.size() > 1 ? 1 : 0];
+}
+
+}  // namespace
 
 void opening_scorer::begin(const flow_opening& opening) {
   opening_ = opening;
   segments_ = used_segments(opening.segments);
   read_count_ = 0;
   scores_ = nullptr;
-  features_.restart(opening.l4);
+  features_.restart();
   scorer_.restart();
 }
 
@@ -24,15 +47,52 @@ bool opening_scorer::advance() {
   return true;
 }
 
-bool opening_scorer::has_known_features() const noexcept {
-  return scores_ != nullptr &&
-         std::ranges::any_of(scores_->known_feature_counts, [](float n) { return n > 0; });
-}
-
-double opening_scorer::known_ratio() const noexcept {
-  if (scores_ == nullptr) return 0;
-  return double{scores_->known_feature_counts[0]} /
-         std::max(double{scores_->feature_counts[0]}, 1.0);
+std::vector<label_candidate> opening_scorer::candidates(std::span<const port_use> ports) const {
+  const auto& votes = scores_->votes;
+  const auto& ridge = scores_->ridge;
+  const auto by_ridge = top_labels(ridge.size(), [&](std::size_t label) { return ridge[label]; });
+  const auto by_votes =
+      top_labels(ridge.size(), [&](std::size_t label) { return votes[label].distinctive; });
+  std::vector<label_candidate> found;
+  const auto add = [&](std::size_t label) {
+    if (ensemble_->labels[label] == generic_text_label && ridge.size() > 1) return;
+    if (std::ranges::count(found, label, &label_candidate::label) == 0)
+      found.push_back({label, {}});
+  };
+  for (const auto label : by_ridge) add(label);
+  add(by_votes[0]);
+  double port_captures = 0.5;
+  for (const auto& use : ports) {
+    add(use.label);
+    for (auto& candidate : found)
+      if (candidate.label == use.label) candidate.port = use;
+    port_captures += use.captures;
+  }
+  constexpr double prior = 0.1;  // keeps logarithms and ratios finite
+  double all_votes = prior;
+  for (const auto& vote : votes) all_votes += vote.exclusive;
+  for (auto& [label, port, inputs] : found) {
+    const double captures = ensemble_->votes.captures_of_label()[label];
+    const double expected = ensemble_->expected_votes[label] + 1;
+    const bool fits_transport =
+        opening_.l4 == transport::none ||
+        (ensemble_->transports[label] & (1U << static_cast<unsigned>(opening_.l4))) != 0;
+    inputs = {port.captures / port_captures,
+              port.captures / (captures + 0.5),
+              ridge[label],
+              ridge[best_other(by_ridge, label)],
+              votes[label].exclusive / all_votes,
+              std::log(votes[label].exclusive + prior),
+              std::log(votes[label].distinctive + prior),
+              std::log(votes[best_other(by_votes, label)].distinctive + prior),
+              votes[label].expected / expected,
+              std::log(expected),
+              std::log(captures + prior),
+              std::log(static_cast<double>(read_count_)),
+              fits_transport ? 1.0 : 0.0,
+              begins_with_text(opening_.payload(segments_[0])) ? 1.0 : 0.0};
+  }
+  return found;
 }
 
 std::size_t opening_scorer::informative_bytes() const noexcept {

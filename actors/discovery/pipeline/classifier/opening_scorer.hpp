@@ -9,6 +9,16 @@
 
 namespace troupe::classifier {
 
+/// A label that a flow may have, with the inputs from which its confidence is computed.
+struct label_candidate {
+  static constexpr std::size_t input_count = 14;
+  static constexpr std::size_t port_inputs = 2;  // the first ones; they are 0 without a port
+
+  std::size_t label = 0;
+  port_use port;  // has no captures if the label never had a port of the flow
+  std::array<double, input_count> inputs{};
+};
+
 /// Reads the used segments of a flow one by one and scores the flow at each decision point. Call
 /// `begin`, then `advance` as often as needed. Reuse one object for many flows: it keeps its
 /// memory.
@@ -23,20 +33,15 @@ class opening_scorer {
   /// Reads up to the next decision point. Returns false if no segments are left.
   bool advance();
 
-  /// The scores at the current decision point. Valid only after `advance` has returned true.
-  [[nodiscard]] const ensemble_scores& scores() const noexcept { return *scores_; }
-  /// The inputs of the calibration. Valid only after `advance` has returned true.
-  [[nodiscard]] confidence_inputs inputs() const {
-    return inputs_of(*ensemble_, *scores_, read_count_);
-  }
+  /// Returns the labels with the best scores, and those that `ports` suggest. Valid only after `advance` has
+  /// returned true.
+  [[nodiscard]] std::vector<label_candidate> candidates(std::span<const port_use> ports) const;
+
+  [[nodiscard]] const feature_set& features() const noexcept { return features_; }
   /// The segments read so far.
   [[nodiscard]] std::span<const segment> segments_read() const noexcept {
     return std::span(segments_).first(read_count_);
   }
-  /// Whether training has seen any feature of the segments read.
-  [[nodiscard]] bool has_known_features() const noexcept;
-  /// The fraction of the anchored features that training has seen, 0..1.
-  [[nodiscard]] double known_ratio() const noexcept;
   /// The number of payload bytes read that differ from the byte before them. A repeated byte adds
   /// no information.
   [[nodiscard]] std::size_t informative_bytes() const noexcept;

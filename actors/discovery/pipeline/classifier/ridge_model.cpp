@@ -10,7 +10,7 @@
 namespace troupe::classifier {
 namespace {
 
-constexpr float lambda = 0.1F;  // regularisation (docs/classifier.md, "Recipe")
+constexpr float lambda = 0.5F;  // regularisation (docs/classifier.md, "Recipe")
 
 using matrix = Eigen::MatrixXf;
 using vector = Eigen::VectorXf;
@@ -49,10 +49,8 @@ matrix kernel_of(std::span<const learnt_pattern> patterns, const matrix& units) 
 // The square roots of the flows' weights. A flow has less weight the more flows of its label are in
 // its capture, and the more weight its label has in total.
 vector root_weights(std::span<const flow_origin> flows) {
-  std::map<std::uint32_t, double> flows_by_capture;
   std::map<std::pair<std::uint8_t, std::uint32_t>, double> flows_by_label_and_capture;
   for (const flow_origin& flow : flows) {
-    ++flows_by_capture[flow.capture];
     ++flows_by_label_and_capture[{flow.label, flow.capture}];
   }
   std::vector<double> weights;
@@ -79,7 +77,7 @@ vector root_weights(std::span<const flow_origin> flows) {
 // the diagonal matrix of the weights' square roots.
 matrix solve_dual(matrix kernel, std::span<const flow_origin> flows, std::size_t label_count) {
   const vector roots = root_weights(flows);
-  matrix targets = matrix::Constant(kernel.rows(), static_cast<Eigen::Index>(label_count), -1.0F);
+  matrix targets = matrix::Zero(kernel.rows(), static_cast<Eigen::Index>(label_count));
   for (std::size_t flow = 0; flow < flows.size(); ++flow) {
     targets(static_cast<Eigen::Index>(flow), flows[flow].label) = 1.0F;
   }

@@ -10,7 +10,7 @@
 
 namespace troupe::classifier {
 
-/// A ridge regression for each label against all others, with the targets +1 and -1. Its kernel is
+/// A ridge regression for each label against all others, with the targets 1 and 0. Its kernel is
 /// the sum of the feature groups' cosine similarities. The model has one row of label weights per
 /// pattern, stored as 8-bit integers with one scale per row.
 class ridge_model {

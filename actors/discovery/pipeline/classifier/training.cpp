@@ -6,36 +6,64 @@
 #include <set>
 #include <utility>
 
+#include <numeric>
+
+#include <troupe/rng.hpp>
+
 namespace troupe::classifier {
 namespace {
 
 constexpr std::size_t max_labels = 255;
 constexpr std::size_t max_flows = 8000;  // the ridge model solves a dense system of this size
 
-std::map<std::string, double> flows_by_capture(std::span<const labelled_flow> flows) {
-  std::map<std::string, double> counts;
-  for (const labelled_flow& flow : flows) ++counts[flow.capture];
-  return counts;
+// The traffic that the confidence is calibrated for, as weights beside a known flow with its ports.
+// With less weight on hidden and misleading ports, a port alone would name a quarter of the foreign flows on it.
+constexpr double foreign_weight = 0.25;
+constexpr double view_weights[] = {1, 2, 2};  // by `port_view`
+
+// The flows of one capture are alike, and so are the captures of a label that is left out.
+void weigh_trials(trial_set& set) {
+  std::map<std::string_view, std::map<std::string_view, double>>
+      flow_counts;  // by label and capture
+  for (const auto& flow : set.flows) ++flow_counts[format_label(flow.label)][flow.capture];
+  for (auto& trial : set.trials) {
+    const auto& flow = set.flows[trial.flow];
+    const auto& captures = flow_counts.at(format_label(flow.label));
+    trial.weight = view_weights[static_cast<std::size_t>(trial.ports)] *
+                   std::pow(captures.at(flow.capture), -0.75);
+    if (trial.foreign)
+      trial.weight *= foreign_weight / std::sqrt(static_cast<double>(captures.size()));
+  }
 }
 
-void scorer(trial& result, opening_scorer& scorer, const ensemble_model& ensemble,
-            const labelled_flow& flow, double weight) {
-  const bool foreign = !std::ranges::binary_search(ensemble.labels, flow.label);
-  scorer.begin(flow.view());
-  while (scorer.advance()) {
-    trial::decision_point point;
-    point.best_label = ensemble.labels[scorer.scores().best];
-    point.example = {.inputs = scorer.inputs(),
-                     .right = point.best_label == flow.label,
-                     .foreign = foreign,
-                     .weight = weight};
-    point.segments = static_cast<std::uint32_t>(scorer.segments_read().size());
-    for (const segment& segment : scorer.segments_read())
-      point.packets = std::max(point.packets, segment.packet);
-    result.decision_points.push_back(std::move(point));
-  }
-  for (auto& point : result.decision_points) {
-    point.example.weight /= static_cast<double>(result.decision_points.size());
+void run_fold(trial_set& set, std::size_t number, const ensemble_model& ensemble, rng& random) {
+  const auto& fold = set.folds[number];
+  opening_scorer scorer(ensemble);
+  auto with_ports = fold.training;
+  std::erase_if(with_ports, [&](auto index) {
+    return index != fold.training[0] && set.flows[index].ports[0] == 0;
+  });
+  for (const auto index : fold.test) {
+    const auto& flow = set.flows[index];
+    const bool foreign = !std::ranges::binary_search(ensemble.labels, format_label(flow.label));
+    const auto& other = set.flows[with_ports[random.below(with_ports.size())]];
+    for (const auto view : {port_view::as_captured, port_view::hidden, port_view::misleading}) {
+      if (view == port_view::misleading && !foreign) continue;
+      const auto ports = uses_of(ensemble.ports, view == port_view::hidden       ? flow_opening{}
+                                                 : view == port_view::misleading ? other.view()
+                                                                                 : flow.view());
+      auto& points =
+          set.trials
+              .emplace_back(trial{.flow = index, .fold = number, .ports = view, .foreign = foreign})
+              .decision_points;
+      for (scorer.begin(flow.view()); scorer.advance();) {
+        if (scorer.informative_bytes() < decision_rule::min_bytes) continue;
+        points.push_back({scorer.segments_read().size(), scorer.informative_bytes(), {}});
+        for (const auto& candidate : scorer.candidates(ports))
+          points.back().candidates.push_back({ensemble.labels[candidate.label],
+                                              {candidate.inputs.begin(), candidate.inputs.end()}});
+      }
+    }
   }
 }
 
@@ -57,69 +85,74 @@ error check_flows(std::span<const labelled_flow> flows) {
   return {};
 }
 
-void append_examples(std::vector<calibration_example>& examples, std::span<const trial> trials) {
-  for (const trial& trial : trials) {
-    for (const auto& point : trial.decision_points) examples.push_back(point.example);
-  }
-}
-
 }  // namespace
 
 ensemble_model train_ensemble(std::span<const labelled_flow> flows,
                               std::span<const flow_features> features,
                               std::span<const std::uint32_t> training) {
   std::set<std::string> names;
-  for (const std::uint32_t flow : training) names.insert(flows[flow].label);
+  for (const std::uint32_t flow : training) names.emplace(format_label(flows[flow].label));
   std::vector<std::string> labels(names.begin(), names.end());
   std::map<std::string, std::uint32_t> captures;
   std::vector<flow_origin> origins;
   std::vector<flow_features> chosen;
   for (const std::uint32_t flow : training) {
-    const auto label = std::ranges::lower_bound(labels, flows[flow].label) - labels.begin();
+    const auto label =
+        std::ranges::lower_bound(labels, format_label(flows[flow].label)) - labels.begin();
     const auto next_capture = static_cast<std::uint32_t>(captures.size());
-    origins.push_back({static_cast<std::uint8_t>(label),
-                       captures.try_emplace(flows[flow].capture, next_capture).first->second});
+    origins.push_back(
+        {.label = static_cast<std::uint8_t>(label),
+         .capture = captures.try_emplace(flows[flow].capture, next_capture).first->second,
+         .l4 = flows[flow].l4,
+         .port = std::ranges::min(flows[flow].ports)});
     chosen.push_back(features[flow]);
   }
   return learn_ensemble(std::move(labels), chosen, origins);
 }
 
-std::vector<trial> run_trials(std::span<const labelled_flow> flows,
-                              std::span<const flow_features> features,
-                              std::span<const fold> folds) {
-  const auto counts = flows_by_capture(flows);
-  std::vector<trial> trials;
-  for (std::size_t number = 0; number < folds.size(); ++number) {
-    if (folds[number].test.empty() || folds[number].training.empty()) continue;
-    const ensemble_model ensemble = train_ensemble(flows, features, folds[number].training);
-    opening_scorer fold_scorer(ensemble);
-    for (const std::uint32_t flow : folds[number].test) {
-      trial& result = trials.emplace_back(trial{flow, number, {}});
-      scorer(result, fold_scorer, ensemble, flows[flow],
-             1 / std::sqrt(counts.at(flows[flow].capture)));
-    }
+result<trial_set> run_trials(std::span<const labelled_flow> flows,
+                             const training_options& options) {
+  if (error error = check_flows(flows)) return error;
+  trial_set set{
+      .flows = flows, .folds = source_folds(flows, options.folds, options.seed), .trials = {}};
+  set.source_fold_count = set.folds.size();
+  std::ranges::move(left_out_label_folds(flows, options.left_out_groups, options.seed),
+                    std::back_inserter(set.folds));
+  const auto features = features_of(flows);
+  rng random(options.seed);
+  for (std::size_t number = 0; number < set.folds.size(); ++number) {
+    const auto& fold = set.folds[number];
+    if (!fold.test.empty() && !fold.training.empty())
+      run_fold(set, number, train_ensemble(flows, features, fold.training), random);
+    if (options.on_progress) options.on_progress(number + 1, set.folds.size());
   }
-  return trials;
+  weigh_trials(set);
+  return set;
 }
 
-result<classifier_model> train_classifier(std::span<const labelled_flow> flows,
-                                          const training_options& options) {
-  if (error error = check_flows(flows)) return error;
-  const std::vector<flow_features> features = features_of(flows);
-  const auto known = cross_validation_folds(flows, options.folds, options.seed);
-  const auto foreign = left_out_label_folds(flows, options.left_out_groups, options.seed);
+calibration calibrate(const trial_set& trials, std::span<const std::uint32_t> excluded_flows) {
   std::vector<calibration_example> examples;
-  append_examples(examples, run_trials(flows, features, known));
-  append_examples(examples, run_trials(flows, features, foreign));
-  std::vector<std::uint32_t> all(flows.size());
-  for (std::uint32_t i = 0; i < flows.size(); ++i) all[i] = i;
-  classifier_model model;
-  model.name = options.name;
-  model.ensemble = train_ensemble(flows, features, all);
-  model.calibrator = learn_calibration(examples);
-  model.threshold = options.threshold;
-  model.early_threshold = options.early_threshold;
-  return model;
+  for (const auto& trial : trials.trials) {
+    if (std::ranges::binary_search(excluded_flows, trial.flow)) continue;
+    const auto label = format_label(trials.flows[trial.flow].label);
+    for (const auto& point : trial.decision_points)
+      for (const auto& candidate : point.candidates)
+        examples.push_back({candidate.inputs, candidate.label == label,
+                            trial.weight / static_cast<double>(trial.decision_points.size())});
+  }
+  if (examples.empty())
+    return {std::vector<double>(label_candidate::input_count)};  // It never names a flow.
+  return learn_calibration(examples);
+}
+
+classifier_model train_classifier(const trial_set& trials, const training_options& options) {
+  std::vector<std::uint32_t> all(trials.flows.size());
+  std::iota(all.begin(), all.end(), 0);
+  return {.name = options.name,
+          .ensemble = train_ensemble(trials.flows, features_of(trials.flows), all),
+          .calibrator = calibrate(trials),
+          .rule = {},
+          .own_names = {}};
 }
 
 }  // namespace troupe::classifier

@@ -22,7 +22,8 @@ std::vector<sighting> sightings_of(std::span<const flow_features> flows, std::si
 }
 
 void learn_group(std::span<const flow_features> flows, std::size_t group,
-                 std::vector<learnt_pattern>& patterns, std::vector<vocabulary::entry>& entries) {
+                 const pattern_filter& is_kept, std::vector<learnt_pattern>& patterns,
+                 std::vector<vocabulary::entry>& entries) {
   const std::vector<sighting> sightings = sightings_of(flows, group);
   std::map<std::vector<std::uint32_t>, pattern_id> pattern_of_flows;
   for (std::size_t begin = 0; begin < sightings.size();) {
@@ -30,6 +31,10 @@ void learn_group(std::span<const flow_features> flows, std::size_t group,
     std::size_t end = begin;
     while (end < sightings.size() && sightings[end].first == sightings[begin].first)
       flow_indices.push_back(sightings[end++].second);
+    if (is_kept && !is_kept(flow_indices)) {
+      begin = end;
+      continue;
+    }
     const auto [found, is_new] = pattern_of_flows.try_emplace(
         std::move(flow_indices), static_cast<pattern_id>(patterns.size()));
     if (is_new) patterns.push_back({static_cast<feature_group>(group), 0, found->first});
@@ -58,11 +63,12 @@ pattern_id vocabulary::find(feature_key key) const noexcept {
   return no_pattern;
 }
 
-learnt_vocabulary learn_vocabulary(std::span<const flow_features> flows) {
+learnt_vocabulary learn_vocabulary(std::span<const flow_features> flows,
+                                   const pattern_filter& is_kept) {
   learnt_vocabulary learnt;
   std::vector<vocabulary::entry> entries;
   for (std::size_t group = 0; group < feature_group_count; ++group) {
-    learn_group(flows, group, learnt.patterns, entries);
+    learn_group(flows, group, is_kept, learnt.patterns, entries);
   }
   std::ranges::sort(entries, {}, &vocabulary::entry::key);
   // Two features of different groups can have the same hash (about one pair in the shipped model).

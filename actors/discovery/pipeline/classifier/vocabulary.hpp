@@ -3,6 +3,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <vector>
 
@@ -50,11 +51,15 @@ struct learnt_pattern {
   std::vector<std::uint32_t> flows;  // indices into the training flows, ascending
 };
 
+/// Says whether a feature that exactly these flows have is worth keeping.
+using pattern_filter = std::function<bool(std::span<const std::uint32_t> flows)>;
+
 struct learnt_vocabulary {
   vocabulary vocab;
   std::vector<learnt_pattern> patterns;
 };
 
-[[nodiscard]] learnt_vocabulary learn_vocabulary(std::span<const flow_features> flows);
+[[nodiscard]] learnt_vocabulary learn_vocabulary(std::span<const flow_features> flows,
+                                                 const pattern_filter& is_kept = {});
 
 }  // namespace troupe::classifier

@@ -1,6 +1,7 @@
 #include "actors/discovery/pipeline/classifier/vote_model.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <set>
 #include <utility>
 
@@ -28,7 +29,7 @@ vote_model::vote_model(std::vector<std::uint32_t> captures_of_label,
     : captures_of_label_(std::move(captures_of_label)),
       offsets_(std::move(offsets)),
       sightings_(std::move(sightings)),
-      weights_(sightings_.size(), 0.0F) {
+      weights_(sightings_.size()) {
   std::vector<double> rates;
   for (std::size_t pattern = 0; pattern + 1 < offsets_.size(); ++pattern) {
     rates.clear();
@@ -40,16 +41,26 @@ vote_model::vote_model(std::vector<std::uint32_t> captures_of_label,
     }
     for (std::size_t i = 0; i < rates.size(); ++i) {
       const double ratio = rates[i] / sum;
-      weights_[offsets_[pattern] + i] = static_cast<float>(ratio * ratio);
+      const bool recurs = sightings_[offsets_[pattern] + i].captures > 1;
+      weights_[offsets_[pattern] + i] = {
+          static_cast<float>(ratio * ratio), static_cast<float>(rates[i] * ratio),
+          recurs ? static_cast<float>(rates[i] * rates[i] * std::sqrt(ratio)) : 0};
     }
   }
 }
 
-float vote_model::vote(pattern_id pattern, std::size_t label) const noexcept {
+label_votes vote_model::vote(pattern_id pattern, std::size_t label) const noexcept {
   for (std::uint32_t i = offsets_[pattern]; i < offsets_[pattern + 1]; ++i) {
     if (sightings_[i].label == label) return weights_[i];
   }
-  return 0;
+  return {};
+}
+
+std::uint32_t vote_model::all_captures(pattern_id pattern) const noexcept {
+  std::uint32_t sum = 0;
+  for (std::uint32_t i = offsets_[pattern]; i < offsets_[pattern + 1]; ++i)
+    sum += sightings_[i].captures;
+  return sum;
 }
 
 std::uint32_t vote_model::captures(pattern_id pattern, std::size_t label) const noexcept {

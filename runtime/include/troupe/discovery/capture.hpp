@@ -41,18 +41,25 @@ struct ingest_options {
   std::uint64_t opening_budget_bytes = 24ULL << 20U;
   /// Length of the input after decompression; 0 means no limit.
   std::uint64_t input_limit_bytes = 0;
+  /// If false, the groups of a capture have flows and openings but no messages. That is enough to name
+  /// protocols, and faster.
+  bool keeps_messages = true;
 };
 
 /// Describes what an input contained.
 struct ingest_report {
-  /// "pcap", "pcapng", "JSONL" or "hex lines"; compressed input has "gzip, " in front of it.
+  /// "pcap", "pcapng", "hex log", "CSV", ...; compressed input has "gzip, " in front of it.
   std::string format;
-  std::uint64_t packets = 0;            // lines for JSONL and hex lines
+  std::uint64_t packets = 0;            // or messages of a log
   std::uint64_t bytes = 0;              // after decompression
   std::vector<std::string> link_types;  // libpcap's names
   std::vector<unused_input> rejected;   // input that is in no group, by reason
   /// Why reading ended before the end of the input, and where; empty if it did not.
   std::string problem;
+  /// How the input was understood: "hex log, 50 lines, directions from Tx/Rx, no times".
+  std::string read_as;
+  /// What was mended or skipped without a loss of traffic, such as packets that were captured twice.
+  std::vector<std::string> notes;
 };
 
 struct ingest_result {
@@ -60,7 +67,7 @@ struct ingest_result {
   ingest_report report;
 };
 
-/// Reads a capture (pcap, pcapng), JSONL messages or hex lines, each plain or gzip-compressed, on
+/// Reads a capture or a log in any form of docs/inputs.md, each plain or gzip-compressed, on
 /// the calling thread. The format is recognised by the content, not by the file name. `path` "-" is
 /// the standard input. Memory stays within the options, whatever the size of the file.
 ///
@@ -74,7 +81,7 @@ struct ingest_result {
                                                  const std::stop_token& stop = {});
 
 /// Does the same for bytes in memory. `name` replaces the path: errors begin with it, and a group
-/// of JSONL messages or hex lines is named after it.
+/// of the messages of a log is named after it.
 [[nodiscard]] result<ingest_result> read_capture(std::span<const std::uint8_t> bytes,
                                                  const std::string& name,
                                                  const ingest_options& options = ingest_options());

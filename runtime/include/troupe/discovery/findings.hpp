@@ -140,15 +140,27 @@ struct verdict {
     friend bool operator==(const candidate&, const candidate&) = default;
   };
 
+  /// What a label rests on.
+  enum class source : std::uint8_t {
+    payload,
+    payload_and_port,  // the payload alone would not have given this label
+    header,            // see `flow::declared`
+    own_name,          // taught by `troupe train classifier --add`
+  };
+
   std::optional<std::string> label;  // `nullopt`: the classifier abstains
   double confidence = 0;  // calibrated probability that the best candidate is right, 0..1
   std::vector<candidate> candidates;  // the best three, best first; also present for an abstention
   std::uint32_t segments_used = 0;    // number of payload packets that were read
   std::uint32_t packets_used = 0;  // position in the flow of the last packet that was read, from 1
   std::vector<std::string> evidence;  // for example "first message begins 16 03 01"
+  source named_by = source::payload;
 
   friend bool operator==(const verdict&, const verdict&) = default;
 };
+
+/// Returns "payload", "payload and port", "header" or "own name".
+[[nodiscard]] std::string_view to_string(verdict::source source) noexcept;
 
 /// The result of the classifier stage.
 struct classification {

@@ -20,9 +20,27 @@ enum class direction : std::uint8_t { client_to_server = 0, server_to_client = 1
 
 [[nodiscard]] std::string_view to_string(direction dir) noexcept;  // "c2s", "s2c"
 
-enum class transport : std::uint8_t { none, udp, tcp, raw_ip, ethernet };
+/// The innermost layer that Troupe opened. Its payloads are the messages. Logs have `none`.
+enum class transport : std::uint8_t {
+  none,
+  udp,
+  tcp,
+  raw_ip,
+  ethernet,
+  sctp,
+  ppp,
+  can,
+  ieee802154,
+  bluetooth,
+  usb,
+  user_link
+};
 
-/// Returns "", "UDP", "TCP", "IP" or "Ethernet".
+[[nodiscard]] constexpr bool has_ports(transport l4) noexcept {
+  return l4 == transport::udp || l4 == transport::tcp || l4 == transport::sctp;
+}
+
+/// Returns "", "UDP", "TCP", "IP", "Ethernet", "SCTP", "CAN" and so on.
 [[nodiscard]] std::string_view to_string(transport l4) noexcept;
 
 /// How a stream of bytes was cut into messages.
@@ -85,14 +103,25 @@ struct opening_limit {
   static constexpr std::uint32_t segment_bytes = 256;
 };
 
+/// A protocol that a header states, so that it need not be guessed from the payload.
+struct declared_protocol {
+  std::string name;      // "ICMP"; empty if no header states one
+  std::string evidence;  // "the IP header has protocol 1"
+
+  friend bool operator==(const declared_protocol&, const declared_protocol&) = default;
+};
+
 /// One conversation between two endpoints.
 struct flow {
   transport l4 = transport::none;
   std::string client;  // "192.0.2.1:1024", "[2001:db8::1]:53", a MAC address, or "" if unknown
   std::string server;
-  bool opener_seen = false;      // the client is known from a handshake
-  std::uint64_t packets = 0;     // number of packets, including those without payload
-  std::vector<segment> opening;  // the first packets with payload, in order
+  bool opener_seen = false;       // the client is known from a handshake
+  std::uint64_t packets = 0;      // number of packets, including those without payload
+  std::vector<segment> opening;   // the first packets with payload, in order
+  std::uint16_t client_port = 0;  // 0 if the transport has no ports
+  std::uint16_t server_port = 0;
+  declared_protocol declared = {};
 
   friend bool operator==(const flow&, const flow&) = default;
 };
@@ -110,10 +139,10 @@ struct unused_input {
 /// All traffic of one service endpoint, which is the input of one discovery request. A group does
 /// not change after it was built. It is shared by pointer, also between threads, and never copied.
 struct traffic_group {
-  // "UDP/53", "TCP/502", "Ethernet/0x88b8", or the name of a text file up to its first dot.
+  // "UDP/53", "VXLAN 7 / TCP/502", "CAN/0x123", or the name of a text file up to its first dot.
   std::string name;
   transport l4 = transport::none;
-  std::uint16_t server_port = 0;  // 0 means none; for people only, no model uses it
+  std::uint16_t server_port = 0;  // 0 means none
   framing frames;
   std::vector<flow> flows;
   std::vector<message> messages;            // in capture order
@@ -125,6 +154,8 @@ struct traffic_group {
   // The capture time at which `message::since_start` is zero; in captures, since 1970 in UTC.
   duration start_time{0};
   std::vector<field_hint> hints = {};
+  // The tunnels that the traffic came through, outermost first: "GRE / VXLAN 7". `name` begins with them.
+  std::string tunnels = {};
 
   [[nodiscard]] std::span<const std::uint8_t> payload(const message& m) const {
     return std::span(bytes).subspan(m.offset, m.size);
@@ -141,8 +172,8 @@ using traffic_group_ptr = std::shared_ptr<const traffic_group>;
 /// defect. `read_capture` returns valid groups only.
 [[nodiscard]] error check(const traffic_group& group);
 
-/// Hashes everything in a group that can change a result: messages, directions, flows, times, hints and
-/// openings. Names and addresses do not matter.
+/// Hashes everything in a group that can change a result: messages, directions, flows, times, hints,
+/// openings, ports and declared protocols. Names and addresses do not matter.
 [[nodiscard]] content_hash hash_of(const traffic_group& group);
 
 }  // namespace troupe

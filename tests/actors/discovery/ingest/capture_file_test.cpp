@@ -118,8 +118,8 @@ TEST(pcap, other_files_are_rejected_and_the_error_has_their_first_bytes) {
 }
 
 TEST(pcap, an_unsupported_link_type_is_rejected_by_name) {
-  for (const auto& [type, name] : {std::pair<std::uint32_t, std::string>{127, "IEEE802_11_RADIO"},
-                                   {192, "PPI"},
+  for (const auto& [type, name] : {std::pair<std::uint32_t, std::string>{10, "FDDI"},
+                                   {140, "MTP2"},
                                    {4711, "link type 4711"}}) {
     const auto reason = must_reject(pcap_builder(type).add(bytes(60)).done());
     EXPECT_NE(reason.find(name), std::string::npos) << reason;

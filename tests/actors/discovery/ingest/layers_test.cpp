@@ -21,7 +21,6 @@ TEST(link_layer, every_supported_link_type_leads_to_the_same_datagram) {
       {1, ethernet(0x8100, hex("0005 0800") + question())},
       {1, ethernet(0x88a8, hex("0005 8100 0006 0800") + question())},
       {1, ethernet(0x8847, hex("00011040 00012140") + question())},
-      {1, ethernet(0x8864, hex("1100 0001 0026 0021") + question())},
       {12, question()},
       {14, question()},
       {101, question()},
@@ -131,8 +130,8 @@ TEST(ip_layer, a_packet_inside_another_ip_packet_is_parsed) {
                                     .add(ipv4("192.0.2.8", "192.0.2.9", 4, question()))
                                     .add(ipv4("192.0.2.8", "192.0.2.9", 41, inner6))
                                     .done());
-  EXPECT_EQ(group_named(result, "UDP/53").messages.size(), 1U);
-  EXPECT_EQ(group_named(result, "UDP/547").flows[0].client, "[2001:db8::1]:546");
+  EXPECT_EQ(group_named(result, "IP in IP / UDP/53").messages.size(), 1U);
+  EXPECT_EQ(group_named(result, "IP in IP / UDP/547").flows[0].client, "[2001:db8::1]:546");
 }
 
 TEST(ip_layer, extension_headers_are_skipped) {
@@ -153,9 +152,9 @@ TEST(ip_layer, too_many_extension_headers_are_rejected) {
   EXPECT_NE(reason.find("IPv6 extension headers"), std::string::npos) << reason;
 }
 
-TEST(ip_layer, addresses_are_written_as_in_the_flow_tables_of_ndpi) {
+TEST(ip_layer, addresses_are_written_as_rfc_5952_says) {
   const auto address = ingest::make_address(hex("fc00 0502 0400 0000 0010 0032 0000 0069"));
-  EXPECT_EQ(ingest::to_text(address, 547), "[fc00:502:400::10:32::69]:547");
+  EXPECT_EQ(ingest::to_text(address, 547), "[fc00:502:400:0:10:32:0:69]:547");
   EXPECT_EQ(ingest::to_text(ingest::make_address(hex("c0000201")), 9), "192.0.2.1:9");
 }
 

@@ -146,10 +146,23 @@ TEST(tcp_stream, a_capture_may_begin_in_the_middle_of_a_stream) {
   collector received;
   tcp_stream stream(budget);
   stream.add(part(sent, 4, 3, 5000), received.sink());
-  EXPECT_EQ(stream.add(part(sent, 0, 4, 5000), received.sink()), tcp_stream::verdict::before_start);
+  EXPECT_EQ(stream.add(part(sent, 0, 4, 5000), received.sink()), tcp_stream::verdict::used);
+  stream.settle_start(received.sink());
   stream.add(part(sent, 7, 3, 5000), received.sink());
-  EXPECT_EQ(received.all, text("456789"));
-  EXPECT_EQ(received.begins, 0);
+  EXPECT_EQ(received.all, sent);
+  EXPECT_EQ(received.begins + received.gaps, 0);
+}
+
+TEST(tcp_stream, earlier_bytes_that_come_after_a_response_are_delivered_once_between_gaps) {
+  const auto sent = text("0123456789");
+  collector received;
+  tcp_stream stream(budget);
+  stream.add(part(sent, 4, 3, 5000), received.sink());
+  stream.settle_start(received.sink());
+  for (int copy = 0; copy < 2; ++copy) stream.add(part(sent, 0, 4, 5000), received.sink());
+  stream.add(part(sent, 7, 3, 5000), received.sink());
+  EXPECT_EQ(received.all, text("4560123789"));
+  EXPECT_EQ(received.gaps, 2);
 }
 
 TEST(tcp_stream, one_segment_far_ahead_is_ignored_and_two_in_a_row_are_a_gap) {

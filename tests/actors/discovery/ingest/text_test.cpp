@@ -100,6 +100,14 @@ TEST(hex_lines, every_line_is_a_message_except_blank_lines_and_comments) {
   EXPECT_EQ(result.report.rejected[0].first_place, "line 5");
 }
 
+TEST(logs, lines_may_end_with_carriage_returns_and_follow_much_other_text) {
+  std::string log;
+  for (int i = 0; i < 5000; ++i) log += "the device is booting\r";
+  for (int i = 0; i < 2; ++i) log += "Tx: 55 aa 01 02\rRx: 55 aa 03 04\r";
+  EXPECT_EQ(must_read(text(log)).report.read_as,
+            "hex log, 5004 lines (5000 without bytes), directions from Tx/Rx, no times");
+}
+
 TEST(hex_lines, prose_is_rejected) {
   EXPECT_NE(must_reject(text("Dear reader,\nthis is no capture.\n")).find("not a capture"),
             std::string::npos);

@@ -8,13 +8,12 @@
 #include <vector>
 
 #include "actors/discovery/pipeline/classifier/evaluation.hpp"
+#include "actors/discovery/pipeline/classifier/generic_text.hpp"
 #include "actors/discovery/pipeline/classifier/model_file.hpp"
 #include "tests/actors/discovery/pipeline/classifier/real_flows.hpp"
 
 namespace troupe::classifier {
 namespace {
-
-constexpr double never_early = 2;
 
 class labelled_traffic : public testing::Test {
  protected:
@@ -35,34 +34,21 @@ class labelled_traffic : public testing::Test {
 
 std::unique_ptr<labelled_folder> labelled_traffic::data_;
 
-TEST_F(labelled_traffic, all_flows_but_those_of_unsupported_link_types_are_found) {
-  for (const std::string& problem : data_->problems) {
-    EXPECT_NE(problem.find("is not supported"), std::string::npos) << problem;
-  }
-  EXPECT_GE(data_->flows.size(), 1480U);
+TEST_F(labelled_traffic, all_labelled_flows_are_found) {
+  EXPECT_EQ(data_->problems, std::vector<std::string>());
+  EXPECT_EQ(data_->flows.size(), 2801U);
 }
 
-TEST_F(labelled_traffic, most_flows_of_unseen_captures_and_sources_are_named_correctly) {
-  const training_options options;
-  const std::vector<std::string> kept{"ntop/nDPI"};
-  const evaluation evaluated(data_->flows, options, kept);
-  const auto folds = evaluated.cross_validation({0, never_early});
-  EXPECT_GE(folds.flows, 1150U);
-  EXPECT_GE(folds.right, 0.88);
-  const auto sources = evaluated.other_sources({0, never_early});
-  EXPECT_GE(sources.flows, 550U);
-  EXPECT_GE(sources.right, 0.92);
-
-  const double threshold = evaluated.threshold_for_answer_ratio(0.85, never_early);
-  const auto careful = evaluated.cross_validation({threshold, never_early});
-  EXPECT_LE(careful.abstained, 0.15);
-  EXPECT_LE(careful.wrong, 0.05);
-
-  const auto shipped = evaluated.cross_validation({options.threshold, options.early_threshold});
-  EXPECT_LE(shipped.wrong, 0.02);
-  EXPECT_LE(shipped.calibration_error, 0.1);
-  EXPECT_GE(shipped.by_first_message, 0.6);
-  EXPECT_GE(evaluated.foreign_labels({options.threshold, options.early_threshold}).abstained, 0.65);
+TEST_F(labelled_traffic, flows_of_unseen_sources_are_named_correctly_or_not_at_all) {
+  auto flows = data_->flows;
+  std::ranges::move(make_up_generic_text(1), std::back_inserter(flows));
+  const auto trials = *run_trials(flows, {});
+  const evaluation evaluated(trials);
+  EXPECT_GE(evaluated.score({}).right, 0.93);
+  EXPECT_LE(evaluated.score({}).wrong, 0.015);
+  EXPECT_GE(evaluated.score({.ports = port_view::hidden}).right, 0.86);
+  EXPECT_LE(evaluated.score({.foreign = true}).wrong, 0.04);
+  EXPECT_GE(evaluated.score({.foreign = std::nullopt}).right_if_sure, 0.97);
 }
 
 TEST_F(labelled_traffic, the_shipped_model_names_most_of_its_training_flows_correctly) {

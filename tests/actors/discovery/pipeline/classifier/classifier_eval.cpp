@@ -45,8 +45,8 @@ int main() {
   const auto& flows = captures->flows;
   auto model = *loaded;
   std::size_t answers = 0;
-  for (const double early : {model.early_threshold, 2.0}) {
-    model.early_threshold = early;
+  for (const double early : {model.rule.early_threshold, 2.0}) {
+    model.rule.early_threshold = early;
     troupe::classifier::flow_classifier classifier(model);
     const double all = best_seconds([&] {
       for (const auto& flow : flows) answers += classifier.classify(flow.view()).label ? 1U : 0U;

@@ -16,7 +16,7 @@ namespace {
 constexpr std::uint64_t seed = 5;
 
 const classifier_model& toy_model() {
-  static const classifier_model model = *train_classifier(toy::six_protocols(seed), {});
+  static const classifier_model model = *toy::train(toy::six_protocols(seed), {});
   return model;
 }
 
@@ -47,7 +47,7 @@ void append_flow(traffic_group& group, const labelled_flow& source) {
 TEST_F(a_classifier, names_a_flow_of_a_known_protocol) {
   const auto answer = classify_flow(toy_model(), alpha().view());
   EXPECT_EQ(answer.label, "alpha");
-  EXPECT_GE(answer.confidence, toy_model().threshold);
+  EXPECT_GE(answer.confidence, toy_model().rule.threshold);
   ASSERT_EQ(answer.candidates.size(), 3U);
   EXPECT_EQ(answer.candidates[0].confidence, answer.confidence);
   EXPECT_GE(answer.candidates[1].confidence, answer.candidates[2].confidence);
@@ -62,11 +62,11 @@ TEST_F(a_classifier, names_the_bytes_that_support_the_label) {
 
 TEST_F(a_classifier, decides_after_the_first_message_if_the_confidence_is_high_enough) {
   classifier_model quick = toy_model();
-  quick.early_threshold = quick.threshold;
+  quick.rule.early_threshold = quick.rule.threshold;
   const auto early = classify_flow(quick, alpha().view());
   EXPECT_EQ(early.segments_used, 1U);
   EXPECT_EQ(early.packets_used, 1U);
-  quick.early_threshold = 2;
+  quick.rule.early_threshold = 2;
   EXPECT_EQ(classify_flow(quick, alpha().view()).segments_used, 4U);
 }
 
@@ -74,7 +74,7 @@ TEST_F(a_classifier, abstains_on_noise) {
   for (int i = 0; i < 50; ++i) {
     const auto answer = classify_flow(toy_model(), noise().view());
     EXPECT_FALSE(answer.label.has_value());
-    EXPECT_LT(answer.confidence, toy_model().threshold);
+    EXPECT_LT(answer.confidence, toy_model().rule.threshold);
   }
 }
 
@@ -138,11 +138,32 @@ TEST_F(a_classifier, abstains_on_a_transport_that_was_not_in_training) {
   EXPECT_EQ(answer.confidence, 0);
 }
 
-TEST_F(a_classifier, tries_udp_and_tcp_if_the_transport_is_unknown) {
+TEST_F(a_classifier, names_a_flow_even_if_the_transport_is_unknown) {
   EXPECT_EQ(classify_flow(toy_model(), alpha(transport::none).view()).label, "alpha");
 }
 
-TEST_F(a_classifier, ignores_addresses_and_ports) {
+TEST_F(a_classifier, a_port_supports_a_name_but_gives_none_by_itself) {
+  auto flow = alpha();
+  flow.ports = {40'000, 100};
+  EXPECT_EQ(classify_flow(toy_model(), flow.view()).evidence.back(),
+            "port 100 (seen in 8 of 8 alpha captures)");
+  flow.ports = {40'000, 101};
+  EXPECT_EQ(classify_flow(toy_model(), flow.view()).label, "alpha");
+  auto unknown = noise();
+  unknown.ports = flow.ports;
+  EXPECT_FALSE(classify_flow(toy_model(), unknown.view()).label);
+}
+
+TEST_F(a_classifier, takes_the_protocol_that_a_header_declares_and_says_so) {
+  traffic_group group;
+  append_flow(group, alpha());
+  group.flows[0].declared = {"ICMP", "the header has IP protocol 1"};
+  const auto overall = classify(toy_model(), group, {}).overall;
+  EXPECT_EQ(overall.label, "ICMP");
+  EXPECT_EQ(overall.named_by, verdict::source::header);
+}
+
+TEST_F(a_classifier, ignores_addresses_and_the_name_of_the_group) {
   traffic_group plain;
   append_flow(plain, alpha());
   traffic_group named = plain;

@@ -37,7 +37,7 @@ const classifier_model& small_model() {
     training_options options;
     options.folds = 2;
     options.left_out_groups = 2;
-    return *train_classifier(flows, options);
+    return *toy::train(flows, options);
   }();
   return model;
 }
@@ -63,7 +63,7 @@ TEST(model_file, a_decoded_model_equals_the_encoded_one) {
   const auto& model = *decoded;
   EXPECT_EQ(model.name, small_model().name);
   EXPECT_EQ(model.ensemble.labels, small_model().ensemble.labels);
-  EXPECT_EQ(model.calibrator.values(), small_model().calibrator.values());
+  EXPECT_EQ(model.calibrator, small_model().calibrator);
   EXPECT_EQ(encode_model(model), file);
 }
 

@@ -26,7 +26,12 @@ inline result<labelled_folder> read_labelled_captures() {
     if (!loaded) return loaded.error();
     return std::move(loaded->groups);
   };
-  return read_labelled_folder(labelled_captures(), read_groups);
+  auto first = read_labelled_folder(labelled_captures(), read_groups);
+  auto second = read_labelled_folder(labelled_captures() + "2", read_groups);
+  if (!first || !second) return first ? second : first;
+  std::ranges::move(second->flows, std::back_inserter(first->flows));
+  std::ranges::move(second->problems, std::back_inserter(first->problems));
+  return first;
 }
 
 }  // namespace troupe::classifier

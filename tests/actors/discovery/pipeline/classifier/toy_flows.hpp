@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "actors/discovery/pipeline/classifier/labelled_flow.hpp"
+#include "actors/discovery/pipeline/classifier/training.hpp"
 
 namespace troupe::toy {
 
@@ -66,12 +66,20 @@ inline std::vector<classifier::labelled_flow> six_protocols(std::uint64_t seed) 
         classifier::labelled_flow sample =
             flow_of(labels[label], heads[label], transport::udp, random);
         sample.capture = labels[label] + std::to_string(capture);
+        sample.ports = {50'000, static_cast<std::uint16_t>(100 + label)};
         sample.source = capture % 2 == 0 ? "east" : "west";
         flows.push_back(std::move(sample));
       }
     }
   }
   return flows;
+}
+
+inline result<classifier::classifier_model> train(std::span<const classifier::labelled_flow> flows,
+                                                  const classifier::training_options& options) {
+  const auto trials = classifier::run_trials(flows, options);
+  if (!trials) return trials.error();
+  return classifier::train_classifier(*trials, options);
 }
 
 }  // namespace troupe::toy

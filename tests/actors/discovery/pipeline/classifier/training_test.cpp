@@ -52,13 +52,17 @@ TEST(folds, a_label_with_two_captures_is_always_in_training) {
   }
 }
 
-TEST(folds, kept_sources_are_never_left_out) {
-  const auto flows = toy::six_protocols(1);
-  const std::vector<std::string> kept_sources{"east"};
-  const auto folds = source_folds(flows, kept_sources);
-  ASSERT_EQ(folds.size(), 1U);
-  EXPECT_EQ(folds[0].name, "west");
-  EXPECT_EQ(folds[0].test.size() * 2, flows.size());
+TEST(folds, no_source_is_in_both_training_and_test_even_if_sources_share_a_fold) {
+  auto flows = toy::six_protocols(1);
+  for (auto& flow : flows) flow.source = flow.capture.back();
+  std::size_t tested = 0;
+  for (const auto& fold : source_folds(flows, 4, 1)) {
+    tested += fold.test.size();
+    for (const auto test : fold.test)
+      EXPECT_TRUE(std::ranges::none_of(
+          fold.training, [&](auto index) { return flows[index].source == flows[test].source; }));
+  }
+  EXPECT_EQ(tested, flows.size());
 }
 
 TEST(folds, left_out_labels_are_not_in_training) {
@@ -74,65 +78,52 @@ TEST(training, the_same_seed_gives_the_same_model_bit_for_bit) {
   const auto flows = toy::six_protocols(1);
   training_options options;
   options.seed = 42;
-  const auto once = train_classifier(flows, options);
-  const auto again = train_classifier(flows, options);
+  const auto once = toy::train(flows, options);
+  const auto again = toy::train(flows, options);
   EXPECT_EQ(encode_model(*once), encode_model(*again));
 }
 
 TEST(training, rejects_flows_with_fewer_than_two_labels_or_captures) {
-  EXPECT_FALSE(train_classifier({}, {}));
+  EXPECT_FALSE(toy::train({}, {}));
   auto flows = toy::six_protocols(1);
   for (auto& flow : flows) flow.label = "one";
-  const auto single_label_result = train_classifier(flows, {});
+  const auto single_label_result = toy::train(flows, {});
   ASSERT_FALSE(single_label_result);
   EXPECT_NE(single_label_result.error().text.find("these have 1"), std::string::npos);
   flows = toy::six_protocols(1);
   for (auto& flow : flows) flow.capture = "one";
-  EXPECT_FALSE(train_classifier(flows, {}));
+  EXPECT_FALSE(toy::train(flows, {}));
 }
 
 TEST(training, accepts_flows_without_payload) {
   auto flows = toy::six_protocols(1);
   flows.front().opening.clear();
-  EXPECT_TRUE(train_classifier(flows, {}));
+  EXPECT_TRUE(toy::train(flows, {}));
 }
 
 class an_evaluation : public testing::Test {
  protected:
   std::vector<labelled_flow> flows = toy::six_protocols(1);
-  std::vector<std::string> kept_sources{"east"};
-  evaluation evaluated{flows, training_options{}, kept_sources};
+  trial_set trials = *run_trials(flows, {});
+  evaluation evaluated{trials};
 };
 
 TEST_F(an_evaluation, reports_no_errors_for_clearly_distinct_protocols) {
-  const auto card = evaluated.cross_validation({});
+  const auto card = evaluated.score({});
   EXPECT_EQ(card.flows, flows.size());
-  EXPECT_EQ(card.labels, 6U);
   EXPECT_DOUBLE_EQ(card.right, 1);
-  EXPECT_DOUBLE_EQ(card.macro_f1, 1);
-  EXPECT_DOUBLE_EQ(evaluated.other_sources({}).right, 1);
+  EXPECT_NEAR(card.right_by_capture, 1, 1e-9);
 }
 
-TEST_F(an_evaluation, right_wrong_and_abstained_sum_to_one_for_every_rule) {
-  for (const double threshold : {0.0, 0.5, 0.9, 1.1}) {
-    for (const double early : {0.5, 2.0}) {
-      const auto card = evaluated.cross_validation({threshold, early});
-      EXPECT_NEAR(card.right + card.wrong + card.abstained, 1, 1e-12);
-    }
-  }
-  EXPECT_DOUBLE_EQ(evaluated.cross_validation({1.1, 2}).abstained, 1);
+TEST_F(an_evaluation, counts_an_abstention_as_neither_right_nor_wrong) {
+  const auto card = evaluated.score({}, {.threshold = 1.1});
+  EXPECT_EQ(card.right + card.wrong, 0);
 }
 
 TEST_F(an_evaluation, counts_every_answer_for_a_left_out_label_as_wrong) {
-  const auto card = evaluated.foreign_labels({});
+  const auto card = evaluated.score({.foreign = true, .labels_left_out = true}, {.threshold = 0});
   EXPECT_EQ(card.flows, flows.size());
   EXPECT_DOUBLE_EQ(card.wrong, 1);
-}
-
-TEST_F(an_evaluation, finds_the_threshold_that_answers_a_given_fraction_of_flows) {
-  const double threshold = evaluated.threshold_for_answer_ratio(0.85, 2);
-  const auto card = evaluated.cross_validation({threshold, 2});
-  EXPECT_NEAR(1 - card.abstained, 0.85, 0.02);
 }
 
 }  // namespace

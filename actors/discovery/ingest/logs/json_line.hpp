@@ -8,7 +8,7 @@
 
 #include <troupe/discovery/traffic.hpp>
 
-namespace troupe::ingest {
+namespace troupe::logs {
 
 /// One message of a JSONL file. All other keys of its line, such as labels, are ignored.
 struct line_message {
@@ -28,4 +28,4 @@ using line_error = std::string;
 /// Parses pairs of hexadecimal digits. White space between pairs is allowed.
 [[nodiscard]] std::variant<std::vector<std::uint8_t>, line_error> parse_hex(std::string_view text);
 
-}  // namespace troupe::ingest
+}  // namespace troupe::logs

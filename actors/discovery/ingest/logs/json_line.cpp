@@ -1,5 +1,4 @@
-// The only file of this folder that uses nlohmann::json.
-#include "actors/discovery/ingest/json_line.hpp"
+#include "actors/discovery/ingest/logs/json_line.hpp"
 
 #include <cmath>
 #include <nlohmann/json.hpp>
@@ -7,7 +6,7 @@
 
 #include "messages/hex.hpp"
 
-namespace troupe::ingest {
+namespace troupe::logs {
 
 namespace {
 
@@ -121,4 +120,4 @@ std::variant<std::vector<std::uint8_t>, line_error> parse_hex(std::string_view t
   return std::vector<std::uint8_t>(bytes->begin(), bytes->end());
 }
 
-}  // namespace troupe::ingest
+}  // namespace troupe::logs

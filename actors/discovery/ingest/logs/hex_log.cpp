@@ -1,0 +1,318 @@
+// Logs of any program, and arrays in source code: bytes somewhere in a line.
+#include <re2/re2.h>
+
+#include <algorithm>
+
+#include "actors/discovery/ingest/logs/json_line.hpp"
+#include "actors/discovery/ingest/logs/line_marks.hpp"
+#include "actors/discovery/ingest/logs/notation.hpp"
+#include "messages/text.hpp"
+
+namespace troupe::logs {
+namespace {
+
+bool is_blank_or_comment(std::string_view line) {
+  line = trimmed(line);
+  static const RE2 comment(R"(^(?:$|#(?:$|[^\dd])|//))", RE2::Latin1);  // but not "#1" or "#define"
+  return RE2::PartialMatch(line, comment);
+}
+
+// Lines with nothing but hex digits.
+class hex_lines_parser final : public log_parser {
+ public:
+  hex_lines_parser() { output_.form = "hex lines"; }
+
+  void add(std::string_view line, std::uint64_t number) override {
+    if (is_blank_or_comment(line) || line.starts_with('#')) return;
+    auto parsed = parse_hex(trimmed(line));
+    if (auto* reason = std::get_if<line_error>(&parsed))
+      return output_.bad_lines.push_back({number, std::move(*reason)});
+    output_.records.push_back({.bytes = std::get<byte_string>(std::move(parsed)), .line = number});
+  }
+};
+
+// Removes numbers that could be taken for bytes: lengths, UUIDs, and those in comments.
+std::string without_remarks(std::string line) {
+  static const RE2 remark(
+      R"((?i)\b(?:len|length|size) ?[=: ] ?\d+\b|\b\w{8}(?:-\w{4}){3}-\w{12}\b|\b\d+ ?bytes?\b|/\*.{0,80}?\*/|\s//.*|\s# .*)",
+      RE2::Latin1);
+  RE2::GlobalReplace(&line, remark, "    ");
+  std::erase(line, '*');  // the emphasis of forums
+  return line;
+}
+
+// A line with its time stamp taken out, and its bytes.
+struct split_line {
+  split_line(std::string_view line, notation form, time_reader& times) {
+    // Between quotes, everything is data.
+    const auto quote =
+        form == notation::quoted ? std::min(line.find_first_of("'\""), line.size()) : line.size();
+    text = line.substr(0, quote);
+    seconds = times.take(text);
+    text = without_remarks(text).append(line.substr(quote));
+    run = main_run(text, form);
+    if (form == notation::spaced && run && run->bytes.size() > 1 && !run->after.empty() &&
+        run->after[0] != ' ') {
+      // The run may have gone on into a column of text.
+      const auto row = parse_dump_row(std::string_view(text).substr(run->before.size()));
+      if (row.size() + 1 == run->bytes.size() &&
+          text.substr(text.size() - run->after.size() - 4, 2) == "  ")
+        run->bytes = row;
+    }
+    if (!run && seconds && form == notation::colons) {
+      // Three bytes at the end of the line looked like a clock.
+      if (auto clock = main_run(line, form); clock && clock->after.empty()) {
+        run = std::move(clock);
+        seconds.reset();
+      }
+    }
+    static const RE2 introduces_bytes(
+        R"((?i)(?:^|[<>{]|\b(?:tx|rx|hex|data|sen[dt]|recv|received))[\s:\]\[]*$)", RE2::Latin1);
+    static const RE2 only_punctuation(R"(\W*|\s{3,}\S+)", RE2::Latin1);
+    const std::size_t max_ambiguous_bytes = form == notation::quoted    ? 0
+                                            : form == notation::compact ? 2
+                                                                        : 1;
+    if (run && run->bytes.size() <= max_ambiguous_bytes &&
+        !(RE2::PartialMatch(run->before, introduces_bytes) &&
+          RE2::FullMatch(run->after, only_punctuation)))
+      run.reset();
+    marks = run ? std::string(run->before) : text;
+    static const RE2 trailing_mark(R"((?i)\W*(?:[tr]x|sent|received)\W*)", RE2::Latin1);
+    if (run && !run->after.starts_with('"') && RE2::FullMatch(run->after, trailing_mark))
+      marks += run->after;
+    if (run && form == notation::brackets) marks += text[run->before.size()];
+  }
+  split_line(const split_line&) = delete;
+  split_line& operator=(const split_line&) = delete;
+
+  std::string text;
+  std::optional<double> seconds;
+  std::optional<byte_run> run;  // refers to `text` or to the line
+  std::string marks;            // the part in which a direction may stand
+};
+
+// Returns whether the bytes go on behind a typing error, or were shortened by the program that logged them.
+bool is_damaged(const byte_run& run, notation form) {
+  // "55 aa ... 30 more bytes", "55 aa 0"
+  static const RE2 shortened(R"(^ ?\.\.\.(?:\W*\d*\W*\d*$| \d+ more)|^[ :,-][[:xdigit:]]$)",
+                             RE2::Latin1);
+  if (RE2::PartialMatch(run.after, shortened)) return true;
+  if (form == notation::quoted || form >= notation::compact) return false;
+  // "55 aa 0g 01 02", "0x55, COMMAND, 0x01, 0x02"
+  static const RE2 interruption(
+      R"([ :.,-]+(?:[\[(]?(?:\d\w{0,2}|\w\d\w?|\?\?|[xX]{2})[\])]?[ :.,-]+)|, *[\w']+, *| - )",
+      RE2::Latin1);
+  const std::size_t min_bytes = form == notation::prefixed ? 1 : 2;
+  const auto earlier = find_runs(run.before, form);
+  const auto later = find_runs(run.after, form);
+  return std::ranges::any_of(earlier,
+                             [&](const auto& part) {
+                               return part.bytes.size() >= min_bytes &&
+                                      RE2::FullMatch(part.after, interruption);
+                             }) ||
+         std::ranges::any_of(later, [&](const auto& part) {
+           return part.bytes.size() >= min_bytes && RE2::FullMatch(part.before, interruption);
+         });
+}
+
+// A message begins on each line with bytes. It goes on in the next line inside an array, and after a full row
+// that has a direction or a time. A heading without bytes gives its marks to the bare rows below it.
+class hex_log_parser final : public log_parser {
+ public:
+  hex_log_parser(notation form, direction_reader directions, bool needs_directions)
+      : form_(form), directions_(std::move(directions)), needs_directions_(needs_directions) {
+    output_.form = form == notation::decimal  ? "log of decimal bytes"
+                   : form == notation::quoted ? "log of quoted bytes"
+                                              : "hex log";
+  }
+
+  void add(std::string_view line, std::uint64_t number) override {
+    if (is_blank_or_comment(line)) {
+      if (!in_array_) deliver();
+      return;
+    }
+    split_line parts(line, form_, times_);
+    log_record record{.line = number, .seconds = parts.seconds};
+    directions_.read(parts.marks, record);
+    if (parts.run) {
+      add_bytes(parts, std::move(record));
+    } else {
+      static const RE2 other_bytes(
+          R"((?:[\s,\[]+(?:0x)?[[:xdigit:]]{1,3}){4}\W*$|\\x[[:xdigit:]]{2}|(?:^|[:<>] *)[[:xdigit:]]{9,}$)",
+          RE2::Latin1);
+      if (RE2::PartialMatch(parts.text, other_bytes)) {
+        output_.bad_lines.push_back(
+            {number, "its bytes are not written like those of the other lines"});
+      } else {
+        ++output_.other_lines;
+      }
+      heading_ = std::move(record);
+      continues_ = false;
+    }
+    const auto outside = parts.run ? concat({parts.run->before, parts.run->after}) : parts.text;
+    const bool can_be_array = form_ == notation::prefixed || form_ == notation::decimal;
+    if (const auto bracket = outside.find_last_of("{[}]");
+        can_be_array && bracket != outside.npos) {
+      in_array_ = outside[bracket] == '{' || outside[bracket] == '[';
+      continues_ = in_array_ && parts.run;
+    }
+    if (pending_.bytes.size() > max_record_bytes || (!continues_ && has_delivered_)) deliver();
+  }
+
+  void finish() override {
+    pending_.lacks_boundaries = !has_delivered_;
+    deliver();
+  }
+
+ private:
+  void add_bytes(split_line& parts, log_record record) {
+    auto& run = *parts.run;
+    const bool is_bare = trimmed(parts.marks).empty() && !record.seconds;
+    const bool has_text_column =
+        form_ == notation::spaced && is_bare && (heading_.dir || continues_);
+    if (has_text_column) {
+      run.bytes = parse_dump_row(parts.text);
+    }
+    if (run.bytes.empty() || (!has_text_column && is_damaged(run, form_)))
+      return output_.bad_lines.push_back(
+          {record.line, "its bytes are shortened, or interrupted by something else"});
+    // Addresses, and parts of messages that a program logs again, look like messages too.
+    if (needs_directions_ && !record.dir && !(is_bare && (continues_ || heading_.dir)) &&
+        !in_array_) {
+      continues_ = false;
+      return output_.bad_lines.push_back(
+          {record.line, "bytes without a direction, in a log that has directions"});
+    }
+    if (!is_bare || !continues_) {
+      deliver();
+      if (add_list_of_arrays(parts.text, record) || add_exchange(parts, record)) return;
+      if (!is_bare) heading_ = {};
+      pending_ = is_bare ? heading_ : record;
+      pending_.line = record.line;
+    }
+    pending_.bytes.insert(pending_.bytes.end(), run.bytes.begin(), run.bytes.end());
+    const bool is_full_row = run.bytes.size() % (heading_.dir ? 16 : 8) == 0 ||
+                             (has_text_column && run.bytes.back() == '\n' && !run.after.empty());
+    continues_ = in_array_ || (is_full_row && (pending_.dir || pending_.seconds));
+  }
+
+  // Reads a line such as "TX: 01 02 03 RX: 04 05 06". Returns false for other lines.
+  bool add_exchange(const split_line& parts, log_record record) {
+    static const RE2 response_mark(
+        R"((?i)(?:[-=]>|<[-=]|rx|recv|received|reply|response|answer| / )\W*$)", RE2::Latin1);
+    // In these notations the first of two runs is more often an address or a number.
+    if (form_ == notation::colons ||
+        (form_ >= notation::compact && parts.text.find(" / ") == std::string::npos))
+      return false;
+    auto runs = find_runs(parts.text, form_);
+    std::erase_if(
+        runs, [](const auto& run) { return run.bytes.size() < 3 || run.before.ends_with('['); });
+    if (runs.size() != 2 || !RE2::PartialMatch(runs[1].before, response_mark)) return false;
+    for (record.dir = direction::client_to_server; auto& run : runs) {
+      pending_ = record;
+      pending_.bytes = std::move(run.bytes);
+      deliver();
+      record.dir = direction::server_to_client;
+    }
+    output_.directions_from = "the order in the line";
+    return true;
+  }
+
+  // Reads a line such as [[1, 2], [3, 4]]. Returns false for other lines.
+  bool add_list_of_arrays(std::string_view text, log_record record) {
+    static const RE2 between_arrays(R"([\]}'"]\)?, *(?:[\[{]|b['"]))", RE2::Latin1);
+    if (!RE2::PartialMatch(text, between_arrays)) return false;
+    auto runs = find_runs(text, form_);
+    std::erase_if(
+        runs, [&](const auto& run) { return form_ != notation::quoted && run.bytes.size() < 2; });
+    if (runs.size() < 2) return false;
+    if (main_run(runs.back().after, form_))
+      output_.bad_lines.push_back({record.line, "the end of a line with too many messages"});
+    for (auto& run : runs) {
+      record.bytes = std::move(run.bytes);
+      pending_ = record;
+      deliver();
+    }
+    return true;
+  }
+
+  void deliver() {
+    continues_ = false;
+    if (pending_.bytes.empty()) return;
+    has_delivered_ = true;
+    output_.directions_from = directions_.description();
+    output_.records.push_back(std::exchange(pending_, {}));
+  }
+
+  notation form_;
+  direction_reader directions_;
+  bool needs_directions_;
+  time_reader times_;
+  log_record heading_;
+  log_record pending_;
+  bool continues_ = false;  // A bare row would belong to `pending_`.
+  bool in_array_ = false;
+  bool has_delivered_ = false;
+};
+
+// Returns how many texts have a mark for each direction.
+std::array<std::size_t, 2> count_directions(direction_reader reader, sample_lines texts) {
+  std::array<std::size_t, 2> counts{};
+  for (const auto& text : texts) {
+    log_record record;
+    reader.read(text, record);
+    if (record.dir) ++counts[static_cast<std::size_t>(*record.dir)];
+  }
+  return counts;
+}
+
+bool is_hex_line(std::string_view line) {
+  static const RE2 begins_with_unix_time(R"(^1[3-9]\d{8}\s)", RE2::Latin1);
+  if (RE2::PartialMatch(line, begins_with_unix_time)) return false;
+  return std::holds_alternative<byte_string>(parse_hex(trimmed(line)));
+}
+
+}  // namespace
+
+parser_ptr make_hex_log(sample_lines sample) {
+  std::vector<std::string> lines(sample.begin(), sample.end());
+  std::erase_if(lines, is_blank_or_comment);
+  const auto hex_lines = static_cast<std::size_t>(std::ranges::count_if(lines, is_hex_line));
+  if (hex_lines > 0 && hex_lines == lines.size()) return std::make_unique<hex_lines_parser>();
+
+  time_reader times;
+  auto texts = lines;
+  for (auto& text : texts) {
+    times.take(text);
+    text = without_remarks(text);
+  }
+  const auto form = choose_notation(texts, 2).value_or(notation::spaced);
+  std::vector<std::string> marks;
+  std::vector<std::string> marks_of_bytes;
+  std::size_t characters = 0;
+  std::size_t bytes = 0;
+  std::size_t annotated_lines =
+      0;  // They have bytes or marks that `hex_lines_parser` would reject.
+  for (const auto& line : lines) {
+    const split_line parts(line, form, times);
+    characters += line.size();
+    if (parts.run && (parts.run->bytes.size() > 3 || trimmed(parts.run->after).size() <= 2))
+      bytes += parts.run->bytes.size();
+    if (!is_hex_line(line) && (parts.seconds || (parts.run && !is_damaged(*parts.run, form))))
+      ++annotated_lines;
+    marks.push_back(parts.marks);
+    if (parts.run && parts.run->bytes.size() > 2) marks_of_bytes.push_back(parts.marks);
+  }
+  direction_reader directions(marks);
+  if (hex_lines > 10 * annotated_lines &&
+      count_directions(directions, marks) == std::array<std::size_t, 2>{})
+    return std::make_unique<hex_lines_parser>();
+  const auto [requests, responses] = count_directions(directions, marks_of_bytes);
+  // Prose and source code have a few numbers too.
+  if (bytes < 4 || (bytes * 100 < characters && requests + responses < 4)) return nullptr;
+  const bool needs_directions =
+      requests > 0 && responses > 0 && 2 * (requests + responses) >= marks_of_bytes.size();
+  return std::make_unique<hex_log_parser>(form, std::move(directions), needs_directions);
+}
+
+}  // namespace troupe::logs

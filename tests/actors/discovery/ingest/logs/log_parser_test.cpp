@@ -1,0 +1,103 @@
+// Traps in logs. tests/integration/inputs has the output of real tools.
+#include <gtest/gtest.h>
+
+#include "actors/discovery/ingest/logs/byte_joiner.hpp"
+#include "actors/discovery/ingest/logs/line_marks.hpp"
+#include "actors/discovery/ingest/logs/notation.hpp"
+#include "messages/hex.hpp"
+#include "messages/text.hpp"
+
+namespace troupe::logs {
+namespace {
+
+// Returns the messages, with "<" before those of the server, and then "!" with the number of each bad line.
+std::string parsed(const std::vector<std::string>& lines) {
+  const auto parser = make_parser(lines);
+  if (!parser) return "rejected";
+  for (std::uint64_t number = 0; const auto& line : lines) parser->add(line, ++number);
+  parser->finish();
+  auto text = join(parser->output().records, " ", [](const auto& record) {
+    return concat({record.dir == direction::server_to_client ? "<" : "", to_hex(record.bytes)});
+  });
+  for (const auto& bad : parser->output().bad_lines)
+    text += concat({" !", std::to_string(bad.line)});
+  return text;
+}
+
+TEST(hex_log, every_notation_gives_the_same_bytes) {
+  for (const auto* line :
+       {"55:AA:00:07", "55-AA-00-07", "55.AA.00.07", "55,aa,00,07", "#define ON {0x55, 0xAA, 0, 7}",
+        "$55 $AA $00 $07", "55h AAh 00h 07h", "[85, -86, 0, 7]", "85 170 0 7", "55 AA 0 7",
+        "0x55AA0007", R"(b'U\xaa\0\a' on '/dev/ttyUSB0')"})
+    EXPECT_EQ(parsed({line}), "55aa0007") << line;
+}
+
+TEST(hex_log, numbers_beside_the_bytes_are_no_bytes) {
+  for (const auto* line : {"write 0x0015 31320d0a", "TX len 12 31 32 0d 0a", "11:00 31 32 0d 0a",
+                           "TX: 31 32 0d 0a  12..", "31 32 **0d** 0a - 22 deg",
+                           "192.0.2.10 31 32 0d 0a (14 bytes)", "1709300000 31 32 0d 0a"})
+    EXPECT_EQ(parsed({line}), "31320d0a") << line;
+}
+
+TEST(hex_log, a_line_that_cannot_be_read_whole_is_reported) {
+  for (const auto* line : {"Tx: 55 aa 0g 01 02 03", "Rx <Buffer 01 02 03 ... 30 more bytes>",
+                           "Tx: 55 aa 0", "Rx: 0x1 0x2 0x3 0x4", "MAC 02 00 00 00 00 01"})
+    EXPECT_EQ(parsed({"Tx: 55 aa 01 02", line, "Rx: 55 aa 03 04"}), "55aa0102 <55aa0304 !2")
+        << line;
+}
+
+TEST(hex_log, directions_come_from_words_arrows_and_names) {
+  for (const auto& [request, response] : {std::pair(">>>", "<<<"),
+                                          {"->", "<-"},
+                                          {"[read_task] TX:", "[read_task] RX:"},
+                                          {"TuyaSend", "TuyaReceived"},
+                                          {"PC -> pump:", "pump -> PC:"}})
+    EXPECT_EQ(parsed({concat({request, " 55 aa 01"}), concat({response, " 55 aa 02"})}),
+              "55aa01 <55aa02")
+        << request;
+  EXPECT_EQ(parsed({"TX: 01 03 0a RX: 01 03 bb cc"}), "01030a <0103bbcc");
+  EXPECT_EQ(parsed({"cmd: 01030a / 0103bbcc"}), "01030a <0103bbcc");
+}
+
+TEST(hex_log, an_array_goes_on_over_blank_lines_and_comments) {
+  EXPECT_EQ(parsed({"char on[] = {", "0x55, 0xaa,", "", "// body", "0x01, 0x02", "};"}),
+            "55aa0102");
+}
+
+TEST(csv_table, spi_has_both_directions_in_a_row_and_ends_with_the_transfer) {
+  EXPECT_EQ(parsed({"Time [s],Packet ID,MOSI,MISO", "0.1,0,0x01,0xA1", "0.2,0,0x02,0xA2",
+                    "0.3,1,0x03,0xA3"}),
+            "0102 <a1a2 03 <a3");
+}
+
+TEST(csv_table, can_frames_have_a_column_for_each_byte) {
+  EXPECT_EQ(parsed({"Time Stamp,ID,Extended,Dir,Bus,LEN,D1,D2,D3",
+                    "166064000,0000021A,false,Rx,0,2,FE,36,00,"}),
+            "0000021a02000000fe36");
+}
+
+TEST(sigrok_log, an_i2c_address_begins_a_message) {
+  EXPECT_EQ(parsed({"i2c-1: Address write: 40", "i2c-1: Data write: E3", "i2c-1: Address read: 40",
+                    "i2c-1: Data read: 66", "i2c-1: ACK", "i2c-1: Data read: 4C"}),
+            "e3 <664c");
+}
+
+TEST(time_reader, clocks_go_on_after_midnight_and_zones_count) {
+  time_reader reader;
+  const auto seconds = [&](std::string line) { return reader.take(line); };
+  EXPECT_EQ(seconds("23:59:59.5 x"), 86'399.5);
+  EXPECT_EQ(seconds("00:00:01 x"), 86'401);
+  EXPECT_EQ(seconds("1970-01-02T01:00:00+01:00 x"), 86'400);
+  EXPECT_EQ(seconds("10:20:30:40"), std::nullopt);
+}
+
+TEST(cut_stream, a_start_mark_must_recur_five_times) {
+  byte_string stream;
+  for (std::uint8_t count = 1; count <= 5; ++count) {
+    append_number(stream, 0x55aa'0000U + count, 4);
+    EXPECT_EQ(cut_stream(stream).offsets.size(), count < 5 ? 0U : 4U);
+  }
+}
+
+}  // namespace
+}  // namespace troupe::logs

@@ -1,0 +1,1 @@
+troupe_test(classifier_members_test SOURCES members_test.cpp LIBRARIES troupe_core_classifier_members)

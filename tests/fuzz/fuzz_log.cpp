@@ -1,0 +1,25 @@
+// Gives any text to the parser of one form of log. The form is learnt from the first lines only, so that the
+// parser also gets lines that would never have been recognised.
+#include <sstream>
+
+#include "actors/discovery/ingest/logs/byte_joiner.hpp"
+#include "tests/fuzz/must.hpp"
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  using namespace troupe::logs;
+  std::istringstream text(std::string(data, data + size));
+  std::vector<std::string> lines;
+  for (std::string line; std::getline(text, line);) lines.push_back(plain_line(line));
+  const auto parser =
+      TROUPE_MAKE_PARSER(sample_lines(lines).first(std::min<std::size_t>(lines.size(), 8)));
+  if (!parser) return 0;
+  for (std::uint64_t number = 0; const auto& line : lines) parser->add(line, ++number);
+  parser->finish();
+  for (const auto& record : parser->output().records) {
+    troupe::fuzz::must(!record.bytes.empty() && record.line >= 1 && record.line <= lines.size());
+    if (!record.lacks_boundaries) continue;
+    for (const auto offset : cut_stream(record.bytes).offsets)
+      troupe::fuzz::must(offset > 0 && offset < record.bytes.size());
+  }
+  return 0;
+}
