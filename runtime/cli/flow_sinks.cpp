@@ -60,6 +60,18 @@ named_flow name_flow(const wire::group_result& group, std::size_t index) {
   return named;
 }
 
+// Returns false if both have names, and these differ. The flows of a log have no addresses and are always merged.
+bool merge_flow(named_flow& kept, named_flow other) {
+  const bool has_two_names =
+      !kept.label().empty() && !other.label().empty() && kept.label() != other.label();
+  if (has_two_names && kept.group->l4 != transport::none) return false;
+  if (kept.protocol == nullptr || (kept.label().empty() && !other.label().empty()))
+    std::swap(kept, other);
+  kept.packets += other.packets;
+  if (!other.tunnels.empty()) kept.tunnels = join(std::array{kept.tunnels, other.tunnels}, " + ");
+  return true;
+}
+
 /// A flow that came in several ways, as with a tunnel for each direction, is listed once, unless its names differ.
 std::vector<named_flow> merged_flows(std::span<const wire::group_result> groups) {
   std::vector<named_flow> flows;
@@ -70,17 +82,7 @@ std::vector<named_flow> merged_flows(std::span<const wire::group_result> groups)
       const auto& [first, second] = std::minmax(flow.record->client, flow.record->server);
       const auto [known, is_new] =
           index_by_key.try_emplace(concat({flow.l4(), " ", first, " ", second}), flows.size());
-      const auto known_label = is_new ? "" : flows[known->second].label();
-      if (is_new || (!known_label.empty() && !flow.label().empty() && known_label != flow.label() &&
-                     flow.group->l4 != transport::none)) {
-        flows.push_back(std::move(flow));
-        continue;
-      }
-      auto& kept = flows[known->second];
-      if (kept.protocol == nullptr || (kept.label().empty() && !flow.label().empty()))
-        std::swap(kept, flow);
-      kept.packets += flow.packets;
-      if (!flow.tunnels.empty()) kept.tunnels = join(std::array{kept.tunnels, flow.tunnels}, " + ");
+      if (is_new || !merge_flow(flows[known->second], flow)) flows.push_back(std::move(flow));
     }
   }
   return flows;

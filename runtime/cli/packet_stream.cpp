@@ -8,7 +8,6 @@ namespace troupe::cli {
 namespace {
 
 constexpr std::size_t batch_bytes = std::size_t{2} << 20U;
-constexpr std::size_t max_batches = 32;
 
 }  // namespace
 
@@ -36,7 +35,7 @@ void packet_stream::read(const opener& open, const std::stop_token& stop) {
     if (batches_.back().used_bytes() < batch_bytes) continue;
     batches_.emplace_back();
     changed_.notify_all();
-    changed_.wait(lock, stop, [&] { return batches_.size() <= max_batches; });
+    changed_.wait(lock, stop, [&] { return (batches_.size() - 1) * batch_bytes <= max_bytes_; });
   }
   const std::lock_guard lock(mutex_);
   report_ = input ? result<ingest_report>(input->report(count)) : input.error();
@@ -52,6 +51,12 @@ std::optional<packet_batch> packet_stream::take(duration timeout) {
   if (batches_.empty() && !report_) batches_.emplace_back();
   changed_.notify_all();
   return batch;
+}
+
+std::uint64_t size_of_file(const std::string& path) {
+  std::error_code failure;
+  const auto size = std::filesystem::file_size(path == "-" ? "/dev/stdin" : path, failure);
+  return failure ? 0 : size;
 }
 
 bool is_pipe(const std::string& path) {

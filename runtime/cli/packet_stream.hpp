@@ -18,6 +18,8 @@ class packet_batch {
   [[nodiscard]] std::size_t used_bytes() const noexcept {
     return bytes_.size() + size() * sizeof(ingest::raw_packet);
   }
+  /// The size that the packets have in a pcap.
+  [[nodiscard]] std::size_t file_bytes() const noexcept { return bytes_.size() + 16 * size(); }
   /// The batch must not be empty.
   [[nodiscard]] duration latest_time() const { return packets_.back().time; }
 
@@ -27,13 +29,14 @@ class packet_batch {
 };
 
 /// Reads a pipe or an interface on a thread of its own, so that its sender need not wait for an analysis. It drops
-/// nothing: when 64 MiB are waiting, it stops reading until some are taken.
+/// nothing: when `max_bytes` are waiting, it stops reading until some are taken.
 class packet_stream {
  public:
   using opener = std::function<result<ingest::packet_input>(const std::stop_token&)>;
 
-  explicit packet_stream(const opener& open)
-      : reader_([this, open](const std::stop_token& stop) { read(open, stop); }) {}
+  packet_stream(const opener& open, std::size_t max_bytes)
+      : max_bytes_(max_bytes),
+        reader_([this, open](const std::stop_token& stop) { read(open, stop); }) {}
 
   /// Waits until a batch is full, but at most for `timeout`. Returns `nullopt` after the last batch.
   [[nodiscard]] std::optional<packet_batch> take(duration timeout);
@@ -45,6 +48,7 @@ class packet_stream {
  private:
   void read(const opener& open, const std::stop_token& stop);
 
+  std::size_t max_bytes_;
   std::mutex mutex_;
   std::condition_variable_any changed_;
   std::deque<packet_batch> batches_{1};  // The last one is being filled.
@@ -54,5 +58,8 @@ class packet_stream {
 
 /// Returns whether a path, or "-", is a pipe or a device, whose end may be far away.
 [[nodiscard]] bool is_pipe(const std::string& path);
+
+/// Returns 0 if the path, or "-", is no regular file.
+[[nodiscard]] std::uint64_t size_of_file(const std::string& path);
 
 }  // namespace troupe::cli

@@ -133,7 +133,11 @@ void session::process_input(const std::string& path, result_sink& sink) {
     line.show_reading(base_name(path), done, total, clock_now());
   };
   const auto limits = options_of(settings_, parameters_);
-  const bool is_stream = !parameters_.live.interface.empty() || is_pipe(path);
+  // A large file may have more flows than fit into memory. They can be named in parts, like those of a stream.
+  constexpr std::uint64_t large_file_bytes = 512U << 10U;
+  const bool is_stream =
+      !parameters_.live.interface.empty() || is_pipe(path) ||
+      (sink.while_live() == live_output::flows && size_of_file(path) > large_file_bytes);
   const auto read = is_stream ? read_stream(path, limits, sink)
                               : read_capture(path, limits, on_progress, stop.get_token());
   if (fatal_error_) return;

@@ -106,6 +106,8 @@ class session {
   void process_input(const std::string& path, result_sink& sink);
   [[nodiscard]] result<ingest_result> read_stream(const std::string& path,
                                                   const ingest_options& options, result_sink& sink);
+  struct stream_state;
+  void report_if_due(stream_state& state, result_sink& sink);
   void report_interim(const std::string& path, const ingest_result& recent, result_sink& sink);
   [[nodiscard]] bool has_work(const traffic_group& group) const;
   void process_groups(const std::string& path, const ingest_result& input, result_sink& sink);

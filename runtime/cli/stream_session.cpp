@@ -5,11 +5,12 @@
 #include "runtime/cli/session.hpp"
 
 namespace troupe::cli {
-namespace {
 
 using namespace std::chrono_literals;
 
 constexpr duration window_time = 200ms;
+constexpr std::size_t window_flows =
+    40'000;  // With one more batch they are still within the limit of flows.
 
 // A file that is piped in has old packets and no pauses. It is reported once, like any file.
 class liveness {
@@ -64,6 +65,8 @@ class rolling_memory {
   time_point next_report_;
 };
 
+namespace {
+
 result<ingest::packet_input> open_stream(const std::string& path, const live_source& source,
                                          const std::stop_token& stop) {
   if (!source.interface.empty()) {
@@ -78,47 +81,77 @@ result<ingest::packet_input> open_stream(const std::string& path, const live_sou
 
 }  // namespace
 
+struct session::stream_state {
+  const std::string& path;
+  const ingest_options& options;
+  std::uint64_t file_bytes;  // 0 for a pipe or an interface
+  progress_line line;
+  ingest::group_collector collector{input_name(path), options};
+  std::uint64_t read_bytes = 0;
+  liveness pace = {};
+  rolling_memory recent = {};
+  ingest::tally unused_in_windows = {};
+  bool has_named_flows = false;
+
+  void add(packet_batch batch, live_output output) {
+    batch.pass_to(collector);
+    read_bytes += batch.file_bytes();
+    if (file_bytes == 0) pace.add(batch, std::chrono::steady_clock::now());
+    if (output == live_output::reports) recent.add(std::move(batch));
+  }
+};
+
 result<ingest_result> session::read_stream(const std::string& path, const ingest_options& options,
                                            result_sink& sink) {
+  const bool is_interface = !parameters_.live.interface.empty();
+  stream_state state{.path = path,
+                     .options = options,
+                     .file_bytes = is_interface ? 0 : size_of_file(path),
+                     .line{io_, started_}};
   packet_stream stream(
-      [&](const std::stop_token& stop) { return open_stream(path, parameters_.live, stop); });
-  ingest::group_collector collector(input_name(path), options);
-  ingest::tally unused_in_windows;
-  progress_line line(io_, started_);
-  liveness pace;
-  rolling_memory recent;
-  for (std::uint64_t bytes = 0; auto batch = stream.take(window_time);) {
-    const auto now = std::chrono::steady_clock::now();
-    batch->pass_to(collector);
-    pace.add(*batch, now);
-    bytes += batch->used_bytes();
-    if (sink.while_live() == live_output::reports) recent.add(*std::move(batch));
+      [&](const std::stop_token& stop) { return open_stream(path, parameters_.live, stop); },
+      (state.file_bytes > 0 ? 4U : 64U) << 20U);
+  while (auto batch = stream.take(window_time)) {
+    state.add(std::move(*batch), sink.while_live());
     if (interrupted() || fatal_error_ || sink.abandoned()) {
       stream.stop();
-    } else if (!pace.is_live() || sink.while_live() == live_output::none) {
-      line.show_reading(base_name(path), bytes, 0, now);
-    } else if (sink.while_live() == live_output::flows) {
-      line.clear();
-      const ingest_result window{collector.take_groups(), {}};
-      for (const auto& group : window.groups) unused_in_windows.add(group->unused);
-      report_interim(path, window, sink);
-    } else if (recent.is_due(now)) {
-      line.clear();
-      report_interim(path, recent.collect(input_name(path), options, now), sink);
+    } else {
+      report_if_due(state, sink);
     }
   }
   if (!stream.report()) return stream.report().error();
-  auto collected = collector.finish(*stream.report());
-  for (const auto& unused : unused_in_windows.records())
+  auto collected = state.collector.finish(*stream.report());
+  for (const auto& unused : state.unused_in_windows.records())
     collected.report.notes.push_back("not used: " + unused_text(unused));
   // A signal is the normal end of a live stream. A second one stops the last report.
-  if ((pace.is_live() || !parameters_.live.interface.empty()) && interrupted()) {
+  if ((state.pace.is_live() || is_interface) && interrupted()) {
     signal_.clear();
     collected.report.problem.clear();
   }
-  if (collected.groups.empty() && !(pace.is_live() && counts_.done > 0))
+  if (collected.groups.empty() && !state.has_named_flows)
     return ingest::nothing_usable(input_name(path), collected.report);
   return collected;
+}
+
+void session::report_if_due(stream_state& state, result_sink& sink) {
+  const auto now = std::chrono::steady_clock::now();
+  const auto output = sink.while_live();
+  if (output == live_output::flows &&
+      (state.pace.is_live() || state.collector.flow_count() > window_flows)) {
+    state.line.clear();
+    const ingest_result window{state.collector.take_groups(), {}};
+    for (const auto& group : window.groups) state.unused_in_windows.add(group->unused);
+    state.has_named_flows = state.has_named_flows || !window.groups.empty();
+    report_interim(state.path, window, sink);
+  } else if (!state.pace.is_live() || output == live_output::none) {
+    // A compressed file has more bytes of packets than its size.
+    state.line.show_reading(base_name(state.path), state.read_bytes,
+                            state.read_bytes <= state.file_bytes ? state.file_bytes : 0, now);
+  } else if (state.recent.is_due(now)) {
+    state.line.clear();
+    report_interim(state.path, state.recent.collect(input_name(state.path), state.options, now),
+                   sink);
+  }
 }
 
 // Packets pile up meanwhile, so a report has only the largest groups, and little time for each.
@@ -131,7 +164,10 @@ void session::report_interim(const std::string& path, const ingest_result& recen
   sink.begin_interim(path, recent.report.packets);
   for (const auto& window : groups) {
     const auto group = sink.unreported_part(window);
-    if (!has_work(*group)) continue;
+    if (!has_work(*group)) {
+      if (names_flows) ++counts_.done;
+      continue;
+    }
     const wire::group_result answer{
         group, discover_group(path, group, 0, groups.size(),
                               names_flows ? parameters_.budget

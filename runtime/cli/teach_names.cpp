@@ -61,9 +61,28 @@ std::vector<traffic_group_ptr> groups_to_learn(std::vector<traffic_group_ptr> gr
   return groups;
 }
 
+std::vector<labelled_flow> flows_to_learn(const traffic_group& group, const std::string& path,
+                                          const classifier_model& model) {
+  constexpr std::size_t max_flows = 200;
+  const auto verdicts = classifier::classify(model, group, {}).flows;
+  // A known protocol may share the port. Its flows are only renamed if there are no others.
+  const bool has_unknown = std::ranges::any_of(
+      verdicts, [](const auto& answer) { return !answer.label && answer.segments_used > 0; });
+  std::vector<labelled_flow> flows;
+  for (std::size_t index = 0; index < verdicts.size() && flows.size() < max_flows; ++index) {
+    if (group.flows[index].opening.empty() ||
+        (has_unknown && verdicts[index].confidence >= model.rule.early_threshold))
+      continue;
+    auto& example = flows.emplace_back();
+    example.capture = path;
+    example.label = verdicts[index].label.value_or("");
+    example.append(classifier::opening_of(group, group.flows[index]));
+  }
+  return flows;
+}
+
 result<own_name> learn(const std::string& name, const std::vector<std::string>& files,
                        const teach_request& request, const classifier_model& model, console& io) {
-  constexpr std::size_t max_flows_per_group = 200;
   std::vector<labelled_flow> examples;
   for (const auto& path : files) {
     const auto capture = read_capture(path, {.keeps_messages = false});
@@ -80,22 +99,10 @@ result<own_name> learn(const std::string& name, const std::vector<std::string>& 
                                           [](const auto& group) { return group->name; }),
                                      200)})};
     for (const auto& group : groups) {
-      const auto before = examples.size();
-      const auto verdicts = classifier::classify(model, *group, {}).flows;
-      // A known protocol may share the port. Its flows are only renamed if there are no others.
-      const bool has_unknown = std::ranges::any_of(
-          verdicts, [](const auto& answer) { return !answer.label && answer.segments_used > 0; });
-      for (std::size_t index = 0; const auto& flow : group->flows) {
-        const auto& answer = verdicts[index++];
-        if (has_unknown && answer.confidence >= model.rule.early_threshold) continue;
-        if (flow.opening.empty() || examples.size() - before == max_flows_per_group) continue;
-        auto& example = examples.emplace_back();
-        example.capture = path;
-        example.append(classifier::opening_of(*group, flow));
-        example.label = answer.label.value_or("");
-      }
-      io.out << "  " << wire::clean_text(path) << ": " << counted(examples.size() - before, "flow")
-             << " of " << wire::clean_text(group->name) << '\n';
+      const auto flows = flows_to_learn(*group, path, model);
+      examples.insert(examples.end(), flows.begin(), flows.end());
+      io.out << "  " << wire::clean_text(path) << ": " << counted(flows.size(), "flow") << " of "
+             << wire::clean_text(group->name) << '\n';
     }
   }
   auto learnt = classifier::learn_own_name(name, examples, model.ensemble);
@@ -117,21 +124,10 @@ error save(std::span<const own_name> names, const fs::path& path) {
   return (*file)->commit();
 }
 
-error teach(const teach_request& request, console& io) {
+error update_names(const fs::path& path, const teach_request& request,
+                   const classifier_model& model, console& io) {
   const auto files = files_by_name(request);
   if (!files) return files.error();
-  auto settings = load_settings(request.settings, io);
-  if (!settings) return settings.error();
-  const auto configured = std::exchange(settings->values.models.names, {});
-  const auto path = configured.empty()
-                        ? default_names_file(io)
-                        : fs::path(settings->values.config_folder) / "models" / configured;
-  if (path.empty())
-    return {errc::bad_config, "there is no home folder for the names; give --names FILE"};
-  const auto model = detail::configured_classifier_model(settings->values);
-  if (!model) return model.error();
-  if (*model == nullptr)
-    return {errc::bad_config, "own names need a classifier model, but models.classifier is empty"};
   std::error_code unreachable;
   auto names =
       fs::exists(path, unreachable) ? classifier::load_own_names(path) : std::vector<own_name>();
@@ -144,7 +140,7 @@ error teach(const teach_request& request, console& io) {
       return {errc::bad_config,
               concat({"--remove ", name, ": ", path.string(), " has no such name"})};
   for (const auto& [name, paths] : *files) {
-    auto learnt = learn(name, paths, request, **model, io);
+    auto learnt = learn(name, paths, request, model, io);
     if (!learnt) return learnt.error();
     if (remove(name)) io.out << name << ": this replaces what was taught before\n";
     names->push_back(*std::move(learnt));
@@ -154,6 +150,22 @@ error teach(const teach_request& request, console& io) {
          << (names->empty() ? "no names" : wire::clean_text(join(*names, ", ", &own_name::name)))
          << '\n';
   return {};
+}
+
+error teach(const teach_request& request, console& io) {
+  auto settings = load_settings(request.settings, io);
+  if (!settings) return settings.error();
+  const auto configured = std::exchange(settings->values.models.names, {});
+  const auto path = configured.empty()
+                        ? default_names_file(io)
+                        : fs::path(settings->values.config_folder) / "models" / configured;
+  if (path.empty())
+    return {errc::bad_config, "there is no home folder for the names; give --names FILE"};
+  const auto model = detail::configured_classifier_model(settings->values);
+  if (!model) return model.error();
+  if (*model == nullptr)
+    return {errc::bad_config, "own names need a classifier model, but models.classifier is empty"};
+  return update_names(path, request, **model, io);
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <ostream>
 
+#include "actors/discovery/ingest/tally.hpp"
 #include "runtime/cli/report/formatting.hpp"
 #include "runtime/cli/report/group_report.hpp"
 #include "runtime/cli/report/input_report.hpp"
@@ -17,7 +18,8 @@ class report_writer : public result_sink {
     stream_ = &output_.stream_for(stem_of(path), ".txt");
     if (!first_ && !output_.is_folder()) *stream_ << '\n';
     first_ = false;
-    unused_ = input.report.rejected;
+    unused_ = {};
+    unused_.add(input.report.rejected);
     summary_.clear();
     *stream_ << input_header(path, input.report, input.groups, style_);
     return output_.flush();
@@ -40,6 +42,8 @@ class report_writer : public result_sink {
 
   error add(const wire::group_result& group) override {
     summary_.push_back(summary_of(group));
+    if (group.input->messages.empty())
+      unused_.add(group.input->unused);  // It gets no report that would list them.
     if (!group.outcome) {
       // For groups that were cancelled, their row in the summary is enough.
       if (group.outcome.error().code == errc::cancelled) return {};
@@ -53,7 +57,7 @@ class report_writer : public result_sink {
   }
 
   void end(const error& error) override {
-    *stream_ << group_summary(summary_, style_) << unused_section(unused_, style_);
+    *stream_ << group_summary(summary_, style_) << unused_section(unused_.records(), style_);
     if (error) *stream_ << incomplete_line(error, style_);
     stream_->flush();
     output_.end_part();
@@ -69,7 +73,7 @@ class report_writer : public result_sink {
   output output_;
   style style_;
   std::ostream* stream_ = nullptr;
-  std::vector<unused_input> unused_;
+  ingest::tally unused_;
   std::vector<group_summary_row> summary_;
   bool first_ = true;
 };

@@ -84,9 +84,11 @@ void print_comparison(const classifier::trial_set& trials,
               figure(results.score({.foreign = true}).wrong),
               figure(results.score({.foreign = true, .labels_left_out = true}).wrong)});
   };
-  add("votes and ridge", {}, trials);
-  for (const auto& [title, train] : {std::pair("+ random forest", &classifier::train_random_forest),
-                                     {"+ convolutional", &classifier::train_convolutional},
+  add("votes, ridge and forest", {}, trials);
+  auto reduced = trials;
+  classifier::remove_forest(reduced);
+  add("- forest", {}, reduced);
+  for (const auto& [title, train] : {std::pair("+ convolutional", &classifier::train_convolutional),
                                      {"+ recurrent", &classifier::train_recurrent}}) {
     auto extended = trials;
     const auto alone = classifier::add_member(extended, train, options);
@@ -117,7 +119,7 @@ exit_code train_classifier_command(const train_classifier_request& request, cons
   classifier::training_options options{.seed = request.seed, .name = request.name};
   if (io.err_is_terminal)
     options.on_progress = [&](std::size_t done, std::size_t folds) {
-      io.err << "\rfold " << done << " of " << folds << (done == folds ? "\n" : "") << std::flush;
+      io.err << "fold " << done << " of " << folds << " \r" << std::flush;
     };
   const auto trials = classifier::run_trials(flows, options);
   if (!trials) return reject(trials.error(), exit_code::bad_input);

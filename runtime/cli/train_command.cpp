@@ -56,7 +56,7 @@ void add_classifier(CLI::App& train, chosen_command& chosen) {
                       "Print how well it does on sources that it was not trained on");
   classifier.add_flag(
       "--compare-members", request->compare_members,
-      "Print what a random forest and two neural networks would add; takes minutes");
+      "Print what the forest adds, and what two neural networks would; takes minutes");
   for (const auto* name : {"--model", "--name", "--evaluate", "--compare-members"})
     classifier.get_option(name)->needs(folders);
   add_settings_options(classifier, teaching->settings);

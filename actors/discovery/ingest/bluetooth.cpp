@@ -104,16 +104,7 @@ bluetooth_decoder::channel_data bluetooth_decoder::open_l2cap(byte_view bytes, l
   const auto channel = little16(bytes, 2);
   const auto body = bytes.subspan(4, little16(bytes, 0));
   const unsigned code = body.empty() ? 0U : body[0];
-  if (channel == att_channel) {
-    const bool has_value = code == att_write || code == att_write_command || code == att_notify ||
-                           code == att_indicate;
-    if (has_value && body.size() >= 3)
-      return {with_number("ATT", little16(body, 1)), body.subspan(3)};
-    if (code == att_read && body.size() >= 3) backward.read_handle = little16(body, 1);
-    if (code == att_read_response && forward.read_handle != 0)
-      return {with_number("ATT", std::exchange(forward.read_handle, 0)), body.subspan(1)};
-    return {"ATT", body};
-  }
+  if (channel == att_channel && !body.empty()) return open_att(body, forward, backward);
   // In a connection request (2) and in its response (3), each side says on which channel it receives.
   if (channel == signalling_channel && body.size() >= 8 &&
       backward.psm_by_channel.size() < channels_limit) {
@@ -129,6 +120,19 @@ bluetooth_decoder::channel_data bluetooth_decoder::open_l2cap(byte_view bytes, l
       data && channel >= first_dynamic_channel && (psm == 0 || psm == psm_rfcomm))
     return {concat({"RFCOMM ", std::to_string(code >> 3U)}), *data};
   return {psm != 0 ? with_number("PSM", psm) : with_number("L2CAP", channel), body};
+}
+
+bluetooth_decoder::channel_data bluetooth_decoder::open_att(byte_view body, link& forward,
+                                                            link& backward) {
+  const auto code = body[0];
+  const bool has_value =
+      code == att_write || code == att_write_command || code == att_notify || code == att_indicate;
+  if (has_value && body.size() >= 3)
+    return {with_number("ATT", little16(body, 1)), body.subspan(3)};
+  if (code == att_read && body.size() >= 3) backward.read_handle = little16(body, 1);
+  if (code == att_read_response && forward.read_handle != 0)
+    return {with_number("ATT", std::exchange(forward.read_handle, 0)), body.subspan(1)};
+  return {"ATT", body};
 }
 
 void bluetooth_decoder::give_up(link& incomplete) {

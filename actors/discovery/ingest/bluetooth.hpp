@@ -37,6 +37,7 @@ class bluetooth_decoder {
 
   device_result open_acl(byte_view bytes, bool received, std::uint64_t packet_number);
   static channel_data open_l2cap(byte_view bytes, link& forward, link& backward);
+  static channel_data open_att(byte_view body, link& forward, link& backward);
   void give_up(link& incomplete);
 
   tally& rejected_;

@@ -8,8 +8,8 @@
 namespace troupe::ingest {
 namespace {
 
-constexpr std::size_t file_header_bytes = 16;
-constexpr std::size_t record_header_bytes = 24;
+constexpr std::size_t snoop_file_header_bytes = 16;
+constexpr std::size_t snoop_record_header_bytes = 24;
 constexpr std::uint32_t variant_untyped = 1001;
 constexpr std::uint32_t variant_uart = 1002;
 constexpr std::uint32_t variant_monitor = 2001;
@@ -25,34 +25,34 @@ duration to_time(std::uint64_t microseconds) {
 class btsnoop_file final : public capture_file {
  public:
   explicit btsnoop_file(byte_reader& reader) : reader_(reader) {
-    const auto head = reader_.peek(file_header_bytes);
-    if (head.size() == file_header_bytes) variant_ = big32(head, 12);
+    const auto head = reader_.peek(snoop_file_header_bytes);
+    if (head.size() == snoop_file_header_bytes) variant_ = big32(head, 12);
     if (variant_ != variant_untyped && variant_ != variant_uart && variant_ != variant_monitor)
       problem_ = "the btsnoop header is cut, or its link type is none of 1001, 1002 and 2001";
     link_types_.insert(variant_ == variant_monitor ? link_hci_monitor : link_hci_with_direction);
-    reader_.skip(file_header_bytes);
+    reader_.skip(snoop_file_header_bytes);
   }
 
   void describe(ingest_report& report) const override { report.format = "btsnoop"; }
 
   std::optional<raw_packet> next() override {
     if (!problem_.empty()) return std::nullopt;
-    const auto header = reader_.peek(record_header_bytes);
+    const auto header = reader_.peek(snoop_record_header_bytes);
     if (header.empty()) {
       problem_ = reader_.problem();
       return std::nullopt;
     }
     ++number_;
-    const std::size_t captured = header.size() == record_header_bytes ? big32(header, 4) : 0;
-    const auto record =
-        reader_.peek(record_header_bytes + std::min<std::size_t>(captured, record_limit_bytes));
-    if (record.size() < record_header_bytes + captured) {
+    const std::size_t captured = header.size() == snoop_record_header_bytes ? big32(header, 4) : 0;
+    const auto record = reader_.peek(snoop_record_header_bytes +
+                                     std::min<std::size_t>(captured, record_limit_bytes));
+    if (record.size() < snoop_record_header_bytes + captured) {
       problem_ = packet_label(number_) + " at byte " + std::to_string(reader_.position()) +
                  ": it is cut, or its length is absurd";
       return std::nullopt;
     }
     begin_packet(record.subspan(8, 4));
-    packet_.insert(packet_.end(), record.begin() + record_header_bytes, record.end());
+    packet_.insert(packet_.end(), record.begin() + snoop_record_header_bytes, record.end());
     const auto time = to_time(load(record.subspan(16), 8, false));
     reader_.skip(record.size());
     return raw_packet{.number = number_,

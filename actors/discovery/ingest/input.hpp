@@ -29,6 +29,7 @@ class group_collector {
   void add(const raw_packet& packet);
   /// See `traffic_builder::take_groups`. The messages of a log stay until `finish`.
   [[nodiscard]] std::vector<traffic_group_ptr> take_groups() { return builder_.take_groups(); }
+  [[nodiscard]] std::size_t flow_count() const noexcept { return builder_.flow_count(); }
   /// Returns the groups, and the input's report with additions.
   [[nodiscard]] ingest_result finish(ingest_report report);
 

@@ -157,8 +157,10 @@ frame_result from_wifi(frame inner, bool is_padded) {
   if (!inner.drop(is_padded ? (size + 3) / 4 * 4 : size)) return too_short;
   if ((has_qos && (header[qos_offset] & 0x80U) != 0) || (header[22] & 15U) != 0)
     return rejection{"802.11 aggregate (A-MSDU) or fragment"};
-  inner.destination = header.subspan(to_access_point ? 16 : 4, 6);
-  inner.source = header.subspan(!from_access_point ? 10 : to_access_point ? 24 : 16, 6);
+  constexpr std::size_t destination_offsets[] = {4, 16, 4, 16};  // by the two bits of direction
+  constexpr std::size_t source_offsets[] = {10, 10, 16, 24};
+  inner.destination = header.subspan(destination_offsets[header[1] & 3U], 6);
+  inner.source = header.subspan(source_offsets[header[1] & 3U], 6);
   auto opened = from_llc(std::move(inner));
   const auto* content = std::get_if<frame>(&opened);
   return content != nullptr && content->ether_type >= min_ether_type

@@ -20,6 +20,14 @@ char line_end_of(std::string_view text) {
   return std::ranges::count(text, '\r') > 3 * std::ranges::count(text, '\n') ? '\r' : '\n';
 }
 
+// Serial terminals log a stray zero now and then. Binary files have many.
+bool is_binary(std::string_view text) {
+  return std::ranges::count_if(
+             text, [](char c) { return is_control(c) && !is_text_byte(c) && c != '\x1b'; }) *
+             100 >
+         std::ssize(text);
+}
+
 duration to_duration(double seconds) {
   constexpr double max_seconds =
       4e9;  // The difference of two times must fit into 64 bits of nanoseconds.
@@ -169,16 +177,12 @@ std::unique_ptr<capture_file> open_log(byte_reader& reader) {
     const bool is_full = text.size() == sample_bytes;
     const auto lines = std::ranges::count(text, line_end_of(text));
     if (has_more && !is_full && (lines < min_lines || !reader.is_idle())) continue;
-    // Serial terminals log a stray zero now and then. Binary files have many.
-    if (std::ranges::count_if(
-            text, [](char c) { return is_control(c) && !is_text_byte(c) && c != '\x1b'; }) *
-            100 >
-        std::ssize(text))
-      return nullptr;
-    auto sample = sample_of(text, !has_more && !is_full);
+    if (is_binary(text)) return nullptr;
+    const bool is_complete = !has_more && !is_full;
+    auto sample = sample_of(text, is_complete);
     if (auto parser = logs::make_parser(sample))
       return std::make_unique<log_file>(reader, std::move(parser), std::move(sample));
-    if (is_full ? sample_bytes == max_sample_bytes : !has_more) return nullptr;
+    if (text.size() == max_sample_bytes || is_complete) return nullptr;
     if (is_full) sample_bytes *= 4;
     min_lines = lines + lines / 4;
   }

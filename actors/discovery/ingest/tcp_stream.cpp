@@ -82,7 +82,11 @@ tcp_stream::verdict tcp_stream::add(const tcp_segment& segment, const sink& on_p
   }
   count_late(position, std::min(end, next_));
   if (end <= next_) return end <= start_ ? verdict::before_start : verdict::repeated;
-  auto fresh = segment;
+  deliver_or_hold(position, segment, on_piece);
+  return verdict::used;
+}
+
+void tcp_stream::deliver_or_hold(std::uint64_t position, tcp_segment fresh, const sink& on_piece) {
   if (position < next_) {
     const auto overlap = static_cast<std::size_t>(next_ - position);
     fresh.wire_bytes -= static_cast<std::uint32_t>(overlap);
@@ -99,7 +103,6 @@ tcp_stream::verdict tcp_stream::add(const tcp_segment& segment, const sink& on_p
   }
   ++packets_since_hole_;
   while (held_bytes_ > budget_bytes_) skip_hole(on_piece);
-  return verdict::used;
 }
 
 void tcp_stream::move_start(std::uint64_t position) noexcept {

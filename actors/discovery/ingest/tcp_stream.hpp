@@ -89,6 +89,7 @@ class tcp_stream {
   void skip_hole(const sink& on_piece);
   [[nodiscard]] bool deliver_earlier(std::uint64_t position, const tcp_segment& segment,
                                      const sink& on_piece);
+  void deliver_or_hold(std::uint64_t position, tcp_segment fresh, const sink& on_piece);
   void move_start(std::uint64_t position) noexcept;
   void hold(std::uint64_t position, const tcp_segment& segment);
   void restart(std::uint32_t sequence, bool handshake) noexcept;

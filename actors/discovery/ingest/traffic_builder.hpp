@@ -30,6 +30,7 @@ class traffic_builder {
   [[nodiscard]] std::vector<traffic_group_ptr> finish();
   /// Returns the groups so far and forgets their flows. Further packets may be added.
   [[nodiscard]] std::vector<traffic_group_ptr> take_groups();
+  [[nodiscard]] std::size_t flow_count() const noexcept { return flows_.size(); }
   /// Packets that could not be used at all, by reason.
   [[nodiscard]] tally& rejected() noexcept { return rejected_; }
   [[nodiscard]] std::vector<std::string> notes() const { return decoder_.notes(); }

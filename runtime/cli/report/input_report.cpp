@@ -35,7 +35,7 @@ group_summary_row summary_of(const wire::group_result& group) {
   }
   row.state = time_span(result->elapsed) + (result->partial ? ", partial" : "");
   if (group.input->messages.empty())
-    row.state = group.input->opening_bytes.empty() ? "only headers" : "no whole message";
+    row.state = group.input->opening_bytes.empty() ? "no payload" : "all cut";
   return row;
 }
 
@@ -54,7 +54,7 @@ std::string group_summary(const std::vector<group_summary_row>& rows, const styl
   if (rows.empty() ||
       (rows.size() == 1 && rows.front().has_result && !rows.front().input->messages.empty()))
     return {};
-  table groups({{"group", false, true},
+  table groups({{"group", false, false},
                 {"flows", true, false},
                 {"messages", true, false},
                 {"bytes", true, false},

@@ -33,6 +33,12 @@ class Streams(InFolder):
             self.assertIn(summary, process.stdout.read())
             self.assertEqual(process.wait(), 0)
 
+    def test_a_file_with_more_flows_than_fit_into_memory_is_named_whole(self):
+        capture = shell(f"editcap -F pcap -r {CAPTURES}/ntp.pcap - 1")
+        with open("many.pcap", "wb") as file:
+            file.writelines([capture[:24]] + [capture[24:].replace(b"\x7f\0\0\1", host.to_bytes(4), 1) for host in range(70_000)])
+        self.assertEqual(troupe("classify", "--format", "jsonl", "many.pcap").stdout.count('"label":"NTP"'), 70_000)
+
     def test_a_stream_that_is_no_capture_is_rejected(self):
         process = self.feed(bytes(100), "classify")
         process.communicate()

@@ -41,6 +41,39 @@ std::string without_remarks(std::string line) {
   return line;
 }
 
+// In "31 32 0d  12." the run has gone on into a column of text.
+bool ends_in_text_column(const byte_run& run, std::string_view text) {
+  return run.bytes.size() > 1 && !run.after.empty() && run.after[0] != ' ' &&
+         text.substr(text.size() - run.after.size() - 4, 2) == "  " &&
+         parse_dump_row(text.substr(run.before.size())).size() + 1 == run.bytes.size();
+}
+
+// Any number looks like a very short run. It is only a message if nothing else stands around it.
+bool is_mere_number(const byte_run& run, notation form) {
+  static const RE2 introduces_bytes(
+      R"((?i)(?:^|[<>{]|\b(?:tx|rx|hex|data|sen[dt]|recv|received))[\s:\]\[]*$)", RE2::Latin1);
+  static const RE2 only_punctuation(R"(\W*|\s{3,}\S+)", RE2::Latin1);
+  if (form == notation::quoted || run.bytes.size() > (form == notation::compact ? 2U : 1U))
+    return false;
+  return !RE2::PartialMatch(run.before, introduces_bytes) ||
+         !RE2::FullMatch(run.after, only_punctuation);
+}
+
+// Returns the text around a run in which its direction may stand.
+std::string marks_around(const byte_run& run, std::string_view text, notation form) {
+  static const RE2 trailing_mark(R"((?i)[^\w"]*(?:[tr]x|sent|received)\W*)", RE2::Latin1);
+  if (form == notation::brackets) return std::string(text.substr(0, run.before.size() + 1));
+  return concat({run.before, RE2::FullMatch(run.after, trailing_mark) ? run.after : ""});
+}
+
+// Tools such as gatttool take bytes without spaces, and print them with spaces.
+std::optional<byte_run> typed_run(std::string_view text) {
+  auto run = main_run(text, notation::compact);
+  return run && run->after.empty() && run->before.ends_with(' ') && run->bytes.size() >= 4
+             ? run
+             : std::nullopt;
+}
+
 // A line with its time stamp taken out, and its bytes.
 struct split_line {
   split_line(std::string_view line, notation form, time_reader& times) {
@@ -51,14 +84,7 @@ struct split_line {
     seconds = times.take(text);
     text = without_remarks(text).append(line.substr(quote));
     run = main_run(text, form);
-    if (form == notation::spaced && run && run->bytes.size() > 1 && !run->after.empty() &&
-        run->after[0] != ' ') {
-      // The run may have gone on into a column of text.
-      const auto row = parse_dump_row(std::string_view(text).substr(run->before.size()));
-      if (row.size() + 1 == run->bytes.size() &&
-          text.substr(text.size() - run->after.size() - 4, 2) == "  ")
-        run->bytes = row;
-    }
+    if (form == notation::spaced && run && ends_in_text_column(*run, text)) run->bytes.pop_back();
     if (!run && seconds && form == notation::colons) {
       // Three bytes at the end of the line looked like a clock.
       if (auto clock = main_run(line, form); clock && clock->after.empty()) {
@@ -66,21 +92,8 @@ struct split_line {
         seconds.reset();
       }
     }
-    static const RE2 introduces_bytes(
-        R"((?i)(?:^|[<>{]|\b(?:tx|rx|hex|data|sen[dt]|recv|received))[\s:\]\[]*$)", RE2::Latin1);
-    static const RE2 only_punctuation(R"(\W*|\s{3,}\S+)", RE2::Latin1);
-    const std::size_t max_ambiguous_bytes = form == notation::quoted    ? 0
-                                            : form == notation::compact ? 2
-                                                                        : 1;
-    if (run && run->bytes.size() <= max_ambiguous_bytes &&
-        !(RE2::PartialMatch(run->before, introduces_bytes) &&
-          RE2::FullMatch(run->after, only_punctuation)))
-      run.reset();
-    marks = run ? std::string(run->before) : text;
-    static const RE2 trailing_mark(R"((?i)\W*(?:[tr]x|sent|received)\W*)", RE2::Latin1);
-    if (run && !run->after.starts_with('"') && RE2::FullMatch(run->after, trailing_mark))
-      marks += run->after;
-    if (run && form == notation::brackets) marks += text[run->before.size()];
+    if (run && is_mere_number(*run, form)) run.reset();
+    marks = run ? marks_around(*run, text, form) : text;
   }
   split_line(const split_line&) = delete;
   split_line& operator=(const split_line&) = delete;
@@ -134,28 +147,13 @@ class hex_log_parser final : public log_parser {
     split_line parts(line, form_, times_);
     log_record record{.line = number, .seconds = parts.seconds};
     directions_.read(parts.marks, record);
+    if (!parts.run && record.dir && form_ == notation::spaced) parts.run = typed_run(parts.text);
     if (parts.run) {
-      add_bytes(parts, std::move(record));
+      add_bytes(parts, record);
     } else {
-      static const RE2 other_bytes(
-          R"((?:[\s,\[]+(?:0x)?[[:xdigit:]]{1,3}){4}\W*$|\\x[[:xdigit:]]{2}|(?:^|[:<>] *)[[:xdigit:]]{9,}$)",
-          RE2::Latin1);
-      if (RE2::PartialMatch(parts.text, other_bytes)) {
-        output_.bad_lines.push_back(
-            {number, "its bytes are not written like those of the other lines"});
-      } else {
-        ++output_.other_lines;
-      }
-      heading_ = std::move(record);
-      continues_ = false;
+      add_heading(parts.text, record);
     }
-    const auto outside = parts.run ? concat({parts.run->before, parts.run->after}) : parts.text;
-    const bool can_be_array = form_ == notation::prefixed || form_ == notation::decimal;
-    if (const auto bracket = outside.find_last_of("{[}]");
-        can_be_array && bracket != outside.npos) {
-      in_array_ = outside[bracket] == '{' || outside[bracket] == '[';
-      continues_ = in_array_ && parts.run;
-    }
+    if (form_ == notation::prefixed || form_ == notation::decimal) track_array(parts, number);
     if (pending_.bytes.size() > max_record_bytes || (!continues_ && has_delivered_)) deliver();
   }
 
@@ -165,35 +163,56 @@ class hex_log_parser final : public log_parser {
   }
 
  private:
-  void add_bytes(split_line& parts, log_record record) {
+  void add_heading(std::string_view text, const log_record& record) {
+    static const RE2 other_bytes(
+        R"((?:[\s,\[]+(?:0x)?[[:xdigit:]]{1,3}){4}\W*$|\\x[[:xdigit:]]{2}|(?:^|[:<>] *)[[:xdigit:]]{9,}$)",
+        RE2::Latin1);
+    heading_ = record;
+    continues_ = false;
+    if (RE2::PartialMatch(text, other_bytes))
+      return reject(record, "its bytes are not written like those of the other lines");
+    ++output_.other_lines;
+  }
+
+  void track_array(const split_line& parts, std::uint64_t number) {
+    const auto outside = parts.run ? concat({parts.run->before, parts.run->after}) : parts.text;
+    const auto bracket = outside.find_last_of("{[}]");
+    if (bracket == outside.npos) return;
+    in_array_ = outside[bracket] == '{' || outside[bracket] == '[';
+    continues_ = in_array_ && pending_.line == number;
+  }
+
+  void add_bytes(split_line& parts, const log_record& record) {
     auto& run = *parts.run;
     const bool is_bare = trimmed(parts.marks).empty() && !record.seconds;
-    const bool has_text_column =
-        form_ == notation::spaced && is_bare && (heading_.dir || continues_);
-    if (has_text_column) {
-      run.bytes = parse_dump_row(parts.text);
-    }
-    if (run.bytes.empty() || (!has_text_column && is_damaged(run, form_)))
-      return output_.bad_lines.push_back(
-          {record.line, "its bytes are shortened, or interrupted by something else"});
+    const bool inherits_marks = is_bare && (heading_.dir || continues_);
+    const bool is_dump_row = inherits_marks && form_ == notation::spaced;
+    if (is_dump_row) run.bytes = parse_dump_row(parts.text);
+    if (is_dump_row ? run.bytes.empty() : is_damaged(run, form_))
+      return reject(record, "its bytes are shortened, or interrupted by something else");
     // Addresses, and parts of messages that a program logs again, look like messages too.
-    if (needs_directions_ && !record.dir && !(is_bare && (continues_ || heading_.dir)) &&
-        !in_array_) {
-      continues_ = false;
-      return output_.bad_lines.push_back(
-          {record.line, "bytes without a direction, in a log that has directions"});
-    }
-    if (!is_bare || !continues_) {
-      deliver();
-      if (add_list_of_arrays(parts.text, record) || add_exchange(parts, record)) return;
-      if (!is_bare) heading_ = {};
-      pending_ = is_bare ? heading_ : record;
-      pending_.line = record.line;
-    }
+    if (needs_directions_ && !record.dir && !inherits_marks && !in_array_)
+      return reject(record, "bytes without a direction, in a log that has directions");
+    if (is_bare && continues_) return append(run);
+    deliver();
+    if (add_list_of_arrays(parts.text, record) || add_exchange(parts, record)) return;
+    pending_ = is_bare ? heading_ : record;
+    pending_.line = record.line;
+    if (!is_bare) heading_ = {};
+    append(run);
+  }
+
+  void append(const byte_run& run) {
     pending_.bytes.insert(pending_.bytes.end(), run.bytes.begin(), run.bytes.end());
-    const bool is_full_row = run.bytes.size() % (heading_.dir ? 16 : 8) == 0 ||
-                             (has_text_column && run.bytes.back() == '\n' && !run.after.empty());
-    continues_ = in_array_ || (is_full_row && (pending_.dir || pending_.seconds));
+    const bool is_full_row = run.bytes.size() % (heading_.dir ? 16 : 8) == 0;
+    const bool ends_text_line =
+        heading_.dir && run.bytes.back() == '\n' && !run.after.empty();  // as socat -v breaks rows
+    continues_ = in_array_ || ends_text_line || (is_full_row && (pending_.dir || pending_.seconds));
+  }
+
+  void reject(const log_record& record, const char* reason) {
+    continues_ = false;
+    output_.bad_lines.push_back({record.line, reason});
   }
 
   // Reads a line such as "TX: 01 02 03 RX: 04 05 06". Returns false for other lines.
@@ -272,6 +291,26 @@ bool is_hex_line(std::string_view line) {
   return std::holds_alternative<byte_string>(parse_hex(trimmed(line)));
 }
 
+struct log_survey {
+  std::vector<std::string> marks;
+  std::vector<std::string> marks_of_bytes;  // only of the lines that have some
+  std::size_t characters = 0;
+  std::size_t bytes = 0;
+  std::size_t annotated_lines = 0;  // `hex_lines_parser` would reject their bytes or times.
+
+  void add(std::string_view line, notation form, time_reader& times) {
+    const split_line parts(line, form, times);
+    characters += line.size();
+    marks.push_back(parts.marks);
+    if (!is_hex_line(line) && (parts.seconds || (parts.run && !is_damaged(*parts.run, form))))
+      ++annotated_lines;
+    if (!parts.run) return;
+    if (parts.run->bytes.size() > 3 || trimmed(parts.run->after).size() <= 2)
+      bytes += parts.run->bytes.size();
+    if (parts.run->bytes.size() > 2) marks_of_bytes.push_back(parts.marks);
+  }
+};
+
 }  // namespace
 
 parser_ptr make_hex_log(sample_lines sample) {
@@ -287,22 +326,9 @@ parser_ptr make_hex_log(sample_lines sample) {
     text = without_remarks(text);
   }
   const auto form = choose_notation(texts, 2).value_or(notation::spaced);
-  std::vector<std::string> marks;
-  std::vector<std::string> marks_of_bytes;
-  std::size_t characters = 0;
-  std::size_t bytes = 0;
-  std::size_t annotated_lines =
-      0;  // They have bytes or marks that `hex_lines_parser` would reject.
-  for (const auto& line : lines) {
-    const split_line parts(line, form, times);
-    characters += line.size();
-    if (parts.run && (parts.run->bytes.size() > 3 || trimmed(parts.run->after).size() <= 2))
-      bytes += parts.run->bytes.size();
-    if (!is_hex_line(line) && (parts.seconds || (parts.run && !is_damaged(*parts.run, form))))
-      ++annotated_lines;
-    marks.push_back(parts.marks);
-    if (parts.run && parts.run->bytes.size() > 2) marks_of_bytes.push_back(parts.marks);
-  }
+  log_survey survey;
+  for (const auto& line : lines) survey.add(line, form, times);
+  const auto& [marks, marks_of_bytes, characters, bytes, annotated_lines] = survey;
   direction_reader directions(marks);
   if (hex_lines > 10 * annotated_lines &&
       count_directions(directions, marks) == std::array<std::size_t, 2>{})

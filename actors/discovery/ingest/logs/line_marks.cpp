@@ -47,6 +47,28 @@ double zone_seconds(const std::string& zone) {
          (std::stoi(zone.substr(1, 2)) * 60 + std::stoi(zone.substr(zone.size() - 2)));
 }
 
+// Removes a time at the beginning of a line that is no time of day.
+std::optional<double> take_counted_time(std::string& line) {
+  static const RE2 minutes(R"(^\W*((\d\d?):([0-5]\d(?:\.\d{1,9})?))[\] \t]+\S)", RE2::Latin1);
+  static const RE2 seconds(
+      R"(^[\s\[(+<>]*?(?:\d+\s+)?(-?\d{1,10}\.\d+|1[3-9]\d{8}(?:\d{3})?)[^\w.])", RE2::Latin1);
+  // "I (1234)" of ESP-IDF, "[1234][D]" of Arduino
+  static const RE2 milliseconds(
+      R"(^(?:[EWIDV] \(|\[ *)(\d{1,13})(?:\)| ?ms\]|\](?:\[[EWIDV]\]| \[\w{3})))", RE2::Latin1);
+  re2::StringPiece whole;
+  int minute = 0;
+  if (std::string second; RE2::PartialMatch(line, minutes, &whole, &minute, &second)) {
+    blank_out(line, whole);
+    // "11:00" may begin with hours; only "11:00.250" is clear.
+    return second.size() == 2 ? std::nullopt : std::optional(minute * 60 + std::stod(second));
+  }
+  const bool has_seconds = RE2::PartialMatch(line, seconds, &whole);
+  if (!has_seconds && !RE2::PartialMatch(line, milliseconds, &whole)) return std::nullopt;
+  const double value = std::strtod(std::string(whole).c_str(), nullptr);
+  blank_out(line, whole);
+  return has_seconds && value < 1e12 ? value : value / 1000;
+}
+
 RE2 word_marks(std::string_view outgoing, std::string_view incoming) {
   return {concat({"(?:^|[^a-zA-Z])(?i:(", outgoing, ")|(", incoming, "))(?:$|[^a-zA-Z])"}),
           RE2::Latin1};
@@ -76,6 +98,15 @@ std::span<const RE2> mark_kinds() {
   return kinds;
 }
 
+// Returns the numbers of outgoing and of incoming marks.
+std::array<std::size_t, 2> count_marks(sample_lines texts, const RE2& kind) {
+  std::array<std::size_t, 2> counts{};
+  for (const auto& text : texts)
+    if (std::string outgoing; RE2::PartialMatch(with_separate_words(text), kind, &outgoing))
+      ++counts[outgoing.empty() ? 1 : 0];
+  return counts;
+}
+
 // Returns the sender and the receiver of "a -> b" or "b <- a".
 std::optional<std::pair<std::string, std::string>> parties_of(std::string_view text) {
   static const RE2 arrow(R"(((?:\w[\w.:]{0,60})?\w) ?([-=]*>+|<+[-=]*) ?((?:\w[\w.:]{0,60})?\w))",
@@ -94,11 +125,6 @@ std::optional<double> time_reader::take(std::string& line) {
   static const RE2 clock(
       R"((?:^|[^[:xdigit:]:])(([012]?\d):([0-5]\d):([0-5]\d)(?:\.(\d{1,9})|[,:](\d{3}|\d{6}))?(?: ([AP])M)?(?:Z|([+-]\d\d:?\d\d))?)(?:$|[^[:xdigit:]:]|:[^[:xdigit:]]))",
       RE2::Latin1);
-  static const RE2 plain_seconds(
-      R"(^[\s\[(+<>]*?(?:\d+\s+)?(-?\d{1,10}\.\d+|1[3-9]\d{8}(?:\d{3})?)[^\w.])", RE2::Latin1);
-  static const RE2 milliseconds(
-      R"(^(?:[EWIDV] \(|\[ *)(\d{1,13})(?:\)| ?ms\]|\](?:\[[EWIDV]\]| \[\w{3})))",
-      RE2::Latin1);  // ESP-IDF, Arduino
   re2::StringPiece whole;
   int hour = 0;
   int minute = 0;
@@ -107,44 +133,28 @@ std::optional<double> time_reader::take(std::string& line) {
   std::string after_comma;
   std::string half_of_day;
   std::string zone;
-  if (RE2::PartialMatch(line, clock, &whole, &hour, &minute, &second, &after_point, &after_comma,
-                        &half_of_day, &zone)) {
-    if (!half_of_day.empty()) hour = hour % 12 + (half_of_day == "P" ? 12 : 0);
-    const double seconds = hour * 3600 + minute * 60 + second +
-                           std::stod(concat({"0.", after_point, after_comma})) - zone_seconds(zone);
-    blank_out(line, whole);
-    const auto earlier_date = previous_date_;
-    if (const auto date =
-            take_date(line, static_cast<std::size_t>(whole.data() - line.data()), previous_date_))
-      return *date + seconds;
-    const bool has_new_date = !earlier_date.empty() && earlier_date != previous_date_;
-    if (has_new_date || seconds < previous_seconds_ - seconds_per_day / 2)
-      day_offset_ += seconds_per_day;
-    previous_seconds_ = seconds;
-    return day_offset_ + seconds;
-  }
-  // "11:00" has hours or minutes first; only "11:00.250" is clear.
-  static const RE2 short_clock(R"(^\W*((\d\d?):([0-5]\d)(\.\d{1,9})?)[\] \t]+\S)", RE2::Latin1);
-  if (RE2::PartialMatch(line, short_clock, &whole, &minute, &second, &after_point)) {
-    blank_out(line, whole);
-    return after_point.empty() ? std::nullopt
-                               : std::optional(minute * 60 + second + std::stod(after_point));
-  }
-  const bool has_seconds = RE2::PartialMatch(line, plain_seconds, &whole);
-  if (!has_seconds && !RE2::PartialMatch(line, milliseconds, &whole)) return std::nullopt;
-  const double value = std::strtod(std::string(whole).c_str(), nullptr);
+  if (!RE2::PartialMatch(line, clock, &whole, &hour, &minute, &second, &after_point, &after_comma,
+                         &half_of_day, &zone))
+    return take_counted_time(line);
+  if (!half_of_day.empty()) hour = hour % 12 + (half_of_day == "P" ? 12 : 0);
+  const double seconds = hour * 3600 + minute * 60 + second +
+                         std::stod(concat({"0.", after_point, after_comma})) - zone_seconds(zone);
   blank_out(line, whole);
-  return has_seconds && value < 1e12 ? value : value / 1000;
+  const auto earlier_date = previous_date_;
+  if (const auto date =
+          take_date(line, static_cast<std::size_t>(whole.data() - line.data()), previous_date_))
+    return *date + seconds;
+  const bool has_new_date = !earlier_date.empty() && earlier_date != previous_date_;
+  if (has_new_date || seconds < previous_seconds_ - seconds_per_day / 2)
+    day_offset_ += seconds_per_day;
+  previous_seconds_ = seconds;
+  return day_offset_ + seconds;
 }
 
 direction_reader::direction_reader(sample_lines texts) {
   std::pair<std::size_t, std::size_t> best_score;
   for (std::size_t kind = 0; kind < mark_kinds().size(); ++kind) {
-    std::array<std::size_t, 2> counts{};
-    for (const auto& text : texts)
-      if (std::string outgoing;
-          RE2::PartialMatch(with_separate_words(text), mark_kinds()[kind], &outgoing))
-        ++counts[outgoing.empty() ? 1 : 0];
+    const auto counts = count_marks(texts, mark_kinds()[kind]);
     constexpr std::size_t unmistakable_kinds =
         2;  // The others only count if both directions occur.
     const std::pair score(std::ranges::min(counts),

@@ -42,23 +42,16 @@ const RE2& pattern_of(notation form) {
 }
 
 // Returns no bytes if a number is too large for one.
-byte_string parse_run(std::string_view text, notation form) {
-  if (form == notation::quoted) {
-    if (text.front() == '\\') return unescape(text);
-    const bool is_bytes_literal = text.front() == 'b';
-    text.remove_suffix(1);
-    return unescape(text.substr(is_bytes_literal ? 2 : 1));
-  }
-  const bool is_decimal = form == notation::decimal;
+byte_string parse_numbers(std::string_view text, int base) {
+  const std::size_t max_characters = base == 10 ? 4 : 2;
   byte_string bytes;
   while (!text.empty()) {
-    if (text.starts_with("(byte)")) text.remove_prefix(6);
-    if (text.starts_with("0x") || text.starts_with("0X")) text.remove_prefix(2);
-    const auto digits = text.substr(0, is_decimal ? 4 : 2);
+    for (const std::string_view prefix : {"(byte)", "0x", "0X"})
+      if (text.starts_with(prefix)) text.remove_prefix(prefix.size());
+    const auto digits = text.substr(0, max_characters);
     int value = 0;
-    const auto parsed =
-        std::from_chars(digits.data(), digits.data() + digits.size(), value, is_decimal ? 10 : 16);
-    if (parsed.ec != std::errc() || (!is_decimal && text.front() == '-')) {
+    const auto parsed = std::from_chars(digits.data(), digits.data() + digits.size(), value, base);
+    if (parsed.ec != std::errc() || (base == 16 && text.front() == '-')) {
       text.remove_prefix(1);
       continue;
     }
@@ -69,13 +62,24 @@ byte_string parse_run(std::string_view text, notation form) {
   return bytes;
 }
 
+byte_string parse_run(std::string_view text, notation form) {
+  if (form != notation::quoted) return parse_numbers(text, form == notation::decimal ? 10 : 16);
+  if (text.front() == '\\') return unescape(text);
+  text.remove_suffix(1);
+  return unescape(text.substr(text.front() == 'b' ? 2 : 1));
+}
+
 // Quoted text is common in logs. It only counts as bytes if the log also quotes some that are not text.
-bool has_byte_literals(sample_lines texts) {
+// And a list such as 10, 20, 30 is decimal, unless some number cannot be.
+bool is_possible(notation form, sample_lines texts) {
+  if (form != notation::quoted && form != notation::commas) return true;
+  static const RE2 hex_only(R"([,;] ?(?:0\d|\d[a-fA-F]|[a-fA-F][[:xdigit:]])\b)", RE2::Latin1);
   static const RE2 literal(
       R"(\\x[[:xdigit:]]{2}|\\[0-3]\d*\\|\\r\\n"|\bb['"][[:xdigit:] ]*[^[:xdigit:] '"])",
       RE2::Latin1);
-  return std::ranges::any_of(texts,
-                             [](const auto& text) { return RE2::PartialMatch(text, literal); });
+  return std::ranges::any_of(texts, [&](const auto& text) {
+    return RE2::PartialMatch(text, form == notation::quoted ? literal : hex_only);
+  });
 }
 
 std::string letters_and_digits(std::string_view text) {
@@ -149,14 +153,9 @@ std::optional<byte_run> main_run(std::string_view text, notation form) {
 std::optional<notation> choose_notation(sample_lines texts, std::size_t min_bytes) {
   std::optional<notation> best;
   std::size_t best_count = 0;
-  for (auto index = has_byte_literals(texts) ? 0 : 1; index <= static_cast<int>(notation::unpadded);
-       ++index) {
+  for (auto index = 0; index <= static_cast<int>(notation::unpadded); ++index) {
     const auto form = static_cast<notation>(index);
-    static const RE2 not_decimal(R"([,;] ?(?:0\d|\d[a-fA-F]|[a-fA-F][[:xdigit:]])\b)", RE2::Latin1);
-    if (form == notation::commas && std::ranges::none_of(texts, [](const auto& text) {
-          return RE2::PartialMatch(text, not_decimal);
-        }))
-      continue;
+    if (!is_possible(form, texts)) continue;
     std::set<byte_string> seen;
     std::size_t count = 0;
     for (const auto& text : texts)

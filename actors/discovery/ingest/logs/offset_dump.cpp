@@ -43,6 +43,16 @@ std::optional<dump_row> parse_row(std::string_view line) {
   return row;
 }
 
+bool has_fitting_offset(const dump_row& row, std::uint64_t expected) {
+  if (row.has_text_column) return true;
+  return row.offset == 0 ? row.sets_offset_apart || row.bytes.size() == 16 : row.offset == expected;
+}
+
+// Some dumps count the offsets of each direction, which a short prefix shows.
+std::string indentation_of(const dump_row& row) {
+  return row.prefix.size() <= 4 ? row.prefix : "other";
+}
+
 // A message ends at a heading, after a short row, and where the offset or the direction does not go on.
 class dump_parser final : public log_parser {
  public:
@@ -148,8 +158,7 @@ class dump_parser final : public log_parser {
 
 parser_ptr make_offset_dump(sample_lines sample) {
   std::vector<std::string> marks;
-  std::map<std::string, std::uint64_t>
-      next_offsets;  // by the end of the prefix, which may be a direction
+  std::map<std::string, std::uint64_t> next_offsets;
   std::size_t rows = 0;
   std::size_t fitting_rows = 0;
   std::size_t other_rows = 0;
@@ -158,12 +167,9 @@ parser_ptr make_offset_dump(sample_lines sample) {
     const auto row = parse_row(line);
     marks.push_back(row ? row->prefix : line);
     if (row) {
-      auto& expected = next_offsets[row->prefix.size() <= 4 ? row->prefix : "text"];
+      auto& expected = next_offsets[indentation_of(*row)];
       ++rows;
-      const bool is_first = row->offset == 0 && (row->sets_offset_apart || row->bytes.size() == 16);
-      if (is_first || row->has_text_column || follows_star ||
-          (row->offset != 0 && row->offset == expected))
-        ++fitting_rows;
+      fitting_rows += static_cast<std::size_t>(follows_star || has_fitting_offset(*row, expected));
       expected = row->offset + row->bytes.size();
     }
     static const RE2 bytes_without_offset(R"((?:[ :][[:xdigit:]]{2}){4} *$)", RE2::Latin1);

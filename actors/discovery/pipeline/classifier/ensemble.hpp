@@ -9,18 +9,20 @@
 
 #include "actors/discovery/pipeline/classifier/features.hpp"
 #include "actors/discovery/pipeline/classifier/port_table.hpp"
+#include "actors/discovery/pipeline/classifier/random_forest.hpp"
 #include "actors/discovery/pipeline/classifier/ridge_model.hpp"
 #include "actors/discovery/pipeline/classifier/vocabulary.hpp"
 #include "actors/discovery/pipeline/classifier/vote_model.hpp"
 
 namespace troupe::classifier {
 
-/// The two models that score protocols, with the labels and the vocabulary that they share.
+/// The three models that score protocols, with the labels and the vocabulary that they share.
 struct ensemble_model {
   std::vector<std::string> labels;  // ascending, at most 255
   vocabulary vocab;
   vote_model votes;
   ridge_model ridge;
+  random_forest forest;  // It reads bytes instead of features, so `learn_ensemble` leaves it empty.
   std::vector<port_use> ports;
   // The following have one element per label.
   std::vector<std::uint16_t> transports;  // a bit for each transport that the label had

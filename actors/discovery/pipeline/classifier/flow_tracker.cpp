@@ -15,6 +15,13 @@ bool is_repeated(const flow_opening& known, std::span<const std::uint8_t> payloa
   });
 }
 
+void add_flow(traffic_group& group, flow flow, std::span<const std::uint8_t> opening_bytes) {
+  for (auto& segment : flow.opening)
+    segment.offset += static_cast<std::uint32_t>(group.opening_bytes.size());
+  group.opening_bytes.insert(group.opening_bytes.end(), opening_bytes.begin(), opening_bytes.end());
+  group.flows.push_back(std::move(flow));
+}
+
 void swap_sides(flow& flow) {
   std::swap(flow.client, flow.server);
   std::swap(flow.client_port, flow.server_port);
@@ -69,11 +76,7 @@ traffic_group_ptr flow_tracker::update(const traffic_group& window) {
         !flow.declared.name.empty() && flow.declared.name != tracked.reported_label;
     if (tracked.beginning.opening.size() == known_segments && !is_newly_declared) continue;
     flow.opening = tracked.beginning.opening;
-    for (auto& segment : flow.opening)
-      segment.offset += static_cast<std::uint32_t>(grown->opening_bytes.size());
-    grown->opening_bytes.insert(grown->opening_bytes.end(), tracked.beginning.bytes.begin(),
-                                tracked.beginning.bytes.end());
-    grown->flows.push_back(std::move(flow));
+    add_flow(*grown, std::move(flow), tracked.beginning.bytes);
   }
   return grown;
 }

@@ -132,6 +132,9 @@ result<classifier_model> decode_body(std::span<const std::uint8_t> bytes) {
           entries, [&](const auto& entry) { return entry.pattern >= arrays.scales.size(); })) {
     return invalid_model("classifier model: its vocabulary names patterns that it does not have");
   }
+  model.ensemble.forest.nodes = reader.get_all<random_forest::node>(reader.get<std::uint32_t>());
+  if (!model.ensemble.forest.is_valid(labels.size()))
+    return invalid_model("classifier model: its trees do not hold");
   if (!get_services(reader, labels.size(), model.ensemble))
     return invalid_model("classifier model: its ports do not hold");
   if (!get_calibration(reader, labels.size(), model))
@@ -160,6 +163,8 @@ std::vector<std::uint8_t> encode_model(const classifier_model& model) {
   put_labels(inner, model.ensemble);
   put_vocabulary(inner, model.ensemble.vocab);
   put_patterns(inner, model.ensemble);
+  inner.put(static_cast<std::uint32_t>(model.ensemble.forest.nodes.size()));
+  inner.put_all(std::span(model.ensemble.forest.nodes));
   inner.put(static_cast<std::uint32_t>(model.ensemble.ports.size()));
   inner.put_all(std::span(model.ensemble.ports));
   inner.put_all(std::span(model.ensemble.transports));

@@ -17,7 +17,7 @@ namespace troupe::classifier {
 //   4        version of this layout
 //   8        size of the body in bytes
 //   16       XXH3-128 of the body
-//   body     name, labels, vocabulary, votes, ridge, ports, calibration (model_file.cpp)
+//   body     name, labels, vocabulary, votes, ridge, forest, ports, calibration (model_file.cpp)
 
 /// The layout version that is written. Files with another version are rejected.
 inline constexpr std::uint32_t model_file_version = 2;

@@ -21,6 +21,21 @@ std::vector<std::size_t> top_labels(std::size_t label_count, Score score_of) {
   return labels;
 }
 
+std::vector<label_candidate> list_candidates(const ensemble_model& ensemble,
+                                             std::vector<std::size_t> labels,
+                                             std::span<const port_use> ports) {
+  for (const auto& use : ports) labels.push_back(use.label);
+  std::vector<label_candidate> found;
+  for (const auto label : labels) {
+    const bool is_generic =
+        ensemble.labels[label] == generic_text_label && ensemble.labels.size() > 1;
+    if (is_generic || std::ranges::count(found, label, &label_candidate::label) > 0) continue;
+    const auto use = std::ranges::find(ports, label, &port_use::label);
+    found.push_back({label, use == ports.end() ? port_use{} : *use});
+  }
+  return found;
+}
+
 std::size_t best_other(std::span<const std::size_t> ranking, std::size_t label) {
   return ranking[ranking[0] == label && ranking.size() > 1 ? 1 : 0];
 }
@@ -42,6 +57,7 @@ bool opening_scorer::advance() {
     const segment& next = segments_[read_count_++];
     features_.add_message(opening_.payload(next), next.wire_size);
   } while (!is_decision_point(read_count_, segments_.size()));
+  ensemble_->forest.vote({opening_.l4, segments_read(), opening_.bytes}, tree_votes_);
   scorer_.add(features_);
   scores_ = &scorer_.scores();
   return true;
@@ -53,21 +69,11 @@ std::vector<label_candidate> opening_scorer::candidates(std::span<const port_use
   const auto by_ridge = top_labels(ridge.size(), [&](std::size_t label) { return ridge[label]; });
   const auto by_votes =
       top_labels(ridge.size(), [&](std::size_t label) { return votes[label].distinctive; });
-  std::vector<label_candidate> found;
-  const auto add = [&](std::size_t label) {
-    if (ensemble_->labels[label] == generic_text_label && ridge.size() > 1) return;
-    if (std::ranges::count(found, label, &label_candidate::label) == 0)
-      found.push_back({label, {}});
-  };
-  for (const auto label : by_ridge) add(label);
-  add(by_votes[0]);
+  auto labels = by_ridge;
+  labels.push_back(by_votes[0]);
+  auto found = list_candidates(*ensemble_, std::move(labels), ports);
   double port_captures = 0.5;
-  for (const auto& use : ports) {
-    add(use.label);
-    for (auto& candidate : found)
-      if (candidate.label == use.label) candidate.port = use;
-    port_captures += use.captures;
-  }
+  for (const auto& use : ports) port_captures += use.captures;
   constexpr double prior = 0.1;  // keeps logarithms and ratios finite
   double all_votes = prior;
   for (const auto& vote : votes) all_votes += vote.exclusive;
@@ -90,7 +96,9 @@ std::vector<label_candidate> opening_scorer::candidates(std::span<const port_use
               std::log(captures + prior),
               std::log(static_cast<double>(read_count_)),
               fits_transport ? 1.0 : 0.0,
-              begins_with_text(opening_.payload(segments_[0])) ? 1.0 : 0.0};
+              begins_with_text(opening_.payload(segments_[0])) ? 1.0 : 0.0,
+              tree_votes_[label],
+              std::log(tree_votes_[label] + 0.01)};
   }
   return found;
 }

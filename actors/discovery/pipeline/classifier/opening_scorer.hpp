@@ -11,8 +11,9 @@ namespace troupe::classifier {
 
 /// A label that a flow may have, with the inputs from which its confidence is computed.
 struct label_candidate {
-  static constexpr std::size_t input_count = 14;
-  static constexpr std::size_t port_inputs = 2;  // the first ones; they are 0 without a port
+  static constexpr std::size_t input_count = 16;
+  static constexpr std::size_t forest_inputs = 2;  // the last ones
+  static constexpr std::size_t port_inputs = 2;    // the first ones; they are 0 without a port
 
   std::size_t label = 0;
   port_use port;  // has no captures if the label never had a port of the flow
@@ -25,7 +26,7 @@ struct label_candidate {
 class opening_scorer {
  public:
   explicit opening_scorer(const ensemble_model& ensemble)
-      : ensemble_(&ensemble), scorer_(ensemble) {}
+      : ensemble_(&ensemble), scorer_(ensemble), tree_votes_(ensemble.labels.size()) {}
 
   /// Starts a new flow. The data that `opening` refers to must stay valid while the flow is read.
   void begin(const flow_opening& opening);
@@ -50,6 +51,7 @@ class opening_scorer {
   const ensemble_model* ensemble_;
   feature_set features_;
   flow_scorer scorer_;
+  std::vector<float> tree_votes_;
   flow_opening opening_;
   std::vector<segment> segments_;
   std::size_t read_count_ = 0;

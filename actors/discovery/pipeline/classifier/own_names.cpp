@@ -80,6 +80,12 @@ double likeness(const signature& example, std::span<const feature_key> keys) {
   return shared < min_weight ? 0 : shared / total;
 }
 
+bool applies_to(const signature& example, transport l4, std::string_view trained_label) {
+  const bool fits_transport =
+      example.l4 == l4 || example.l4 == transport::none || l4 == transport::none;
+  return fits_transport && (trained_label.empty() || trained_label == example.trained_label);
+}
+
 std::optional<std::string> strongest_feature(const signature& example,
                                              const feature_set& features) {
   const std::map<feature_key, float> weights(example.features.begin(), example.features.end());
@@ -129,12 +135,8 @@ std::optional<verdict> match_own_names(std::span<const own_name> names, const fl
   verdict answer;
   for (const auto& [name, signatures] : names) {
     for (const auto& example : signatures) {
-      if (example.l4 != opening.l4 && example.l4 != transport::none &&
-          opening.l4 != transport::none)
-        continue;
-      const auto value = trained_label.empty() || trained_label == example.trained_label
-                             ? likeness(example, keys)
-                             : 0;
+      const auto value =
+          applies_to(example, opening.l4, trained_label) ? likeness(example, keys) : 0;
       if (value <= best_likeness) continue;
       best_likeness = value;
       best = &example;

@@ -36,6 +36,21 @@ void weigh_trials(trial_set& set) {
   }
 }
 
+std::vector<trial::decision_point> decision_points_of(const labelled_flow& flow,
+                                                      std::span<const port_use> ports,
+                                                      opening_scorer& scorer,
+                                                      const ensemble_model& ensemble) {
+  std::vector<trial::decision_point> points;
+  for (scorer.begin(flow.view()); scorer.advance();) {
+    if (scorer.informative_bytes() < decision_rule::min_bytes) continue;
+    points.push_back({scorer.segments_read().size(), scorer.informative_bytes(), {}});
+    for (const auto& candidate : scorer.candidates(ports))
+      points.back().candidates.push_back(
+          {ensemble.labels[candidate.label], {candidate.inputs.begin(), candidate.inputs.end()}});
+  }
+  return points;
+}
+
 void run_fold(trial_set& set, std::size_t number, const ensemble_model& ensemble, rng& random) {
   const auto& fold = set.folds[number];
   opening_scorer scorer(ensemble);
@@ -47,23 +62,17 @@ void run_fold(trial_set& set, std::size_t number, const ensemble_model& ensemble
     const auto& flow = set.flows[index];
     const bool foreign = !std::ranges::binary_search(ensemble.labels, format_label(flow.label));
     const auto& other = set.flows[with_ports[random.below(with_ports.size())]];
-    for (const auto view : {port_view::as_captured, port_view::hidden, port_view::misleading}) {
-      if (view == port_view::misleading && !foreign) continue;
-      const auto ports = uses_of(ensemble.ports, view == port_view::hidden       ? flow_opening{}
-                                                 : view == port_view::misleading ? other.view()
-                                                                                 : flow.view());
-      auto& points =
-          set.trials
-              .emplace_back(trial{.flow = index, .fold = number, .ports = view, .foreign = foreign})
-              .decision_points;
-      for (scorer.begin(flow.view()); scorer.advance();) {
-        if (scorer.informative_bytes() < decision_rule::min_bytes) continue;
-        points.push_back({scorer.segments_read().size(), scorer.informative_bytes(), {}});
-        for (const auto& candidate : scorer.candidates(ports))
-          points.back().candidates.push_back({ensemble.labels[candidate.label],
-                                              {candidate.inputs.begin(), candidate.inputs.end()}});
-      }
-    }
+    const auto add_trial = [&](port_view view, const flow_opening& with_its_ports) {
+      set.trials.push_back({.flow = index,
+                            .fold = number,
+                            .ports = view,
+                            .foreign = foreign,
+                            .decision_points = decision_points_of(
+                                flow, uses_of(ensemble.ports, with_its_ports), scorer, ensemble)});
+    };
+    add_trial(port_view::as_captured, flow.view());
+    add_trial(port_view::hidden, {});
+    if (foreign) add_trial(port_view::misleading, other.view());
   }
 }
 
@@ -87,6 +96,24 @@ error check_flows(std::span<const labelled_flow> flows) {
 
 }  // namespace
 
+std::vector<opening_example> examples_of(std::span<const labelled_flow> flows,
+                                         std::span<const std::uint32_t> training,
+                                         std::span<const std::string> labels) {
+  constexpr int max_flows_per_capture = 6;
+  std::map<std::pair<std::string, std::string>, int> counts;
+  std::vector<opening_example> examples;
+  for (const auto index : training) {
+    const auto& flow = flows[index];
+    if (flow.opening.empty() || ++counts[{flow.capture, flow.label}] > max_flows_per_capture)
+      continue;
+    examples.push_back(
+        {flow.view(),
+         static_cast<std::size_t>(std::ranges::lower_bound(labels, format_label(flow.label)) -
+                                  labels.begin())});
+  }
+  return examples;
+}
+
 ensemble_model train_ensemble(std::span<const labelled_flow> flows,
                               std::span<const flow_features> features,
                               std::span<const std::uint32_t> training) {
@@ -107,7 +134,9 @@ ensemble_model train_ensemble(std::span<const labelled_flow> flows,
          .port = std::ranges::min(flows[flow].ports)});
     chosen.push_back(features[flow]);
   }
-  return learn_ensemble(std::move(labels), chosen, origins);
+  auto ensemble = learn_ensemble(std::move(labels), chosen, origins);
+  ensemble.forest = learn_forest(examples_of(flows, training, ensemble.labels));
+  return ensemble;
 }
 
 result<trial_set> run_trials(std::span<const labelled_flow> flows,

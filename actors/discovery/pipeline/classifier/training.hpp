@@ -64,6 +64,12 @@ struct trial_set {
 [[nodiscard]] calibration calibrate(const trial_set& trials,
                                     std::span<const std::uint32_t> excluded_flows = {});
 
+/// Returns a few of the `training` flows of each capture, because some captures have a hundred that are nearly
+/// equal. `labels` are sorted.
+[[nodiscard]] std::vector<opening_example> examples_of(std::span<const labelled_flow> flows,
+                                                       std::span<const std::uint32_t> training,
+                                                       std::span<const std::string> labels);
+
 /// Trains an ensemble on the flows whose indices are in `training`. `features` are `features_of(flows)`.
 [[nodiscard]] ensemble_model train_ensemble(std::span<const labelled_flow> flows,
                                             std::span<const flow_features> features,

@@ -47,7 +47,7 @@ std::span<const segment> first_messages(const flow_opening& opening) {
 
 }  // namespace
 
-member_model train_convolutional(std::span<const member_example> examples, std::size_t label_count,
+member_model train_convolutional(std::span<const opening_example> examples, std::size_t label_count,
                                  rng& random) {
   std::vector<grammar::training_example> messages;
   for (const auto& example : examples) {

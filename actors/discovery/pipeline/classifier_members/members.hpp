@@ -8,31 +8,25 @@
 
 namespace troupe::classifier {
 
-struct member_example {
-  flow_opening opening;  // has at least one segment
-  std::size_t label = 0;
-};
-
 /// Returns a probability for each label.
 using member_model = std::function<std::vector<float>(const flow_opening&)>;
-using member_trainer = member_model (*)(std::span<const member_example> examples,
+using member_trainer = member_model (*)(std::span<const opening_example> examples,
                                         std::size_t label_count, rng& random);
 
-/// Extremely randomised trees (Geurts, Ernst and Wehenkel, 2006) on the bytes and lengths of two messages.
-[[nodiscard]] member_model train_random_forest(std::span<const member_example> examples,
-                                               std::size_t label_count, rng& random);
-
 /// The network of the grammar stage on the bytes of a message, averaged over positions and messages.
-[[nodiscard]] member_model train_convolutional(std::span<const member_example> examples,
+[[nodiscard]] member_model train_convolutional(std::span<const opening_example> examples,
                                                std::size_t label_count, rng& random);
 
 /// A recurrent network (Elman, 1990) with one step for each packet.
-[[nodiscard]] member_model train_recurrent(std::span<const member_example> examples,
+[[nodiscard]] member_model train_recurrent(std::span<const opening_example> examples,
                                            std::size_t label_count, rng& random);
 
 /// Trains a member in each fold, and adds its probabilities to the inputs of every candidate. Returns the
 /// fraction of the known flows of left-out sources for which its own best label is right.
 double add_member(trial_set& set, member_trainer train, const training_options& options);
+
+/// Takes the inputs of the random forest away from every candidate.
+void remove_forest(trial_set& set);
 
 /// Replaces log-odds by probabilities.
 void apply_softmax(std::span<float> values);

@@ -71,7 +71,7 @@ struct recurrent_network {
 
 }  // namespace
 
-member_model train_recurrent(std::span<const member_example> examples, std::size_t label_count,
+member_model train_recurrent(std::span<const opening_example> examples, std::size_t label_count,
                              rng& random) {
   recurrent_network net{Eigen::MatrixXf::Zero(state_size, 256 * symbols_per_packet),
                         Eigen::MatrixXf::Identity(state_size, state_size) / 2,

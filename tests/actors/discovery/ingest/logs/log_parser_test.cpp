@@ -59,6 +59,12 @@ TEST(hex_log, directions_come_from_words_arrows_and_names) {
   EXPECT_EQ(parsed({"cmd: 01030a / 0103bbcc"}), "01030a <0103bbcc");
 }
 
+TEST(hex_log, bytes_that_were_typed_may_lack_the_spaces_of_the_others) {
+  EXPECT_EQ(parsed({"write 0x0015 dda50300",
+                    "Notification: dd 03 00 0d 02 6c df a6 59 b8 5d e0 c9 c2 5e ba e6"}),
+            "dda50300 <dd03000d026cdfa659b85de0c9c25ebae6");
+}
+
 TEST(hex_log, an_array_goes_on_over_blank_lines_and_comments) {
   EXPECT_EQ(parsed({"char on[] = {", "0x55, 0xaa,", "", "// body", "0x01, 0x02", "};"}),
             "55aa0102");

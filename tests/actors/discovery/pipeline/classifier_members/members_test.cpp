@@ -11,7 +11,7 @@ TEST(members, each_learns_distinct_protocols_and_adds_its_inputs) {
   auto flows = toy::six_protocols(1);
   flows.resize(flows.size() / 2);
   const training_options options{.left_out_groups = 1};
-  for (const auto train : {train_random_forest, train_convolutional, train_recurrent}) {
+  for (const auto train : {train_convolutional, train_recurrent}) {
     auto set = *run_trials(flows, options);
     EXPECT_GE(add_member(set, train, options), 0.9);
     EXPECT_EQ(calibrate(set).weights.size(), label_candidate::input_count + 2);
