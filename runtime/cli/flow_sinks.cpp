@@ -120,7 +120,7 @@ class flow_sink : public result_sink {
     for (auto& flow : merged_flows({&group, 1})) {
       if (!tracker_->record_label(*flow.group, *flow.record, flow.label())) continue;
       group_if_unknown(flow);
-      write_live(flow);
+      write_flow(flow);
     }
     stream_->flush();
     return {};
@@ -142,7 +142,7 @@ class flow_sink : public result_sink {
   bool abandoned() const override { return output_.abandoned(); }
 
  protected:
-  virtual void write_live(const named_flow& flow) = 0;
+  virtual void write_flow(const named_flow& flow) = 0;
   virtual void write(const ingest_result& input, std::span<const named_flow> flows,
                      const error& error) = 0;
 
@@ -178,7 +178,7 @@ class flow_lines : public flow_sink {
   explicit flow_lines(output output) : flow_sink(std::move(output), ".jsonl") {}
 
  protected:
-  void write_live(const named_flow& flow) override {
+  void write_flow(const named_flow& flow) override {
     const auto& protocol = flow.protocol != nullptr ? *flow.protocol : verdict{};
     nlohmann::ordered_json line;
     line["file"] = wire::clean_text(base_name(path()));
@@ -205,7 +205,7 @@ class flow_lines : public flow_sink {
 
   void write(const ingest_result& /*input*/, std::span<const named_flow> flows,
              const error& /*error*/) override {
-    for (const auto& flow : flows) write_live(flow);
+    for (const auto& flow : flows) write_flow(flow);
   }
 };
 
@@ -215,7 +215,7 @@ class flow_table : public flow_sink {
 
  protected:
   // The widths are fixed, because later rows are not known. A longer cell moves the others.
-  void write_live(const named_flow& flow) override {
+  void write_flow(const named_flow& flow) override {
     if (std::exchange(first_, false))
       write_row({{""}, {"client"}, {"server"}, {"protocol"}, {"sure"}, {"packets so far"}});
     write_row(cells_of(flow));

@@ -26,8 +26,9 @@ constexpr double odds_in_logs = 0.05;
 using rated_candidate = std::pair<double, label_candidate>;
 
 // Returns the candidates with their confidences, best first.
-std::vector<rated_candidate> rate(const calibration& calibrator,
-                                  std::span<const label_candidate> candidates, bool is_log) {
+std::vector<rated_candidate> rate_candidates(const calibration& calibrator,
+                                             std::span<const label_candidate> candidates,
+                                             bool is_log) {
   std::vector<rated_candidate> rated;
   double total = 0;
   for (const auto& candidate : candidates) {
@@ -41,7 +42,7 @@ std::vector<rated_candidate> rate(const calibration& calibrator,
   return rated;
 }
 
-verdict certain(const declared_protocol& declared) {
+verdict header_verdict(const declared_protocol& declared) {
   return {.label = declared.name,
           .confidence = 1,
           .candidates = {{declared.name, 1}},
@@ -136,7 +137,7 @@ verdict flow_classifier::classify_trained(const flow_opening& opening) {
        !model_->rule.is_final(answer.confidence, scorer_.informative_bytes()) &&
        scorer_.advance();) {
     if (scorer_.informative_bytes() < min_bytes) continue;
-    rated = rate(model_->calibrator, scorer_.candidates(ports), is_log);
+    rated = rate_candidates(model_->calibrator, scorer_.candidates(ports), is_log);
     answer.confidence = rated.front().first;
   }
   const auto segments = scorer_.segments_read();
@@ -196,7 +197,7 @@ classification classify(const classifier_model& model, const traffic_group& grou
     }
     const auto& flow = group.flows[i];
     result.flows[i] = flow.declared.name.empty() ? classifier.classify(opening_of(group, flow))
-                                                 : certain(flow.declared);
+                                                 : header_verdict(flow.declared);
   }
   result.overall = overall_of(result.flows, model.rule.threshold);
   return result;

@@ -10,6 +10,13 @@ namespace troupe::classifier {
 
 namespace {
 
+std::size_t count_informative(std::span<const std::uint8_t> bytes) {
+  std::size_t count = 0;
+  for (std::size_t i = 0; i < bytes.size(); ++i)
+    if (i == 0 || bytes[i] != bytes[i - 1]) ++count;
+  return count;
+}
+
 // Returns the three labels with the highest scores, best first.
 template <class Score>
 std::vector<std::size_t> top_labels(std::size_t label_count, Score score_of) {
@@ -36,7 +43,7 @@ std::vector<label_candidate> list_candidates(const ensemble_model& ensemble,
   return found;
 }
 
-std::size_t best_other(std::span<const std::size_t> ranking, std::size_t label) {
+std::size_t strongest_rival(std::span<const std::size_t> ranking, std::size_t label) {
   return ranking[ranking[0] == label && ranking.size() > 1 ? 1 : 0];
 }
 
@@ -46,6 +53,7 @@ void opening_scorer::begin(const flow_opening& opening) {
   opening_ = opening;
   segments_ = used_segments(opening.segments);
   read_count_ = 0;
+  informative_bytes_ = 0;
   scores_ = nullptr;
   features_.restart();
   scorer_.restart();
@@ -53,11 +61,15 @@ void opening_scorer::begin(const flow_opening& opening) {
 
 bool opening_scorer::advance() {
   if (read_count_ == segments_.size()) return false;
+  bool has_new_direction = false;  // The forest reads only the first message of each.
   do {
     const segment& next = segments_[read_count_++];
     features_.add_message(opening_.payload(next), next.wire_size);
+    informative_bytes_ += count_informative(opening_.payload(next));
+    has_new_direction |= std::ranges::count(segments_read(), next.dir, &segment::dir) == 1;
   } while (!is_decision_point(read_count_, segments_.size()));
-  ensemble_->forest.vote({opening_.l4, segments_read(), opening_.bytes}, tree_votes_);
+  if (has_new_direction)
+    ensemble_->forest.vote({opening_.l4, segments_read(), opening_.bytes}, tree_votes_);
   scorer_.add(features_);
   scores_ = &scorer_.scores();
   return true;
@@ -86,11 +98,11 @@ std::vector<label_candidate> opening_scorer::candidates(std::span<const port_use
     inputs = {port.captures / port_captures,
               port.captures / (captures + 0.5),
               ridge[label],
-              ridge[best_other(by_ridge, label)],
+              ridge[strongest_rival(by_ridge, label)],
               votes[label].exclusive / all_votes,
               std::log(votes[label].exclusive + prior),
               std::log(votes[label].distinctive + prior),
-              std::log(votes[best_other(by_votes, label)].distinctive + prior),
+              std::log(votes[strongest_rival(by_votes, label)].distinctive + prior),
               votes[label].expected / expected,
               std::log(expected),
               std::log(captures + prior),
@@ -101,17 +113,6 @@ std::vector<label_candidate> opening_scorer::candidates(std::span<const port_use
               std::log(tree_votes_[label] + 0.01)};
   }
   return found;
-}
-
-std::size_t opening_scorer::informative_bytes() const noexcept {
-  std::size_t count = 0;
-  for (const segment& segment : segments_read()) {
-    const auto bytes = opening_.payload(segment);
-    for (std::size_t i = 0; i < bytes.size(); ++i) {
-      if (i == 0 || bytes[i] != bytes[i - 1]) ++count;
-    }
-  }
-  return count;
 }
 
 }  // namespace troupe::classifier

@@ -45,7 +45,7 @@ class opening_scorer {
   }
   /// The number of payload bytes read that differ from the byte before them. A repeated byte adds
   /// no information.
-  [[nodiscard]] std::size_t informative_bytes() const noexcept;
+  [[nodiscard]] std::size_t informative_bytes() const noexcept { return informative_bytes_; }
 
  private:
   const ensemble_model* ensemble_;
@@ -55,6 +55,7 @@ class opening_scorer {
   flow_opening opening_;
   std::vector<segment> segments_;
   std::size_t read_count_ = 0;
+  std::size_t informative_bytes_ = 0;
   const ensemble_scores* scores_ = nullptr;
 };
 

@@ -126,7 +126,13 @@ result<own_name> learn_own_name(const std::string& name, std::span<const labelle
 
 std::optional<verdict> match_own_names(std::span<const own_name> names, const flow_opening& opening,
                                        std::string_view trained_label) {
-  if (names.empty()) return std::nullopt;
+  // Most flows have a trained label that no example had, and need not get their features a second time.
+  const auto applies = [&](const signature& example) {
+    return applies_to(example, opening.l4, trained_label);
+  };
+  if (std::ranges::none_of(
+          names, [&](const auto& entry) { return std::ranges::any_of(entry.signatures, applies); }))
+    return std::nullopt;
   const auto segments = used_segments(opening.segments);
   const auto features = features_of(opening, segments);
   const auto keys = sorted_keys(features);
@@ -135,8 +141,7 @@ std::optional<verdict> match_own_names(std::span<const own_name> names, const fl
   verdict answer;
   for (const auto& [name, signatures] : names) {
     for (const auto& example : signatures) {
-      const auto value =
-          applies_to(example, opening.l4, trained_label) ? likeness(example, keys) : 0;
+      const auto value = applies(example) ? likeness(example, keys) : 0;
       if (value <= best_likeness) continue;
       best_likeness = value;
       best = &example;

@@ -182,15 +182,15 @@ class lua_writer {
   static std::string size_table(const size_rule& rule, const body& elements) {
     const auto bytes = ", bytes = " + std::to_string(rule.bytes) + '}';
     switch (rule.kind) {
-      case size_kind::fixed: return ", size = {how = \"fixed\"" + bytes;
-      case size_kind::rest: return ", size = {how = \"rest\"" + bytes;
-      case size_kind::align: return ", size = {how = \"align\"" + bytes;
+      case size_kind::fixed: return ", size = {method = \"fixed\"" + bytes;
+      case size_kind::rest: return ", size = {method = \"rest\"" + bytes;
+      case size_kind::align: return ", size = {method = \"align\"" + bytes;
       case size_kind::counted:
-        return ", size = {how = \"counted\", by = " + reference(elements, rule.length_field) +
+        return ", size = {method = \"counted\", by = " + reference(elements, rule.length_field) +
                ", unit = " + std::to_string(rule.unit) + ", bias = " + std::to_string(rule.bias) +
                '}';
       case size_kind::until:
-        return ", size = {how = \"until\", delimiter = " + lua_string(rule.delimiter) +
+        return ", size = {method = \"until\", delimiter = " + lua_string(rule.delimiter) +
                (rule.excludes_delimiter ? ", excluded = true}" : "}");
       case size_kind::inlined: break;
     }

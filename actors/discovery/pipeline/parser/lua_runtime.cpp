@@ -75,7 +75,7 @@ local read_body
 local readers = {}
 
 local function size_of(run, element, scope, enclosing)
-  return sizes[element.size.how](run, element.size, scope, enclosing)
+  return sizes[element.size.method](run, element.size, scope, enclosing)
 end
 
 -- A scope of its own, which must be used up, or the enclosing one.
