@@ -68,7 +68,7 @@ def send(options, process):
         server.bind(("", 53))
         started = time.monotonic()
         for flow in range(total // 25):
-            target = (socket.inet_ntoa(struct.pack(">I", 0x7f010000 + flow)), 53)
+            target = (socket.inet_ntoa(struct.pack(">I", 0x7f010000 + flow % options.max_flows)), 53)
             for number in range(25):
                 sender.sendto(bytes([flow % 256, number]) + query, target)
             if flow % 10 == 0:
@@ -103,7 +103,7 @@ def live(options):
     time.sleep(2)
     (tcpdump or process).send_signal(signal.SIGINT)
     watcher.join()
-    print(f"sent {total} packets of {total // 25} flows in {elapsed:.1f} s; {len(name_times)} lines with a name, the first after "
+    print(f"sent {total} packets of {min(total // 25, options.max_flows)} flows in {elapsed:.1f} s; {len(name_times)} lines with a name, the first after "
           f"{name_times[0] - started:.2f} s; MB {memory}; exit code {process.wait()}")
 
 
@@ -115,6 +115,7 @@ if __name__ == "__main__":
     parser.add_argument("--rounds", type=int, default=500, help="of the large capture; each has about 120 flows")
     parser.add_argument("--command", choices=["classify", "discover"], default="classify")
     parser.add_argument("--interface", action="store_true", help="capture without tcpdump")
+    parser.add_argument("--max-flows", type=int, default=1_000_000, help="of the live stream; after so many, the first ones go on")
     parser.add_argument("--rate", type=int, default=50_000)
     parser.add_argument("--seconds", type=int, default=120)
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
