@@ -2,15 +2,16 @@
 // adds p50 <= 1 us to a call through actors. The same relay calls the same router and pool worker
 // with and without the protection. The rounds are interleaved in one run.
 
+#include <troupe/resilience/rate_limiter.hpp>
+
 #include <cstdio>
 
 #include "actors/discovery/breaker/circuit_breaker_actor.hpp"
 #include "actors/discovery/coordinator/stage_gate.hpp"
 #include "actors/discovery/pipeline/worker/stage_worker_actor.hpp"
-#include "actors/resilience/rate_limiter.hpp"
 #include "bench/support/closed_loop.hpp"
 #include "bench/support/traffic.hpp"
-#include "runtime/discovery/discovery_core.hpp"
+#include "chaos/live/discovery_core.hpp"
 #include "runtime/discovery/routers.hpp"
 
 namespace troupe::bench {

@@ -2,17 +2,18 @@
 // BASP, each with and without TLS. They take turns, so that noise hits them alike. At the end it shows
 // what a stranger can do to the port of each.
 
+#include <troupe/cluster.hpp>
+#include <troupe/support/text.hpp>
+
 #include <google/protobuf/wrappers.pb.h>
 #include <poll.h>
 #include <sys/wait.h>
 #include <unistd.h>
-
-#include <troupe/cluster.hpp>
-
 #include <caf/all.hpp>
 #include <caf/io/all.hpp>
 #include <caf/io/network/default_multiplexer.hpp>
 #include <caf/openssl/all.hpp>
+
 #include <csignal>
 #include <filesystem>
 #include <fstream>
@@ -20,7 +21,6 @@
 #include <thread>
 
 #include "bench/support/samples.hpp"
-#include "messages/text.hpp"
 #include "runtime/cluster/certificates.hpp"
 #include "runtime/cluster/endpoint.hpp"
 

@@ -2,13 +2,14 @@
 // together) adds p50 <= 1 us to a call. For comparison, each part, the admission and an open
 // breaker are also measured alone.
 
+#include <troupe/resilience/admission.hpp>
+#include <troupe/resilience/bulkhead.hpp>
+#include <troupe/resilience/circuit_breaker.hpp>
+#include <troupe/resilience/rate_limiter.hpp>
+#include <troupe/resilience/retry_budget.hpp>
+
 #include <cstdio>
 
-#include "actors/resilience/admission.hpp"
-#include "actors/resilience/bulkhead.hpp"
-#include "actors/resilience/circuit_breaker.hpp"
-#include "actors/resilience/rate_limiter.hpp"
-#include "actors/resilience/retry_budget.hpp"
 #include "bench/support/samples.hpp"
 
 namespace troupe::bench {

@@ -12,4 +12,5 @@ troupe_library(troupe_conversations SOURCES caf.cpp LIBRARIES troupe_messages CA
 target_precompile_headers(troupe_conversations PRIVATE <caf/all.hpp>)  # shared, see troupe_actor_library
 
 troupe_proto_library(troupe_proto messages/discovery)
+troupe_proto_library(troupe_forwarding_proto messages/discovery/forwarding)
 troupe_proto_library(troupe_cluster_proto messages/cluster)

@@ -1,4 +1,4 @@
-#include "messages/caf.hpp"
+#include <troupe/module/caf.hpp>
 
 namespace troupe {
 

@@ -1,8 +1,8 @@
-#include "messages/hex.hpp"
+#include <troupe/support/hex.hpp>
+
+#include <troupe/support/text.hpp>
 
 #include <algorithm>
-
-#include "messages/text.hpp"
 
 namespace troupe {
 

@@ -1,6 +1,6 @@
 #include <troupe/ids.hpp>
 
-#include "messages/hex.hpp"
+#include <troupe/support/hex.hpp>
 
 namespace troupe {
 

@@ -1,4 +1,4 @@
-#include "messages/number_text.hpp"
+#include <troupe/support/number_text.hpp>
 
 #include <array>
 #include <cmath>

@@ -1,10 +1,10 @@
 #include <troupe/objective.hpp>
 
+#include <troupe/support/enum_named.hpp>
+#include <troupe/support/number_text.hpp>
+
 #include <array>
 #include <cmath>
-
-#include "messages/enum_named.hpp"
-#include "messages/number_text.hpp"
 
 namespace troupe {
 

@@ -1,8 +1,8 @@
 #pragma once
 
-#include <utility>
+#include <troupe/module/caf.hpp>
 
-#include "messages/caf.hpp"
+#include <utility>
 
 namespace troupe {
 

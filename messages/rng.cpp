@@ -1,8 +1,8 @@
 #include <troupe/rng.hpp>
 
-#include <cmath>
+#include <troupe/support/mix.hpp>
 
-#include "messages/mix.hpp"
+#include <cmath>
 
 namespace troupe {
 

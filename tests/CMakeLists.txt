@@ -7,7 +7,7 @@ foreach(folder base resilience sla cluster)
 endforeach()
 foreach(folder ingest ingest/logs pipeline/statistics pipeline/grammar pipeline/grammar_training pipeline/parser pipeline/classifier
     pipeline/classifier_members
-               pipeline/validator pipeline/formats pipeline/questions pipeline/worker breaker cache coordinator)
+               pipeline/validator pipeline/formats pipeline/questions pipeline/worker breaker cache coordinator deadlines)
   add_subdirectory(actors/discovery/${folder})
 endforeach()
 foreach(folder supervision routing config telemetry http report sla_report node service store cluster discovery discovery/wire discovery/cache cli)

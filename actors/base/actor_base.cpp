@@ -1,4 +1,4 @@
-#include "actors/base/actor_base.hpp"
+#include <troupe/module/actor_base.hpp>
 
 namespace troupe {
 

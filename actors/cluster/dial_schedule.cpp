@@ -1,9 +1,9 @@
 #include "actors/cluster/dial_schedule.hpp"
 
+#include <troupe/resilience/retry_backoff.hpp>
+
 #include <algorithm>
 #include <bit>
-
-#include "actors/resilience/retry_backoff.hpp"
 
 namespace troupe::cluster {
 

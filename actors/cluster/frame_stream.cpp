@@ -1,8 +1,8 @@
 #include "actors/cluster/frame_stream.hpp"
 
-#include <algorithm>
+#include <troupe/support/text.hpp>
 
-#include "messages/text.hpp"
+#include <algorithm>
 
 namespace troupe::cluster {
 namespace {

@@ -1,9 +1,9 @@
 #include "actors/cluster/handshake.hpp"
 
-#include <cmath>
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
 
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
+#include <cmath>
 
 namespace troupe::cluster {
 

@@ -1,8 +1,8 @@
 #include "actors/cluster/incoming_calls.hpp"
 
-#include <algorithm>
+#include <troupe/support/text.hpp>
 
-#include "messages/text.hpp"
+#include <algorithm>
 
 namespace troupe::cluster {
 

@@ -1,9 +1,9 @@
 #include "actors/cluster/key_table.hpp"
 
-#include <utility>
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
 
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
+#include <utility>
 
 namespace troupe::cluster {
 namespace {

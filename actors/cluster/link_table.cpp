@@ -1,9 +1,9 @@
 #include "actors/cluster/link_table.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <vector>
-
-#include "messages/text.hpp"
 
 namespace troupe::cluster {
 namespace {

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <troupe/resilience/token_bucket.hpp>
+
 #include <map>
 #include <set>
 #include <string>
@@ -8,7 +10,6 @@
 #include "actors/cluster/dial_schedule.hpp"
 #include "actors/cluster/frame_stream.hpp"
 #include "actors/cluster/handshake.hpp"
-#include "actors/resilience/token_bucket.hpp"
 
 namespace troupe::cluster {
 

@@ -1,11 +1,11 @@
 #include "actors/cluster/member_table.hpp"
 
+#include <troupe/support/mix.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <cctype>
 #include <tuple>
-
-#include "messages/mix.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::cluster {
 namespace {

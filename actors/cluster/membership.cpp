@@ -1,9 +1,9 @@
 #include "actors/cluster/membership.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <utility>
-
-#include "messages/text.hpp"
 
 namespace troupe::cluster {
 namespace {

@@ -1,10 +1,10 @@
 #include "actors/cluster/outgoing_calls.hpp"
 
+#include <troupe/resilience/retry_backoff.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <utility>
-
-#include "actors/resilience/retry_backoff.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::cluster {
 namespace {

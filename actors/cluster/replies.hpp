@@ -1,10 +1,11 @@
 #pragma once
 
+#include <troupe/resilience/retry_budget.hpp>
+
 #include <functional>
 #include <string>
 
 #include "actors/cluster/cluster_context.hpp"
-#include "actors/resilience/retry_budget.hpp"
 
 // What both ends of a call use.
 

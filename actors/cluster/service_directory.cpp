@@ -1,11 +1,11 @@
 #include "actors/cluster/service_directory.hpp"
 
+#include <troupe/support/mix.hpp>
+
 #include <xxhash.h>
 
 #include <algorithm>
 #include <cmath>
-
-#include "messages/mix.hpp"
 
 namespace troupe::cluster {
 

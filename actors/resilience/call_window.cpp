@@ -1,4 +1,4 @@
-#include "actors/resilience/call_window.hpp"
+#include <troupe/resilience/call_window.hpp>
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "actors/resilience/gradient_limit.hpp"
+#include <troupe/resilience/gradient_limit.hpp>
 
 #include <algorithm>
 #include <utility>

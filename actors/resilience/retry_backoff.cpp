@@ -1,4 +1,4 @@
-#include "actors/resilience/retry_backoff.hpp"
+#include <troupe/resilience/retry_backoff.hpp>
 
 #include <algorithm>
 #include <cmath>

@@ -1,4 +1,4 @@
-#include "actors/resilience/token_bucket.hpp"
+#include <troupe/resilience/token_bucket.hpp>
 
 #include <algorithm>
 #include <limits>

@@ -1,8 +1,8 @@
 #include "actors/sla/burn_rate.hpp"
 
-#include <algorithm>
+#include <troupe/support/number_text.hpp>
 
-#include "messages/number_text.hpp"
+#include <algorithm>
 
 namespace troupe::sla {
 

@@ -1,9 +1,10 @@
 #pragma once
 
+#include <troupe/module/actor_clock.hpp>
+
 #include <functional>
 #include <vector>
 
-#include "actors/base/actor_clock.hpp"
 #include "messages/sla.hpp"
 
 namespace troupe::sla {

@@ -1,10 +1,11 @@
 #pragma once
 
+#include <troupe/objective_status.hpp>
+#include <troupe/resilience/monotonic_time.hpp>
+
 #include <cstdint>
 #include <optional>
 
-#include <troupe/objective_status.hpp>
-#include "actors/resilience/monotonic_time.hpp"
 #include "actors/sla/error_budget.hpp"
 #include "actors/sla/indicator.hpp"
 #include "actors/sla/violation_history.hpp"

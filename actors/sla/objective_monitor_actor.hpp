@@ -1,9 +1,10 @@
 #pragma once
 
+#include <troupe/module/actor_clock.hpp>
+
 #include <functional>
 #include <memory>
 
-#include "actors/base/actor_clock.hpp"
 #include "actors/sla/objective_metrics.hpp"
 #include "actors/sla/objective_monitor.hpp"
 #include "messages/sla.hpp"

@@ -4,6 +4,8 @@
 // tuned only on seeds 1 to 40 of the first six families. This study uses other seeds, and also
 // three families that were not used for tuning.
 
+#include <troupe/support/number_text.hpp>
+
 #include <cmath>
 #include <cstdio>
 #include <cstring>
@@ -11,7 +13,6 @@
 #include <string>
 
 #include "bench/forecast/forecast_study.hpp"
-#include "messages/number_text.hpp"
 #include "runtime/report/svg_chart.hpp"
 
 namespace troupe::bench {

@@ -1,11 +1,12 @@
 #pragma once
 
+#include <troupe/module/actor_base.hpp>
+
 #include <condition_variable>
 #include <functional>
 #include <mutex>
 #include <unordered_map>
 
-#include "actors/base/actor_base.hpp"
 #include "bench/support/samples.hpp"
 
 namespace troupe::bench {

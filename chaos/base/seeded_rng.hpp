@@ -1,10 +1,9 @@
 #pragma once
 
+#include <troupe/module/child_spec.hpp>
 #include <troupe/rng.hpp>
 
 #include <string_view>
-
-#include "runtime/supervision/child_spec.hpp"
 
 namespace troupe::chaos {
 

@@ -1,13 +1,14 @@
 #include "chaos/cli/cluster_command.hpp"
 
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <iomanip>
 #include <ostream>
 
 #include "chaos/cluster/scale.hpp"
 #include "chaos/runner/heap.hpp"
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::chaos {
 namespace {

@@ -1,9 +1,10 @@
 #include "chaos/cli/html.hpp"
 
+#include <troupe/support/number_text.hpp>
+
 #include <algorithm>
 #include <sstream>
 
-#include "messages/number_text.hpp"
 #include "runtime/report/svg_chart.hpp"
 
 namespace troupe::chaos {

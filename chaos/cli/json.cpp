@@ -1,8 +1,8 @@
 #include "chaos/cli/json.hpp"
 
-#include <nlohmann/json.hpp>
+#include <troupe/support/hex.hpp>
 
-#include "messages/hex.hpp"
+#include <nlohmann/json.hpp>
 
 namespace troupe::chaos {
 

@@ -1,10 +1,10 @@
 #include "chaos/cli/request_timeline.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <iomanip>
 #include <sstream>
-
-#include "messages/text.hpp"
 
 namespace troupe::chaos {
 

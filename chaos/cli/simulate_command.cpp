@@ -1,3 +1,6 @@
+#include <troupe/load_options.hpp>
+#include <troupe/result.hpp>
+
 #include <algorithm>
 #include <fstream>
 #include <iomanip>
@@ -5,17 +8,15 @@
 #include <ostream>
 #include <sstream>
 
-#include <troupe/load_options.hpp>
-#include <troupe/result.hpp>
 #include "chaos/cli/commands.hpp"
 #include "chaos/cli/explain.hpp"
 #include "chaos/cli/html.hpp"
 #include "chaos/cli/json.hpp"
 #include "chaos/cli/request_timeline.hpp"
+#include "chaos/live/discovery_core.hpp"
 #include "chaos/runner/simulate.hpp"
 #include "chaos/scenario/scenario_reader.hpp"
 #include "chaos/simulator/cost_table.hpp"
-#include "runtime/discovery/discovery_core.hpp"
 #include "runtime/discovery/models.hpp"
 
 namespace troupe::chaos {

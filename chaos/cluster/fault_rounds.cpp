@@ -1,7 +1,8 @@
 #include "chaos/cluster/fault_rounds.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include "chaos/cluster/workload.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::chaos {
 namespace {

@@ -1,6 +1,6 @@
 #include "chaos/cluster/simulated_cluster.hpp"
 
-#include "messages/text.hpp"
+#include <troupe/support/text.hpp>
 
 namespace troupe::chaos {
 

@@ -1,9 +1,10 @@
 #include "chaos/cluster/simulated_member.hpp"
 
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <utility>
 
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 #include "runtime/cluster/store_requests.hpp"
 #include "runtime/store/migrations.hpp"
 #include "runtime/store/sqlite.hpp"

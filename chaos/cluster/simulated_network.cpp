@@ -1,10 +1,10 @@
 #include "chaos/cluster/simulated_network.hpp"
 
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <set>
 #include <utility>
-
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::chaos {
 namespace {

@@ -1,8 +1,8 @@
 #include "chaos/cluster/workload.hpp"
 
-#include <utility>
+#include <troupe/support/text.hpp>
 
-#include "messages/text.hpp"
+#include <utility>
 
 namespace troupe::chaos {
 namespace {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <troupe/interface.hpp>
+#include <troupe/module/caf.hpp>
 
 #include <functional>
 #include <map>
@@ -12,7 +13,6 @@
 
 #include "chaos/base/seeded_rng.hpp"
 #include "chaos/system/system_under_test.hpp"
-#include "messages/caf.hpp"
 
 namespace troupe::chaos {
 

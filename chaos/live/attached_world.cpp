@@ -1,15 +1,16 @@
 #include "chaos/live/attached_world.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <sys/syscall.h>
 #include <unistd.h>
+#include <nlohmann/json.hpp>
 
 #include <csignal>
-#include <nlohmann/json.hpp>
 #include <stdexcept>
 #include <utility>
 
 #include "chaos/live/node_protocol.hpp"
-#include "messages/text.hpp"
 #include "runtime/node/process_identity.hpp"
 
 namespace troupe::chaos {

@@ -1,9 +1,9 @@
 #include "chaos/live/child_node.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <csignal>
 #include <utility>
-
-#include "messages/text.hpp"
 
 namespace troupe::chaos {
 

@@ -1,11 +1,12 @@
 #include "chaos/live/child_process_world.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <stdexcept>
 #include <utility>
 
 #include "chaos/live/node_protocol.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::chaos {
 

@@ -1,10 +1,11 @@
 #include "chaos/live/own_process_node.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <mutex>
 #include <utility>
 
 #include "chaos/world/lifecycle_record.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::chaos {
 

@@ -1,5 +1,7 @@
 #include "chaos/runner/lasting_damage.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <array>
 #include <chrono>
 #include <memory>
@@ -7,7 +9,6 @@
 
 #include "chaos/model/answer_model.hpp"
 #include "chaos/runner/contents.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::chaos {
 

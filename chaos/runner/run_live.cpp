@@ -1,5 +1,7 @@
 #include "chaos/runner/run_live.hpp"
 
+#include <troupe/support/mix.hpp>
+
 #include <algorithm>
 #include <mutex>
 #include <utility>
@@ -10,7 +12,6 @@
 #include "chaos/runner/contents.hpp"
 #include "chaos/runner/node_options.hpp"
 #include "chaos/runner/scenario_runner.hpp"
-#include "messages/mix.hpp"
 
 namespace troupe::chaos {
 

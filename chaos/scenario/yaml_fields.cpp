@@ -1,12 +1,13 @@
 #include "chaos/scenario/yaml_fields.hpp"
 
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <cmath>
 #include <optional>
 #include <utility>
 
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 #include "runtime/config/keys.hpp"
 #include "runtime/config/units.hpp"
 

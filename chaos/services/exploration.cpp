@@ -1,11 +1,10 @@
 #include <troupe/simulation.hpp>
+#include <troupe/support/number_text.hpp>
 
 #include <algorithm>
 #include <cstdlib>
 #include <map>
 #include <ostream>
-
-#include "messages/number_text.hpp"
 
 namespace troupe {
 

@@ -1,5 +1,7 @@
 #include "chaos/services/random_service.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -13,7 +15,6 @@
 #include "chaos/model/service_model.hpp"
 #include "chaos/services/service_world.hpp"
 #include "chaos/swarm/swarm.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::chaos {
 

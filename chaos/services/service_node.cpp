@@ -34,17 +34,14 @@ class service_node::host final : public detail::service_host {
        std::shared_ptr<node_clock> clock)
       : environment_(environment),
         clock_(std::move(clock)),
-        parts_{.settings = environment.settings,
-               .node_metrics = std::make_shared<telemetry::metrics>(),
-               .objectives = std::make_shared<detail::objective_registry>(),
-               .log = {}},
+        parts_(environment.settings, std::make_shared<telemetry::metrics>(), {}),
         ids_(supervision::seed_for(environment.seed, "ids of node " + std::to_string(number))) {
     static_cast<void>(permits_.finish_start());
   }
 
   [[nodiscard]] const detail::tree_parts& parts() const override { return parts_; }
   [[nodiscard]] caf::actor_system& system() const override { return environment_.sim.system(); }
-  [[nodiscard]] result<detail::node_lifecycle::permit> enter() const override {
+  [[nodiscard]] result<node_lifecycle::permit> enter() const override {
     if (!is_up) return error{errc::unavailable, "the node is not running"};
     return permits_.enter();
   }
@@ -82,8 +79,8 @@ class service_node::host final : public detail::service_host {
   const service_node_environment environment_;
   const std::shared_ptr<node_clock> clock_;
   const detail::tree_parts parts_;
-  detail::node_lifecycle permits_;
-  detail::request_id_generator ids_;
+  node_lifecycle permits_;
+  request_id_generator ids_;
 };
 
 service_node::service_node(std::uint32_t number, const service_node_environment& environment)
@@ -104,7 +101,7 @@ service_node::~service_node() {
   host_->parts().objectives->clear();
 }
 
-const telemetry::metrics& service_node::metrics() const { return *host_->parts().node_metrics; }
+const telemetry::metrics& service_node::metrics() const { return *host_->parts().readable_metrics; }
 
 void service_node::start() {
   if (root_ || stopping_) return;

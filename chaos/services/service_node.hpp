@@ -1,5 +1,7 @@
 #pragma once
 
+#include <troupe/module/request_id_generator.hpp>
+
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -8,7 +10,6 @@
 #include "chaos/services/service_gate.hpp"
 #include "chaos/simulator/node_clock.hpp"
 #include "chaos/world/decorated_actors.hpp"
-#include "runtime/node/request_id_generator.hpp"
 #include "runtime/service/supervised_group.hpp"
 
 namespace troupe::chaos {

@@ -1,10 +1,10 @@
 #pragma once
 
+#include <troupe/breaker_state.hpp>
+#include <troupe/module/actor_clock.hpp>
+
 #include <map>
 #include <string>
-
-#include <troupe/breaker_state.hpp>
-#include "actors/base/actor_clock.hpp"
 
 namespace troupe::chaos {
 

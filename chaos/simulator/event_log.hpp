@@ -1,9 +1,9 @@
 #pragma once
 
-#include <cstdint>
-
 #include <troupe/ids.hpp>
-#include "messages/mix.hpp"
+#include <troupe/support/mix.hpp>
+
+#include <cstdint>
 
 namespace troupe::chaos {
 

@@ -1,8 +1,10 @@
 #include "chaos/simulator/node_actors.hpp"
 
+#include <troupe/module/actor_base.hpp>
+
 #include <utility>
 
-#include "actors/base/actor_base.hpp"
+#include "runtime/node/tree.hpp"
 
 namespace troupe::chaos {
 
@@ -12,16 +14,15 @@ node_actors::node_actors(std::uint32_t node, const world_options& options, simul
     : node_(node),
       metrics_(std::make_shared<telemetry::metrics>()),
       directory_(std::make_shared<detail::node_directory>(
-          all_stages.size(), options.settings.cache.enabled ? options.settings.cache.shards : 0)),
-      objectives_(std::make_shared<detail::objective_registry>()) {
+          all_stages.size(), options.settings.cache.enabled ? options.settings.cache.shards : 0)) {
   parts.node_metrics = metrics_;
   parts.directory = directory_;
-  parts.objectives = objectives_;
+  const detail::tree_parts tree(parts.settings, metrics_, parts.log);
+  objectives_ = tree.objectives;
   auto& system = simulation.system();
   const auto time = environment.time;
-  root_ =
-      supervision::spawn_root(system, detail::make_tree(parts, {detail::discovery_children(parts)}),
-                              std::move(environment));
+  root_ = supervision::spawn_root(
+      system, detail::make_tree(tree, {detail::discovery_children(parts)}), std::move(environment));
   simulation.assign(root_.id(), node);
   peer_ingress_ = system.spawn<actor_base<peer_ingress_state>>(directory_, time);
   simulation.assign(peer_ingress_.id(), node);

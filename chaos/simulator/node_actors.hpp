@@ -7,6 +7,7 @@
 #include "chaos/simulator/peers.hpp"
 #include "chaos/simulator/simulation.hpp"
 #include "runtime/discovery/discovery_parts.hpp"
+#include "runtime/node/tree_parts.hpp"
 
 namespace troupe::chaos {
 

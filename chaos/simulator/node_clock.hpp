@@ -1,6 +1,7 @@
 #pragma once
 
-#include "actors/base/actor_clock.hpp"
+#include <troupe/module/actor_clock.hpp>
+
 #include "chaos/simulator/simulation.hpp"
 #include "chaos/system/system_under_test.hpp"
 

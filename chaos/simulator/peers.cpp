@@ -1,9 +1,9 @@
 #include "chaos/simulator/peers.hpp"
 
+#include <troupe/module/actor_base.hpp>
+
 #include <algorithm>
 #include <utility>
-
-#include "actors/base/actor_base.hpp"
 
 namespace troupe::chaos {
 

@@ -1,9 +1,10 @@
 #pragma once
 
+#include <troupe/module/actor_clock.hpp>
+#include <troupe/module/open_requests.hpp>
+
 #include <memory>
 
-#include "actors/base/actor_clock.hpp"
-#include "actors/base/open_requests.hpp"
 #include "runtime/discovery/completion.hpp"
 #include "runtime/discovery/node_directory.hpp"
 

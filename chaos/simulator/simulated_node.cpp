@@ -46,8 +46,7 @@ void simulated_node::start() {
 
 detail::discovery_parts simulated_node::node_parts() {
   const auto& settings = environment_.options.settings;
-  detail::discovery_parts parts(
-      {.settings = settings, .node_metrics = {}, .objectives = {}, .log = logger(disk_)});
+  detail::discovery_parts parts({.settings = settings, .node_metrics = {}, .log = logger(disk_)});
   parts.stages = std::make_shared<const worker::stage_table>(environment_.stages.table_of(number_));
   parts.model_version = 1;
   parts.objective_met = std::make_shared<std::atomic<bool>>(true);

@@ -1,7 +1,10 @@
 #pragma once
 
-#include <algorithm>
+#include <troupe/module/caf.hpp>
+
 #include <caf/scheduler/test_coordinator.hpp>
+
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -13,7 +16,6 @@
 #include "chaos/base/seeded_rng.hpp"
 #include "chaos/simulator/event_log.hpp"
 #include "chaos/simulator/planned_calls.hpp"
-#include "messages/caf.hpp"
 
 namespace troupe::chaos {
 

@@ -1,11 +1,12 @@
 #pragma once
 
+#include <troupe/discovery/traffic.hpp>
+
 #include <cstdint>
 #include <memory>
 #include <vector>
 
-#include <troupe/discovery/traffic.hpp>
-#include "runtime/discovery/discovery_core.hpp"
+#include "runtime/discovery/node_parts.hpp"
 
 namespace troupe::chaos {
 

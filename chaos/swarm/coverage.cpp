@@ -1,9 +1,9 @@
 #include "chaos/swarm/coverage.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <iterator>
-
-#include "messages/text.hpp"
 
 namespace troupe::chaos {
 

@@ -1,12 +1,13 @@
 #include "chaos/swarm/swarm.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <array>
 #include <cmath>
 #include <utility>
 
 #include "chaos/runner/simulate.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::chaos {
 

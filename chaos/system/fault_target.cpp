@@ -1,9 +1,9 @@
 #include "chaos/system/fault_target.hpp"
 
-#include <algorithm>
+#include <troupe/support/enum_named.hpp>
+#include <troupe/support/text.hpp>
 
-#include "messages/enum_named.hpp"
-#include "messages/text.hpp"
+#include <algorithm>
 
 namespace troupe::chaos {
 

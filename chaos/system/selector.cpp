@@ -1,7 +1,8 @@
 #include "chaos/system/selector.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include "chaos/base/seeded_rng.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::chaos {
 

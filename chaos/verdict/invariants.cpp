@@ -1,13 +1,14 @@
 #include "chaos/verdict/invariants.hpp"
 
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <map>
 #include <utility>
 
 #include "chaos/model/prediction.hpp"
 #include "chaos/verdict/supervision_rules.hpp"
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::chaos {
 

@@ -1,13 +1,13 @@
 #include "chaos/verdict/supervision_rules.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <deque>
 #include <map>
 #include <set>
 #include <string_view>
 #include <utility>
-
-#include "messages/text.hpp"
 
 namespace troupe::chaos {
 

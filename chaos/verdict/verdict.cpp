@@ -1,10 +1,11 @@
 #include "chaos/verdict/verdict.hpp"
 
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 
 #include "chaos/history/sometimes.hpp"
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::chaos {
 

@@ -1,13 +1,14 @@
 #include "chaos/world/decorated_actors.hpp"
 
+#include <troupe/module/actor_base.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <mutex>
 #include <stdexcept>
 #include <utility>
 
-#include "actors/base/actor_base.hpp"
 #include "chaos/world/faulty_channel.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::chaos {
 

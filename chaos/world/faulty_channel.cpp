@@ -1,9 +1,10 @@
 #include "chaos/world/faulty_channel.hpp"
 
+#include <troupe/module/actor_base.hpp>
+
 #include <stdexcept>
 #include <utility>
 
-#include "actors/base/actor_base.hpp"
 #include "messages/discovery/cache.hpp"
 #include "messages/discovery/coordinator.hpp"
 #include "messages/discovery/stage.hpp"

@@ -1,12 +1,11 @@
 #pragma once
 
 #include <troupe/interface.hpp>
+#include <troupe/module/caf.hpp>
 
 #include <memory>
 #include <set>
 #include <string>
-
-#include "messages/caf.hpp"
 
 namespace troupe::chaos {
 

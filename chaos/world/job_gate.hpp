@@ -1,8 +1,7 @@
 #pragma once
 
 #include <troupe/interface.hpp>
-
-#include "messages/caf.hpp"
+#include <troupe/module/caf.hpp>
 
 namespace troupe::chaos {
 

@@ -1,9 +1,10 @@
 #pragma once
 
+#include <troupe/module/supervision.hpp>
+
 #include <optional>
 
 #include "chaos/history/run_history.hpp"
-#include "runtime/supervision/supervisor_actor.hpp"
 
 namespace troupe::chaos {
 

@@ -6,7 +6,7 @@ project(troupe_examples LANGUAGES CXX)
 find_package(troupe REQUIRED COMPONENTS cluster discovery simulation)
 find_package(GTest REQUIRED)
 
-foreach(example first_service nested_calls caf_actors)
+foreach(example first_service nested_calls caf_actors module)
   add_executable(${example} ${example}.cpp)
   target_link_libraries(${example} PRIVATE troupe::runtime)
 endforeach()

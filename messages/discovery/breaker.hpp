@@ -1,11 +1,11 @@
 #pragma once
 
-#include <cstdint>
-#include <optional>
-
 #include <troupe/breaker_state.hpp>
 #include <troupe/discovery/findings.hpp>
-#include "messages/caf.hpp"
+#include <troupe/module/caf.hpp>
+
+#include <cstdint>
+#include <optional>
 
 namespace troupe {
 

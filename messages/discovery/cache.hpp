@@ -1,10 +1,11 @@
 #pragma once
 
+#include <troupe/discovery/request.hpp>
+#include <troupe/module/caf.hpp>
+
 #include <cstdint>
 #include <optional>
 
-#include <troupe/discovery/request.hpp>
-#include "messages/caf.hpp"
 #include "messages/discovery/cache_store.hpp"
 #include "messages/discovery/warming.hpp"
 

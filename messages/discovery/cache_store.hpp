@@ -1,6 +1,7 @@
 #pragma once
 
-#include "messages/caf.hpp"
+#include <troupe/module/caf.hpp>
+
 #include "messages/discovery/breaker.hpp"
 #include "messages/discovery/store.hpp"
 

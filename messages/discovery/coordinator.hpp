@@ -1,13 +1,14 @@
 #pragma once
 
+#include <troupe/discovery/request.hpp>
+#include <troupe/module/caf.hpp>
+
 #include <cstdint>
 
-#include <troupe/discovery/request.hpp>
-#include "messages/caf.hpp"
 #include "messages/discovery/breaker.hpp"
 #include "messages/discovery/cache.hpp"
+#include "messages/discovery/sla_counts.hpp"
 #include "messages/discovery/stage.hpp"
-#include "messages/sla.hpp"
 
 namespace troupe {
 

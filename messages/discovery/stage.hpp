@@ -1,11 +1,12 @@
 #pragma once
 
+#include <troupe/discovery/request.hpp>
+#include <troupe/module/caf.hpp>
+
 #include <cstdint>
 #include <stop_token>
 #include <vector>
 
-#include <troupe/discovery/request.hpp>
-#include "messages/caf.hpp"
 #include "messages/discovery/stage_list.hpp"
 
 namespace troupe {

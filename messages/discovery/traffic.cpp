@@ -1,13 +1,12 @@
 #include <troupe/discovery/traffic.hpp>
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
 #include <xxhash.h>
 
 #include <cmath>
-
 #include <memory>
-
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 
 namespace troupe {
 

@@ -1,11 +1,13 @@
+#include <troupe/support/http_get.hpp>
+
 #include <CLI/CLI.hpp>
+
 #include <ostream>
 
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/console.hpp"
 #include "runtime/cli/node_access.hpp"
 #include "runtime/discovery/cache/saved_answers.hpp"
-#include "runtime/http/http_get.hpp"
 
 namespace troupe::cli {
 namespace {

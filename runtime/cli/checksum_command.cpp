@@ -1,3 +1,6 @@
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
@@ -6,8 +9,6 @@
 #include "actors/discovery/pipeline/parser/checksums.hpp"
 #include "actors/discovery/pipeline/parser/export_text.hpp"
 #include "actors/discovery/pipeline/parser/parser.hpp"
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/question.hpp"
 #include "runtime/cli/report/formatting.hpp"

@@ -1,17 +1,18 @@
-#include <poll.h>
+#include <troupe/support/http_get.hpp>
+#include <troupe/support/text.hpp>
 
+#include <poll.h>
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
+
 #include <ostream>
 
 #include "actors/cluster/member_table.hpp"
-#include "messages/text.hpp"
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/node_access.hpp"
 #include "runtime/cli/report/table.hpp"
 #include "runtime/cluster/certificates.hpp"
 #include "runtime/discovery/cache/output_file.hpp"
-#include "runtime/http/http_get.hpp"
 #include "runtime/http/http_rules.hpp"
 
 namespace troupe::cli {

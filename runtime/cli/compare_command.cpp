@@ -1,10 +1,11 @@
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
 #include "actors/discovery/pipeline/parser/export_text.hpp"
 #include "actors/discovery/pipeline/questions/compare.hpp"
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/question.hpp"

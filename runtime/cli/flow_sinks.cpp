@@ -1,11 +1,13 @@
+#include <troupe/support/text.hpp>
+
+#include <nlohmann/json.hpp>
+
 #include <algorithm>
 #include <map>
-#include <nlohmann/json.hpp>
 #include <ostream>
 
 #include "actors/discovery/pipeline/classifier/flow_tracker.hpp"
 #include "actors/discovery/pipeline/classifier/unknown_groups.hpp"
-#include "messages/text.hpp"
 #include "runtime/cli/report/formatting.hpp"
 #include "runtime/cli/report/input_report.hpp"
 #include "runtime/cli/report/table.hpp"

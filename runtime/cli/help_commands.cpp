@@ -1,10 +1,12 @@
 // `troupe help` and `troupe completion`.
 
+#include <troupe/support/text.hpp>
+
 #include <CLI/CLI.hpp>
+
 #include <fstream>
 #include <ostream>
 
-#include "messages/text.hpp"
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/manual.hpp"
 

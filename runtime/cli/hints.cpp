@@ -1,5 +1,7 @@
 #include "runtime/cli/hints.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <fstream>
 #include <sstream>
@@ -7,7 +9,6 @@
 #include "actors/discovery/pipeline/formats/format_rows.hpp"
 #include "actors/discovery/pipeline/grammar/message_body.hpp"
 #include "actors/discovery/pipeline/questions/hint_text.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::cli {
 

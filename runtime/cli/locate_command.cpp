@@ -1,11 +1,12 @@
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
 #include "actors/discovery/pipeline/grammar/clocks.hpp"
 #include "actors/discovery/pipeline/parser/export_text.hpp"
 #include "actors/discovery/pipeline/questions/locate.hpp"
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/hints.hpp"
 #include "runtime/cli/question.hpp"

@@ -1,10 +1,12 @@
 #include "runtime/cli/manual.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <CLI/CLI.hpp>
+
 #include <algorithm>
 #include <sstream>
 
-#include "messages/text.hpp"
 #include "runtime/config/keys.hpp"
 
 namespace troupe::cli {

@@ -1,10 +1,10 @@
 // `troupe messages` shows what the other commands read from an input.
+#include <troupe/discovery/capture.hpp>
+#include <troupe/support/hex.hpp>
+
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
-#include <troupe/discovery/capture.hpp>
-
-#include "messages/hex.hpp"
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/report/formatting.hpp"
 #include "runtime/discovery/wire/text.hpp"

@@ -1,7 +1,8 @@
 #include "runtime/cli/node_access.hpp"
 
+#include <troupe/support/http_get.hpp>
+
 #include "runtime/http/access_policy.hpp"
-#include "runtime/http/http_get.hpp"
 #include "runtime/http/http_rules.hpp"
 
 namespace troupe::cli {

@@ -1,8 +1,8 @@
 #include "runtime/cli/packet_stream.hpp"
 
-#include <filesystem>
+#include <troupe/support/text.hpp>
 
-#include "messages/text.hpp"
+#include <filesystem>
 
 namespace troupe::cli {
 namespace {

@@ -1,13 +1,14 @@
 #include "runtime/cli/question.hpp"
 
-#include <iomanip>
+#include <troupe/support/text.hpp>
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
+#include <iomanip>
+
 #include "actors/discovery/pipeline/grammar/grammar.hpp"
 #include "actors/discovery/pipeline/questions/hint_text.hpp"
-#include "messages/text.hpp"
 #include "runtime/cli/hints.hpp"
 #include "runtime/cli/report/formatting.hpp"
 #include "runtime/cli/session.hpp"

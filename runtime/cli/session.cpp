@@ -1,12 +1,13 @@
 #include "runtime/cli/session.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <stdexcept>
 #include <stop_token>
 
 #include "actors/discovery/ingest/tally.hpp"
 #include "actors/discovery/pipeline/questions/hint_text.hpp"
-#include "messages/text.hpp"
 #include "runtime/cli/hints.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/packet_stream.hpp"

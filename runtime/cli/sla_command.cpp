@@ -1,13 +1,15 @@
+#include <troupe/result.hpp>
+#include <troupe/support/http_get.hpp>
+
 #include <CLI/CLI.hpp>
+
 #include <fstream>
 #include <ostream>
 #include <sstream>
 
-#include <troupe/result.hpp>
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/node_access.hpp"
 #include "runtime/cli/settings.hpp"
-#include "runtime/http/http_get.hpp"
 #include "runtime/sla_report/prometheus_rules.hpp"
 #include "runtime/sla_report/sla_report.hpp"
 

@@ -1,10 +1,10 @@
 #include "runtime/cli/teach_names.hpp"
 
+#include <troupe/discovery/capture.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 
-#include <troupe/discovery/capture.hpp>
-
-#include "messages/text.hpp"
 #include "runtime/cli/report/formatting.hpp"
 #include "runtime/discovery/cache/output_file.hpp"
 #include "runtime/discovery/models.hpp"

@@ -1,15 +1,16 @@
 // `troupe token` and `troupe open`.
 
+#include <troupe/support/hex.hpp>
+
 #include <spawn.h>
 #include <sys/wait.h>
 #include <unistd.h>
-
 #include <CLI/CLI.hpp>
+
 #include <array>
 #include <csignal>
 #include <ostream>
 
-#include "messages/hex.hpp"
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/node_access.hpp"
 #include "runtime/discovery/cache/output_file.hpp"

@@ -1,20 +1,21 @@
 #include "runtime/cli/train_classifier.hpp"
 
+#include <troupe/discovery/capture.hpp>
+#include <troupe/result.hpp>
+#include <troupe/support/number_text.hpp>
+
 #include <ostream>
 #include <set>
 #include <span>
 #include <utility>
 #include <vector>
 
-#include <troupe/discovery/capture.hpp>
-#include <troupe/result.hpp>
 #include "actors/discovery/pipeline/classifier/evaluation.hpp"
 #include "actors/discovery/pipeline/classifier/generic_text.hpp"
 #include "actors/discovery/pipeline/classifier/labelled_folder.hpp"
 #include "actors/discovery/pipeline/classifier/model_file.hpp"
 #include "actors/discovery/pipeline/classifier/training.hpp"
 #include "actors/discovery/pipeline/classifier_members/members.hpp"
-#include "messages/number_text.hpp"
 #include "runtime/cli/report/table.hpp"
 
 namespace troupe::cli {

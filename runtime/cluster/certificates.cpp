@@ -1,5 +1,7 @@
 #include "runtime/cluster/certificates.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
@@ -7,7 +9,6 @@
 #include <memory>
 
 #include "actors/cluster/member_table.hpp"
-#include "messages/text.hpp"
 #include "runtime/http/http_rules.hpp"
 
 namespace troupe::cluster {

@@ -1,16 +1,17 @@
 #include "runtime/cluster/cluster_actor.hpp"
 
-#include <unistd.h>
+#include <troupe/module/actor_base.hpp>
+#include <troupe/module/alarm.hpp>
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
 
+#include <unistd.h>
 #include <caf/io/middleman.hpp>
 #include <caf/io/network/default_multiplexer.hpp>
+
 #include <random>
 #include <thread>
 
-#include "actors/base/actor_base.hpp"
-#include "actors/base/alarm.hpp"
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 #include "runtime/cluster/cluster_metrics.hpp"
 #include "runtime/cluster/socket_network.hpp"
 #include "runtime/cluster/store_requests.hpp"

@@ -1,8 +1,8 @@
 // The functions of the public interface (runtime/include/troupe/cluster.hpp).
 
 #include <troupe/cluster.hpp>
+#include <troupe/support/text.hpp>
 
-#include "messages/text.hpp"
 #include "runtime/cluster/cluster_actor.hpp"
 #include "runtime/cluster/cluster_client.hpp"
 #include "runtime/cluster/cluster_module.hpp"
@@ -14,17 +14,23 @@ namespace {
 
 using cluster::wire::Offer;
 
-std::unique_ptr<detail::node_core> make_cluster_core(options settings) {
+std::unique_ptr<detail::node_core> make_cluster_core(options settings,
+                                                     const std::vector<module_definition>& modules,
+                                                     bool is_always_a_cluster) {
+  detail::tree_hooks hooks;
+  if (is_always_a_cluster || settings.cluster.enabled())
+    hooks.extend_system = cluster::load_io_module;
   return std::make_unique<detail::node_core>(
-      detail::without_discovery(std::move(settings)),
-      std::vector<detail::module_factory>{detail::make_service_module,
-                                          cluster::make_cluster_module},
-      detail::tree_hooks{.extend_system = cluster::load_io_module});
+      detail::with_served_objectives(std::move(settings),
+                                     detail::serve_built_in_objectives(modules)),
+      detail::module_factories(modules,
+                               {detail::make_service_module, cluster::make_cluster_module}),
+      std::move(hooks));
 }
 
 const std::shared_ptr<cluster::cluster_hub>& running_hub(const cluster::cluster_module& module) {
   if (!module.is_enabled())
-    throw std::logic_error("a discovery_node needs cluster.listen or cluster.join for this");
+    throw std::logic_error("this node needs cluster.listen or cluster.join for this");
   return module.hub();
 }
 
@@ -49,12 +55,14 @@ std::shared_ptr<detail::service_client> detail::client_for_key(const service_cli
   return dynamic_cast<const cluster::cluster_client&>(client).for_key(std::move(key));
 }
 
-cluster_node::cluster_node(options settings)
-    : cluster_node(make_cluster_core(std::move(settings)), true) {}
+cluster_node::cluster_node(options settings, const std::vector<module_definition>& modules)
+    : cluster_node(std::move(settings), modules, unconfigured::cluster_of_one) {}
 
-cluster_node::cluster_node(std::unique_ptr<detail::node_core> core, bool has_only_services)
-    : node(std::move(core), has_only_services),
-      module_(detail::core_of(*this).find_module<cluster::cluster_module>()) {
+cluster_node::cluster_node(options settings, const std::vector<module_definition>& modules,
+                           unconfigured mode)
+    : node(make_cluster_core(std::move(settings), modules, mode == unconfigured::cluster_of_one),
+           modules),
+      module_(find_module<cluster::cluster_module>()) {
   module_.start(*this);
 }
 
@@ -64,6 +72,11 @@ std::shared_ptr<detail::service_client> cluster_node::make_client(const std::str
   const auto& hub = running_hub(module_);
   const auto desired = hub->desired.get();
   const auto* local = desired->find(name);
+  if ((calls.cancels_if_local || !calls.member.empty()) && !codecs.is_serializable()) {
+    throw std::invalid_argument(
+        concat({"the service '", name,
+                "': cancels_if_local and member need types that can be sent to another node"}));
+  }
   if (local == nullptr && !codecs.is_serializable()) {
     throw std::invalid_argument(
         concat({"the service '", name,

@@ -1,43 +1,13 @@
 #include "runtime/cluster/cluster_client.hpp"
 
-#include "messages/text.hpp"
+#include <troupe/support/text.hpp>
 
 namespace troupe::cluster {
 namespace {
 
 using response_callback = std::function<void(detail::any_result)>;
 
-void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target,
-                     const std::string& key, const detail::outgoing_request& request,
-                     response_callback done, bool prefers_local, error local_rejection = {}) {
-  auto payload = encode(target->codecs.request, request.content);
-  if (!payload) return detail::deliver_response(std::move(done), payload.error(), target->hub->log);
-  auto call = make_call(target->service, target->codecs, {request.id, request.trace},
-                        target->calls.priority);
-  call.set_key(key);
-  call.set_payload(*std::move(payload));
-  auto respond = [target, done = std::move(done)](const wire::Reply& reply) mutable {
-    auto problem = error_in(reply);
-    detail::deliver_response(
-        std::move(done),
-        problem ? std::move(problem) : decode(target->codecs.response, reply.payload()),
-        target->hub->log);
-  };
-  target->hub->call({.call = std::move(call),
-                     .deadline = request.deadline,
-                     .done = std::move(respond),
-                     .hedge_after = target->calls.hedge_after,
-                     .prefers_local = prefers_local,
-                     .local_rejection = std::move(local_rejection)});
-}
-
-}  // namespace
-
-bool have_same_types(const detail::service_codecs& a, const detail::service_codecs& b) {
-  return a.request.type != nullptr && b.request.type != nullptr &&
-         *a.request.type == *b.request.type && *a.response.type == *b.response.type;
-}
-
+/// Returns a call with everything but its key and its payload.
 wire::Call make_call(const std::string& service, const detail::service_codecs& codecs,
                      const log_context& ids, call_priority priority) {
   wire::Call call;
@@ -49,6 +19,41 @@ wire::Call make_call(const std::string& service, const detail::service_codecs& c
   if (priority == call_priority::background) call.set_priority(wire::Call::BACKGROUND);
   if (priority == call_priority::urgent) call.set_priority(wire::Call::URGENT);
   return call;
+}
+
+void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target,
+                     const std::string& key, const detail::outgoing_request& request,
+                     response_callback done, bool prefers_local, error local_rejection = {}) {
+  auto payload = encode(target->codecs.request, request.content);
+  if (!payload) return detail::deliver_response(std::move(done), payload.error(), target->hub->log);
+  auto call = make_call(target->service, target->codecs, {request.id, request.trace},
+                        target->calls.priority);
+  call.set_key(key);
+  call.set_target(target->calls.member);
+  call.set_payload(*std::move(payload));
+  auto respond = [target, done = std::move(done)](const wire::Reply& reply) mutable {
+    auto problem = error_in(reply);
+    detail::deliver_response(
+        std::move(done),
+        problem ? std::move(problem) : decode(target->codecs.response, reply.payload()),
+        target->hub->log);
+  };
+  using extra = resilience::retry_budget::extra;
+  target->hub->call({.call = std::move(call),
+                     .deadline = request.deadline,
+                     .done = std::move(respond),
+                     .hedge_after = target->calls.hedge_after,
+                     .hedge_budget = target->calls.hedges_as_retries ? extra::retry : extra::hedge,
+                     .cancels_if_local = target->calls.cancels_if_local,
+                     .prefers_local = prefers_local,
+                     .local_rejection = std::move(local_rejection)});
+}
+
+}  // namespace
+
+bool have_same_types(const detail::service_codecs& a, const detail::service_codecs& b) {
+  return a.request.type != nullptr && b.request.type != nullptr &&
+         *a.request.type == *b.request.type && *a.response.type == *b.response.type;
 }
 
 error cluster_client::try_send(detail::outgoing_request& request, response_callback& done) {
@@ -65,7 +70,9 @@ error cluster_client::try_send(detail::outgoing_request& request, response_callb
     local->client->send(std::move(request), std::move(done));
     return {};
   }
-  const bool stays_local = runs_locally && key_.empty() && !desired->draining &&
+  const bool is_directed =
+      !key_.empty() || !target_->calls.member.empty() || target_->calls.cancels_if_local;
+  const bool stays_local = runs_locally && !is_directed && !desired->draining &&
                            local->client->open_requests() < local->concurrency;
   if (!stays_local || target_->calls.hedge_after > duration{0}) {
     send_to_cluster(target_, key_, request, std::move(done), stays_local);

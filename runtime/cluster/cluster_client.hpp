@@ -36,8 +36,4 @@ class cluster_client final : public detail::hosted_client {
 [[nodiscard]] bool have_same_types(const detail::service_codecs& a,
                                    const detail::service_codecs& b);
 
-/// Returns a call with everything but its key and its payload.
-[[nodiscard]] wire::Call make_call(const std::string& service, const detail::service_codecs& codecs,
-                                   const log_context& ids, call_priority priority);
-
 }  // namespace troupe::cluster

@@ -1,8 +1,9 @@
 #pragma once
 
+#include <troupe/blocking_pool.hpp>
+
 #include <map>
 
-#include "runtime/cluster/blocking_pool.hpp"
 #include "runtime/cluster/local_service.hpp"
 #include "runtime/cluster/node_addresses.hpp"
 #include "runtime/cluster/published.hpp"

@@ -1,10 +1,11 @@
 #include "runtime/cluster/cluster_module.hpp"
 
-#include "messages/text.hpp"
+#include <troupe/module/configured_children.hpp>
+#include <troupe/support/text.hpp>
+
 #include "runtime/cluster/cluster_actor.hpp"
 #include "runtime/cluster/cluster_metrics.hpp"
 #include "runtime/cluster/cluster_routes.hpp"
-#include "runtime/node/tree_helpers.hpp"
 #include "runtime/service/service_module.hpp"
 
 namespace troupe::cluster {
@@ -70,7 +71,7 @@ cluster_module::cluster_module(const detail::node_context& node)
   }
   hub_->addresses = *addresses;
   const auto& identity = hub_->identity = identity_of(parts_.settings, addresses->listen);
-  if (socket_) throw_if(read_certificate(*hub_, *parts_.node_metrics));
+  if (socket_) throw_if(read_certificate(*hub_, *parts_.readable_metrics));
   const bool joins = !addresses->seeds.empty();
   const auto state = joins ? member_state::joining : member_state::up;
   hub_->view->set({.self = identity.name,
@@ -86,7 +87,7 @@ cluster_module::cluster_module(const detail::node_context& node)
 void cluster_module::start(group& root) {
   if (!is_enabled_) return;
   const auto hub = hub_;
-  const auto metrics = parts_.node_metrics;
+  const auto metrics = parts_.readable_metrics;
   define_store_metrics(*metrics, hub->store);
   auto own = root.add_group("cluster");
   hub->lease_threads = blocking_pool(own, "cluster-leases", 1);
@@ -94,7 +95,7 @@ void cluster_module::start(group& root) {
       blocking_pool(own, "cluster-store", std::max(2U, parts_.settings.store.connections) - 1);
   if (socket_) hub->dns_threads = blocking_pool(own, "cluster-dns", 2);
 
-  auto links = detail::leaf_child(
+  auto links = leaf_child(
       parts_, "links", [hub, metrics, socket = socket_](supervision::spawn_context& context) {
         auto actor = spawn_cluster_actor(context.system, hub, metrics, socket.get());
         hub->actor.set(actor);
@@ -129,7 +130,7 @@ void cluster_module::start(group& root) {
 std::vector<http_route> cluster_module::routes() { return cluster_routes(hub_); }
 
 void cluster_module::reload(const options&) {
-  if (const auto problem = socket_ ? read_certificate(*hub_, *parts_.node_metrics) : error{}) {
+  if (const auto problem = socket_ ? read_certificate(*hub_, *parts_.readable_metrics) : error{}) {
     hub_->log.error("certificate_not_renewed", {{"reason", problem.text}});
   }
 }
@@ -172,7 +173,7 @@ void cluster_module::close(time_point until) {
   });
 }
 
-std::unique_ptr<detail::node_module> make_cluster_module(const detail::node_context& node) {
+std::unique_ptr<node_module> make_cluster_module(const detail::node_context& node) {
   return std::make_unique<cluster_module>(node);
 }
 

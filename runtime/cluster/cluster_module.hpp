@@ -1,7 +1,7 @@
 #pragma once
 
 #include "runtime/cluster/cluster_hub.hpp"
-#include "runtime/node/node_module.hpp"
+#include "runtime/node/node_context.hpp"
 
 namespace troupe::cluster {
 
@@ -9,7 +9,7 @@ class listening_socket;
 
 /// Makes a node a member of a cluster. Its actors are the group "services/cluster", so it must come after
 /// the service module. In a node without CAF's I/O module it starts nothing, and only reports that.
-class cluster_module final : public detail::node_module {
+class cluster_module final : public node_module {
  public:
   /// Binds the port and reads the certificate. Throws std::runtime_error if that fails.
   explicit cluster_module(const detail::node_context& node);
@@ -19,7 +19,7 @@ class cluster_module final : public detail::node_module {
   [[nodiscard]] bool is_enabled() const noexcept { return is_enabled_; }
   [[nodiscard]] const std::shared_ptr<cluster_hub>& hub() const noexcept { return hub_; }
 
-  [[nodiscard]] detail::module_children children() override { return {}; }
+  [[nodiscard]] module_children children() override { return {}; }
   [[nodiscard]] std::vector<http_route> routes() override;
   void reload(const options&) override;
   [[nodiscard]] error check_readiness() const override;
@@ -37,7 +37,6 @@ class cluster_module final : public detail::node_module {
   std::shared_ptr<listening_socket> socket_;
 };
 
-[[nodiscard]] std::unique_ptr<detail::node_module> make_cluster_module(
-    const detail::node_context& node);
+[[nodiscard]] std::unique_ptr<node_module> make_cluster_module(const detail::node_context& node);
 
 }  // namespace troupe::cluster

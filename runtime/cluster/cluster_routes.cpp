@@ -1,8 +1,8 @@
 #include "runtime/cluster/cluster_routes.hpp"
 
-#include <nlohmann/json.hpp>
+#include <troupe/support/text.hpp>
 
-#include "messages/text.hpp"
+#include <nlohmann/json.hpp>
 
 namespace troupe::cluster {
 namespace {

@@ -1,8 +1,8 @@
 #include "runtime/cluster/cluster_state.hpp"
 
-#include <utility>
+#include <troupe/support/number_text.hpp>
 
-#include "messages/number_text.hpp"
+#include <utility>
 
 namespace troupe {
 

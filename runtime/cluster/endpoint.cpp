@@ -1,5 +1,8 @@
 #include "runtime/cluster/endpoint.hpp"
 
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <netdb.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -8,8 +11,6 @@
 #include <memory>
 #include <system_error>
 
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 #include "runtime/http/access_policy.hpp"
 #include "runtime/http/http_rules.hpp"
 

@@ -1,9 +1,9 @@
 #include "runtime/cluster/local_service.hpp"
 
-#include <atomic>
+#include <troupe/module/actor_base.hpp>
+#include <troupe/support/text.hpp>
 
-#include "actors/base/actor_base.hpp"
-#include "messages/text.hpp"
+#include <atomic>
 
 namespace troupe::cluster {
 namespace {

@@ -1,11 +1,12 @@
 #include "runtime/cluster/node_addresses.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <unistd.h>
 
 #include <algorithm>
 #include <sstream>
 
-#include "messages/text.hpp"
 #include "runtime/http/access_policy.hpp"
 
 namespace troupe::cluster {

@@ -1,5 +1,8 @@
 #include "runtime/cluster/tls.hpp"
 
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
@@ -7,8 +10,6 @@
 #include <ctime>
 #include <utility>
 
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 #include "runtime/http/http_rules.hpp"
 #include "runtime/http/tokens.hpp"
 

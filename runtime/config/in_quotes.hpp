@@ -1,9 +1,9 @@
 #pragma once
 
+#include <troupe/support/text.hpp>
+
 #include <string>
 #include <string_view>
-
-#include "messages/text.hpp"
 
 namespace troupe {
 

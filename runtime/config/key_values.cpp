@@ -1,8 +1,9 @@
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <limits>
 
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 #include "runtime/config/keys.hpp"
 #include "runtime/config/units.hpp"
 

@@ -1,4 +1,5 @@
 #include <troupe/load_options.hpp>
+#include <troupe/support/text.hpp>
 
 #include <unistd.h>
 
@@ -10,7 +11,6 @@
 #include <map>
 #include <stdexcept>
 
-#include "messages/text.hpp"
 #include "runtime/config/in_quotes.hpp"
 #include "runtime/config/keys.hpp"
 #include "runtime/config/objectives.hpp"

@@ -1,13 +1,14 @@
 #include "runtime/config/objectives.hpp"
 
+#include <troupe/options.hpp>
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <array>
 #include <cmath>
 
-#include <troupe/options.hpp>
 #include "actors/sla/burn_rate.hpp"
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 #include "runtime/config/in_quotes.hpp"
 #include "runtime/config/keys.hpp"
 #include "runtime/config/units.hpp"

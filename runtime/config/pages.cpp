@@ -1,8 +1,9 @@
 #include "runtime/config/pages.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <string_view>
 
-#include "messages/text.hpp"
 #include "runtime/config/keys.hpp"
 #include "runtime/config/objectives.hpp"
 #include "runtime/config/reload.hpp"

@@ -1,10 +1,10 @@
 #include "runtime/config/reload.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <array>
 #include <tuple>
-
-#include "messages/text.hpp"
 
 namespace troupe {
 namespace {

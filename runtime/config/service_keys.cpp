@@ -1,9 +1,10 @@
 #include "runtime/config/service_keys.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <vector>
 
-#include "messages/text.hpp"
 #include "runtime/config/in_quotes.hpp"
 
 namespace troupe {

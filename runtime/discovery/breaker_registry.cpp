@@ -1,12 +1,12 @@
 #include "runtime/discovery/breaker_registry.hpp"
 
-#include <utility>
+#include <troupe/module/blocking_query.hpp>
 
-#include "runtime/node/blocking_query.hpp"
+#include <utility>
 
 namespace troupe::detail {
 
-breaker_registry::breaker_registry(const running_tree& tree,
+breaker_registry::breaker_registry(const running_actors& tree,
                                    std::shared_ptr<const node_directory> directory, logger log)
     : tree_(tree), directory_(std::move(directory)), log_(std::move(log)) {}
 

@@ -1,14 +1,15 @@
 #pragma once
 
+#include <troupe/log.hpp>
+#include <troupe/module/running_actors.hpp>
+
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include <troupe/log.hpp>
 #include "runtime/discovery/node_directory.hpp"
-#include "runtime/node/running_tree.hpp"
 
 namespace troupe::detail {
 
@@ -16,7 +17,7 @@ namespace troupe::detail {
 /// Thread-safe.
 class breaker_registry {
  public:
-  breaker_registry(const running_tree& tree, std::shared_ptr<const node_directory> directory,
+  breaker_registry(const running_actors& tree, std::shared_ptr<const node_directory> directory,
                    logger log);
 
   /// Leaves out breakers that do not respond. Empty if the node is not ready.
@@ -37,7 +38,7 @@ class breaker_registry {
   [[nodiscard]] std::vector<breaker_report> send(const std::vector<breaker>& breakers,
                                                  Message message) const;
 
-  const running_tree& tree_;
+  const running_actors& tree_;
   std::shared_ptr<const node_directory> directory_;
   logger log_;
 };

@@ -1,15 +1,16 @@
 #include "runtime/discovery/cache_branch.hpp"
 
+#include <troupe/module/actor_base.hpp>
+#include <troupe/module/configured_children.hpp>
+
 #include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
 
-#include "actors/base/actor_base.hpp"
 #include "actors/discovery/cache/cache_shard_actor.hpp"
 #include "actors/discovery/cache/cache_warmer_actor.hpp"
 #include "actors/discovery/cache/store_link_actor.hpp"
-#include "runtime/node/tree_helpers.hpp"
 
 namespace troupe::detail {
 
@@ -41,7 +42,7 @@ supervised_child store_child(const discovery_parts& parts) {
         context, placement::pool, store_limits(parts.settings.cache), deps);
   });
   child.publish = [directory = parts.directory](const caf::actor& handle) {
-    directory->set(store_route{handle_cast<cache_store_actor>(handle)});
+    directory->set(store_route{caf::actor_cast<cache_store_actor>(handle)});
   };
   return child;
 }
@@ -69,7 +70,7 @@ supervised_child cache_child(const discovery_parts& parts, std::uint32_t shard) 
                                 context, placement::pool, deps);
                           });
   child.publish = [directory = parts.directory, shard](const caf::actor& handle) {
-    directory->set(cache_route{shard, handle_cast<cache_shard_actor>(handle)});
+    directory->set(cache_route{shard, caf::actor_cast<cache_shard_actor>(handle)});
   };
   return child;
 }
@@ -95,7 +96,7 @@ supervised_child warmer_child(const discovery_parts& parts) {
       },
       placement::detached);
   child.publish = [directory = parts.directory](const caf::actor& handle) {
-    directory->set(handle_cast<cache_warmer_actor>(handle));
+    directory->set(caf::actor_cast<cache_warmer_actor>(handle));
   };
   return child;
 }

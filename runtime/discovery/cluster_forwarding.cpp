@@ -1,11 +1,15 @@
 #include "runtime/discovery/cluster_forwarding.hpp"
 
-#include <algorithm>
+#include <troupe/blocking_pool.hpp>
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
 
-#include "messages/mix.hpp"
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
-#include "runtime/cluster/cluster_client.hpp"
+#include <xxhash.h>
+
+#include <algorithm>
+#include <mutex>
+
+#include "messages/discovery/forwarding.pb.h"
 
 namespace troupe::detail {
 namespace {
@@ -13,7 +17,6 @@ namespace {
 using cluster::wire::ForwardedDiscovery;
 using cluster::wire::ForwardedResponse;
 using cluster::wire::Invalidation;
-using hub_ptr = std::shared_ptr<cluster::cluster_hub>;
 
 constexpr const char* discovery_service = "discovery";
 constexpr const char* cache_service = "discovery-cache";
@@ -21,8 +24,8 @@ constexpr const char* cache_service = "discovery-cache";
 /// Stands in for the HTTP server while a request of another node is handled.
 class forwarded_exchange final : public http_exchange {
  public:
-  forwarded_exchange(cluster::blocking_pool threads, call_context context,
-                     reply<ForwardedResponse> respond, std::string node)
+  forwarded_exchange(blocking_pool threads, call_context context, reply<ForwardedResponse> respond,
+                     std::string node)
       : threads_(std::move(threads)),
         context_(std::move(context)),
         reply_(std::move(respond)),
@@ -53,7 +56,7 @@ class forwarded_exchange final : public http_exchange {
   void expire_at(time_point) override {}  // The call has a deadline already.
 
  private:
-  cluster::blocking_pool threads_;
+  blocking_pool threads_;
   call_context context_;
   reply<ForwardedResponse> reply_;
   std::string node_;
@@ -61,7 +64,7 @@ class forwarded_exchange final : public http_exchange {
 
 struct discovery_worker {
   std::shared_ptr<const discovery_backend> local;
-  cluster::blocking_pool threads;
+  blocking_pool threads;
   std::string node;
 
   void operator()(const ForwardedDiscovery& forwarded, call_context& context,
@@ -84,15 +87,16 @@ struct discovery_worker {
 };
 
 std::string affinity_key_of(const wire::discover_body& body) {
-  auto hash = cluster::stable_hash(body.capture);
-  for (const auto& message : body.messages) hash = mix(hash, cluster::stable_hash(message.bytes));
+  auto hash = XXH3_64bits(body.capture.data(), body.capture.size());
+  for (const auto& message : body.messages)
+    hash = XXH3_64bits_withSeed(message.bytes.data(), message.bytes.size(), hash);
   return std::to_string(hash);
 }
 
-std::optional<http_response> response_in(const cluster::wire::Reply& reply) {
-  const auto problem = cluster::error_in(reply);
-  if (problem.code == errc::deadline_exceeded) return error_response(problem);
-  auto response = problem ? std::nullopt : deserialize<ForwardedResponse>(reply.payload());
+/// Returns `nullopt` if this node should do the work itself.
+std::optional<http_response> http_response_of(result<ForwardedResponse> response) {
+  if (!response && response.error().code == errc::deadline_exceeded)
+    return error_response(response.error());
   if (!response) return std::nullopt;
   return http_response{.status = response->status(),
                        .content_type = response->content_type(),
@@ -101,10 +105,11 @@ std::optional<http_response> response_in(const cluster::wire::Reply& reply) {
                        .retry_after = duration(response->retry_after_ns())};
 }
 
-void forward_discovery(const hub_ptr& hub, const http_request& request,
-                       const wire::discover_body& body, time_point deadline,
+void forward_discovery(const cluster_node& node, std::uint64_t message_limit_bytes,
+                       const http_request& request, const wire::discover_body& body,
+                       time_point deadline,
                        std::function<void(std::optional<http_response>)> done) {
-  if (body.capture.size() > hub->settings.message_limit_bytes) return done(std::nullopt);
+  if (body.capture.size() > message_limit_bytes) return done(std::nullopt);
   ForwardedDiscovery forwarded;
   forwarded.set_request(wire::encode_body(body));
   forwarded.set_accept(std::string(request.header("Accept").value_or("")));
@@ -112,76 +117,90 @@ void forward_discovery(const hub_ptr& hub, const http_request& request,
   forwarded.set_client(request.client.value);
   static_assert(static_cast<int>(call_priority::urgent) ==
                 static_cast<int>(request_priority::urgent));
-  auto call =
-      cluster::make_call(discovery_service, codecs_of<service_of<discovery_worker>>(),
-                         {request.id, request.trace}, static_cast<call_priority>(body.priority));
-  call.set_key(affinity_key_of(body));
-  call.set_payload(forwarded.SerializeAsString());
   // A node that hangs is noticed only after a second. Until then the hedge saves its requests.
-  hub->call({.call = std::move(call),
-             .deadline = deadline,
-             .done = [done = std::move(done)](
-                         const cluster::wire::Reply& reply) { done(response_in(reply)); },
-             .hedge_after = (deadline - request.received) / 2,
-             .hedge_budget = resilience::retry_budget::extra::retry,
-             .cancels_if_local = true});
+  const call_options calls{.hedge_after = (deadline - request.received) / 2,
+                           .priority = static_cast<call_priority>(body.priority),
+                           .hedges_as_retries = true,
+                           .cancels_if_local = true};
+  node.service<ForwardedDiscovery, ForwardedResponse>(discovery_service, calls)
+      .for_key(affinity_key_of(body))
+      .call(std::move(forwarded), deadline, {request.id, request.trace},
+            [done = std::move(done)](result<ForwardedResponse> response) {
+              done(http_response_of(std::move(response)));
+            });
 }
 
-// `done` gets an error that names the members which have not confirmed it.
-void invalidate_on_members(const hub_ptr& hub, std::optional<std::uint64_t> model_version,
+/// Collects the members that have not confirmed an invalidation, and reports them when the last
+/// response has released it. Thread-safe.
+class invalidation_report {
+ public:
+  explicit invalidation_report(std::function<void(error)> done) : done_(std::move(done)) {}
+  invalidation_report(const invalidation_report&) = delete;
+  invalidation_report& operator=(const invalidation_report&) = delete;
+  ~invalidation_report() {
+    done_(missed_.empty()
+              ? error{}
+              : error{errc::unavailable,
+                      concat({"all caches were invalidated but those of ", join(missed_, ", ")})});
+  }
+
+  void add_missed(const std::string& member) {
+    const std::lock_guard hold(lock_);
+    missed_.push_back(member);
+  }
+
+ private:
+  std::function<void(error)> done_;
+  std::mutex lock_;
+  std::vector<std::string> missed_;
+};
+
+void invalidate_on_members(const cluster_node& node, std::optional<std::uint64_t> model_version,
                            std::function<void(error)> done) {
-  using name_list = cluster::published<std::vector<std::string>>;
-  // The last reply releases it.
-  const std::shared_ptr<name_list> missed(new name_list, [done = std::move(done)](name_list* list) {
-    const auto names = std::unique_ptr<name_list>(list)->get();
-    done(names->empty()
-             ? error{}
-             : error{errc::unavailable,
-                     concat({"all caches were invalidated but those of ", join(*names, ", ")})});
-  });
+  const auto report = std::make_shared<invalidation_report>(std::move(done));
   Invalidation order;
   order.set_all_models(!model_version);
   order.set_model_version(model_version.value_or(0));
-  const auto view = hub->view->get();
-  for (const auto& shown : view->members) {
-    if (shown.name == view->self || std::ranges::count(shown.services, cache_service) == 0)
+  const auto view = node.view();
+  for (const auto& member : view.members) {
+    if (member.name == view.self || std::ranges::count(member.services, cache_service) == 0)
       continue;
-    auto call = cluster::make_call(cache_service, codecs_of<service<Invalidation, success>>(), {},
-                                   call_priority::urgent);
-    call.set_target(shown.name);
-    call.set_payload(order.SerializeAsString());
-    const auto record = [missed, name = shown.name](const cluster::wire::Reply& reply) {
-      if (cluster::error_in(reply))
-        missed->update([&](std::vector<std::string>& names) { names.push_back(name); });
-    };
-    hub->call({std::move(call), hub->host->now() + std::chrono::seconds(3), record});
+    node.service<Invalidation, success>(cache_service,
+                                        {.priority = call_priority::urgent, .member = member.name})
+        .call(order, std::chrono::seconds(3),
+              [report, name = member.name](const result<success>& response) {
+                if (!response) report->add_missed(name);
+              });
   }
 }
 
-http_fields labels_of(const hub_ptr& hub) {
-  http_fields labels{{"Troupe-Node", hub->identity.name}};
-  if (hub->view->get()->partitioned) labels.emplace_back("Troupe-Cluster", "partitioned");
+http_fields labels_of(const cluster_node& node) {
+  const auto view = node.view();
+  http_fields labels{{"Troupe-Node", view.self}};
+  if (view.partitioned) labels.emplace_back("Troupe-Cluster", "partitioned");
   return labels;
 }
 
 }  // namespace
 
-discovery_cluster share_discovery(group& root, const hub_ptr& hub, const discovery_backend& local) {
+discovery_cluster share_discovery(cluster_node& node, const discovery_backend& local) {
   const auto settings = local.settings();
-  const cluster::blocking_pool threads(root, "discovery-threads", settings->http.threads);
+  const blocking_pool threads(node, "discovery-threads", settings->http.threads);
   // Discovery has its own admission and breakers.
-  root.add_function(
+  node.add_function(
       discovery_service,
-      discovery_worker{std::make_shared<discovery_backend>(local), threads, hub->identity.name},
+      discovery_worker{std::make_shared<discovery_backend>(local), threads, node.view().self},
       {.concurrent = settings->http.max_requests, .breaker = {.enabled = false}});
-  root.add_function(
+  node.add_function(
       cache_service,
       [invalidate = local.invalidate](const Invalidation& order) {
         invalidate(order.all_models() ? std::nullopt : std::optional(order.model_version()));
       },
       {.blocking = true});
-  return {std::bind_front(forward_discovery, hub), std::bind_front(invalidate_on_members, hub),
-          std::bind_front(labels_of, hub)};
+  return {
+      std::bind_front(forward_discovery, std::cref(node), settings->cluster.message_limit_bytes),
+      std::bind_front(invalidate_on_members, std::cref(node)),
+      std::bind_front(labels_of, std::cref(node))};
 }
 
 }  // namespace troupe::detail

@@ -1,15 +1,14 @@
 #pragma once
 
-#include "runtime/cluster/cluster_hub.hpp"
+#include <troupe/cluster.hpp>
+
 #include "runtime/discovery/discover_call.hpp"
 
 namespace troupe::detail {
 
 /// Adds the services by which the nodes of a cluster share their requests for discovery, and returns the
 /// functions that call them. Equal input goes to the same node, so each cache is one shard of a larger one.
-/// `local` does the work on this node.
-[[nodiscard]] discovery_cluster share_discovery(group& root,
-                                                const std::shared_ptr<cluster::cluster_hub>& hub,
-                                                const discovery_backend& local);
+/// `local` does the work on this node. The functions refer to `node`, so it must stop before it is destroyed.
+[[nodiscard]] discovery_cluster share_discovery(cluster_node& node, const discovery_backend& local);
 
 }  // namespace troupe::detail

@@ -1,12 +1,12 @@
 #pragma once
 
+#include <troupe/discovery.hpp>
+#include <troupe/module/caf.hpp>
+
 #include <atomic>
 #include <functional>
 #include <memory>
 #include <utility>
-
-#include <troupe/discovery.hpp>
-#include "messages/caf.hpp"
 
 namespace troupe::detail {
 

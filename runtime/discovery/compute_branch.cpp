@@ -1,16 +1,16 @@
 #include "runtime/discovery/compute_branch.hpp"
 
+#include <troupe/module/actor_base.hpp>
+#include <troupe/module/configured_children.hpp>
+#include <troupe/support/thread_priority.hpp>
+
 #include <functional>
 #include <memory>
 #include <string>
 #include <utility>
 
-#include "actors/base/actor_base.hpp"
 #include "actors/discovery/pipeline/worker/stage_worker_actor.hpp"
 #include "runtime/discovery/routers.hpp"
-#include "runtime/node/observed_router.hpp"
-#include "runtime/node/thread_priority.hpp"
-#include "runtime/node/tree_helpers.hpp"
 
 namespace troupe::detail {
 
@@ -46,11 +46,11 @@ supervised_child stage_child(const discovery_parts& parts, stage_id stage) {
   supervisor_plan plan{root_rules(parts, strategy::rest_for_one), {}, {}};
   const auto setup = make_router_setup(parts, std::string(to_string(stage)));
   auto router = leaf_child(parts, "router", [setup](spawn_context& context) {
-    return handle_cast<caf::actor>(
+    return caf::actor_cast<caf::actor>(
         routing::spawn_stage_router(context.system, for_incarnation(setup, context)));
   });
   router.publish = [directory = parts.directory, stage](const caf::actor& handle) {
-    directory->set(stage_route{stage, handle_cast<stage_actor>(handle)});
+    directory->set(stage_route{stage, caf::actor_cast<stage_actor>(handle)});
   };
   plan.children.push_back(std::move(router));
   plan.children.push_back(supervisor_child("workers", std::move(workers)));

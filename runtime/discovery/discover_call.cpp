@@ -1,12 +1,13 @@
 #include "runtime/discovery/discover_call.hpp"
 
+#include <troupe/discovery/capture.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <atomic>
 #include <memory>
 #include <utility>
 
-#include <troupe/discovery/capture.hpp>
-#include "messages/text.hpp"
 #include "runtime/discovery/wire/discover_body.hpp"
 #include "runtime/discovery/wire/discover_response.hpp"
 

@@ -1,52 +1,42 @@
-// The functions of the public interface (runtime/include/troupe/discovery.hpp). They only call
-// discovery_core.
-
 #include <troupe/discovery.hpp>
 
-#include <memory>
 #include <random>
 #include <utility>
 
-#include "runtime/cluster/cluster_actor.hpp"
-#include "runtime/cluster/cluster_module.hpp"
 #include "runtime/discovery/cluster_forwarding.hpp"
-#include "runtime/discovery/discovery_core.hpp"
-#include "runtime/service/service_module.hpp"
+#include "runtime/discovery/discovery_module.hpp"
 
 namespace troupe {
 
 namespace {
 
-std::unique_ptr<detail::discovery_core> make_core(options settings) {
+module_definition configured_discovery(const options& settings) {
   auto parts = detail::configured_node_parts(settings);
   parts.boot = std::random_device{}();
-  const detail::system_extension extend =
-      settings.cluster.enabled() ? cluster::load_io_module : nullptr;
-  return std::make_unique<detail::discovery_core>(
-      std::move(settings), parts,
-      std::vector<detail::module_factory>{detail::make_service_module,
-                                          cluster::make_cluster_module},
-      extend);
+  auto module = module_of<detail::discovery_module>(std::move(parts));
+  module.serves_built_in_objectives = true;
+  return module;
 }
 
 }  // namespace
 
-discovery_node::discovery_node(options settings)
-    : cluster_node(make_core(std::move(settings)), false),
-      core_(static_cast<detail::discovery_core&>(detail::core_of(*this))) {
-  const auto& membership = core_.find_module<cluster::cluster_module>();
-  auto& discovery = core_.discovery();
-  if (membership.is_enabled())
-    discovery.join(detail::share_discovery(*this, membership.hub(), discovery.local_backend()));
+discovery_node::discovery_node(const options& settings)
+    : cluster_node(settings, {configured_discovery(settings)}, unconfigured::alone),
+      discovery_(find_module<detail::discovery_module>()) {
+  if (settings.cluster.enabled())
+    discovery_.join(detail::share_discovery(*this, discovery_.local_backend()));
 }
 
+// Requests over HTTP use the `cluster_node` in this object.
+discovery_node::~discovery_node() { stop(); }
+
 pending_answer discovery_node::discover(discovery_request request) {
-  return core_.discover(std::move(request));
+  return discovery_.discover(std::move(request));
 }
 
 void discovery_node::discover(discovery_request request,
                               std::function<void(discovery_outcome)> done) {
-  core_.discover(std::move(request), std::move(done));
+  discovery_.discover(std::move(request), std::move(done));
 }
 
 }  // namespace troupe

@@ -25,7 +25,7 @@ std::shared_ptr<process_cache> make_process_cache(
       model_version, std::move(invalidations), [] { return clock::now(); });
 }
 
-discovery_parts parts_of(const node_context& node, const node_parts& parts) {
+discovery_parts parts_of(const module_context& node, const node_parts& parts) {
   const auto& settings = node.parts.settings;
   auto directory = std::make_shared<node_directory>(
       all_stages.size(), settings.cache.enabled ? settings.cache.shards : 0);
@@ -44,20 +44,20 @@ discovery_parts parts_of(const node_context& node, const node_parts& parts) {
 
 }  // namespace
 
-discovery_module::discovery_module(const node_context& node, const node_parts& parts)
+discovery_module::discovery_module(const module_context& node, const node_parts& parts)
     : settings_(std::make_shared<const options>(node.parts.settings)),
       availability_(std::make_shared<stage_availability>(settings_->breaker.open_time)),
       model_note_(parts.model_note),
       parts_(parts_of(node, parts)),
-      requests_({.lifecycle = node.tree.lifecycle(),
+      requests_({.lifecycle = node.actors.lifecycle(),
                  .directory = parts_.directory,
                  .cache = parts_.caller_cache,
                  .outcomes = outcome_metrics(parts_.node_metrics),
                  .log = parts_.log,
                  .boot = parts.boot}),
-      cache_(parts_.settings.cache, parts.warm_from != nullptr, node.tree, parts_.directory,
+      cache_(parts_.settings.cache, parts.warm_from != nullptr, node.actors, parts_.directory,
              parts_.log),
-      breakers_(node.tree, parts_.directory, parts_.log) {
+      breakers_(node.actors, parts_.directory, parts_.log) {
   requests_.bypass_cache(make_rate_limiter(settings_->rate_limit) != nullptr);
   parts_.breaker_changed = [availability = availability_, notify = parts.breaker_changed](
                                stage_id stage, const resilience::circuit_breaker::change& change) {

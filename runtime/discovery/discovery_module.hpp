@@ -1,6 +1,7 @@
 #pragma once
 
 #include <troupe/discovery.hpp>
+#include <troupe/module.hpp>
 
 #include <atomic>
 #include <cstdint>
@@ -18,14 +19,13 @@
 #include "runtime/discovery/node_parts.hpp"
 #include "runtime/discovery/request_dispatcher.hpp"
 #include "runtime/discovery/stage_availability.hpp"
-#include "runtime/node/node_module.hpp"
 
 namespace troupe::detail {
 
 /// Protocol discovery as a module of a node.
 class discovery_module final : public node_module {
  public:
-  discovery_module(const node_context& node, const node_parts& parts);
+  discovery_module(const module_context& node, const node_parts& parts);
 
   /// Calls `done` exactly once, see `discovery_node::discover`.
   void discover(discovery_request request, std::function<void(discovery_outcome)> done) {

@@ -1,22 +1,23 @@
 #pragma once
 
+#include <troupe/module.hpp>
+#include <troupe/resilience/circuit_breaker.hpp>
+
 #include <atomic>
 #include <functional>
 #include <memory>
 
 #include "actors/discovery/pipeline/worker/stage_functions.hpp"
-#include "actors/resilience/circuit_breaker.hpp"
 #include "messages/discovery/store_io.hpp"
 #include "messages/discovery/warming.hpp"
 #include "runtime/discovery/node_directory.hpp"
 #include "runtime/discovery/process_cache.hpp"
-#include "runtime/node/tree.hpp"
 
 namespace troupe::detail {
 
 /// What the actors of the discovery module need.
-struct discovery_parts : tree_parts {
-  explicit discovery_parts(const tree_parts& parts) : tree_parts(parts) {}
+struct discovery_parts : module_parts {
+  explicit discovery_parts(const module_parts& parts) : module_parts(parts) {}
 
   std::shared_ptr<const worker::stage_table> stages;
   std::uint64_t model_version = 0;  // part of every cache key

@@ -1,11 +1,11 @@
 #include "runtime/discovery/discovery_routes.hpp"
 
 #include <troupe/protobuf.hpp>
+#include <troupe/support/number_text.hpp>
 
 #include <utility>
 
 #include "messages/discovery.pb.h"
-#include "messages/number_text.hpp"
 
 namespace troupe::detail {
 namespace {

@@ -1,17 +1,17 @@
 #include "runtime/discovery/gateway_branch.hpp"
 
+#include <troupe/module/actor_base.hpp>
+#include <troupe/module/configured_children.hpp>
+
 #include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 
-#include "actors/base/actor_base.hpp"
 #include "actors/discovery/coordinator/coordinator_actor.hpp"
 #include "runtime/discovery/answer_cache.hpp"
 #include "runtime/discovery/routers.hpp"
-#include "runtime/node/observed_router.hpp"
-#include "runtime/node/tree_helpers.hpp"
 
 namespace troupe::detail {
 
@@ -50,7 +50,7 @@ supervised_child coordinator_child(const discovery_parts& parts, std::uint32_t n
       },
       placement::pool);
   child.publish = [directory = parts.directory, number](const caf::actor& handle) {
-    directory->set_coordinator(number, handle_cast<coordinator_actor>(handle));
+    directory->set_coordinator(number, caf::actor_cast<coordinator_actor>(handle));
   };
   return child;
 }
@@ -82,11 +82,11 @@ supervised_child coordinator_router_child(const discovery_parts& parts) {
         auto answers = has_answer_cache
                            ? context.heir.get<answer_cache>(limits, version, invalidations)
                            : nullptr;
-        return handle_cast<caf::actor>(routing::spawn_coordinator_router(
+        return caf::actor_cast<caf::actor>(routing::spawn_coordinator_router(
             context.system, for_incarnation(setup, context), std::move(answers)));
       });
   child.publish = [directory = parts.directory](const caf::actor& handle) {
-    directory->set(handle_cast<ingress_state::router_handle>(handle));
+    directory->set(caf::actor_cast<ingress_state::router_handle>(handle));
   };
   return child;
 }
@@ -106,7 +106,7 @@ supervised_child ingress_child(const discovery_parts& parts) {
         return spawn_worker<actor_base<ingress_state>>(
             context, placement::pool,
             ingress_state::dependencies{
-                .router = handle_cast<ingress_state::router_handle>(context.sibling("router")),
+                .router = caf::actor_cast<ingress_state::router_handle>(context.sibling("router")),
                 .outcomes = outcomes,
                 .rates = heir->rates,
                 .load = heir->load,
@@ -115,7 +115,7 @@ supervised_child ingress_child(const discovery_parts& parts) {
                 .time = context.environment->time});
       });
   child.publish = [directory = parts.directory](const caf::actor& handle) {
-    directory->set(handle_cast<ingress_actor>(handle));
+    directory->set(caf::actor_cast<ingress_actor>(handle));
   };
   return child;
 }

@@ -1,7 +1,8 @@
 #pragma once
 
+#include <troupe/module/supervision.hpp>
+
 #include "runtime/discovery/discovery_parts.hpp"
-#include "runtime/supervision/supervisor_actor.hpp"
 
 namespace troupe::detail {
 

@@ -1,8 +1,8 @@
 #include "runtime/discovery/ingress_actor.hpp"
 
-#include <utility>
+#include <troupe/module/actor_base.hpp>
 
-#include "actors/base/actor_base.hpp"
+#include <utility>
 
 namespace troupe::detail {
 

@@ -1,15 +1,16 @@
 #pragma once
 
+#include <troupe/module/actor_clock.hpp>
+#include <troupe/module/alarm.hpp>
+#include <troupe/module/held_resources.hpp>
+#include <troupe/module/open_requests.hpp>
+#include <troupe/resilience/overload_gate.hpp>
+#include <troupe/resilience/rate_limiter.hpp>
+
 #include <functional>
 #include <memory>
 #include <optional>
 
-#include "actors/base/actor_clock.hpp"
-#include "actors/base/alarm.hpp"
-#include "actors/base/held_resources.hpp"
-#include "actors/base/open_requests.hpp"
-#include "actors/resilience/overload_gate.hpp"
-#include "actors/resilience/rate_limiter.hpp"
 #include "messages/discovery/coordinator.hpp"
 #include "runtime/discovery/completion.hpp"
 #include "runtime/discovery/outcome_metrics.hpp"

@@ -2,7 +2,7 @@
 
 namespace troupe::detail {
 
-void define_module_metrics(telemetry::metrics& registry, const module_readings& readings) {
+void define_module_metrics(metric_registry& registry, const module_readings& readings) {
   registry.observable_gauge("troupe_sla_objective_met", "1 while the deadline objective holds",
                             [read = readings.objective_met] { return read() ? 1.0 : 0.0; });
   registry.observable_counter(

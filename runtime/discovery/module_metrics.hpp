@@ -1,9 +1,9 @@
 #pragma once
 
+#include <troupe/module/metric_registry.hpp>
+
 #include <cstdint>
 #include <functional>
-
-#include "runtime/telemetry/metrics.hpp"
 
 namespace troupe::detail {
 
@@ -14,6 +14,6 @@ struct module_readings {
   std::function<std::uint64_t()> cached_answers;
 };
 
-void define_module_metrics(telemetry::metrics& registry, const module_readings& readings);
+void define_module_metrics(metric_registry& registry, const module_readings& readings);
 
 }  // namespace troupe::detail

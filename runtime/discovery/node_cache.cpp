@@ -1,11 +1,12 @@
 #include "runtime/discovery/node_cache.hpp"
 
+#include <troupe/module/blocking_query.hpp>
+
 #include <array>
 #include <utility>
 
 #include "runtime/discovery/cache/saved_answers.hpp"
 #include "runtime/discovery/shard_page.hpp"
-#include "runtime/node/blocking_query.hpp"
 
 namespace troupe::detail {
 
@@ -17,7 +18,7 @@ constexpr auto save_limit = std::chrono::seconds(5);
 
 }  // namespace
 
-node_cache::node_cache(const cache_section& settings, bool has_source, const running_tree& tree,
+node_cache::node_cache(const cache_section& settings, bool has_source, const running_actors& tree,
                        std::shared_ptr<node_directory> directory, logger log)
     : settings_(settings),
       is_warmed_(settings.enabled && has_source),

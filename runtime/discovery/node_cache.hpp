@@ -1,17 +1,18 @@
 #pragma once
 
+#include <troupe/log.hpp>
+#include <troupe/module/running_actors.hpp>
+#include <troupe/result.hpp>
+
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 
-#include <troupe/log.hpp>
-#include <troupe/result.hpp>
 #include "messages/discovery/warming.hpp"
 #include "runtime/discovery/node_directory.hpp"
 #include "runtime/discovery/warming_status.hpp"
-#include "runtime/node/running_tree.hpp"
 
 namespace troupe::detail {
 
@@ -20,7 +21,7 @@ namespace troupe::detail {
 class node_cache {
  public:
   /// `has_source`: the tree warms the cache when it starts.
-  node_cache(const cache_section& settings, bool has_source, const running_tree& tree,
+  node_cache(const cache_section& settings, bool has_source, const running_actors& tree,
              std::shared_ptr<node_directory> directory, logger log);
 
   /// Removes the answers of this model version from memory and from the shared store. `nullopt`
@@ -50,7 +51,7 @@ class node_cache {
 
   cache_section settings_;
   bool is_warmed_;
-  const running_tree& tree_;
+  const running_actors& tree_;
   std::shared_ptr<node_directory> directory_;
   logger log_;
   std::shared_ptr<warming_status> warming_ = std::make_shared<warming_status>();

@@ -1,5 +1,8 @@
 #include "runtime/discovery/node_parts.hpp"
 
+#include <troupe/support/http_get.hpp>
+#include <troupe/support/token_file.hpp>
+
 #include <algorithm>
 #include <stdexcept>
 #include <utility>
@@ -8,8 +11,6 @@
 #include "runtime/discovery/cache/redis_io.hpp"
 #include "runtime/discovery/cache/saved_answers.hpp"
 #include "runtime/discovery/models.hpp"
-#include "runtime/http/http_get.hpp"
-#include "runtime/http/http_rules.hpp"
 
 namespace troupe::detail {
 

@@ -1,16 +1,17 @@
 #pragma once
 
+#include <troupe/module/supervision.hpp>
+#include <troupe/options.hpp>
+#include <troupe/resilience/circuit_breaker.hpp>
+
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
 
-#include <troupe/options.hpp>
 #include "actors/discovery/pipeline/worker/stage_functions.hpp"
-#include "actors/resilience/circuit_breaker.hpp"
 #include "messages/discovery/store_io.hpp"
 #include "messages/discovery/warming.hpp"
-#include "runtime/supervision/supervisor_actor.hpp"
 
 namespace troupe::detail {
 

@@ -1,11 +1,12 @@
 #pragma once
 
 #include <troupe/discovery/request.hpp>
+#include <troupe/module/metric_registry.hpp>
+
+#include <prometheus/counter.h>
 
 #include <memory>
 #include <utility>
-
-#include "runtime/telemetry/metrics.hpp"
 
 namespace troupe::detail {
 
@@ -13,7 +14,7 @@ namespace troupe::detail {
 /// request dispatcher those that are rejected before. Thread-safe.
 class outcome_metrics {
  public:
-  explicit outcome_metrics(std::shared_ptr<telemetry::metrics> metrics)
+  explicit outcome_metrics(std::shared_ptr<metric_registry> metrics)
       : metrics_(std::move(metrics)) {}
 
   void count(const discovery_result& result) const {
@@ -33,7 +34,7 @@ class outcome_metrics {
                              {{"outcome", outcome}});
   }
 
-  std::shared_ptr<telemetry::metrics> metrics_;
+  std::shared_ptr<metric_registry> metrics_;
   prometheus::Counter& whole_ = requests_with("whole");
   prometheus::Counter& partial_ = requests_with("partial");
   prometheus::Counter& cached_ = requests_with("cached");

@@ -1,11 +1,11 @@
 #include "runtime/discovery/request_dispatcher.hpp"
 
+#include <troupe/module/actor_base.hpp>
+
 #include <algorithm>
 #include <new>
 #include <string>
 #include <utility>
-
-#include "actors/base/actor_base.hpp"
 
 namespace troupe::detail {
 

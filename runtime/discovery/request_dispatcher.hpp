@@ -1,15 +1,16 @@
 #pragma once
 
+#include <troupe/log.hpp>
+#include <troupe/module/node_lifecycle.hpp>
+#include <troupe/module/request_id_generator.hpp>
+
 #include <functional>
 #include <memory>
 #include <optional>
 
-#include <troupe/log.hpp>
 #include "runtime/discovery/node_directory.hpp"
 #include "runtime/discovery/open_calls.hpp"
 #include "runtime/discovery/process_cache.hpp"
-#include "runtime/node/node_lifecycle.hpp"
-#include "runtime/node/request_id_generator.hpp"
 
 namespace troupe::detail {
 

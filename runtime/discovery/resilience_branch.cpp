@@ -1,12 +1,13 @@
 #include "runtime/discovery/resilience_branch.hpp"
 
+#include <troupe/module/actor_base.hpp>
+#include <troupe/module/configured_children.hpp>
+
 #include <memory>
 #include <string>
 #include <utility>
 
-#include "actors/base/actor_base.hpp"
 #include "actors/discovery/breaker/circuit_breaker_actor.hpp"
-#include "runtime/node/tree_helpers.hpp"
 
 namespace troupe::detail {
 
@@ -58,7 +59,7 @@ supervised_child breaker_child(const discovery_parts& parts, stage_id stage) {
             .time = context.environment->time});
   });
   child.publish = [directory = parts.directory, stage](const caf::actor& handle) {
-    directory->set(breaker_route{stage, handle_cast<breaker_actor>(handle)});
+    directory->set(breaker_route{stage, caf::actor_cast<breaker_actor>(handle)});
   };
   return child;
 }

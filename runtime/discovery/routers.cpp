@@ -1,9 +1,9 @@
 #include "runtime/discovery/routers.hpp"
 
-#include <utility>
+#include <troupe/module/configured_children.hpp>
+#include <troupe/module/router.hpp>
 
-#include "runtime/node/observed_router.hpp"
-#include "runtime/routing/router_state.hpp"
+#include <utility>
 
 namespace troupe::routing {
 
@@ -21,7 +21,7 @@ coordinator_router spawn_coordinator_router(caf::actor_system& system, router_se
 
 namespace troupe::detail {
 
-routing::router_setup make_router_setup(const tree_parts& parts, const std::string& name) {
+routing::router_setup make_router_setup(const module_parts& parts, const std::string& name) {
   const auto& compute = parts.settings.compute;
   const auto& retry = parts.settings.retry;
   routing::routing_options rules;

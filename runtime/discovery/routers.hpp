@@ -1,13 +1,14 @@
 #pragma once
 
+#include <troupe/module/module_parts.hpp>
+#include <troupe/module/router.hpp>
+#include <troupe/module/supervision.hpp>
+
 #include <memory>
 #include <string>
 
 #include "messages/discovery/coordinator.hpp"
 #include "messages/discovery/stage.hpp"
-#include "runtime/node/tree_parts.hpp"
-#include "runtime/routing/router.hpp"
-#include "runtime/supervision/supervisor_actor.hpp"
 
 namespace troupe::routing {
 
@@ -56,7 +57,7 @@ using coordinator_router_cache_ptr =
 namespace troupe::detail {
 
 /// The configured setup of the router `name`, with its metrics and its log.
-[[nodiscard]] routing::router_setup make_router_setup(const tree_parts& parts,
+[[nodiscard]] routing::router_setup make_router_setup(const module_parts& parts,
                                                       const std::string& name);
 
 }  // namespace troupe::detail

@@ -1,10 +1,11 @@
 #include "runtime/http/access_policy.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <sstream>
 #include <utility>
 
-#include "messages/text.hpp"
 #include "runtime/http/http_rules.hpp"
 #include "runtime/http/responses.hpp"
 

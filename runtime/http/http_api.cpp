@@ -1,8 +1,8 @@
 // The functions of the public interface (runtime/include/troupe/http.hpp).
 
 #include <troupe/http.hpp>
+#include <troupe/support/text.hpp>
 
-#include "messages/text.hpp"
 #include "runtime/telemetry/json_text.hpp"
 
 namespace troupe {

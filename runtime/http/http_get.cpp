@@ -1,4 +1,4 @@
-#include "runtime/http/http_get.hpp"
+#include <troupe/support/http_get.hpp>
 
 #include <curl/curl.h>
 

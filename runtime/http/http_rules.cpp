@@ -1,15 +1,15 @@
 #include "runtime/http/http_rules.hpp"
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <arpa/inet.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <fstream>
 #include <system_error>
-
-#include "messages/hex.hpp"
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::http {
 namespace {

@@ -1,12 +1,13 @@
 #pragma once
 
+#include <troupe/http.hpp>
+#include <troupe/result.hpp>
+#include <troupe/support/token_file.hpp>
+
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
-
-#include <troupe/http.hpp>
-#include <troupe/result.hpp>
 
 namespace troupe::http {
 
@@ -37,10 +38,6 @@ enum class address_kind : std::uint8_t { invalid, loopback, other };
 
 /// Reads a file of at most 1 MiB. `key` is the configuration key that names it, for the error.
 [[nodiscard]] result<std::string> read_small_file(const std::string& file, const std::string& key);
-
-/// Reads a token from a file and removes the white space around it. The token must have 16 to 1024
-/// visible ASCII characters. `key` is the configuration key that names the file, for the error.
-[[nodiscard]] result<std::string> read_token(const std::string& file, const std::string& key);
 
 /// The time that this takes does not depend on where the two differ.
 [[nodiscard]] bool constant_time_equal(std::string_view candidate, std::string_view token) noexcept;

@@ -1,15 +1,16 @@
 #include "runtime/http/http_server.hpp"
 
-#include <future>
-#include <thread>
-#include <unordered_map>
-#include <utility>
+#include <troupe/support/text.hpp>
 
 #include <boost/asio/packaged_task.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 
-#include "messages/text.hpp"
+#include <future>
+#include <thread>
+#include <unordered_map>
+#include <utility>
+
 #include "runtime/http/client_socket.hpp"
 #include "runtime/http/handler_runner.hpp"
 #include "runtime/http/http_rules.hpp"

@@ -1,10 +1,11 @@
 #include "runtime/http/openapi.hpp"
 
-#include <algorithm>
-#include <cctype>
+#include <troupe/support/text.hpp>
+
 #include <nlohmann/json.hpp>
 
-#include "messages/text.hpp"
+#include <algorithm>
+#include <cctype>
 
 namespace troupe::http {
 namespace {

@@ -1,16 +1,16 @@
 // The functions of the public interface (runtime/include/troupe/protobuf.hpp).
 
 #include <troupe/protobuf.hpp>
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
 
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/message.h>
 #include <google/protobuf/util/json_util.h>
-
 #include <nlohmann/json.hpp>
+
 #include <stdexcept>
 
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 #include "runtime/http/responses.hpp"
 
 namespace troupe {

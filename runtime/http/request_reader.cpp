@@ -1,11 +1,13 @@
 #include "runtime/http/request_reader.hpp"
 
-#include <algorithm>
+#include <troupe/support/text.hpp>
+
 #include <boost/beast/http/basic_parser.hpp>
+
+#include <algorithm>
 #include <limits>
 #include <stdexcept>
 
-#include "messages/text.hpp"
 #include "runtime/http/http_rules.hpp"
 #include "runtime/http/responses.hpp"
 

@@ -1,14 +1,15 @@
 #include "runtime/http/responses.hpp"
 
-#include <zlib.h>
+#include <troupe/support/text.hpp>
 
-#include <algorithm>
+#include <zlib.h>
 #include <boost/beast/http/rfc7230.hpp>
 #include <boost/beast/http/status.hpp>
+
+#include <algorithm>
 #include <memory>
 #include <new>
 
-#include "messages/text.hpp"
 #include "runtime/http/http_rules.hpp"
 
 namespace troupe::http {

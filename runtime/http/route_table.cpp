@@ -1,11 +1,12 @@
 #include "runtime/http/route_table.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <array>
 #include <cctype>
 #include <set>
 
-#include "messages/text.hpp"
 #include "runtime/http/openapi.hpp"
 #include "runtime/http/responses.hpp"
 

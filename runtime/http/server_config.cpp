@@ -1,11 +1,12 @@
 #include "runtime/http/server_config.hpp"
 
-#include <sys/resource.h>
+#include <troupe/support/text.hpp>
 
-#include <algorithm>
+#include <sys/resource.h>
 #include <boost/asio/ssl/context.hpp>
 
-#include "messages/text.hpp"
+#include <algorithm>
+
 #include "runtime/http/http_rules.hpp"
 
 namespace troupe::http {

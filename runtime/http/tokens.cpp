@@ -1,5 +1,8 @@
 #include "runtime/http/tokens.hpp"
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
 #include <fcntl.h>
 #include <openssl/rand.h>
 #include <openssl/sha.h>
@@ -13,8 +16,6 @@
 #include <sstream>
 #include <system_error>
 
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 #include "runtime/http/http_rules.hpp"
 
 namespace troupe::http {

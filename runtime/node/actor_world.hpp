@@ -1,9 +1,9 @@
 #pragma once
 
-#include <caf/logger.hpp>
-
+#include <troupe/module/caf.hpp>
 #include <troupe/options.hpp>
-#include "messages/caf.hpp"
+
+#include <caf/logger.hpp>
 
 namespace troupe::detail {
 

@@ -1,13 +1,13 @@
 #pragma once
 
+#include <troupe/module/actor_base.hpp>
+#include <troupe/module/blocking_query.hpp>
+
 #include <map>
 #include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
-
-#include "actors/base/actor_base.hpp"
-#include "runtime/node/blocking_query.hpp"
 
 namespace troupe::detail {
 

@@ -1,11 +1,12 @@
 #include "runtime/node/node_core.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <chrono>
 #include <stdexcept>
 #include <utility>
 
-#include "messages/text.hpp"
 #include "runtime/config/reload.hpp"
 #include "runtime/node/health.hpp"
 #include "runtime/node/node_metrics.hpp"
@@ -25,10 +26,7 @@ constexpr auto http_stop_timeout = std::chrono::seconds(2);  // to send the last
 
 node_core::node_core(options settings, const std::vector<module_factory>& modules, tree_hooks hooks)
     : telemetry_(settings.log),
-      parts_{.settings = std::move(settings),
-             .node_metrics = telemetry_.metrics,
-             .objectives = std::make_shared<objective_registry>(),
-             .log = telemetry_.log},
+      parts_(std::move(settings), telemetry_.metrics, telemetry_.log),
       tree_(parts_.settings.node, telemetry_.log, hooks.extend_system),
       supervision_([this] { return tree_.counters(); }, [] { return clock::now(); }) {
   try {

@@ -6,12 +6,11 @@
 #include <functional>
 #include <memory>
 #include <mutex>
-#include <stdexcept>
 #include <string>
 #include <vector>
 
+#include "runtime/node/node_context.hpp"
 #include "runtime/node/node_http.hpp"
-#include "runtime/node/node_module.hpp"
 #include "runtime/node/node_telemetry.hpp"
 #include "runtime/node/running_tree.hpp"
 #include "runtime/node/supervision_counters.hpp"
@@ -72,11 +71,9 @@ class node_core {
   /// Throws std::logic_error if the node has no module of this type.
   template <class Module>
   [[nodiscard]] Module& find_module() const {
-    for (const auto& module : modules_) {
-      if (auto* found = dynamic_cast<Module*>(module.get())) return *found;
-    }
-    throw std::logic_error("this node does not have the module");
+    return detail::find_module<Module>(modules_);
   }
+  [[nodiscard]] const module_list& modules() const noexcept { return modules_; }
 
  private:
   void start(tree_hooks hooks);
@@ -89,7 +86,7 @@ class node_core {
   tree_parts parts_;
   running_tree tree_;
   supervision_counters supervision_;
-  std::vector<std::unique_ptr<node_module>> modules_;
+  module_list modules_;
   node_http http_{*telemetry_.metrics, telemetry_.log};
   std::mutex reload_lock_;                      // a stop takes it as well
   options current_settings_ = parts_.settings;  // those of `parts_` stay as they were at the start

@@ -1,10 +1,11 @@
 #include "runtime/node/node_http.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <random>
 #include <stdexcept>
 #include <utility>
 
-#include "messages/text.hpp"
 #include "runtime/http/access_policy.hpp"
 #include "runtime/http/http_rules.hpp"
 

@@ -1,11 +1,12 @@
 #pragma once
 
+#include <troupe/module/request_id_generator.hpp>
+
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "runtime/http/http_server.hpp"
-#include "runtime/node/request_id_generator.hpp"
 
 namespace troupe::detail {
 

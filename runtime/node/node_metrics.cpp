@@ -27,7 +27,7 @@ void define_node_metrics(telemetry::metrics& registry, const node_readings& read
   counted("troupe_supervisors_gave_up_total", "Supervisors that gave up", &report::gave_up);
 }
 
-void define_router_metrics(telemetry::metrics& registry, const std::string& router,
+void define_router_metrics(metric_registry& registry, const std::string& router,
                            const std::shared_ptr<const routing::router_metrics>& source) {
   using metric = routing::router_metrics;
   const auto total = [&](metric::total id) {

@@ -1,11 +1,12 @@
 #pragma once
 
+#include <troupe/module/supervision.hpp>
+
 #include <functional>
 #include <memory>
 #include <string>
 
 #include "runtime/routing/router_metrics.hpp"
-#include "runtime/supervision/supervisor_actor.hpp"
 #include "runtime/telemetry/metrics.hpp"
 
 namespace troupe::detail {
@@ -23,7 +24,7 @@ void define_node_metrics(telemetry::metrics& registry, const node_readings& read
 prometheus::Gauge& last_reload_gauge(telemetry::metrics& registry);
 
 /// Defines the metrics of one router, labelled with its name.
-void define_router_metrics(telemetry::metrics& registry, const std::string& router,
+void define_router_metrics(metric_registry& registry, const std::string& router,
                            const std::shared_ptr<const routing::router_metrics>& source);
 
 }  // namespace troupe::detail

@@ -1,12 +1,12 @@
 #include "runtime/node/running_tree.hpp"
 
+#include <troupe/module/blocking_query.hpp>
+#include <troupe/support/awaited_value.hpp>
+
 #include <array>
 #include <stdexcept>
 #include <thread>
 #include <utility>
-
-#include "runtime/node/awaited_value.hpp"
-#include "runtime/node/blocking_query.hpp"
 
 namespace troupe::detail {
 

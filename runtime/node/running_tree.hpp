@@ -1,6 +1,9 @@
 #pragma once
 
 #include <troupe/log.hpp>
+#include <troupe/module/node_lifecycle.hpp>
+#include <troupe/module/running_actors.hpp>
+#include <troupe/module/supervision.hpp>
 
 #include <atomic>
 #include <functional>
@@ -9,8 +12,6 @@
 
 #include "runtime/node/actor_world.hpp"
 #include "runtime/node/holder_registry.hpp"
-#include "runtime/node/node_lifecycle.hpp"
-#include "runtime/supervision/supervisor_actor.hpp"
 
 namespace troupe::detail {
 
@@ -18,7 +19,7 @@ namespace troupe::detail {
 ///
 /// `start`, `is_running` and `stop` are for the thread that starts and stops the node. The other
 /// functions are thread-safe.
-class running_tree {
+class running_tree final : public running_actors {
  public:
   running_tree(const node_section& settings, logger log, const system_extension& extend = {});
 
@@ -26,8 +27,7 @@ class running_tree {
   /// events of the tree. Throws std::runtime_error if the tree does not start.
   void start(supervision::supervisor_plan plan, supervision::tree_environment environment);
 
-  /// Whether the tree was spawned and has not given up.
-  [[nodiscard]] bool is_running() const noexcept { return root_ && lifecycle_->live(); }
+  [[nodiscard]] bool is_running() const noexcept override { return root_ && lifecycle_->live(); }
 
   /// Empty if the node is not ready or the tree does not respond.
   [[nodiscard]] tree_snapshot snapshot() const;
@@ -36,13 +36,12 @@ class running_tree {
   /// Returns an error if the node is not ready.
   [[nodiscard]] result<held_by_path> held() const;
 
-  [[nodiscard]] const node_lifecycle& lifecycle() const noexcept { return *lifecycle_; }
+  [[nodiscard]] const node_lifecycle& lifecycle() const noexcept override { return *lifecycle_; }
   /// For those who may use the tree when this object no longer exists. They never get a permit then.
   [[nodiscard]] std::shared_ptr<const node_lifecycle> shared_lifecycle() const {
     return lifecycle_;
   }
-  /// Threads other than the one that stops the node need a permit of `lifecycle` to use it.
-  [[nodiscard]] caf::actor_system& system() const noexcept { return world_->system; }
+  [[nodiscard]] caf::actor_system& system() const noexcept override { return world_->system; }
 
   /// Ends the use of the tree by other threads, see `node_lifecycle::begin_stop`.
   bool begin_stop() { return lifecycle_->begin_stop(); }

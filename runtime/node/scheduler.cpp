@@ -1,5 +1,7 @@
 #include "runtime/node/scheduler.hpp"
 
+#include <troupe/module/external_request.hpp>
+
 #include <caf/policy/unprofiled.hpp>
 #include <caf/scheduler/coordinator.hpp>
 

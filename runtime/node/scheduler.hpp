@@ -1,16 +1,12 @@
 #pragma once
 
-#include "messages/caf.hpp"
+#include <troupe/module/caf.hpp>
 
 namespace troupe::detail {
 
 /// Makes the actors of a system share its threads as `job_queues` describes, in place of CAF's own
 /// schedulers. `scheduler.max-threads` must be set in `config`.
 void use_own_scheduler(caf::actor_system_config& config);
-
-/// The thread of `system` that executes the caller, or null if another thread does. Messages that are
-/// sent with it stay on that thread.
-[[nodiscard]] caf::execution_unit* current_unit(const caf::actor_system& system) noexcept;
 
 /// Whether the calling thread is one that the actors of a node share. It must not block, because
 /// all of them could then wait for each other.

@@ -1,13 +1,14 @@
 #include "runtime/node/sla_branch.hpp"
 
+#include <troupe/module/actor_base.hpp>
+#include <troupe/module/blocking_query.hpp>
+#include <troupe/module/configured_children.hpp>
+
 #include <array>
 #include <utility>
 
-#include "actors/base/actor_base.hpp"
 #include "actors/sla/metric_sampler_actor.hpp"
 #include "actors/sla/objective_monitor_actor.hpp"
-#include "runtime/node/blocking_query.hpp"
-#include "runtime/node/tree_helpers.hpp"
 #include "runtime/telemetry/metric_reader.hpp"
 
 namespace troupe::detail {
@@ -16,13 +17,13 @@ namespace {
 
 supervised_child sampler_child(const tree_parts& parts) {
   auto child = leaf_child(parts, "sampler", [parts](spawn_context& context) {
-    auto read = [reader = std::make_shared<telemetry::metric_reader>(parts.node_metrics)](
+    auto read = [reader = std::make_shared<telemetry::metric_reader>(parts.readable_metrics)](
                     const objective& objective) { return reader->read(objective); };
     return spawn_worker<actor_base<sla::metric_sampler_state>>(context, placement::detached, read,
                                                                context.environment->time);
   });
   child.publish = [objectives = parts.objectives](const caf::actor& handle) {
-    objectives->set_sampler(handle_cast<metric_sampler_actor>(handle));
+    objectives->set_sampler(caf::actor_cast<metric_sampler_actor>(handle));
   };
   return child;
 }
@@ -62,7 +63,7 @@ supervised_child objective_child(const tree_parts& parts, const std::string& id,
             .time = context.environment->time});
   });
   child.publish = [objectives = parts.objectives, watched](const caf::actor& handle) {
-    objectives->set_monitor({watched, handle_cast<objective_monitor_actor>(handle)});
+    objectives->set_monitor({watched, caf::actor_cast<objective_monitor_actor>(handle)});
   };
   return child;
 }

@@ -1,9 +1,10 @@
 #pragma once
 
+#include <troupe/module/supervision.hpp>
+
 #include <vector>
 
 #include "runtime/node/tree_parts.hpp"
-#include "runtime/supervision/supervisor_actor.hpp"
 
 namespace troupe::detail {
 

@@ -1,12 +1,12 @@
 #pragma once
 
+#include <troupe/ids.hpp>
+#include <troupe/module/supervision.hpp>
+
 #include <functional>
 #include <mutex>
 #include <optional>
 #include <utility>
-
-#include <troupe/ids.hpp>
-#include "runtime/supervision/supervisor_actor.hpp"
 
 namespace troupe::detail {
 

@@ -1,10 +1,10 @@
-#include "runtime/node/thread_priority.hpp"
+#include <troupe/support/thread_priority.hpp>
 
 #include <sched.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
-namespace troupe::detail {
+namespace troupe {
 
 void set_thread_priority(const std::string& priority) noexcept {
   if (priority == "idle") {
@@ -15,4 +15,4 @@ void set_thread_priority(const std::string& priority) noexcept {
   }
 }
 
-}  // namespace troupe::detail
+}  // namespace troupe

@@ -1,10 +1,11 @@
 #include "runtime/node/tree.hpp"
 
+#include <troupe/module/configured_children.hpp>
+
 #include <iterator>
 #include <utility>
 
 #include "runtime/node/sla_branch.hpp"
-#include "runtime/node/tree_helpers.hpp"
 
 namespace troupe::detail {
 

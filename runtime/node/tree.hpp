@@ -1,18 +1,12 @@
 #pragma once
 
+#include <troupe/module.hpp>
+
 #include <vector>
 
 #include "runtime/node/tree_parts.hpp"
-#include "runtime/supervision/supervisor_actor.hpp"
 
 namespace troupe::detail {
-
-/// The actors that one module adds to a node's supervision tree.
-struct module_children {
-  std::vector<supervision::supervised_child> monitors;  // below the supervisor "sla"
-  // Children of the root, in start order. If one is restarted, so are those after it.
-  std::vector<supervision::supervised_child> branches;
-};
 
 /// Describes the supervision tree of a node: first the supervisor "sla" with the monitors of the
 /// modules, the metric sampler and a monitor for each configured objective, then the branches of

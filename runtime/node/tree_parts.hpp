@@ -1,21 +1,24 @@
 #pragma once
 
-#include <troupe/log.hpp>
-#include <troupe/options.hpp>
+#include <troupe/module/module_parts.hpp>
 
 #include <memory>
+#include <utility>
 
 #include "runtime/node/objective_registry.hpp"
 #include "runtime/telemetry/metrics.hpp"
 
 namespace troupe::detail {
 
-/// What every part of a node's supervision tree may use.
-struct tree_parts {
-  options settings;
-  std::shared_ptr<telemetry::metrics> node_metrics;
-  std::shared_ptr<objective_registry> objectives;
-  logger log;
+/// What the runtime's own parts of a supervision tree may use, beyond what modules get.
+struct tree_parts : module_parts {
+  tree_parts(options node_settings, const std::shared_ptr<telemetry::metrics>& metrics,
+             logger node_log)
+      : module_parts{std::move(node_settings), metrics, std::move(node_log)},
+        readable_metrics(metrics) {}
+
+  std::shared_ptr<telemetry::metrics> readable_metrics;  // the same object as `node_metrics`
+  std::shared_ptr<objective_registry> objectives = std::make_shared<objective_registry>();
 };
 
 }  // namespace troupe::detail

@@ -1,6 +1,6 @@
 #include "runtime/page/page_routes.hpp"
 
-#include "messages/text.hpp"
+#include <troupe/support/text.hpp>
 
 namespace troupe::page {
 

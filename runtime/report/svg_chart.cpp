@@ -1,10 +1,10 @@
 #include "runtime/report/svg_chart.hpp"
 
+#include <troupe/support/number_text.hpp>
+
 #include <algorithm>
 #include <cmath>
 #include <sstream>
-
-#include "messages/number_text.hpp"
 
 namespace troupe::report {
 

@@ -2,5 +2,4 @@
 troupe_library(troupe_routing_core SOURCES routing_table.cpp job_table.cpp worker_set.cpp worker_slots.cpp
   LIBRARIES troupe_messages troupe_core_resilience)
 
-add_library(troupe_routing INTERFACE)  # templates only; see spawn_router
-target_link_libraries(troupe_routing INTERFACE troupe_routing_core troupe_conversations troupe_base)
+troupe_actor_library(troupe_routing SOURCES router_core.cpp LIBRARIES troupe_routing_core troupe_base)

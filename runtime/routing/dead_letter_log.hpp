@@ -1,10 +1,10 @@
 #pragma once
 
+#include <troupe/module/dead_letter.hpp>
+
 #include <cstddef>
 #include <deque>
 #include <utility>
-
-#include "messages/dead_letter.hpp"
 
 namespace troupe::routing {
 

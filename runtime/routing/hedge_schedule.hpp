@@ -1,9 +1,10 @@
 #pragma once
 
+#include <troupe/ids.hpp>
+#include <troupe/module/dispatch.hpp>
+
 #include <optional>
 
-#include <troupe/ids.hpp>
-#include "runtime/routing/attempt.hpp"
 #include "runtime/routing/due_queue.hpp"
 #include "runtime/routing/slowdown_estimator.hpp"
 

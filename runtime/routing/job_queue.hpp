@@ -1,13 +1,13 @@
 #pragma once
 
+#include <troupe/module/dispatch.hpp>
+#include <troupe/module/placement.hpp>
+
 #include <algorithm>
 #include <array>
 #include <cstddef>
 #include <deque>
 #include <optional>
-
-#include "messages/placement.hpp"
-#include "runtime/routing/attempt.hpp"
 
 namespace troupe::routing {
 

@@ -1,24 +1,14 @@
 #pragma once
 
+#include <troupe/ids.hpp>
+#include <troupe/module/dispatch.hpp>
+#include <troupe/module/placement.hpp>
+
 #include <cstddef>
 #include <cstdint>
 #include <vector>
 
-#include <troupe/ids.hpp>
-#include "messages/placement.hpp"
-#include "runtime/routing/attempt.hpp"
-
 namespace troupe::routing {
-
-/// The properties of a job that routing needs. Jobs with the same `content` do the same work. A job
-/// with the empty hash is never compared with others.
-struct job_spec {
-  request_id id;
-  duration cost{0};  // predicted
-  time_point deadline;
-  content_hash content = {};
-  bool hedge = false;  // whether it may be hedged; only detached workers run hedges
-};
 
 /// An open job.
 struct job_record {

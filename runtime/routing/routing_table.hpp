@@ -1,5 +1,13 @@
 #pragma once
 
+#include <troupe/ids.hpp>
+#include <troupe/module/dead_letter.hpp>
+#include <troupe/module/dispatch.hpp>
+#include <troupe/module/placement.hpp>
+#include <troupe/module/router_counters.hpp>
+#include <troupe/module/routing_options.hpp>
+#include <troupe/resilience/retry_budget.hpp>
+
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -8,19 +16,12 @@
 #include <string_view>
 #include <vector>
 
-#include <troupe/ids.hpp>
-#include "actors/resilience/retry_budget.hpp"
-#include "messages/dead_letter.hpp"
-#include "messages/placement.hpp"
-#include "runtime/routing/attempt.hpp"
 #include "runtime/routing/dead_letter_log.hpp"
 #include "runtime/routing/due_queue.hpp"
 #include "runtime/routing/hedge_schedule.hpp"
 #include "runtime/routing/job_queue.hpp"
 #include "runtime/routing/job_table.hpp"
 #include "runtime/routing/quarantine.hpp"
-#include "runtime/routing/router_counters.hpp"
-#include "runtime/routing/routing_options.hpp"
 #include "runtime/routing/worker_set.hpp"
 
 namespace troupe::routing {

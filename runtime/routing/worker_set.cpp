@@ -1,9 +1,9 @@
 #include "runtime/routing/worker_set.hpp"
 
+#include <troupe/resilience/retry_backoff.hpp>
+
 #include <algorithm>
 #include <chrono>
-
-#include "actors/resilience/retry_backoff.hpp"
 
 namespace troupe::routing {
 

@@ -1,5 +1,9 @@
 #pragma once
 
+#include <troupe/ids.hpp>
+#include <troupe/module/dispatch.hpp>
+#include <troupe/module/placement.hpp>
+
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -7,9 +11,6 @@
 #include <string_view>
 #include <vector>
 
-#include <troupe/ids.hpp>
-#include "messages/placement.hpp"
-#include "runtime/routing/attempt.hpp"
 #include "runtime/routing/worker_slots.hpp"
 
 namespace troupe::routing {

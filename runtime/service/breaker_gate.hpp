@@ -2,13 +2,13 @@
 
 #include <troupe/breaker_state.hpp>
 #include <troupe/log.hpp>
+#include <troupe/resilience/circuit_breaker.hpp>
 #include <troupe/service_options.hpp>
 
 #include <memory>
 #include <mutex>
 #include <string>
 
-#include "actors/resilience/circuit_breaker.hpp"
 #include "runtime/routing/router_gate.hpp"
 #include "runtime/telemetry/metrics.hpp"
 

@@ -1,12 +1,12 @@
 // The functions of the public interface for programs that use CAF (runtime/include/troupe/caf.hpp).
 
 #include <troupe/caf.hpp>
+#include <troupe/module/external_request.hpp>
 
 #include <memory>
 #include <stdexcept>
 
 #include "messages/respond.hpp"
-#include "runtime/node/external_request.hpp"
 #include "runtime/service/supervised_group.hpp"
 
 namespace troupe {

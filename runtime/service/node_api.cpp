@@ -12,29 +12,34 @@ namespace troupe {
 
 namespace {
 
-std::unique_ptr<detail::node_core> make_service_core(options settings) {
+std::unique_ptr<detail::node_core> make_service_core(
+    options settings, const std::vector<module_definition>& modules) {
   if (settings.cluster.enabled()) {
     throw std::runtime_error(
         "cluster.listen or cluster.join is set, but a troupe::node stays alone: use "
         "troupe::cluster_node of <troupe/cluster.hpp>");
   }
   return std::make_unique<detail::node_core>(
-      detail::without_discovery(std::move(settings)),
-      std::vector<detail::module_factory>{detail::make_service_module});
+      detail::with_served_objectives(std::move(settings),
+                                     detail::serve_built_in_objectives(modules)),
+      detail::module_factories(modules, {detail::make_service_module}));
 }
 
 }  // namespace
 
-node::node(options settings) : node(make_service_core(std::move(settings)), true) {}
+node::node(options settings, const std::vector<module_definition>& modules)
+    : node(make_service_core(std::move(settings), modules), modules) {}
 
-node::node(std::unique_ptr<detail::node_core> core, bool has_only_services)
+node::node(std::unique_ptr<detail::node_core> core, const std::vector<module_definition>& modules)
     : group(core->find_module<detail::service_module>().root()),
       core_(std::move(core)),
-      has_only_services_(has_only_services) {}
+      serves_built_in_objectives_(detail::serve_built_in_objectives(modules)) {}
 
 node::~node() = default;
 
 detail::node_core& detail::core_of(node& running) { return *running.core_; }
+
+const detail::module_list& node::modules() const noexcept { return core_->modules(); }
 
 tree_snapshot node::snapshot() const { return core_->snapshot(); }
 
@@ -85,8 +90,8 @@ void node::add_health_check(std::string name, std::function<error()> check) {
 }
 
 result<reload_report> node::reload(options settings) {
-  return core_->reload(has_only_services_ ? detail::without_discovery(std::move(settings))
-                                          : std::move(settings));
+  return core_->reload(
+      detail::with_served_objectives(std::move(settings), serves_built_in_objectives_));
 }
 
 void node::stop() { core_->stop(); }

@@ -1,14 +1,14 @@
 #pragma once
 
 #include <troupe/log.hpp>
+#include <troupe/module/actor_base.hpp>
+#include <troupe/module/actor_clock.hpp>
+#include <troupe/module/caf.hpp>
 
 #include <functional>
 #include <string>
 #include <utility>
 
-#include "actors/base/actor_base.hpp"
-#include "actors/base/actor_clock.hpp"
-#include "messages/caf.hpp"
 #include "runtime/telemetry/metrics.hpp"
 
 namespace troupe::detail {

@@ -1,16 +1,16 @@
 #include "runtime/service/service_branch.hpp"
 
+#include <troupe/module/actor_base.hpp>
+#include <troupe/module/configured_children.hpp>
+#include <troupe/module/router.hpp>
+#include <troupe/support/thread_priority.hpp>
+
 #include <algorithm>
 #include <atomic>
 #include <stdexcept>
 #include <utility>
 
-#include "actors/base/actor_base.hpp"
-#include "runtime/node/observed_router.hpp"
 #include "runtime/node/sla_branch.hpp"
-#include "runtime/node/thread_priority.hpp"
-#include "runtime/node/tree_helpers.hpp"
-#include "runtime/routing/router_state.hpp"
 #include "runtime/service/service_worker_actor.hpp"
 
 namespace troupe::detail {
@@ -122,7 +122,7 @@ supervised_child router_child(const tree_parts& parts, const service_definition&
   auto setup = observed_router(parts, connections.path, routing_rules(definition.options));
   setup.gate = connections.gate;
   auto child = leaf_child(parts, "router", [setup](spawn_context& context) {
-    return handle_cast<caf::actor>(routing::spawn_router<service_job, service_response>(
+    return caf::actor_cast<caf::actor>(routing::spawn_router<service_job, service_response>(
         context.system, for_incarnation(setup, context)));
   });
   child.publish = [slot = connections.router](const caf::actor& handle) { slot->set(handle); };

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <troupe/group.hpp>
+#include <troupe/module/supervision.hpp>
 
 #include <memory>
 #include <string>
@@ -8,7 +9,6 @@
 #include "runtime/service/breaker_gate.hpp"
 #include "runtime/service/service_client.hpp"
 #include "runtime/service/supervised_group.hpp"
-#include "runtime/supervision/supervisor_actor.hpp"
 
 namespace troupe::detail {
 

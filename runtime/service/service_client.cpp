@@ -1,10 +1,11 @@
 #include "runtime/service/service_client.hpp"
 
+#include <troupe/module/actor_base.hpp>
+#include <troupe/module/external_request.hpp>
+
 #include <deque>
 #include <utility>
 
-#include "actors/base/actor_base.hpp"
-#include "runtime/node/external_request.hpp"
 #include "runtime/service/service_job.hpp"
 
 namespace troupe::detail {

@@ -1,15 +1,14 @@
 #pragma once
 
-#include <troupe/interface.hpp>
-
 #include <troupe/ids.hpp>
+#include <troupe/interface.hpp>
+#include <troupe/module/caf.hpp>
+#include <troupe/module/node_lifecycle.hpp>
 #include <troupe/result.hpp>
+#include <troupe/support/awaited_value.hpp>
 
 #include <optional>
 
-#include "messages/caf.hpp"
-#include "runtime/node/awaited_value.hpp"
-#include "runtime/node/node_lifecycle.hpp"
 #include "runtime/node/tree_parts.hpp"
 
 namespace troupe::detail {

@@ -1,12 +1,11 @@
 #pragma once
 
 #include <troupe/ids.hpp>
+#include <troupe/module/caf.hpp>
+#include <troupe/module/router.hpp>
 #include <troupe/worker.hpp>
 
 #include <functional>
-
-#include "messages/caf.hpp"
-#include "runtime/routing/router.hpp"
 
 namespace troupe::detail {
 

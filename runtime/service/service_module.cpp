@@ -1,12 +1,13 @@
 #include "runtime/service/service_module.hpp"
 
+#include <troupe/module/actor_base.hpp>
+#include <troupe/module/request_id_generator.hpp>
+
 #include <algorithm>
 #include <array>
 #include <chrono>
 #include <random>
 
-#include "actors/base/actor_base.hpp"
-#include "runtime/node/request_id_generator.hpp"
 #include "runtime/node/scheduler.hpp"
 
 namespace troupe::detail {
@@ -112,7 +113,12 @@ std::unique_ptr<node_module> make_service_module(const node_context& node) {
   return std::make_unique<service_module>(node);
 }
 
-options without_discovery(options settings) {
+bool serve_built_in_objectives(const std::vector<module_definition>& modules) {
+  return std::ranges::any_of(modules, &module_definition::serves_built_in_objectives);
+}
+
+options with_served_objectives(options settings, bool serves_built_in_objectives) {
+  if (serves_built_in_objectives) return settings;
   constexpr std::array general{std::string_view("restarts"), std::string_view("memory")};
   std::erase_if(settings.objectives, [&](const objective& watched) {
     const bool is_general = std::ranges::find(general, watched.name) != general.end();

@@ -2,7 +2,7 @@
 
 #include <memory>
 
-#include "runtime/node/node_module.hpp"
+#include "runtime/node/node_context.hpp"
 #include "runtime/service/supervised_group.hpp"
 
 namespace troupe::detail {
@@ -43,8 +43,10 @@ class service_module final : public node_module {
 /// The node as its services and their clients see it.
 [[nodiscard]] std::shared_ptr<service_host> make_threaded_host(const node_context& node);
 
-/// Most of the built-in objectives watch protocol discovery. Without that module their metrics would
-/// be missing, so only those that the program has changed stay.
-[[nodiscard]] options without_discovery(options settings);
+[[nodiscard]] bool serve_built_in_objectives(const std::vector<module_definition>& modules);
+
+/// Leaves out the built-in objectives whose metrics would be missing, unless the program has changed
+/// them. See `module_definition`.
+[[nodiscard]] options with_served_objectives(options settings, bool serves_built_in_objectives);
 
 }  // namespace troupe::detail

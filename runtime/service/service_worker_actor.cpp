@@ -1,9 +1,9 @@
 #include "runtime/service/service_worker_actor.hpp"
 
+#include <troupe/module/actor_base.hpp>
+
 #include <atomic>
 #include <utility>
-
-#include "actors/base/actor_base.hpp"
 
 namespace troupe::detail {
 

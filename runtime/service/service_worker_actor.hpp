@@ -1,13 +1,13 @@
 #pragma once
 
 #include <troupe/handler.hpp>
+#include <troupe/module/actor_clock.hpp>
+#include <troupe/module/alarm.hpp>
+#include <troupe/module/held_resources.hpp>
+#include <troupe/module/open_requests.hpp>
 
 #include <memory>
 
-#include "actors/base/actor_clock.hpp"
-#include "actors/base/alarm.hpp"
-#include "actors/base/held_resources.hpp"
-#include "actors/base/open_requests.hpp"
 #include "runtime/service/service_host.hpp"
 #include "runtime/service/service_job.hpp"
 

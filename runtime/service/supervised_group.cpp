@@ -1,15 +1,16 @@
 #include "runtime/service/supervised_group.hpp"
 
+#include <troupe/module/actor_base.hpp>
+#include <troupe/module/configured_children.hpp>
+#include <troupe/module/external_request.hpp>
+
 #include <algorithm>
 #include <cctype>
 #include <limits>
 #include <stdexcept>
 #include <utility>
 
-#include "actors/base/actor_base.hpp"
 #include "runtime/config/service_keys.hpp"
-#include "runtime/node/external_request.hpp"
-#include "runtime/node/tree_helpers.hpp"
 #include "runtime/service/periodic_task_actor.hpp"
 #include "runtime/service/service_branch.hpp"
 
@@ -151,7 +152,7 @@ std::shared_ptr<service_client> supervised_group::add_service(service_definition
       .router = std::make_shared<actor_slot>(),
       .gate = is_direct ? nullptr
                         : std::make_shared<breaker_gate>(path, definition.options,
-                                                         *parts.node_metrics, parts.log),
+                                                         *parts.readable_metrics, parts.log),
       .started = std::make_shared<start_outcome>()};
   const bool has_objective = definition.options.objective.latency > duration{0};
   auto child = service_child(parts, definition, connections);
@@ -191,7 +192,8 @@ void supervised_group::every(duration period, const std::string& name, std::func
   auto child = leaf_child(
       parts, name,
       [period, first_after, task = std::move(task), started, log = parts.log,
-       failures = &task_failures(*parts.node_metrics, path_ + "/" + name)](spawn_context& context) {
+       failures =
+           &task_failures(*parts.readable_metrics, path_ + "/" + name)](spawn_context& context) {
         auto actor = spawn_worker<actor_base<periodic_task_state>>(
             context, placement::detached,
             periodic_task_state::dependencies{.period = period,

@@ -1,10 +1,11 @@
 #include "runtime/sla_report/prometheus_rules.hpp"
 
+#include <troupe/support/number_text.hpp>
+
 #include <algorithm>
 #include <set>
 
 #include "actors/sla/burn_rate.hpp"
-#include "messages/number_text.hpp"
 
 namespace troupe::sla_report {
 

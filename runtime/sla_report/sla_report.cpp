@@ -1,10 +1,11 @@
 #include "runtime/sla_report/sla_report.hpp"
 
+#include <troupe/support/number_text.hpp>
+
 #include <cmath>
 #include <ctime>
 #include <limits>
 
-#include "messages/number_text.hpp"
 #include "runtime/report/svg_chart.hpp"
 
 namespace troupe::sla_report {

@@ -1,9 +1,10 @@
 #include "runtime/sla_report/status_json.hpp"
 
-#include <array>
+#include <troupe/support/enum_named.hpp>
+
 #include <nlohmann/json.hpp>
 
-#include "messages/enum_named.hpp"
+#include <array>
 
 namespace troupe::sla_report {
 

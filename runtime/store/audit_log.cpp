@@ -1,9 +1,10 @@
 #include "runtime/store/audit_log.hpp"
 
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <limits>
 
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 #include "runtime/http/tokens.hpp"
 
 namespace troupe::store {

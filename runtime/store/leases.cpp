@@ -1,6 +1,6 @@
 #include "runtime/store/leases.hpp"
 
-#include "messages/text.hpp"
+#include <troupe/support/text.hpp>
 
 namespace troupe::store {
 namespace {

@@ -1,8 +1,8 @@
 #include "runtime/store/migrations.hpp"
 
-#include <array>
+#include <troupe/support/text.hpp>
 
-#include "messages/text.hpp"
+#include <array>
 
 namespace troupe::store {
 namespace {

@@ -1,12 +1,13 @@
 #include "runtime/store/postgresql.hpp"
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
 #include <libpq-fe.h>
 #include <poll.h>
 
 #include <array>
 
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 #include "runtime/http/http_rules.hpp"
 
 namespace troupe::store {

@@ -1,5 +1,7 @@
 #include "runtime/store/sqlite.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <SQLiteCpp/SQLiteCpp.h>
 #include <sqlite3.h>
 #include <sys/stat.h>
@@ -7,8 +9,6 @@
 #include <algorithm>
 #include <filesystem>
 #include <map>
-
-#include "messages/text.hpp"
 
 namespace troupe::store {
 namespace {

@@ -1,13 +1,13 @@
 // The functions of the public interface (runtime/include/troupe/store.hpp).
 
 #include <troupe/store.hpp>
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
 
 #include <cstdlib>
 #include <filesystem>
 #include <random>
 
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 #include "runtime/store/leases.hpp"
 #include "runtime/store/migrations.hpp"
 #include "runtime/store/postgresql.hpp"

@@ -4,5 +4,5 @@ troupe_library(troupe_supervision_core
   LIBRARIES troupe_messages troupe_core_resilience)
 
 troupe_actor_library(troupe_supervision
-  SOURCES exit_reason.cpp child_actors.cpp child_listeners.cpp supervisor_actor.cpp supervisor_state.cpp
+  SOURCES exit_reason.cpp child_actors.cpp child_listeners.cpp supervision.cpp supervisor_state.cpp
   LIBRARIES troupe_supervision_core troupe_base)

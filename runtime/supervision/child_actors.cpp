@@ -1,10 +1,11 @@
 #include "runtime/supervision/child_actors.hpp"
 
+#include <troupe/module/actor_base.hpp>
+
 #include <algorithm>
 #include <stdexcept>
 #include <utility>
 
-#include "actors/base/actor_base.hpp"
 #include "runtime/supervision/exit_reason.hpp"
 
 namespace troupe::supervision {

@@ -1,9 +1,9 @@
 #include "runtime/supervision/child_lifecycle.hpp"
 
+#include <troupe/resilience/retry_backoff.hpp>
+
 #include <algorithm>
 #include <stdexcept>
-
-#include "actors/resilience/retry_backoff.hpp"
 
 namespace troupe::supervision {
 

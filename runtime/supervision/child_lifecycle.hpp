@@ -1,10 +1,10 @@
 #pragma once
 
+#include <troupe/module/child_spec.hpp>
+
 #include <cstdint>
 #include <optional>
 #include <utility>
-
-#include "runtime/supervision/child_spec.hpp"
 
 namespace troupe::supervision {
 

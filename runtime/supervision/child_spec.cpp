@@ -1,9 +1,9 @@
-#include "runtime/supervision/child_spec.hpp"
+#include <troupe/module/child_spec.hpp>
+
+#include <troupe/resilience/retry_backoff.hpp>
+#include <troupe/support/mix.hpp>
 
 #include <set>
-
-#include "actors/resilience/retry_backoff.hpp"
-#include "messages/mix.hpp"
 
 namespace troupe::supervision {
 

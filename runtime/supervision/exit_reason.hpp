@@ -1,9 +1,9 @@
 #pragma once
 
-#include <string>
+#include <troupe/module/caf.hpp>
+#include <troupe/module/child_spec.hpp>
 
-#include "messages/caf.hpp"
-#include "runtime/supervision/child_spec.hpp"
+#include <string>
 
 namespace troupe::supervision {
 

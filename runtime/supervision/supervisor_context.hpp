@@ -1,13 +1,13 @@
 #pragma once
 
+#include <troupe/module/supervision.hpp>
+
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
 #include <vector>
-
-#include "runtime/supervision/supervisor_actor.hpp"
 
 namespace troupe::supervision {
 

@@ -1,16 +1,17 @@
 #pragma once
 
+#include <troupe/module/sequential_queue.hpp>
+#include <troupe/module/supervision.hpp>
+
 #include <optional>
 #include <random>
 #include <string>
 #include <vector>
 
-#include "actors/base/sequential_queue.hpp"
 #include "runtime/supervision/child_actors.hpp"
 #include "runtime/supervision/child_listeners.hpp"
 #include "runtime/supervision/orphan_wait.hpp"
 #include "runtime/supervision/restart_policy.hpp"
-#include "runtime/supervision/supervisor_actor.hpp"
 #include "runtime/supervision/supervisor_context.hpp"
 #include "runtime/supervision/tree_collector.hpp"
 #include "runtime/supervision/waiting_callers.hpp"

@@ -1,12 +1,12 @@
 #pragma once
 
+#include <troupe/module/open_requests.hpp>
+#include <troupe/module/supervision.hpp>
+
 #include <iterator>
 #include <memory>
 #include <utility>
 #include <vector>
-
-#include "actors/base/open_requests.hpp"
-#include "runtime/supervision/supervisor_actor.hpp"
 
 namespace troupe::supervision {
 

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "actors/base/open_requests.hpp"
-#include "messages/caf.hpp"
+#include <troupe/module/caf.hpp>
+#include <troupe/module/open_requests.hpp>
 
 namespace troupe::supervision {
 

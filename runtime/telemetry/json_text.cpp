@@ -1,10 +1,10 @@
 #include "runtime/telemetry/json_text.hpp"
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <cstdint>
-
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::telemetry {
 namespace {

@@ -1,8 +1,9 @@
 #include "runtime/telemetry/log_line.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 
-#include "messages/text.hpp"
 #include "runtime/telemetry/json_text.hpp"
 
 namespace troupe::telemetry {

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <troupe/module/metric_registry.hpp>
+
 #include <prometheus/counter.h>
 #include <prometheus/gauge.h>
 #include <prometheus/histogram.h>
@@ -26,25 +28,20 @@ namespace troupe::telemetry {
 ///
 /// Thread-safe. Throws if Prometheus does not allow a name or label, which is a defect of the
 /// caller.
-class metrics {
+class metrics final : public metric_registry {
  public:
-  using value_callback = std::function<double()>;
-
-  /// The returned metric is valid for as long as this object.
   prometheus::Counter& counter(const std::string& name, const std::string& help,
-                               const prometheus::Labels& labels = {});
+                               const label_values& labels = {}) override;
   prometheus::Gauge& gauge(const std::string& name, const std::string& help,
-                           const prometheus::Labels& labels = {});
+                           const label_values& labels = {}) override;
   /// Defines a histogram in seconds, with the buckets of `latency_histogram`.
   prometheus::Histogram& latency(const std::string& name, const std::string& help,
                                  const prometheus::Labels& labels = {});
 
-  /// Define a metric whose value `callback` returns at each scrape. `callback` must be thread-safe
-  /// and fast. It replaces the callback of an earlier metric with the same name and labels.
   void observable_counter(const std::string& name, const std::string& help, value_callback callback,
-                          const prometheus::Labels& labels = {});
+                          const label_values& labels = {}) override;
   void observable_gauge(const std::string& name, const std::string& help, value_callback callback,
-                        const prometheus::Labels& labels = {});
+                        const label_values& labels = {}) override;
 
   /// Removes all metrics that have a callback, before the objects that the callbacks read are
   /// destroyed. Waits for callbacks that are running.
@@ -61,8 +58,7 @@ class metrics {
   [[nodiscard]] std::vector<prometheus::MetricFamily> collect() const;
   [[nodiscard]] std::string text() const;
 
-  /// For the metrics classes of actors/, which do not know this class.
-  [[nodiscard]] prometheus::Registry& registry() noexcept { return registry_; }
+  [[nodiscard]] prometheus::Registry& registry() noexcept override { return registry_; }
 
  private:
   struct callback_family {

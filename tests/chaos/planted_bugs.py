@@ -61,7 +61,7 @@ BUGS = [
     ("a supervisor also counts restarts that are older than its period", "runtime/supervision/restart_intensity.hpp",
      "    while (recent_.front() < now - period_) recent_.pop_front();\n",
      "", "slow_deaths"),
-    ("rest_for_one restarts only the child that ended", "runtime/supervision/child_spec.hpp",
+    ("rest_for_one restarts only the child that ended", "runtime/include/troupe/module/child_spec.hpp",
      "  return restart_strategy == strategy::one_for_all || restart_strategy == strategy::rest_for_one;",
      "  return restart_strategy == strategy::one_for_all;"),
     ("incarnation numbers are lost together with the heir of a supervisor", "runtime/supervision/child_actors.cpp",

@@ -1,13 +1,14 @@
 // Infers a format from messages that each stand behind a byte with their size and direction. The first may be a
 // hint. The format must be executable, and the questions about it must be answered.
 
+#include <troupe/support/text.hpp>
+
 #include "actors/discovery/pipeline/grammar/grammar.hpp"
 #include "actors/discovery/pipeline/parser/format_check.hpp"
 #include "actors/discovery/pipeline/questions/compare.hpp"
 #include "actors/discovery/pipeline/questions/hint_text.hpp"
 #include "actors/discovery/pipeline/questions/locate.hpp"
 #include "actors/discovery/pipeline/validator/validator.hpp"
-#include "messages/text.hpp"
 #include "tests/fuzz/must.hpp"
 #include "tests/support/shipped_grammar.hpp"
 

@@ -1,8 +1,9 @@
 // Reads any text as a table of readings and as a hint.
 
+#include <troupe/support/text.hpp>
+
 #include "actors/discovery/pipeline/questions/hint_text.hpp"
 #include "actors/discovery/pipeline/questions/readings.hpp"
-#include "messages/text.hpp"
 #include "tests/fuzz/must.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

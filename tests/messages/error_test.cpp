@@ -1,10 +1,10 @@
 #include <troupe/error.hpp>
 
+#include <troupe/module/caf.hpp>
+
 #include <gtest/gtest.h>
 
 #include <set>
-
-#include "messages/caf.hpp"
 
 namespace troupe {
 namespace {

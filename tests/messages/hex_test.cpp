@@ -1,4 +1,4 @@
-#include "messages/hex.hpp"
+#include <troupe/support/hex.hpp>
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "messages/mix.hpp"
+#include <troupe/support/mix.hpp>
 
 #include <gtest/gtest.h>
 

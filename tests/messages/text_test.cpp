@@ -1,4 +1,4 @@
-#include "messages/text.hpp"
+#include <troupe/support/text.hpp>
 
 #include <gtest/gtest.h>
 

@@ -29,6 +29,7 @@ expect("two teas cost 5" ${work}/build/first_service)
 expect("tea is on its way\ncoffee is sold out" ${work}/build/nested_calls)
 # CAF writes "unhandled exception" to the same stream from a thread of its own, at times within a line.
 expect("the actor crashed while it handled the request.*sum after the restart: 6" ${work}/build/caf_actors)
+expect("the empty word is poisoned, troupe has 6 letters" ${work}/build/module)
 expect("PASSED  . 1 test" ${work}/build/pricing_test)
 expect("Modbus, [1-9]" ${work}/build/discovery ${SOURCE_DIR}/tests/captures/modbus_poll.pcap)
 # The server reads the output of the caller, and so ends after it.

@@ -7,14 +7,12 @@
 #include <optional>
 #include <set>
 
+#include "tests/structure/includes.hpp"
+
 namespace troupe::structure {
 namespace {
 
 constexpr std::size_t line_limit = 400;
-
-std::string location_of(std::string_view path, std::size_t line) {
-  return std::string(path) + ":" + std::to_string(line);
-}
 
 /// "actors" for "actors/cache/x.hpp". Empty for a file in the root folder.
 std::string_view folder_of(std::string_view path) {
@@ -71,30 +69,6 @@ bool may_include(std::string_view from, std::string_view to) {
   if (from == "runtime") return to == "messages" || to == "actors";
   if (from == "chaos") return to == "messages" || to == "runtime";
   return false;
-}
-
-/// Calls `visit(path, include)` for each include of each C++ file.
-void for_each_include(const source_tree& tree,
-                      const std::function<void(const std::string&, const include_line&)>& visit) {
-  for (const auto& [path, lines] : tree) {
-    if (!is_cpp(path)) continue;
-    for (const auto& include : includes_of(lines)) visit(path, include);
-  }
-}
-
-/// The chain of includes by which `path` includes CAF, such as "messages/discovery/cache.hpp >
-/// messages/caf.hpp".
-std::optional<std::string> include_chain_to_caf(const source_tree& tree, const std::string& path,
-                                                std::set<std::string>& seen) {
-  const auto file = tree.find(path);
-  if (file == tree.end() || !seen.insert(path).second) return std::nullopt;
-  for (const auto& include : includes_of(file->second)) {
-    if (include.target.starts_with("caf/")) return include.target;
-    if (!include.quoted) continue;
-    if (const auto chain = include_chain_to_caf(tree, include.target, seen))
-      return include.target + " > " + *chain;
-  }
-  return std::nullopt;
 }
 
 struct banned_word {
@@ -230,10 +204,7 @@ violations include_directions(const source_tree& tree) {
       found.push_back(
           {location_of(path, include.line),
            "\"" + include.target + "\": include ours by the path from the root, others in <>"});
-    } else if (!may_include(from, to) &&
-               !(from == "chaos" && include.target.starts_with("actors/base/"))) {
-      // The base of all actors is allowed, because the simulator has actors of its own. The code of
-      // the product's actors is not.
+    } else if (!may_include(from, to)) {
       found.push_back({location_of(path, include.line),
                        std::string(from) + " may not include " + std::string(to) +
                            " (messages <- actors <- runtime <- chaos): move the shared word to "
@@ -248,7 +219,7 @@ violations module_boundaries(const source_tree& tree) {
   for_each_include(tree, [&](const std::string& path, const include_line& include) {
     const auto from = module_of(path);
     const auto to = module_of(include.target);
-    if (from.empty() || to.empty() || from == to || to == "base" || to == "resilience") return;
+    if (from.empty() || to.empty() || from == to) return;
     found.push_back({location_of(path, include.line), std::string(from) + " may not include " +
                                                           std::string(to) +
                                                           ": let them exchange messages"});
@@ -259,17 +230,15 @@ violations module_boundaries(const source_tree& tree) {
 violations pure_cores(const source_tree& tree) {
   violations found;
   for_each_include(tree, [&](const std::string& path, const include_line& include) {
-    const bool is_message_file = folder_of(path) == "messages" && !stem_of(path).ends_with("/caf");
-    if (is_message_file && include.target.starts_with("caf/")) {
-      found.push_back(
-          {location_of(path, include.line),
-           "only messages/caf.hpp knows CAF: include that, or add there what is missing"});
+    if (folder_of(path) == "messages" && include.target.starts_with("caf/")) {
+      found.push_back({location_of(path, include.line),
+                       "include <troupe/module/caf.hpp>, or add there what is missing"});
     }
     if (!is_core(path)) return;
     std::set<std::string> seen{path};
-    auto chain = include.target.starts_with("caf/") ? std::optional<std::string>("")
-                 : include.quoted ? include_chain_to_caf(tree, include.target, seen)
-                                  : std::nullopt;
+    auto chain = include.target.starts_with("caf/")
+                     ? std::optional<std::string>("")
+                     : include_chain_to_caf(tree, path_of(include), seen);
     if (!chain) return;
     found.push_back({location_of(path, include.line),
                      "a core reaches CAF through " + include.target +
@@ -368,22 +337,6 @@ violations header_guards(const source_tree& tree) {
     if (first_code != lines.end() && first_code->code == "#pragma once") continue;
     found.push_back({location_of(path, 1), "begin the header with #pragma once"});
   }
-  return found;
-}
-
-violations public_headers(const source_tree& tree) {
-  violations found;
-  for_each_include(tree, [&](const std::string& path, const include_line& include) {
-    if (!path.starts_with("runtime/include/")) return;
-    const bool is_standard = include.target.find_first_of("/.") == std::string::npos;
-    const bool shows_caf = include.target.starts_with("caf/") && path.ends_with("/troupe/caf.hpp");
-    if (!include.quoted && (is_standard || shows_caf || include.target.starts_with("troupe/"))) {
-      return;
-    }
-    found.push_back({location_of(path, include.line),
-                     include.target + ": a public header includes only <troupe/...> and the "
-                                      "standard library; <troupe/caf.hpp> alone shows CAF"});
-  });
   return found;
 }
 

@@ -27,8 +27,8 @@ struct exemption {
 /// Includes follow messages <- actors <- runtime <- chaos. bench and tests may include everything.
 [[nodiscard]] violations include_directions(const source_tree& tree);
 
-/// Modules inside actors/ and actors/discovery/ do not include each other. All may include
-/// actors/base and the cores of actors/resilience. pipeline/ is one module.
+/// Modules inside actors/ and actors/discovery/ do not include each other. pipeline/ is one
+/// module.
 [[nodiscard]] violations module_boundaries(const source_tree& tree);
 
 /// Only actors use CAF. No core includes it, neither directly nor through other headers.
@@ -55,6 +55,10 @@ struct exemption {
 
 /// Headers that are installed include only each other and the standard library.
 [[nodiscard]] violations public_headers(const source_tree& tree);
+
+/// Protocol discovery includes only public headers and its own, and only the command line, the chaos
+/// harness, tests and benchmarks include it.
+[[nodiscard]] violations discovery_is_a_module(const source_tree& tree);
 
 /// Headers begin with #pragma once.
 [[nodiscard]] violations header_guards(const source_tree& tree);

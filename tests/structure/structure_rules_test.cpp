@@ -71,7 +71,7 @@ TEST(structure_rules, an_include_between_modules_is_found) {
                 tree_of({{"actors/sla/x.cpp", "#include \"actors/cache/x.hpp\"\n"}}))),
             "actors/sla/x.cpp:1");
   EXPECT_TRUE(clean(module_boundaries(tree_of(
-      {{"actors/sla/x_actor.cpp", "#include \"actors/base/actor_base.hpp\"\n"},
+      {{"actors/sla/x_actor.cpp", "#include <troupe/module/actor_base.hpp>\n"},
        {"actors/pipeline/grammar/x.cpp", "#include \"actors/pipeline/parser/x.hpp\"\n"}}))));
 }
 
@@ -83,8 +83,8 @@ TEST(structure_rules, caf_in_a_core_is_found_also_through_other_headers) {
       "actors/cache/x.cpp:1");
   const auto indirect =
       pure_cores(tree_of({{"actors/cache/x.hpp", "#include \"messages/discovery/cache.hpp\"\n"},
-                          {"messages/discovery/cache.hpp", "#include \"messages/caf.hpp\"\n"},
-                          {"messages/caf.hpp", "#include <caf/all.hpp>\n"}}));
+                          {"messages/discovery/cache.hpp", "#include <troupe/module/caf.hpp>\n"},
+                          {"runtime/include/troupe/module/caf.hpp", "#include <caf/all.hpp>\n"}}));
   EXPECT_EQ(only_location(indirect), "actors/cache/x.hpp:1");
   EXPECT_EQ(only_location(pure_cores(
                 tree_of({{"messages/discovery/cache.hpp", "#include <caf/all.hpp>\n"}}))),
@@ -191,6 +191,28 @@ TEST(structure_rules, a_private_include_in_an_installed_header_is_found) {
   EXPECT_EQ(location(header, "#include <caf/all.hpp>\n"), "runtime/include/troupe/x.hpp:1");
   EXPECT_EQ(location("runtime/include/troupe/caf.hpp", "#include <caf/all.hpp>\n"), "");
   EXPECT_EQ(location("runtime/node/x.hpp", "#include \"messages/text.hpp\"\n"), "");
+}
+
+TEST(structure_rules, caf_in_a_header_for_services_is_found_also_through_other_headers) {
+  const auto found = public_headers(
+      tree_of({{"runtime/include/troupe/node.hpp", "#include <troupe/module/caf.hpp>\n"},
+               {"runtime/include/troupe/module/caf.hpp", "#include <caf/all.hpp>\n"}}));
+  EXPECT_EQ(only_location(found), "runtime/include/troupe/node.hpp:1");
+}
+
+TEST(structure_rules, discovery_includes_no_private_header_and_the_runtime_none_of_discovery) {
+  EXPECT_TRUE(clean(discovery_is_a_module(this_tree())));
+}
+
+TEST(structure_rules, an_include_across_the_border_of_discovery_is_found) {
+  const auto location = [](const char* path, const std::string& target) {
+    const auto line = "#include \"" + target + "\"\n";
+    return only_location(discovery_is_a_module(tree_of({{path, line.c_str()}})));
+  };
+  EXPECT_EQ(location("runtime/discovery/x.cpp", "runtime/node/y.hpp"), "runtime/discovery/x.cpp:1");
+  EXPECT_EQ(location("runtime/node/x.cpp", "actors/discovery/y.hpp"), "runtime/node/x.cpp:1");
+  EXPECT_EQ(location("runtime/discovery/x.cpp", "actors/discovery/y.hpp"), "");
+  EXPECT_EQ(location("runtime/cli/x.cpp", "runtime/discovery/y.hpp"), "");
 }
 
 TEST(structure_rules, headers_begin_with_pragma_once) {

@@ -1,12 +1,12 @@
 #include "tests/support/packet_builder.hpp"
 
+#include <troupe/support/hex.hpp>
+
 #include <arpa/inet.h>
 #include <zlib.h>
 
 #include <algorithm>
 #include <stdexcept>
-
-#include "messages/hex.hpp"
 
 namespace troupe::test {
 

@@ -1,18 +1,18 @@
 #pragma once
 
-#include <gtest/gtest.h>
+#include <troupe/ids.hpp>
+#include <troupe/module/actor_base.hpp>
+#include <troupe/module/caf.hpp>
 
+#include <gtest/gtest.h>
 #include <caf/scheduler/test_coordinator.hpp>
+
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
-
-#include <troupe/ids.hpp>
-#include "actors/base/actor_base.hpp"
-#include "messages/caf.hpp"
 
 namespace troupe::test {
 

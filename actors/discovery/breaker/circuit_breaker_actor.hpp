@@ -1,14 +1,15 @@
 #pragma once
 
+#include <troupe/module/actor_clock.hpp>
+#include <troupe/module/held_resources.hpp>
+#include <troupe/resilience/circuit_breaker.hpp>
+
 #include <functional>
 #include <memory>
 #include <unordered_map>
 #include <vector>
 
-#include "actors/base/actor_clock.hpp"
-#include "actors/base/held_resources.hpp"
-#include "actors/resilience/circuit_breaker.hpp"
-#include "actors/resilience/circuit_breaker_metrics.hpp"
+#include "actors/discovery/breaker/circuit_breaker_metrics.hpp"
 #include "messages/discovery/breaker.hpp"
 
 namespace troupe::resilience {

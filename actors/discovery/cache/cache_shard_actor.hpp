@@ -1,14 +1,15 @@
 #pragma once
 
+#include <troupe/module/actor_clock.hpp>
+#include <troupe/module/alarm.hpp>
+#include <troupe/module/held_resources.hpp>
+#include <troupe/module/open_requests.hpp>
+
 #include <memory>
 #include <random>
 #include <utility>
 #include <variant>
 
-#include "actors/base/actor_clock.hpp"
-#include "actors/base/alarm.hpp"
-#include "actors/base/held_resources.hpp"
-#include "actors/base/open_requests.hpp"
 #include "actors/discovery/cache/cache_metrics.hpp"
 #include "actors/discovery/cache/result_cache.hpp"
 #include "actors/discovery/cache/result_codec.hpp"

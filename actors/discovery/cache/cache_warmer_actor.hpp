@@ -1,10 +1,11 @@
 #pragma once
 
+#include <troupe/module/actor_clock.hpp>
+
 #include <functional>
 #include <memory>
 #include <vector>
 
-#include "actors/base/actor_clock.hpp"
 #include "actors/discovery/cache/warm_metrics.hpp"
 #include "actors/discovery/cache/warming.hpp"
 #include "messages/discovery/cache_warmer.hpp"

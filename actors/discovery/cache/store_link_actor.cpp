@@ -1,9 +1,9 @@
 #include "actors/discovery/cache/store_link_actor.hpp"
 
+#include <troupe/module/actor_base.hpp>
+
 #include <algorithm>
 #include <utility>
-
-#include "actors/base/actor_base.hpp"
 
 namespace troupe::cache {
 

@@ -1,14 +1,15 @@
 #pragma once
 
+#include <troupe/log.hpp>
+#include <troupe/module/actor_clock.hpp>
+#include <troupe/module/alarm.hpp>
+#include <troupe/module/held_resources.hpp>
+#include <troupe/module/open_requests.hpp>
+
 #include <memory>
 #include <string>
 #include <unordered_map>
 
-#include <troupe/log.hpp>
-#include "actors/base/actor_clock.hpp"
-#include "actors/base/alarm.hpp"
-#include "actors/base/held_resources.hpp"
-#include "actors/base/open_requests.hpp"
 #include "actors/discovery/cache/store_metrics.hpp"
 #include "actors/discovery/cache/store_pipeline.hpp"
 #include "messages/discovery/cache_store.hpp"

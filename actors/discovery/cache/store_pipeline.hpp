@@ -1,13 +1,13 @@
 #pragma once
 
+#include <troupe/ids.hpp>
+#include <troupe/resilience/circuit_breaker.hpp>
+
 #include <cstdint>
 #include <deque>
 #include <optional>
 #include <unordered_map>
 #include <vector>
-
-#include <troupe/ids.hpp>
-#include "actors/resilience/circuit_breaker.hpp"
 
 namespace troupe::cache {
 

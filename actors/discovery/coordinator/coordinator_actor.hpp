@@ -1,5 +1,9 @@
 #pragma once
 
+#include <troupe/module/actor_base.hpp>
+#include <troupe/module/open_requests.hpp>
+#include <troupe/module/sequential_queue.hpp>
+
 #include <array>
 #include <cstdint>
 #include <memory>
@@ -7,9 +11,6 @@
 #include <variant>
 #include <vector>
 
-#include "actors/base/actor_base.hpp"
-#include "actors/base/open_requests.hpp"
-#include "actors/base/sequential_queue.hpp"
 #include "actors/discovery/coordinator/background_completion.hpp"
 #include "actors/discovery/coordinator/cache_client_actor.hpp"
 #include "actors/discovery/coordinator/coordinator_clock_actor.hpp"

@@ -1,9 +1,10 @@
 #pragma once
 
+#include <troupe/module/actor_clock.hpp>
+#include <troupe/module/alarm.hpp>
+
 #include <chrono>
 
-#include "actors/base/actor_clock.hpp"
-#include "actors/base/alarm.hpp"
 #include "messages/discovery/coordinator.hpp"
 
 namespace troupe::discovery {

@@ -1,15 +1,16 @@
 #pragma once
 
+#include <troupe/discovery/request.hpp>
+#include <troupe/error.hpp>
+#include <troupe/resilience/admission.hpp>
+
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <unordered_map>
 #include <vector>
 
-#include <troupe/discovery/request.hpp>
-#include <troupe/error.hpp>
 #include "actors/discovery/coordinator/request_key.hpp"
-#include "actors/resilience/admission.hpp"
 
 namespace troupe::discovery {
 

@@ -1,14 +1,15 @@
 #pragma once
 
+#include <troupe/module/held_resources.hpp>
+#include <troupe/module/sequential_queue.hpp>
+#include <troupe/result.hpp>
+
 #include <array>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <vector>
 
-#include <troupe/result.hpp>
-#include "actors/base/held_resources.hpp"
-#include "actors/base/sequential_queue.hpp"
 #include "actors/discovery/coordinator/coordinator_clock_actor.hpp"
 #include "actors/discovery/coordinator/stage_calls.hpp"
 #include "messages/discovery/coordinator.hpp"

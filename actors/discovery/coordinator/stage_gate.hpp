@@ -1,14 +1,14 @@
 #pragma once
 
+#include <troupe/breaker_state.hpp>
+#include <troupe/discovery/findings.hpp>
+#include <troupe/error.hpp>
+#include <troupe/resilience/bulkhead.hpp>
+
 #include <cstdint>
 #include <optional>
 #include <utility>
 #include <vector>
-
-#include <troupe/breaker_state.hpp>
-#include <troupe/discovery/findings.hpp>
-#include <troupe/error.hpp>
-#include "actors/resilience/bulkhead.hpp"
 
 namespace troupe::discovery {
 

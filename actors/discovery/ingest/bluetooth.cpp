@@ -1,8 +1,9 @@
 #include "actors/discovery/ingest/bluetooth.hpp"
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
 #include "actors/discovery/ingest/link_type.hpp"
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::ingest {
 namespace {

@@ -1,9 +1,10 @@
 // Bluetooth logs of Android and BlueZ. The layout is that of snoop (RFC 1761) with other link types.
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 
 #include "actors/discovery/ingest/capture_file.hpp"
 #include "actors/discovery/ingest/link_type.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::ingest {
 namespace {

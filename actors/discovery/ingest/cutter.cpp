@@ -1,10 +1,11 @@
 #include "actors/discovery/ingest/cutter.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <chrono>
 
 #include "actors/discovery/ingest/framing_rule.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::ingest {
 

@@ -1,11 +1,12 @@
 // The headers are described at https://www.tcpdump.org/linktypes.html.
 #include "actors/discovery/ingest/device_links.hpp"
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 
 #include "actors/discovery/ingest/link_type.hpp"
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::ingest {
 namespace {

@@ -1,5 +1,8 @@
 #include "actors/discovery/ingest/group_build.hpp"
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <array>
 #include <limits>
@@ -7,8 +10,6 @@
 #include <unordered_map>
 
 #include "actors/discovery/ingest/header_numbers.hpp"
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::ingest {
 

@@ -1,10 +1,10 @@
 // The numbers are from the registries of IANA and IEEE.
 #include "actors/discovery/ingest/header_numbers.hpp"
 
-#include <algorithm>
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
 
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
+#include <algorithm>
 
 namespace troupe::ingest {
 namespace {

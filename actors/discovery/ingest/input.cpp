@@ -1,4 +1,6 @@
 #include <troupe/discovery/capture.hpp>
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
 
 #include <filesystem>
 #include <limits>
@@ -8,8 +10,6 @@
 
 #include "actors/discovery/ingest/input.hpp"
 #include "actors/discovery/ingest/link_type.hpp"
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::ingest {
 namespace {

@@ -1,4 +1,6 @@
 // Captures on a network interface with libpcap.
+#include <troupe/support/text.hpp>
+
 #include <pcap/pcap.h>
 #include <poll.h>
 
@@ -7,7 +9,6 @@
 
 #include "actors/discovery/ingest/capture_file.hpp"
 #include "actors/discovery/ingest/link_type.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::ingest {
 namespace {

@@ -1,12 +1,13 @@
 #include "actors/discovery/ingest/ip_layer.hpp"
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
 #include <arpa/inet.h>
 
 #include <algorithm>
 
 #include "actors/discovery/ingest/link_type.hpp"
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::ingest {
 

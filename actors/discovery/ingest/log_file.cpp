@@ -1,11 +1,12 @@
 // Presents a log as a capture file. The forms of logs are in logs/.
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <cmath>
 
 #include "actors/discovery/ingest/ip_layer.hpp"
 #include "actors/discovery/ingest/link_type.hpp"
 #include "actors/discovery/ingest/logs/byte_joiner.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::ingest {
 namespace {

@@ -1,9 +1,9 @@
 #include "actors/discovery/ingest/message_pool.hpp"
 
+#include <troupe/support/mix.hpp>
+
 #include <algorithm>
 #include <utility>
-
-#include "messages/mix.hpp"
 
 namespace troupe::ingest {
 

@@ -1,8 +1,9 @@
 #include "actors/discovery/ingest/packet_decoder.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include "actors/discovery/ingest/link_type.hpp"
 #include "actors/discovery/ingest/tunnels.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::ingest {
 namespace {

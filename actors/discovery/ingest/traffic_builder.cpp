@@ -1,8 +1,8 @@
 #include "actors/discovery/ingest/traffic_builder.hpp"
 
-#include <algorithm>
+#include <troupe/support/mix.hpp>
 
-#include "messages/mix.hpp"
+#include <algorithm>
 
 namespace troupe::ingest {
 

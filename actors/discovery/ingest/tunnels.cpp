@@ -1,7 +1,8 @@
 #include "actors/discovery/ingest/tunnels.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include "actors/discovery/ingest/link_type.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::ingest {
 namespace {

@@ -1,11 +1,12 @@
 #include "runtime/cli/report/field_text.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 
 #include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
 #include "actors/discovery/pipeline/parser/export_text.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
-#include "messages/text.hpp"
 #include "runtime/cli/report/formatting.hpp"
 
 namespace troupe::cli {

@@ -1,14 +1,15 @@
 #include "runtime/cli/report/formatting.hpp"
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <array>
 #include <cmath>
 #include <cstdio>
 
 #include "actors/discovery/pipeline/parser/numbers.hpp"
-#include "messages/hex.hpp"
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 #include "runtime/discovery/wire/text.hpp"
 
 namespace troupe::cli {

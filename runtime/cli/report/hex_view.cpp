@@ -1,9 +1,10 @@
 #include "runtime/cli/report/hex_view.hpp"
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 #include "runtime/cli/report/formatting.hpp"
 #include "runtime/discovery/wire/text.hpp"
 

@@ -1,6 +1,7 @@
 #include "runtime/cli/report/input_report.hpp"
 
-#include "messages/text.hpp"
+#include <troupe/support/text.hpp>
+
 #include "runtime/cli/report/formatting.hpp"
 #include "runtime/cli/report/group_report.hpp"
 #include "runtime/cli/report/table.hpp"

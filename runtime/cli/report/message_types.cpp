@@ -1,8 +1,9 @@
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <map>
 #include <set>
 
-#include "messages/text.hpp"
 #include "runtime/cli/report/formatting.hpp"
 #include "runtime/cli/report/group_report.hpp"
 #include "runtime/cli/report/table.hpp"

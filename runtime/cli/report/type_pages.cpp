@@ -1,12 +1,13 @@
 // The part of the report that reads like a manual: what all messages share, and a page for each type.
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <map>
 #include <set>
 
 #include "actors/discovery/pipeline/parser/export_text.hpp"
 #include "actors/discovery/pipeline/parser/parser.hpp"
-#include "messages/text.hpp"
 #include "runtime/cli/report/formatting.hpp"
 #include "runtime/cli/report/group_report.hpp"
 #include "runtime/cli/report/hex_view.hpp"

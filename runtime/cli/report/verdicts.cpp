@@ -1,7 +1,8 @@
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 #include "runtime/cli/report/formatting.hpp"
 #include "runtime/cli/report/group_report.hpp"
 #include "runtime/discovery/wire/text.hpp"

@@ -1,5 +1,7 @@
 #include "runtime/discovery/cache/redis_io.hpp"
 
+#include <troupe/support/hex.hpp>
+
 #include <hiredis/hiredis.h>
 #include <hiredis/sds.h>
 #include <poll.h>
@@ -23,7 +25,6 @@
 #include <vector>
 
 #include "actors/discovery/cache/result_codec.hpp"
-#include "messages/hex.hpp"
 
 namespace troupe::cache {
 

@@ -1,5 +1,7 @@
 #include "runtime/discovery/cache/saved_answers.hpp"
 
+#include <troupe/support/http_get.hpp>
+
 #include <algorithm>
 #include <cctype>
 #include <cerrno>
@@ -12,7 +14,6 @@
 #include <utility>
 
 #include "runtime/discovery/cache/output_file.hpp"
-#include "runtime/http/http_get.hpp"
 
 namespace troupe::cache {
 

@@ -1,5 +1,7 @@
 #include "runtime/discovery/wire/discover_body.hpp"
 
+#include <troupe/support/hex.hpp>
+
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
@@ -10,7 +12,6 @@
 #include <cctype>
 #include <cmath>
 
-#include "messages/hex.hpp"
 #include "runtime/discovery/wire/text.hpp"
 #include "runtime/discovery/wire/to_proto.hpp"
 

@@ -1,4 +1,5 @@
-#include "messages/hex.hpp"
+#include <troupe/support/hex.hpp>
+
 #include "runtime/discovery/wire/text.hpp"
 #include "runtime/discovery/wire/to_proto.hpp"
 

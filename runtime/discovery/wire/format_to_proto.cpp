@@ -1,8 +1,9 @@
+#include <troupe/support/hex.hpp>
+
 #include <type_traits>
 
 #include "actors/discovery/pipeline/formats/format_diff.hpp"
 #include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
-#include "messages/hex.hpp"
 #include "runtime/discovery/wire/text.hpp"
 #include "runtime/discovery/wire/to_proto.hpp"
 

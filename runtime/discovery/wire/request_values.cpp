@@ -1,10 +1,11 @@
+#include <troupe/support/enum_named.hpp>
+#include <troupe/support/number_text.hpp>
+
 #include <algorithm>
 #include <array>
 #include <cmath>
 #include <map>
 
-#include "messages/enum_named.hpp"
-#include "messages/number_text.hpp"
 #include "runtime/discovery/wire/discover_body.hpp"
 #include "runtime/discovery/wire/text.hpp"
 #include "runtime/discovery/wire/to_proto.hpp"

@@ -1,5 +1,7 @@
 #include <troupe/discovery/stored_format.hpp>
 
+#include <troupe/support/hex.hpp>
+
 #include <google/protobuf/util/json_util.h>
 
 #include <utility>
@@ -7,7 +9,6 @@
 #include "actors/discovery/pipeline/formats/format_diff.hpp"
 #include "actors/discovery/pipeline/parser/format_check.hpp"
 #include "messages/discovery.pb.h"
-#include "messages/hex.hpp"
 #include "runtime/discovery/wire/text.hpp"
 
 namespace troupe::wire {

@@ -1,7 +1,7 @@
 #include "runtime/discovery/wire/text.hpp"
 
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
 
 namespace troupe::wire {
 namespace {

@@ -1,15 +1,15 @@
 #pragma once
 
+#include <troupe/ids.hpp>
+
 #include <cstdint>
 #include <string_view>
 #include <vector>
 
-#include <troupe/ids.hpp>
-
 namespace troupe {
 
 /// The state of a circuit breaker. The transitions are described in
-/// actors/resilience/circuit_breaker.hpp.
+/// runtime/include/troupe/resilience/circuit_breaker.hpp.
 enum class breaker_state : std::uint8_t { closed, open, half_open, forced_open, forced_closed };
 
 [[nodiscard]] std::string_view to_string(breaker_state state) noexcept;

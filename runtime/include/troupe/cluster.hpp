@@ -19,6 +19,12 @@ struct call_options {
   duration hedge_after{0};
   call_priority priority = call_priority::normal;
   duration deadline = std::chrono::seconds(1);  // for requests of CAF actors, which name none
+  // Hedges count as retries. These have a reserve, so that a node with few calls can hedge as well.
+  bool hedges_as_retries = false;
+  // For callers that can do the work themselves: a call that would go to this node gets `cancelled`.
+  bool cancels_if_local = false;
+  // If it is not empty, calls go only to the member of this name. The types must be `serializable`.
+  std::string member = {};
 };
 
 namespace cluster {
@@ -85,7 +91,8 @@ class cluster_service : public service<Request, Response> {
 /// functions that add something throw like those of `group`. Thread-safe.
 class cluster_node : public node {
  public:
-  explicit cluster_node(options settings = options());
+  explicit cluster_node(options settings = options(),
+                        const std::vector<module_definition>& modules = {});
 
   /// Calls go to this node if it has a free worker, and else to the less loaded of two. The service need
   /// not exist yet. Throws std::invalid_argument if it runs here with other types, or if it does not and
@@ -146,7 +153,10 @@ class cluster_node : public node {
   [[nodiscard]] durable_store store() const;
 
  protected:
-  cluster_node(std::unique_ptr<detail::node_core> core, bool has_only_services);
+  /// Without `cluster.listen` and `cluster.join`, a node that is `alone` starts no actors for the cluster.
+  /// Only `view` and `store` work then.
+  enum class unconfigured : std::uint8_t { cluster_of_one, alone };
+  cluster_node(options settings, const std::vector<module_definition>& modules, unconfigured mode);
 
  private:
   template <class Worker>

@@ -12,7 +12,6 @@
 namespace troupe {
 
 namespace detail {  // only for this project: the types behind the classes below
-class discovery_core;
 class discovery_module;
 struct pending_answer_state;
 }  // namespace detail
@@ -58,7 +57,8 @@ class pending_answer {
 /// Thread-safe. The constructor also throws std::runtime_error if a model is missing or damaged.
 class discovery_node : public cluster_node {
  public:
-  explicit discovery_node(options settings);
+  explicit discovery_node(const options& settings);
+  ~discovery_node();
 
   /// Requests an answer within `request.budget`. Does not wait for it, but hashes the input, which
   /// takes about 1 ms for 10 MiB.
@@ -71,7 +71,7 @@ class discovery_node : public cluster_node {
   void discover(discovery_request request, std::function<void(discovery_outcome)> done);
 
  private:
-  detail::discovery_core& core_;
+  detail::discovery_module& discovery_;
 };
 
 }  // namespace troupe

@@ -1,13 +1,5 @@
 #pragma once
 
-#include <chrono>
-#include <functional>
-#include <map>
-#include <memory>
-#include <optional>
-#include <string>
-#include <vector>
-
 #include <troupe/breaker_state.hpp>
 #include <troupe/error.hpp>
 #include <troupe/group.hpp>
@@ -16,13 +8,34 @@
 #include <troupe/options.hpp>
 #include <troupe/tree_snapshot.hpp>
 
+#include <chrono>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <vector>
+
 namespace troupe {
 
 class node;
+class node_module;
+struct module_context;
 
 namespace detail {  // only for this project: the types behind the classes below
 class node_core;
 [[nodiscard]] node_core& core_of(node& running);
+
+using module_list = std::vector<std::unique_ptr<node_module>>;
+
+template <class Module, class Modules>
+[[nodiscard]] Module& find_module(const Modules& modules) {
+  for (const auto& module : modules) {
+    if (auto* found = dynamic_cast<Module*>(module.get())) return *found;
+  }
+  throw std::logic_error("this node has no module of that type: pass it to the constructor");
+}
 }  // namespace detail
 
 enum class health : std::uint8_t { healthy, degraded, unhealthy };
@@ -39,6 +52,14 @@ struct component_health {
 struct breaker_report {
   std::string dependency;
   breaker_status status;
+};
+
+/// A module before it runs, see <troupe/module.hpp>.
+struct module_definition {
+  std::function<std::unique_ptr<node_module>(const module_context&)> make;
+  // Most of the built-in objectives watch metrics that only a module can publish. A node without such a
+  // module leaves them out.
+  bool serves_built_in_objectives = false;
 };
 
 /// Runs the services, tasks and actors of a program in one supervised tree, with metrics, health,
@@ -59,7 +80,7 @@ struct breaker_report {
 /// wait for its answers. They block for a second or two if an actor does not respond.
 class node : public group {
  public:
-  explicit node(options settings = options());
+  explicit node(options settings = options(), const std::vector<module_definition>& modules = {});
   ~node();
   node(const node&) = delete;
   node& operator=(const node&) = delete;
@@ -118,6 +139,12 @@ class node : public group {
   /// it returns one or throws, the component is unhealthy. It must be thread-safe and fast.
   void add_health_check(std::string name, std::function<error()> check);
 
+  /// Returns the module of this type. Throws std::logic_error if the node has none.
+  template <class Module>
+  [[nodiscard]] Module& find_module() const {
+    return detail::find_module<Module>(modules());
+  }
+
   /// Takes over the settings that may change while a node runs (docs/configuration.md marks them), reads
   /// tokens and the certificate again, and reopens the log. After `bad_config`, nothing has changed.
   [[nodiscard]] result<reload_report> reload(options settings);
@@ -128,13 +155,15 @@ class node : public group {
   void stop();
 
  protected:
-  node(std::unique_ptr<detail::node_core> core, bool has_only_services);
+  node(std::unique_ptr<detail::node_core> core, const std::vector<module_definition>& modules);
 
  private:
   friend detail::node_core& detail::core_of(node& running);
 
+  [[nodiscard]] const detail::module_list& modules() const noexcept;
+
   std::unique_ptr<detail::node_core> core_;
-  bool has_only_services_ = false;
+  bool serves_built_in_objectives_ = false;
 };
 
 }  // namespace troupe

@@ -1,14 +1,14 @@
 #pragma once
 
+#include <troupe/ids.hpp>
+#include <troupe/log.hpp>
+#include <troupe/objective.hpp>
+
 #include <chrono>
 #include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
-
-#include <troupe/ids.hpp>
-#include <troupe/log.hpp>
-#include <troupe/objective.hpp>
 
 namespace troupe {
 
@@ -83,7 +83,7 @@ struct discovery_section {
   std::uint32_t waiting_limit = 10'000;  // requests accepted and not yet answered, per coordinator
 };
 
-/// Limits of each coordinator; see actors/resilience/admission.hpp.
+/// Limits of each coordinator; see runtime/include/troupe/resilience/admission.hpp.
 struct admission_section {
   // Requests that run at once: the limit adapts to how long they take, between `least` and `most`.
   std::uint32_t least = 4;

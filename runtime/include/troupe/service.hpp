@@ -1,8 +1,7 @@
 #pragma once
 
-#include <troupe/interface.hpp>
-
 #include <troupe/ids.hpp>
+#include <troupe/interface.hpp>
 #include <troupe/result.hpp>
 #include <troupe/worker.hpp>
 
@@ -86,8 +85,17 @@ class service {
   /// Does not block. `done` is called exactly once, on a thread of the node, and must not block
   /// either. Its exceptions are logged.
   void call(Request request, duration max_time, std::function<void(result<Response>)> done) const {
+    call(std::move(request), detail::deadline_after(client_->now(), max_time), {}, std::move(done));
+  }
+
+  /// Like the second function, for a request that entered the node in another way, for example by an
+  /// HTTP route: the call has its deadline and its ids.
+  void call(Request request, time_point deadline, const log_context& ids,
+            std::function<void(result<Response>)> done) const {
     client_->send({.content = detail::to_any(std::move(request)),
-                   .deadline = detail::deadline_after(client_->now(), max_time)},
+                   .deadline = deadline,
+                   .id = ids.request,
+                   .trace = ids.trace},
                   [done = std::move(done)](detail::any_result response) {
                     done(detail::typed<Response>(std::move(response)));
                   });

@@ -1,10 +1,11 @@
-#include "actors/base/actor_base.hpp"
+#include <troupe/module/actor_base.hpp>
+
+#include <troupe/module/open_requests.hpp>
 
 #include <gtest/gtest.h>
 
 #include <stdexcept>
 
-#include "actors/base/open_requests.hpp"
 #include "messages/discovery/stage.hpp"
 #include "tests/support/virtual_time.hpp"
 

@@ -1,4 +1,4 @@
-#include "actors/base/alarm.hpp"
+#include <troupe/module/alarm.hpp>
 
 #include <gtest/gtest.h>
 

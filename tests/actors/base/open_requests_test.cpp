@@ -1,4 +1,4 @@
-#include "actors/base/open_requests.hpp"
+#include <troupe/module/open_requests.hpp>
 
 #include <gtest/gtest.h>
 

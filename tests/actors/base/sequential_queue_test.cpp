@@ -1,4 +1,4 @@
-#include "actors/base/sequential_queue.hpp"
+#include <troupe/module/sequential_queue.hpp>
 
 #include <gtest/gtest.h>
 

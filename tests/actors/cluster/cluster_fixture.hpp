@@ -1,9 +1,10 @@
 #pragma once
 
+#include <troupe/support/text.hpp>
+
 #include <gtest/gtest.h>
 
 #include "chaos/cluster/simulated_cluster.hpp"
-#include "messages/text.hpp"
 #include "tests/support/contains.hpp"
 
 namespace troupe::cluster {

@@ -1,10 +1,11 @@
+#include <troupe/resilience/admission.hpp>
+
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <map>
 #include <string>
 
-#include "actors/resilience/admission.hpp"
 #include "tests/actors/resilience/seeded_rng.hpp"
 
 namespace troupe::resilience {

@@ -1,4 +1,4 @@
-#include "actors/resilience/admission.hpp"
+#include <troupe/resilience/admission.hpp>
 
 #include <gtest/gtest.h>
 

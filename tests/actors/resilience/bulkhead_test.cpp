@@ -1,4 +1,4 @@
-#include "actors/resilience/bulkhead.hpp"
+#include <troupe/resilience/bulkhead.hpp>
 
 #include <gtest/gtest.h>
 

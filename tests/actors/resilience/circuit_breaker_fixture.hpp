@@ -1,8 +1,8 @@
 #pragma once
 
-#include <gtest/gtest.h>
+#include <troupe/resilience/circuit_breaker.hpp>
 
-#include "actors/resilience/circuit_breaker.hpp"
+#include <gtest/gtest.h>
 
 namespace troupe::resilience {
 

@@ -1,3 +1,5 @@
+#include <troupe/resilience/circuit_breaker.hpp>
+
 #include <gtest/gtest.h>
 
 #include <deque>
@@ -5,7 +7,6 @@
 #include <map>
 #include <vector>
 
-#include "actors/resilience/circuit_breaker.hpp"
 #include "tests/actors/resilience/seeded_rng.hpp"
 
 namespace troupe::resilience {

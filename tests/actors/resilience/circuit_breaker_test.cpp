@@ -1,4 +1,4 @@
-#include "actors/resilience/circuit_breaker.hpp"
+#include <troupe/resilience/circuit_breaker.hpp>
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "actors/resilience/failure_baseline.hpp"
+#include <troupe/resilience/failure_baseline.hpp>
 
 #include <gtest/gtest.h>
 

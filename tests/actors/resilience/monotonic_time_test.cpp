@@ -1,4 +1,4 @@
-#include "actors/resilience/monotonic_time.hpp"
+#include <troupe/resilience/monotonic_time.hpp>
 
 #include <gtest/gtest.h>
 

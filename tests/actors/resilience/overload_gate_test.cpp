@@ -1,4 +1,4 @@
-#include "actors/resilience/overload_gate.hpp"
+#include <troupe/resilience/overload_gate.hpp>
 
 #include <gtest/gtest.h>
 

@@ -1,3 +1,7 @@
+#include <troupe/resilience/admission.hpp>
+#include <troupe/resilience/retry_backoff.hpp>
+#include <troupe/resilience/retry_budget.hpp>
+
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -9,9 +13,6 @@
 #include <queue>
 #include <vector>
 
-#include "actors/resilience/admission.hpp"
-#include "actors/resilience/retry_backoff.hpp"
-#include "actors/resilience/retry_budget.hpp"
 #include "tests/actors/resilience/seeded_rng.hpp"
 
 namespace troupe::resilience {

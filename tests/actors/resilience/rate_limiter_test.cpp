@@ -1,4 +1,4 @@
-#include "actors/resilience/rate_limiter.hpp"
+#include <troupe/resilience/rate_limiter.hpp>
 
 #include <gtest/gtest.h>
 

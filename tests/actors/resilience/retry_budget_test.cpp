@@ -1,4 +1,4 @@
-#include "actors/resilience/retry_budget.hpp"
+#include <troupe/resilience/retry_budget.hpp>
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "actors/resilience/slot_table.hpp"
+#include <troupe/resilience/slot_table.hpp>
 
 #include <gtest/gtest.h>
 

@@ -4,19 +4,19 @@
 // the monotonic time, which all processes of a machine share. It reads the orders `usage` and
 // `soak PEER BYTES` from its input, and stops at the end of that.
 
+#include <troupe/cluster.hpp>
+#include <troupe/support/text.hpp>
+
 #include <google/protobuf/wrappers.pb.h>
 #include <malloc.h>
 #include <poll.h>
 #include <unistd.h>
-
-#include <troupe/cluster.hpp>
 
 #include <filesystem>
 #include <iostream>
 #include <syncstream>
 #include <thread>
 
-#include "messages/text.hpp"
 #include "runtime/config/keys.hpp"
 #include "runtime/node/node_core.hpp"
 

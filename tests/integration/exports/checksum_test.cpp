@@ -1,10 +1,11 @@
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
 #include <gtest/gtest.h>
 
 #include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
 #include "actors/discovery/pipeline/parser/checksum_code.hpp"
 #include "actors/discovery/pipeline/parser/scapy_export.hpp"
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 #include "tests/integration/exports/tools.hpp"
 
 namespace troupe {

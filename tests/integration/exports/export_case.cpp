@@ -1,15 +1,16 @@
 #include "tests/integration/exports/export_case.hpp"
 
+#include <troupe/discovery/capture.hpp>
+#include <troupe/support/hex.hpp>
+
 #include <algorithm>
 #include <array>
 #include <filesystem>
 #include <fstream>
 #include <stdexcept>
 
-#include <troupe/discovery/capture.hpp>
 #include "actors/discovery/pipeline/grammar/grammar.hpp"
 #include "actors/discovery/pipeline/statistics/statistics.hpp"
-#include "messages/hex.hpp"
 #include "tests/actors/discovery/pipeline/parser/builders.hpp"
 #include "tests/actors/discovery/pipeline/parser/random_formats.hpp"
 #include "tests/support/shipped_grammar.hpp"

@@ -1,9 +1,11 @@
-#include <filesystem>
+#include <troupe/support/hex.hpp>
+
 #include <nlohmann/json.hpp>
+
+#include <filesystem>
 
 #include "actors/discovery/pipeline/parser/kaitai_export.hpp"
 #include "actors/discovery/pipeline/parser/parser.hpp"
-#include "messages/hex.hpp"
 #include "tests/integration/exports/tools.hpp"
 
 namespace troupe {

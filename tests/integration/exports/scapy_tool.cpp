@@ -1,9 +1,10 @@
+#include <troupe/support/hex.hpp>
+
 #include <nlohmann/json.hpp>
 
 #include "actors/discovery/pipeline/parser/numbers.hpp"
 #include "actors/discovery/pipeline/parser/parser.hpp"
 #include "actors/discovery/pipeline/parser/scapy_export.hpp"
-#include "messages/hex.hpp"
 #include "tests/integration/exports/tools.hpp"
 
 namespace troupe {

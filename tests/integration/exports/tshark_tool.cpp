@@ -1,10 +1,11 @@
+#include <troupe/support/hex.hpp>
+
 #include <algorithm>
 #include <regex>
 #include <sstream>
 
 #include "actors/discovery/pipeline/parser/lua_export.hpp"
 #include "actors/discovery/pipeline/parser/parser.hpp"
-#include "messages/hex.hpp"
 #include "tests/integration/exports/tools.hpp"
 
 namespace troupe {

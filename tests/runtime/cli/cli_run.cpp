@@ -1,5 +1,7 @@
 #include "tests/runtime/cli/cli_run.hpp"
 
+#include <troupe/support/hex.hpp>
+
 #include <unistd.h>
 
 #include <cstdio>
@@ -7,7 +9,6 @@
 #include <iterator>
 #include <sstream>
 
-#include "messages/hex.hpp"
 #include "runtime/cli/command_line.hpp"
 
 namespace troupe::cli {

@@ -1,6 +1,7 @@
+#include <troupe/support/text.hpp>
+
 #include <gtest/gtest.h>
 
-#include "messages/text.hpp"
 #include "tests/actors/discovery/pipeline/grammar/device_traffic.hpp"
 #include "tests/runtime/cli/cli_run.hpp"
 #include "tests/support/contains.hpp"

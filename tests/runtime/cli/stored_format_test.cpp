@@ -1,8 +1,8 @@
-#include <gtest/gtest.h>
+#include <troupe/support/text.hpp>
 
+#include <gtest/gtest.h>
 #include <nlohmann/json.hpp>
 
-#include "messages/text.hpp"
 #include "tests/actors/discovery/pipeline/grammar/device_traffic.hpp"
 #include "tests/runtime/cli/cli_run.hpp"
 #include "tests/support/contains.hpp"

@@ -1,9 +1,10 @@
+#include <troupe/support/hex.hpp>
+
 #include <gtest/gtest.h>
 
 #include <filesystem>
 
 #include "actors/discovery/pipeline/grammar/grammar_model.hpp"
-#include "messages/hex.hpp"
 #include "tests/actors/discovery/pipeline/grammar_training/synthetic_protocols.hpp"
 #include "tests/runtime/cli/cli_run.hpp"
 #include "tests/support/contains.hpp"

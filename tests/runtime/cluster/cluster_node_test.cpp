@@ -1,12 +1,12 @@
+#include <troupe/cluster.hpp>
+#include <troupe/support/text.hpp>
+
 #include <google/protobuf/wrappers.pb.h>
 #include <gtest/gtest.h>
-
-#include <troupe/cluster.hpp>
 
 #include <future>
 #include <latch>
 
-#include "messages/text.hpp"
 #include "runtime/cluster/cluster_actor.hpp"
 #include "runtime/cluster/cluster_module.hpp"
 #include "runtime/node/node_core.hpp"

@@ -1,10 +1,11 @@
 #include "runtime/discovery/discover_call.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <gtest/gtest.h>
 
 #include <deque>
 
-#include "messages/text.hpp"
 #include "tests/support/contains.hpp"
 #include "tests/support/packet_builder.hpp"
 

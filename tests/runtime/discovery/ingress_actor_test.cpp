@@ -1,8 +1,9 @@
 #include "runtime/discovery/ingress_actor.hpp"
 
+#include <troupe/module/actor_base.hpp>
+
 #include <tuple>
 
-#include "actors/base/actor_base.hpp"
 #include "tests/support/virtual_time.hpp"
 
 namespace troupe::test {

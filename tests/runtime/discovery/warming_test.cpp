@@ -1,3 +1,5 @@
+#include <troupe/support/http_get.hpp>
+
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -8,7 +10,6 @@
 
 #include "bench/support/traffic.hpp"
 #include "runtime/discovery/cache/saved_answers.hpp"
-#include "runtime/http/http_get.hpp"
 #include "tests/runtime/discovery/node_requests.hpp"
 #include "tests/runtime/http/raw_client.hpp"
 #include "tests/support/token_file.hpp"

@@ -1,4 +1,4 @@
-#include "runtime/node/node_lifecycle.hpp"
+#include <troupe/module/node_lifecycle.hpp>
 
 #include <gtest/gtest.h>
 

@@ -20,7 +20,7 @@ class worker_host final : public detail::service_host {
     throw std::logic_error("there is no supervision tree");
   }
   [[nodiscard]] caf::actor_system& system() const override { return system_; }
-  [[nodiscard]] result<detail::node_lifecycle::permit> enter() const override {
+  [[nodiscard]] result<node_lifecycle::permit> enter() const override {
     return error{errc::unavailable, "there is no node"};
   }
   [[nodiscard]] time_point now() const override { return system_.clock().now(); }

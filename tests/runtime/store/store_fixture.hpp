@@ -1,13 +1,13 @@
 #pragma once
 
+#include <troupe/store.hpp>
+#include <troupe/support/text.hpp>
+
 #include <gtest/gtest.h>
 #include <unistd.h>
 
-#include <troupe/store.hpp>
-
 #include <fstream>
 
-#include "messages/text.hpp"
 #include "runtime/store/shared_state.hpp"
 #include "tests/support/contains.hpp"
 #include "tests/support/temporary_folder.hpp"

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <troupe/module/actor_base.hpp>
+
 #include <atomic>
 #include <chrono>
 #include <future>
@@ -11,7 +13,6 @@
 #include <utility>
 #include <vector>
 
-#include "actors/base/actor_base.hpp"
 #include "messages/discovery/stage.hpp"
 
 // Workers that throw and clients that count their answers, for tests on the real scheduler.

@@ -1,12 +1,13 @@
 #pragma once
 
+#include <troupe/module/sequential_queue.hpp>
+
 #include <functional>
 #include <optional>
 #include <set>
 #include <string>
 #include <utility>
 
-#include "actors/base/sequential_queue.hpp"
 #include "runtime/supervision/restart_policy.hpp"
 
 namespace troupe::supervision::test {

@@ -1,14 +1,15 @@
 #pragma once
 
+#include <troupe/module/actor_base.hpp>
+#include <troupe/module/supervision.hpp>
+
 #include <map>
 #include <memory>
 #include <stdexcept>
 #include <string>
 #include <vector>
 
-#include "actors/base/actor_base.hpp"
 #include "messages/discovery/stage.hpp"
-#include "runtime/supervision/supervisor_actor.hpp"
 
 namespace troupe::test {
 

@@ -1,3 +1,5 @@
+#include <troupe/module/supervision.hpp>
+
 #include <gtest/gtest.h>
 #include <unistd.h>
 
@@ -7,7 +9,6 @@
 #include <mutex>
 
 #include "runtime/discovery/routers.hpp"
-#include "runtime/supervision/supervisor_actor.hpp"
 #include "tests/runtime/supervision/crash_scenario.hpp"
 
 // Tests a stage whose workers crash, with detached workers on the real scheduler.

@@ -1,4 +1,4 @@
-#include "runtime/supervision/supervision_report.hpp"
+#include <troupe/module/supervision_report.hpp>
 
 #include <gtest/gtest.h>
 

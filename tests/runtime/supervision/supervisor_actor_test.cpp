@@ -1,10 +1,10 @@
-#include "runtime/supervision/supervisor_actor.hpp"
+#include <troupe/module/actor_base.hpp>
+#include <troupe/module/supervision.hpp>
 
 #include <gtest/gtest.h>
 
 #include <stdexcept>
 
-#include "actors/base/actor_base.hpp"
 #include "tests/runtime/supervision/scripted_worker.hpp"
 #include "tests/support/virtual_time.hpp"
 

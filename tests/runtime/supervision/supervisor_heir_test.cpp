@@ -1,7 +1,8 @@
 // What a supervisor keeps over the incarnations of its children, and over its own.
 
-#include "actors/base/actor_base.hpp"
-#include "runtime/supervision/supervisor_actor.hpp"
+#include <troupe/module/actor_base.hpp>
+#include <troupe/module/supervision.hpp>
+
 #include "tests/support/virtual_time.hpp"
 
 namespace troupe::test {

@@ -1,13 +1,13 @@
 #pragma once
 
+#include "actors/discovery/breaker/circuit_breaker_metrics.hpp"
 #include "actors/discovery/cache/cache_metrics.hpp"
 #include "actors/discovery/cache/store_metrics.hpp"
 #include "actors/discovery/cache/warm_metrics.hpp"
 #include "actors/discovery/coordinator/discovery_metrics.hpp"
+#include "actors/discovery/deadlines/sla_metrics.hpp"
 #include "actors/discovery/pipeline/worker/stage_metrics.hpp"
-#include "actors/resilience/circuit_breaker_metrics.hpp"
 #include "actors/sla/objective_metrics.hpp"
-#include "actors/sla/sla_metrics.hpp"
 #include "runtime/cluster/cluster_metrics.hpp"
 #include "runtime/discovery/module_metrics.hpp"
 #include "runtime/discovery/outcome_metrics.hpp"

@@ -1,10 +1,10 @@
 #include "actors/discovery/ingest/logs/byte_joiner.hpp"
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <limits>
-
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::logs {
 namespace {

@@ -1,11 +1,12 @@
 // CAN frames as candump, Vector's tools (ASC) and python-can write them.
+#include <troupe/support/text.hpp>
+
 #include <re2/re2.h>
 
 #include <algorithm>
 
 #include "actors/discovery/ingest/logs/line_marks.hpp"
 #include "actors/discovery/ingest/logs/notation.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::logs {
 namespace {

@@ -1,4 +1,6 @@
 // Tables whose first line names the columns: spreadsheets, tshark -T fields, Saleae Logic and SavvyCAN.
+#include <troupe/support/text.hpp>
+
 #include <re2/re2.h>
 
 #include <algorithm>
@@ -6,7 +8,6 @@
 #include "actors/discovery/ingest/logs/byte_joiner.hpp"
 #include "actors/discovery/ingest/logs/line_marks.hpp"
 #include "actors/discovery/ingest/logs/notation.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::logs {
 namespace {

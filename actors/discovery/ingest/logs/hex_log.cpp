@@ -1,4 +1,6 @@
 // Logs of any program, and arrays in source code: bytes somewhere in a line.
+#include <troupe/support/text.hpp>
+
 #include <re2/re2.h>
 
 #include <algorithm>
@@ -6,7 +8,6 @@
 #include "actors/discovery/ingest/logs/json_line.hpp"
 #include "actors/discovery/ingest/logs/line_marks.hpp"
 #include "actors/discovery/ingest/logs/notation.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::logs {
 namespace {

@@ -1,10 +1,11 @@
 #include "actors/discovery/ingest/logs/json_line.hpp"
 
-#include <cmath>
-#include <nlohmann/json.hpp>
-#include <optional>
+#include <troupe/support/hex.hpp>
 
-#include "messages/hex.hpp"
+#include <nlohmann/json.hpp>
+
+#include <cmath>
+#include <optional>
 
 namespace troupe::logs {
 

@@ -1,12 +1,12 @@
 #include "actors/discovery/ingest/logs/line_marks.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <re2/re2.h>
 
 #include <algorithm>
 #include <chrono>
 #include <set>
-
-#include "messages/text.hpp"
 
 namespace troupe::logs {
 namespace {

@@ -1,11 +1,12 @@
 #include "actors/discovery/ingest/logs/log_parser.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <re2/re2.h>
 
 #include <algorithm>
 
 #include "actors/discovery/ingest/logs/json_line.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::logs {
 namespace {

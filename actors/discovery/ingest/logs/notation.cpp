@@ -1,14 +1,14 @@
 #include "actors/discovery/ingest/logs/notation.hpp"
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
 #include <re2/re2.h>
 
 #include <algorithm>
 #include <cctype>
 #include <charconv>
 #include <set>
-
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::logs {
 namespace {

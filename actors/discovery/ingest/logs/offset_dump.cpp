@@ -1,9 +1,10 @@
 // Dumps whose rows begin with an offset: xxd, hexdump, od, tshark -x, tcpdump -X, curl --trace and many more.
+#include <troupe/support/text.hpp>
+
 #include <re2/re2.h>
 
 #include "actors/discovery/ingest/logs/line_marks.hpp"
 #include "actors/discovery/ingest/logs/notation.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::logs {
 namespace {

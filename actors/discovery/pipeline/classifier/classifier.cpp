@@ -1,12 +1,13 @@
 #include "actors/discovery/pipeline/classifier/classifier.hpp"
 
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <map>
 #include <utility>
 
 #include "actors/discovery/pipeline/classifier/evidence.hpp"
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::classifier {
 namespace {

@@ -1,9 +1,9 @@
 #include "actors/discovery/pipeline/classifier/evidence.hpp"
 
-#include <algorithm>
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
 
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
+#include <algorithm>
 
 namespace troupe::classifier {
 namespace {

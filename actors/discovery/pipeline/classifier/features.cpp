@@ -1,11 +1,11 @@
 #include "actors/discovery/pipeline/classifier/features.hpp"
 
+#include <troupe/support/mix.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <bit>
 #include <optional>
-
-#include "messages/mix.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::classifier {
 namespace {

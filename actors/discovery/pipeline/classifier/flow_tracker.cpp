@@ -1,9 +1,9 @@
 #include "actors/discovery/pipeline/classifier/flow_tracker.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <utility>
-
-#include "messages/text.hpp"
 
 namespace troupe::classifier {
 namespace {

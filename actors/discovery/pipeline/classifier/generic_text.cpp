@@ -1,8 +1,7 @@
 #include "actors/discovery/pipeline/classifier/generic_text.hpp"
 
 #include <troupe/rng.hpp>
-
-#include "messages/text.hpp"
+#include <troupe/support/text.hpp>
 
 namespace troupe::classifier {
 namespace {

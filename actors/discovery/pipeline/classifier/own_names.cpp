@@ -1,5 +1,8 @@
 #include "actors/discovery/pipeline/classifier/own_names.hpp"
 
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
@@ -9,8 +12,6 @@
 #include "actors/discovery/pipeline/classifier/evidence.hpp"
 #include "actors/discovery/pipeline/classifier/model_bytes.hpp"
 #include "actors/discovery/pipeline/classifier/model_file.hpp"
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::classifier {
 namespace {

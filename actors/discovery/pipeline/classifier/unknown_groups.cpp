@@ -1,8 +1,8 @@
 #include "actors/discovery/pipeline/classifier/unknown_groups.hpp"
 
-#include <algorithm>
+#include <troupe/support/text.hpp>
 
-#include "messages/text.hpp"
+#include <algorithm>
 
 namespace troupe::classifier {
 namespace {

@@ -1,5 +1,8 @@
 #include "actors/discovery/pipeline/formats/format_diff.hpp"
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
 #include <xxhash.h>
 
 #include <algorithm>
@@ -8,8 +11,6 @@
 
 #include "actors/discovery/pipeline/formats/format_rows.hpp"
 #include "actors/discovery/pipeline/parser/export_text.hpp"
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::formats {
 

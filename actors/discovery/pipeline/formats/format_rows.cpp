@@ -1,12 +1,13 @@
 #include "actors/discovery/pipeline/formats/format_rows.hpp"
 
+#include <troupe/support/hex.hpp>
+
 #include <utility>
 #include <variant>
 
 #include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
 #include "actors/discovery/pipeline/parser/export_text.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
-#include "messages/hex.hpp"
 
 namespace troupe::formats {
 

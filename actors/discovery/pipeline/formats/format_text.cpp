@@ -1,5 +1,8 @@
 #include "actors/discovery/pipeline/formats/format_text.hpp"
 
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -9,8 +12,6 @@
 #include "actors/discovery/pipeline/formats/format_rows.hpp"
 #include "actors/discovery/pipeline/parser/export_text.hpp"
 #include "actors/discovery/pipeline/parser/parser.hpp"
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::formats {
 

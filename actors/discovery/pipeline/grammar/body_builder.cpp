@@ -1,5 +1,7 @@
 #include "actors/discovery/pipeline/grammar/body_builder.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <map>
 #include <set>
@@ -12,7 +14,6 @@
 #include "actors/discovery/pipeline/grammar/field_description.hpp"
 #include "actors/discovery/pipeline/grammar/name_chains.hpp"
 #include "actors/discovery/pipeline/grammar/opaque_tail.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 

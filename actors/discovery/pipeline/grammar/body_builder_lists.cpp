@@ -1,5 +1,7 @@
 // The functions of `body_builder` that turn a list of items into elements.
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <iterator>
 #include <map>
@@ -15,7 +17,6 @@
 #include "actors/discovery/pipeline/grammar/record_lists.hpp"
 #include "actors/discovery/pipeline/grammar/tagged_values.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 

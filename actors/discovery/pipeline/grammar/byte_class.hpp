@@ -1,8 +1,8 @@
 #pragma once
 
-#include <cstdint>
+#include <troupe/support/text.hpp>
 
-#include "messages/text.hpp"
+#include <cstdint>
 
 namespace troupe::grammar {
 

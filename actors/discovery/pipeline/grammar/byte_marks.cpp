@@ -1,12 +1,13 @@
 #include "actors/discovery/pipeline/grammar/byte_marks.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 
 #include "actors/discovery/pipeline/grammar/clocks.hpp"
 #include "actors/discovery/pipeline/grammar/item_lists.hpp"
 #include "actors/discovery/pipeline/grammar/name_chains.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 

@@ -1,5 +1,7 @@
 #include "actors/discovery/pipeline/grammar/checksum_search.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <array>
 #include <bitset>
@@ -11,7 +13,6 @@
 #include "actors/discovery/pipeline/grammar/entropy.hpp"
 #include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
 #include "actors/discovery/pipeline/parser/checksums.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 

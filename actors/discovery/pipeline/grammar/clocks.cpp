@@ -1,5 +1,7 @@
 #include "actors/discovery/pipeline/grammar/clocks.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -9,7 +11,6 @@
 #include <set>
 
 #include "actors/discovery/pipeline/parser/numbers.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 

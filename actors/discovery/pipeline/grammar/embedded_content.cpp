@@ -9,10 +9,10 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
 #include "actors/discovery/pipeline/grammar/entropy.hpp"
 #include "actors/discovery/pipeline/grammar/xor_key.hpp"
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 

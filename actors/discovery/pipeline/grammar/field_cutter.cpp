@@ -1,11 +1,12 @@
 #include "actors/discovery/pipeline/grammar/field_cutter.hpp"
 
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 
 #include "actors/discovery/pipeline/grammar/cuts.hpp"
 #include "actors/discovery/pipeline/grammar/field_description.hpp"
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 

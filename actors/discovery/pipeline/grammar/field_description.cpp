@@ -1,5 +1,9 @@
 #include "actors/discovery/pipeline/grammar/field_description.hpp"
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <cmath>
 #include <map>
@@ -12,9 +16,6 @@
 #include "actors/discovery/pipeline/grammar/value_coverage.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
 #include "actors/discovery/pipeline/statistics/stream.hpp"
-#include "messages/hex.hpp"
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 

@@ -1,5 +1,9 @@
 #include "actors/discovery/pipeline/grammar/grammar_model.hpp"
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <xxhash.h>
 
 #include <cmath>
@@ -8,9 +12,6 @@
 #include <utility>
 
 #include "actors/discovery/pipeline/grammar/predictor.hpp"
-#include "messages/hex.hpp"
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 

@@ -1,13 +1,14 @@
 #include "actors/discovery/pipeline/grammar/keywords.hpp"
 
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <cctype>
 #include <map>
 #include <optional>
 
 #include "actors/discovery/pipeline/parser/selection.hpp"
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 

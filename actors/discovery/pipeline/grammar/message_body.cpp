@@ -1,11 +1,12 @@
 #include "actors/discovery/pipeline/grammar/message_body.hpp"
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <set>
 
 #include "actors/discovery/pipeline/grammar/field_description.hpp"
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 

@@ -1,9 +1,9 @@
 #include "actors/discovery/pipeline/grammar/message_ends_counter.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <numeric>
-
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 

@@ -1,5 +1,8 @@
 #include "actors/discovery/pipeline/grammar/message_types.hpp"
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <cctype>
 #include <map>
@@ -8,8 +11,6 @@
 #include <utility>
 
 #include "actors/discovery/pipeline/parser/selection.hpp"
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 

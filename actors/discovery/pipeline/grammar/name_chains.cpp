@@ -1,8 +1,8 @@
 #include "actors/discovery/pipeline/grammar/name_chains.hpp"
 
-#include <algorithm>
+#include <troupe/support/text.hpp>
 
-#include "messages/text.hpp"
+#include <algorithm>
 
 namespace troupe::grammar {
 

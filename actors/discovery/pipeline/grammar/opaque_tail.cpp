@@ -1,5 +1,7 @@
 #include "actors/discovery/pipeline/grammar/opaque_tail.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <array>
 #include <cmath>
@@ -8,7 +10,6 @@
 #include <vector>
 
 #include "actors/discovery/pipeline/grammar/byte_class.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 

@@ -1,10 +1,11 @@
 #include "actors/discovery/pipeline/grammar/prefixed_text.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <set>
 
 #include "actors/discovery/pipeline/parser/numbers.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 

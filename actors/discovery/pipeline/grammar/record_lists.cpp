@@ -1,5 +1,7 @@
 #include "actors/discovery/pipeline/grammar/record_lists.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <array>
 #include <cmath>
@@ -7,8 +9,6 @@
 #include <numeric>
 #include <set>
 #include <vector>
-
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 

@@ -1,13 +1,13 @@
 #include "actors/discovery/pipeline/grammar/scopes.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <array>
 #include <set>
 #include <string>
 #include <unordered_map>
 #include <unordered_set>
-
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 

@@ -1,8 +1,9 @@
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 
 #include "actors/discovery/pipeline/grammar/grammar.hpp"
 #include "actors/discovery/pipeline/grammar/scopes.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 

@@ -1,5 +1,7 @@
 #include "actors/discovery/pipeline/grammar/text_records.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <cctype>
 #include <map>
@@ -8,7 +10,6 @@
 #include "actors/discovery/pipeline/grammar/field_description.hpp"
 #include "actors/discovery/pipeline/grammar/message_body.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 

@@ -1,5 +1,7 @@
 #include "actors/discovery/pipeline/grammar/text_shape.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <map>
 #include <string>
@@ -7,7 +9,6 @@
 #include <utility>
 
 #include "actors/discovery/pipeline/grammar/field_description.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 

@@ -1,13 +1,14 @@
 #include "actors/discovery/pipeline/grammar/wire_encodings.hpp"
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <cctype>
 
 #include "actors/discovery/pipeline/grammar/message_body.hpp"
 #include "actors/discovery/pipeline/parser/escapes.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 

@@ -1,10 +1,10 @@
 #include "actors/discovery/pipeline/grammar/xor_key.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <cctype>
 #include <map>
-
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 

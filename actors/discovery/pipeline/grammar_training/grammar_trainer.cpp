@@ -1,12 +1,13 @@
 #include "actors/discovery/pipeline/grammar_training/grammar_trainer.hpp"
 
+#include <troupe/support/mix.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <cmath>
 
 #include "actors/discovery/pipeline/grammar/predictor.hpp"
 #include "actors/discovery/pipeline/grammar_training/made_up_protocols.hpp"
-#include "messages/mix.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 

@@ -1,20 +1,20 @@
 // This is the only file of the folder that uses nlohmann::json and zlib.
 #include "actors/discovery/pipeline/grammar_training/labelled_protocol.hpp"
 
+#include <troupe/support/hex.hpp>
+
 #include <zlib.h>
+#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <array>
 #include <cmath>
 #include <filesystem>
 #include <memory>
-#include <nlohmann/json.hpp>
 #include <optional>
 #include <stdexcept>
 #include <system_error>
 #include <utility>
-
-#include "messages/hex.hpp"
 
 namespace troupe::grammar {
 

@@ -1,3 +1,5 @@
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <cmath>
 #include <set>
@@ -6,7 +8,6 @@
 #include "actors/discovery/pipeline/grammar_training/made_up_readings.hpp"
 #include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
 #include "actors/discovery/pipeline/parser/checksums.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::made_up {
 

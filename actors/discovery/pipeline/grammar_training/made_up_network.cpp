@@ -1,3 +1,5 @@
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <cmath>
 #include <set>
@@ -5,7 +7,6 @@
 #include "actors/discovery/pipeline/grammar_training/made_up_bodies.hpp"
 #include "actors/discovery/pipeline/grammar_training/made_up_protocols.hpp"
 #include "actors/discovery/pipeline/parser/checksums.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::made_up {
 

@@ -1,10 +1,11 @@
 #include "actors/discovery/pipeline/grammar_training/training_evaluation.hpp"
 
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 
 #include "actors/discovery/pipeline/grammar/grammar.hpp"
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::grammar {
 

@@ -1,5 +1,7 @@
 #include "actors/discovery/pipeline/grammar_training/training_examples.hpp"
 
+#include <troupe/support/mix.hpp>
+
 #include <algorithm>
 #include <cmath>
 
@@ -7,7 +9,6 @@
 #include "actors/discovery/pipeline/grammar/keywords.hpp"
 #include "actors/discovery/pipeline/grammar/text_shape.hpp"
 #include "actors/discovery/pipeline/grammar_training/boundary_scores.hpp"
-#include "messages/mix.hpp"
 
 namespace troupe::grammar {
 

@@ -1,10 +1,10 @@
 #include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
 #include <array>
 #include <vector>
-
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::parser {
 

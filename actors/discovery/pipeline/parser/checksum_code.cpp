@@ -1,10 +1,11 @@
 #include "actors/discovery/pipeline/parser/checksum_code.hpp"
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
 #include <vector>
 
 #include "actors/discovery/pipeline/parser/checksums.hpp"
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::parser {
 

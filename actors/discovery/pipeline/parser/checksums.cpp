@@ -1,12 +1,13 @@
 #include "actors/discovery/pipeline/parser/checksums.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <functional>
 #include <numeric>
 #include <string>
 
 #include "actors/discovery/pipeline/parser/numbers.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::parser {
 

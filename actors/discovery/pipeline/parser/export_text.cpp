@@ -1,12 +1,13 @@
 #include "actors/discovery/pipeline/parser/export_text.hpp"
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <cstdint>
 
 #include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::parser {
 

@@ -1,12 +1,13 @@
 #include "actors/discovery/pipeline/parser/kaitai_export.hpp"
 
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <variant>
 
 #include "actors/discovery/pipeline/parser/kaitai_writer.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::parser {
 

@@ -1,9 +1,10 @@
 // Writes the elements that describe themselves into a .ksy file: text lines, name chains and BER.
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 
 #include "actors/discovery/pipeline/parser/kaitai_writer.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::parser {
 

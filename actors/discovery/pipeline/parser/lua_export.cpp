@@ -1,5 +1,8 @@
 #include "actors/discovery/pipeline/parser/lua_export.hpp"
 
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <array>
 #include <utility>
 #include <variant>
@@ -8,8 +11,6 @@
 #include "actors/discovery/pipeline/parser/export_text.hpp"
 #include "actors/discovery/pipeline/parser/lua_runtime.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::parser {
 

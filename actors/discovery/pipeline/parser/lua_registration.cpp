@@ -1,7 +1,8 @@
 // Writes how an exported dissector is registered and how it splits streams into messages.
 
+#include <troupe/support/text.hpp>
+
 #include "actors/discovery/pipeline/parser/lua_runtime.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::parser {
 

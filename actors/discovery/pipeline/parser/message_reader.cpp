@@ -1,5 +1,7 @@
 #include "actors/discovery/pipeline/parser/message_reader.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <utility>
 #include <variant>
@@ -7,7 +9,6 @@
 #include "actors/discovery/pipeline/parser/format_check.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
 #include "actors/discovery/pipeline/parser/parser.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::parser {
 

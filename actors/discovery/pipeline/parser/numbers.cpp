@@ -1,12 +1,12 @@
 #include "actors/discovery/pipeline/parser/numbers.hpp"
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <array>
 #include <bit>
 #include <cmath>
-
-#include "messages/hex.hpp"
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::parser {
 

@@ -1,5 +1,9 @@
 #include "actors/discovery/pipeline/parser/scapy_export.hpp"
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <cstdint>
 #include <utility>
 #include <variant>
@@ -8,9 +12,6 @@
 #include "actors/discovery/pipeline/parser/export_text.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
 #include "actors/discovery/pipeline/parser/scapy_runtime.hpp"
-#include "messages/hex.hpp"
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::parser {
 

@@ -1,12 +1,13 @@
 #include "actors/discovery/pipeline/questions/compare.hpp"
 
+#include <troupe/support/hex.hpp>
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <set>
 
 #include "actors/discovery/pipeline/parser/numbers.hpp"
-#include "messages/hex.hpp"
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::questions {
 

@@ -1,11 +1,11 @@
 #include "actors/discovery/pipeline/questions/linear_fit.hpp"
 
+#include <troupe/support/number_text.hpp>
+
 #include <algorithm>
 #include <array>
 #include <cmath>
 #include <numeric>
-
-#include "messages/number_text.hpp"
 
 namespace troupe::questions {
 

@@ -1,12 +1,13 @@
 #include "actors/discovery/pipeline/questions/readings.hpp"
 
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <cmath>
 #include <ctime>
 
 #include "actors/discovery/pipeline/parser/export_text.hpp"
-#include "messages/number_text.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::questions {
 

@@ -1,12 +1,12 @@
 #include "actors/discovery/pipeline/statistics/content.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <cmath>
 #include <cstddef>
 #include <cstdio>
 #include <optional>
-
-#include "messages/text.hpp"
 
 namespace troupe::statistics {
 

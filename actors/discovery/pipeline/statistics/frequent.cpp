@@ -1,10 +1,10 @@
 #include "actors/discovery/pipeline/statistics/frequent.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <cstddef>
 #include <set>
-
-#include "messages/text.hpp"
 
 namespace troupe::statistics {
 

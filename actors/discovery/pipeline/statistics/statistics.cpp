@@ -1,5 +1,7 @@
 #include "actors/discovery/pipeline/statistics/statistics.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <cstddef>
 #include <vector>
@@ -8,7 +10,6 @@
 #include "actors/discovery/pipeline/statistics/content.hpp"
 #include "actors/discovery/pipeline/statistics/frequent.hpp"
 #include "actors/discovery/pipeline/statistics/sampling.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::statistics {
 

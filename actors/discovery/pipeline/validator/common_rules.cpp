@@ -1,5 +1,7 @@
 #include "actors/discovery/pipeline/validator/common_rules.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <variant>
 
@@ -8,7 +10,6 @@
 #include "actors/discovery/pipeline/parser/selection.hpp"
 #include "actors/discovery/pipeline/statistics/unseen.hpp"
 #include "actors/discovery/pipeline/validator/end_rules.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::validator {
 

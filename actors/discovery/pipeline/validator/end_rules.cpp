@@ -1,12 +1,13 @@
 #include "actors/discovery/pipeline/validator/end_rules.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <cmath>
 #include <string_view>
 
 #include "actors/discovery/pipeline/parser/export_text.hpp"
 #include "actors/discovery/pipeline/statistics/unseen.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::validator {
 

@@ -1,5 +1,7 @@
 #include "actors/discovery/pipeline/validator/relation_rules.hpp"
 
+#include <troupe/support/hex.hpp>
+
 #include <array>
 #include <optional>
 #include <variant>
@@ -7,7 +9,6 @@
 #include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
 #include "actors/discovery/pipeline/parser/checksums.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
-#include "messages/hex.hpp"
 
 namespace troupe::validator {
 

@@ -1,5 +1,7 @@
 #include "actors/discovery/pipeline/validator/validator.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -17,7 +19,6 @@
 #include "actors/discovery/pipeline/validator/layout_rules.hpp"
 #include "actors/discovery/pipeline/validator/relation_rules.hpp"
 #include "actors/discovery/pipeline/validator/value_rules.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::validator {
 

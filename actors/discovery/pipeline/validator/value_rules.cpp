@@ -1,12 +1,13 @@
 #include "actors/discovery/pipeline/validator/value_rules.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <variant>
 
 #include "actors/discovery/pipeline/parser/export_text.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
 #include "actors/discovery/pipeline/validator/end_rules.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::validator {
 

@@ -1,9 +1,10 @@
 #pragma once
 
+#include <troupe/module/actor_clock.hpp>
+
 #include <functional>
 #include <memory>
 
-#include "actors/base/actor_clock.hpp"
 #include "actors/discovery/pipeline/worker/stage_functions.hpp"
 #include "actors/discovery/pipeline/worker/stage_metrics.hpp"
 #include "messages/discovery/stage.hpp"

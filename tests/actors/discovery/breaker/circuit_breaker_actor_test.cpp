@@ -1,8 +1,9 @@
 #include "actors/discovery/breaker/circuit_breaker_actor.hpp"
 
+#include <troupe/module/actor_base.hpp>
+
 #include <random>
 
-#include "actors/base/actor_base.hpp"
 #include "tests/support/make_metrics.hpp"
 #include "tests/support/virtual_time.hpp"
 

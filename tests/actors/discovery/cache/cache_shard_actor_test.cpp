@@ -1,6 +1,7 @@
 #include "actors/discovery/cache/cache_shard_actor.hpp"
 
-#include "actors/base/actor_base.hpp"
+#include <troupe/module/actor_base.hpp>
+
 #include "tests/support/make_metrics.hpp"
 #include "tests/support/virtual_time.hpp"
 

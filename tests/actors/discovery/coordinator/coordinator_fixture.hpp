@@ -1,12 +1,13 @@
 #pragma once
 
+#include <troupe/module/actor_base.hpp>
+
 #include <algorithm>
 #include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
 
-#include "actors/base/actor_base.hpp"
 #include "actors/discovery/coordinator/coordinator_actor.hpp"
 #include "tests/support/make_metrics.hpp"
 #include "tests/support/virtual_time.hpp"

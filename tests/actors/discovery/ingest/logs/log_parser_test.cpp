@@ -1,11 +1,12 @@
 // Traps in logs. tests/integration/inputs has the output of real tools.
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
 #include <gtest/gtest.h>
 
 #include "actors/discovery/ingest/logs/byte_joiner.hpp"
 #include "actors/discovery/ingest/logs/line_marks.hpp"
 #include "actors/discovery/ingest/logs/notation.hpp"
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::logs {
 namespace {

@@ -1,8 +1,8 @@
 #include "actors/discovery/pipeline/classifier/flow_tracker.hpp"
 
-#include <gtest/gtest.h>
+#include <troupe/support/text.hpp>
 
-#include "messages/text.hpp"
+#include <gtest/gtest.h>
 
 namespace troupe::classifier {
 namespace {

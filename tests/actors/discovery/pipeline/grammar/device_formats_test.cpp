@@ -1,3 +1,5 @@
+#include <troupe/support/text.hpp>
+
 #include <gtest/gtest.h>
 #include <zlib.h>
 
@@ -8,7 +10,6 @@
 #include "actors/discovery/pipeline/grammar/record_lists.hpp"
 #include "actors/discovery/pipeline/grammar/tagged_values.hpp"
 #include "actors/discovery/pipeline/validator/validator.hpp"
-#include "messages/text.hpp"
 #include "tests/actors/discovery/pipeline/grammar/device_traffic.hpp"
 #include "tests/support/contains.hpp"
 

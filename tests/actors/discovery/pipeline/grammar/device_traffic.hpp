@@ -1,7 +1,8 @@
 #pragma once
 
+#include <troupe/support/hex.hpp>
+
 #include "actors/discovery/pipeline/parser/checksums.hpp"
-#include "messages/hex.hpp"
 #include "tests/actors/discovery/pipeline/grammar/synthetic_traffic.hpp"
 
 namespace troupe::test {

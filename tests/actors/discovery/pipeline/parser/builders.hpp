@@ -1,15 +1,15 @@
 #pragma once
 
+#include <troupe/discovery/findings.hpp>
+#include <troupe/discovery/format.hpp>
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
 #include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
-
-#include <troupe/discovery/findings.hpp>
-#include <troupe/discovery/format.hpp>
-#include "messages/hex.hpp"
-#include "messages/text.hpp"
 
 // Short functions for building formats and messages in tests.
 

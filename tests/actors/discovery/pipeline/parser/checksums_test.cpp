@@ -1,9 +1,10 @@
 #include "actors/discovery/pipeline/parser/checksums.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <gtest/gtest.h>
 
 #include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
-#include "messages/text.hpp"
 
 namespace troupe::parser {
 namespace {

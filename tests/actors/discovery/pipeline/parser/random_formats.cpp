@@ -1,12 +1,13 @@
 #include "tests/actors/discovery/pipeline/parser/random_formats.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <array>
 #include <string>
 #include <variant>
 
 #include "actors/discovery/pipeline/parser/selection.hpp"
-#include "messages/text.hpp"
 #include "tests/actors/discovery/pipeline/parser/builders.hpp"
 #include "tests/actors/discovery/pipeline/parser/random_parts.hpp"
 

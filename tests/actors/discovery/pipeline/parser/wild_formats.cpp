@@ -1,11 +1,12 @@
 #include "tests/actors/discovery/pipeline/parser/wild_formats.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <random>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "messages/text.hpp"
 #include "tests/actors/discovery/pipeline/parser/builders.hpp"
 #include "tests/actors/discovery/pipeline/parser/random_parts.hpp"
 

@@ -1,0 +1,87 @@
+#pragma once
+
+// For applications that need more than services and single actors: a supervision tree of their own with
+// routers, and a part in the health, the reload and the stop of their node. Protocol discovery is such a
+// module, and uses nothing else of the runtime. docs/modules.md is the guide.
+//
+// The headers in <troupe/module/...> show the types of CAF. They, <troupe/resilience/...> and
+// <troupe/support/...> may change with each minor version.
+
+#include <troupe/interface.hpp>
+#include <troupe/module/configured_children.hpp>
+#include <troupe/module/module_parts.hpp>
+#include <troupe/module/running_actors.hpp>
+#include <troupe/node.hpp>
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace troupe {
+
+/// The node that a module belongs to. What it refers to outlives the module.
+struct module_context {
+  const module_parts& parts;
+  const running_actors& actors;
+};
+
+/// The actors that one module adds to a node's supervision tree.
+struct module_children {
+  std::vector<supervised_child> monitors;  // below the supervisor "sla"
+  // Children of the root, in start order. If one is restarted, so are those after it.
+  std::vector<supervised_child> branches;
+};
+
+/// An application that runs in a node, for example protocol discovery. It adds actors to the
+/// supervision tree and takes part in the HTTP interface, the health report and the stop of the
+/// node.
+///
+/// The functions are called in this order: `children` and `routes` while the node starts;
+/// `prepare_stop`, `close`, `save` and `release` while it stops. The others may be called at any time between, on
+/// any thread.
+class node_module : public interface {
+ public:
+  [[nodiscard]] virtual module_children children() = 0;
+  [[nodiscard]] virtual std::vector<http_route> routes() { return {}; }
+
+  /// Takes over new values of the keys that are reloadable.
+  virtual void reload(const options& /*settings*/) {}
+  /// Returns why clients should not send requests to this node, if there is a reason. Never blocks.
+  [[nodiscard]] virtual error check_readiness() const { return {}; }
+  /// The health of what the supervision tree does not show.
+  [[nodiscard]] virtual std::vector<component_health> health_report() const { return {}; }
+  /// Leaves out breakers that do not respond.
+  [[nodiscard]] virtual std::vector<breaker_report> breakers() const { return {}; }
+  /// See `node::order_breaker`. Returns `nullopt` if the module has no breaker for `dependency`.
+  [[nodiscard]] virtual std::optional<error> order_breaker(std::string_view /*dependency*/,
+                                                           breaker_order /*order*/) {
+    return std::nullopt;
+  }
+
+  [[nodiscard]] virtual std::uint64_t open_requests() const { return 0; }
+  /// Passes its work on to others, by `until` at the latest. All modules still accept requests.
+  virtual void prepare_stop(time_point /*until*/) {}
+  /// Waits until all requests are answered or `until` is reached, and answers the others with
+  /// `stopping`. No request is accepted any more.
+  virtual void close(time_point /*until*/) {}
+  /// Saves what must outlive the node. Its actors still run. `was_ready`: the node was ready until
+  /// the stop.
+  virtual void save(bool /*was_ready*/) {}
+  /// Releases all handles of actors, which have ended.
+  virtual void release() {}
+};
+
+/// Describes a module that is constructed from its `module_context` and from copies of `arguments`:
+///
+///   troupe::node node(settings, {troupe::module_of<inventory>(100)});
+template <class Module, class... Arguments>
+[[nodiscard]] module_definition module_of(Arguments... arguments) {
+  return {.make = [... arguments = std::move(arguments)](const module_context& node) {
+    return std::make_unique<Module>(node, arguments...);
+  }};
+}
+
+}  // namespace troupe

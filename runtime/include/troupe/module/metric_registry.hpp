@@ -1,0 +1,44 @@
+#pragma once
+
+#include <troupe/interface.hpp>
+
+#include <functional>
+#include <map>
+#include <string>
+
+namespace prometheus {  // A module that uses these includes the headers of prometheus-cpp itself.
+class Counter;
+class Gauge;
+class Registry;
+}  // namespace prometheus
+
+namespace troupe {
+
+/// Where a module defines its metrics. They appear in `/metrics` and can be used in objectives.
+///
+/// Looking up a metric by its labels costs about 70 ns, so define each one at the start and keep the
+/// reference. Thread-safe. Throws if Prometheus does not allow a name or label.
+class metric_registry : public interface {
+ public:
+  using label_values = std::map<std::string, std::string>;
+  using value_callback = std::function<double()>;
+
+  /// The returned metric is valid for as long as this object.
+  virtual prometheus::Counter& counter(const std::string& name, const std::string& help,
+                                       const label_values& labels = {}) = 0;
+  virtual prometheus::Gauge& gauge(const std::string& name, const std::string& help,
+                                   const label_values& labels = {}) = 0;
+
+  /// Define a metric whose value `callback` returns at each scrape. `callback` must be thread-safe
+  /// and fast. It replaces the callback of an earlier metric with the same name and labels, and is
+  /// removed before the modules of the node are destroyed.
+  virtual void observable_counter(const std::string& name, const std::string& help,
+                                  value_callback callback, const label_values& labels = {}) = 0;
+  virtual void observable_gauge(const std::string& name, const std::string& help,
+                                value_callback callback, const label_values& labels = {}) = 0;
+
+  /// For all other kinds of metrics.
+  [[nodiscard]] virtual prometheus::Registry& registry() noexcept = 0;
+};
+
+}  // namespace troupe

@@ -1,0 +1,268 @@
+#include <troupe/module/alarm.hpp>
+#include <troupe/module/router.hpp>
+
+#include <random>
+#include <utility>
+
+#include "runtime/routing/router_gate.hpp"
+#include "runtime/routing/router_metrics.hpp"
+#include "runtime/routing/routing_table.hpp"
+
+namespace troupe::routing {
+
+namespace {
+
+/// Executes the decisions of `routing_table`.
+class table_router final : public detail::router_core {
+ public:
+  table_router(caf::local_actor* self, detail::router_sender& sender, router_setup deps)
+      : self_(self),
+        sender_(sender),
+        table_(deps.rules),
+        deps_(std::move(deps)),
+        random_(deps_.seed) {}
+
+  ~table_router() override {
+    for (const auto job : table_.stop()) {
+      respond(job, errc::stopping, caf::make_error(caf::sec::request_receiver_down));
+    }
+    publish_metrics();
+    if (deps_.metrics) deps_.metrics->end_incarnation();
+  }
+
+  caf::error accept(const job_spec& job, time_point now) override {
+    breaker_permit permit;
+    if (deps_.gate) {
+      auto entered = deps_.gate->enter(job.deadline, now);
+      if (!entered) return make_error(entered.error());
+      permit = *entered;
+    }
+    const auto [verdict, key] = table_.admit(job, now);
+    if (verdict != routing_table::admission::accepted) {
+      if (deps_.gate) deps_.gate->leave(permit, errc::cancelled, duration{0}, now);
+      if (deps_.gate && verdict != routing_table::admission::stopping) deps_.gate->count_failure();
+      publish_metrics();
+      return rejection(verdict);
+    }
+    if (key.index >= open_jobs_.size()) open_jobs_.resize(key.index + 1);
+    auto& entry = open_jobs_[key.index];
+    entry.promise = self_->make_response_promise();
+    entry.permit = permit;
+    entry.accepted = now;
+    entry.job = self_->current_mailbox_element()->move_content_to_message();
+    send_waiting(now);
+    arm(now);
+    publish_metrics();
+    return {};
+  }
+
+  void count_cached_answer() override {
+    ++cached_answers_;
+    publish_metrics();
+  }
+
+  [[nodiscard]] const caf::message* job_of(const dispatch& sent) const override {
+    return table_.is_open(sent.job) ? &open_jobs_[sent.job.index].job : nullptr;
+  }
+
+  void answered(const dispatch& sent, caf::message answer, time_point now) override {
+    if (table_.answered(sent, routing_table::answer::result, now))
+      respond(sent.job, errc::none, std::move(answer));
+    continue_sending(now);
+  }
+
+  void failed(const dispatch& sent, caf::error error) override {
+    const auto now = deps_.time.now(self_);
+    // A worker that only passes on the crash of another actor is alive.
+    if (crash_in(error)) return lost(sent, routing_table::loss::crashed, to_error(error).text, now);
+    if (error == caf::sec::request_receiver_down)
+      return lost(sent, routing_table::loss::dropped, to_error(error).text, now);
+    if (table_.answered(sent, routing_table::answer::error, now)) {
+      const auto code = code_of(error);
+      respond(sent.job, code, std::move(error));
+    }
+    continue_sending(now);
+  }
+
+  void worker_up(const child_up& event) override {
+    if (event.runs_on == placement::none) return;
+    const auto index = table_.up(event.path, event.incarnation, event.runs_on);
+    if (index >= workers_.size()) workers_.resize(index + 1);
+    workers_[index] = event.handle;
+    continue_sending(deps_.time.now(self_));
+  }
+
+  void worker_down(const child_down& event) override {
+    reject_all(table_.down(event.path, event.incarnation, event.will_restart), errc::unavailable,
+               "the last worker ended: " + event.reason.text);
+    publish_metrics();
+  }
+
+  void workers_gone(const children_gone& event) override {
+    reject_all(table_.supervisor_gone(event.path), errc::unavailable,
+               "the supervisor of the workers gave up: " + event.path);
+    publish_metrics();
+  }
+
+  void tick() override {
+    const auto now = deps_.time.now(self_);
+    static_cast<void>(alarm_.rang(now));
+    reject_all(table_.sweep(now), errc::deadline_exceeded, "no answer before the deadline");
+    send_waiting(now);
+    while (const auto hedge = table_.next_hedge(now)) send(*hedge);
+    arm(now);
+    publish_metrics();
+  }
+
+  void stop() override {
+    reject_all(table_.stop(), errc::stopping, "the router was asked to stop");
+  }
+
+  [[nodiscard]] router_report report() const override {
+    const auto& letters = table_.dead_letters();
+    return {.counters = table_.counters(),
+            .waiting = table_.waiting(),
+            .in_flight = table_.open() - table_.waiting(),
+            .workers = table_.workers_up(),
+            .dead_letters = {letters.begin(), letters.end()}};
+  }
+
+  void list_held(held_resources& held) const override {
+    held.add("jobs", table_.open());
+    held.add("worker slots", table_.slots_in_use());
+  }
+
+ private:
+  struct open_job {
+    caf::message job;
+    caf::response_promise promise;
+    breaker_permit permit;
+    time_point accepted;
+  };
+
+  static caf::error rejection(routing_table::admission verdict) {
+    switch (verdict) {
+      case routing_table::admission::overloaded:
+        return make_error(error{errc::overloaded,
+                                "as many jobs wait for a worker as may (waiting_limit)",
+                                std::chrono::milliseconds(100)});
+      case routing_table::admission::unavailable:
+        return make_error(errc::unavailable, "no worker is left and none will come");
+      case routing_table::admission::expired:
+        return make_error(errc::deadline_exceeded, "the deadline had passed when the job came");
+      case routing_table::admission::quarantined:
+        return make_error(errc::poisoned, "the same input killed its workers before");
+      case routing_table::admission::stopping:
+      case routing_table::admission::accepted: break;
+    }
+    return make_error(errc::stopping, "the router is stopping");
+  }
+
+  void send_waiting(time_point now) {
+    while (const auto next = table_.next(now)) {
+      if (next->attempt) {
+        send(*next);
+      } else {
+        reject(next->job, errc::deadline_exceeded, "no worker was free before the deadline");
+      }
+    }
+  }
+
+  void send(const dispatch& sent) {
+    sender_.send(workers_[sent.attempt.worker], open_jobs_[sent.job.index].job, sent);
+  }
+
+  void lost(const dispatch& sent, routing_table::loss cause, const std::string& reason,
+            time_point now) {
+    const bool crashed = cause == routing_table::loss::crashed;
+    const auto jitter = crashed ? std::generate_canonical<double, 53>(random_) : 0.0;
+    switch (table_.lost(sent, cause, reason, now, jitter)) {
+      case routing_table::fate::parked: arm(now); break;
+      case routing_table::fate::poisoned: poisoned(sent.job, reason); break;
+      case routing_table::fate::abandoned: reject(sent.job, errc::unavailable, reason); break;
+      case routing_table::fate::not_retried:
+        reject(sent.job, errc::crashed, reason + "; as many jobs are tried again as may");
+        break;
+      case routing_table::fate::no_time:
+        reject(sent.job, errc::crashed,
+               reason + "; its deadline leaves no time for another attempt");
+        break;
+      case routing_table::fate::superseded: break;
+    }
+    send_waiting(now);
+    publish_metrics();
+  }
+
+  void poisoned(job_key job, const std::string& reason) {
+    if (deps_.on_poisoned && !table_.dead_letters().empty())
+      deps_.on_poisoned(table_.dead_letters().back());
+    reject(job, errc::poisoned, reason);
+  }
+
+  void continue_sending(time_point now) {
+    send_waiting(now);
+    publish_metrics();
+  }
+
+  void arm(time_point now) {
+    constexpr duration min_timer_delay = std::chrono::microseconds(50);
+    if (const auto delay = alarm_.set(table_.next_check(now), now, min_timer_delay)) {
+      sender_.wake_after(*delay);
+    }
+  }
+
+  void publish_metrics() const {
+    if (!deps_.metrics) return;
+    const auto& counters = table_.counters();
+    deps_.metrics->publish(
+        {counters.answered, counters.failed, counters.poisoned, counters.quarantined,
+         counters.expired, counters.abandoned, counters.refused, cached_answers_, counters.crashes,
+         counters.reissued, counters.late, counters.retried, counters.not_retried, counters.hedged,
+         counters.hedges_won},
+        {table_.waiting(), table_.open() - table_.waiting(), table_.workers_up()});
+  }
+
+  /// Delivers the response to a job that has ended.
+  template <class Response>
+  void respond(job_key job, errc outcome, Response&& response) {
+    auto& entry = open_jobs_[job.index];
+    entry.job = caf::message{};
+    auto promise = std::exchange(entry.promise, caf::response_promise{});
+    if (deps_.gate) {
+      const auto now = deps_.time.now(self_);
+      deps_.gate->leave(entry.permit, outcome, now - entry.accepted, now);
+    }
+    promise.deliver(std::forward<Response>(response));
+  }
+
+  void reject(job_key job, errc code, const std::string& reason) {
+    respond(job, code, make_error(code, reason));
+  }
+
+  void reject_all(const std::vector<job_key>& jobs, errc code, const std::string& reason) {
+    for (const auto job : jobs) reject(job, code, reason);
+  }
+
+  caf::local_actor* self_;
+  detail::router_sender& sender_;
+  routing_table table_;
+  router_setup deps_;
+  std::uint64_t cached_answers_ = 0;
+  std::vector<open_job> open_jobs_;  // by `job_key::index`
+  std::vector<caf::actor> workers_;  // by `worker_index`
+  alarm alarm_;
+  std::mt19937_64 random_;
+};
+
+}  // namespace
+
+}  // namespace troupe::routing
+
+namespace troupe::detail {
+
+std::unique_ptr<router_core> make_router_core(caf::local_actor* self, router_sender& sender,
+                                              routing::router_setup setup) {
+  return std::make_unique<routing::table_router>(self, sender, std::move(setup));
+}
+
+}  // namespace troupe::detail

@@ -1,0 +1,11 @@
+#include <troupe/blocking_pool.hpp>
+
+#include "runtime/service/service_client.hpp"
+
+namespace troupe {
+
+void blocking_pool::assign_ids(detail::outgoing_request& request) const {
+  static_cast<detail::hosted_client&>(*client_).host().assign_ids(request.id, request.trace);
+}
+
+}  // namespace troupe

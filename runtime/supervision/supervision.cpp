@@ -1,0 +1,92 @@
+#include <troupe/module/actor_base.hpp>
+#include <troupe/module/supervision.hpp>
+
+#include <stdexcept>
+
+#include "runtime/supervision/supervisor_state.hpp"
+
+namespace troupe::supervision {
+
+namespace {
+
+using supervisor_actor = actor_base<supervisor_state>;
+
+void check_or_throw(const supervisor_plan& plan) {
+  const auto error = check(plan.rules, plan.child_specs());
+  if (error) throw std::invalid_argument(error.text);
+}
+
+caf::actor spawn_below(const supervisor_plan& plan, spawn_context& context) {
+  std::vector<child_listener> listeners;
+  for (const auto& id : plan.listeners) {
+    auto listener = context.sibling(id);
+    if (!listener) throw std::runtime_error("the listener '" + id + "' does not run");
+    listeners.push_back(caf::actor_cast<child_listener>(listener));
+  }
+  auto heir = context.heir.get<supervisor_heir>();
+  auto whole_plan = plan;
+  std::erase_if(whole_plan.children, [&](const supervised_child& child) {
+    return heir->removed_children.contains(child.spec.id);
+  });
+  const auto& added = heir->added_children;
+  whole_plan.children.insert(whole_plan.children.end(), added.begin(), added.end());
+  return caf::actor_cast<caf::actor>(context.system.spawn<supervisor_actor>(
+      std::move(whole_plan),
+      supervisor_context{
+          .path = context.path, .environment = context.environment, .heir = std::move(heir)},
+      std::move(listeners)));
+}
+
+}  // namespace
+
+std::string_view to_string(lifecycle_event::kind kind) noexcept {
+  switch (kind) {
+    case lifecycle_event::kind::started: return "child_started";
+    case lifecycle_event::kind::start_failed: return "child_start_failed";
+    case lifecycle_event::kind::ended: return "child_ended";
+    case lifecycle_event::kind::gave_up: return "supervisor_gave_up";
+    case lifecycle_event::kind::stopped: return "supervisor_stopped";
+  }
+  return "unknown";
+}
+
+std::vector<child_spec> supervisor_plan::child_specs() const {
+  std::vector<child_spec> specs;
+  specs.reserve(children.size());
+  for (const auto& child : children) specs.push_back(child.spec);
+  return specs;
+}
+
+supervised_child actor_child(std::string id, spawn_function spawn, placement runs_on) {
+  supervised_child child;
+  child.spec.id = std::move(id);
+  child.spawn = std::move(spawn);
+  child.runs_on = runs_on;
+  return child;
+}
+
+supervised_child supervisor_child(std::string id, supervisor_plan plan) {
+  check_or_throw(plan);
+  supervised_child child;
+  child.spec.id = std::move(id);
+  child.spec.is_supervisor = true;
+  child.spec.shutdown_time.reset();
+  child.spawn = [plan = std::move(plan)](spawn_context& context) {
+    return spawn_below(plan, context);
+  };
+  return child;
+}
+
+supervisor spawn_root(caf::actor_system& system, supervisor_plan plan,
+                      tree_environment environment) {
+  check_or_throw(plan);
+  return system.spawn<supervisor_actor>(
+      std::move(plan),
+      supervisor_context{
+          .path = "",
+          .environment = std::make_shared<const tree_environment>(std::move(environment)),
+          .heir = std::make_shared<supervisor_heir>()},
+      std::vector<child_listener>{});
+}
+
+}  // namespace troupe::supervision

@@ -1,0 +1,1 @@
+troupe_test(deadlines_test SOURCES compliance_window_test.cpp sla_monitor_actor_test.cpp LIBRARIES troupe_actors_deadlines)

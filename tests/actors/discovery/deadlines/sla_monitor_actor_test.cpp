@@ -1,0 +1,55 @@
+#include "actors/discovery/deadlines/sla_monitor_actor.hpp"
+
+#include <troupe/module/actor_base.hpp>
+
+#include "tests/support/make_metrics.hpp"
+#include "tests/support/virtual_time.hpp"
+
+namespace troupe::test {
+namespace {
+
+using namespace std::chrono_literals;
+
+class sla_monitor_test : public virtual_time {
+ protected:
+  sla_monitor_actor start() {
+    auto changed = [this](const deadlines::compliance_window::reading& reading) {
+      reported_.push_back(reading.met);
+    };
+    auto monitor = owned(system().spawn<actor_base<deadlines::sla_monitor_state>>(
+        deadlines::sla_monitor_state::dependencies{
+            .window = window_, .metrics = metrics_, .on_change = changed, .time = {}}));
+    settle();
+    return monitor;
+  }
+
+  std::shared_ptr<deadlines::sla_metrics> metrics_ = make_metrics<deadlines::sla_metrics>();
+  std::shared_ptr<deadlines::compliance_window> window_ =
+      std::make_shared<deadlines::compliance_window>(
+          deadlines::compliance_window::options{1min, 60, 0.9});
+  std::vector<bool> reported_;
+};
+
+TEST_F(sla_monitor_test, reports_its_first_reading_and_then_each_change_once) {
+  const auto monitor = start();
+  advance(500ms);
+  EXPECT_EQ(reported_, (std::vector<bool>{true}));
+  caf::anon_send(monitor, sla_counts{8, 2});
+  advance(1s);
+  EXPECT_EQ(reported_, (std::vector<bool>{true, false}));
+  caf::anon_send(monitor, sla_counts{90, 0});
+  advance(1s);
+  EXPECT_EQ(reported_, (std::vector<bool>{true, false, true}));
+}
+
+TEST_F(sla_monitor_test, the_next_incarnation_continues_with_the_window_and_reports_its_state) {
+  caf::anon_send(start(), sla_counts{1, 9});
+  advance(500ms);
+  ASSERT_EQ(reported_, (std::vector<bool>{false}));
+  start();
+  advance(500ms);
+  EXPECT_EQ(reported_, (std::vector<bool>{false, false}));
+}
+
+}  // namespace
+}  // namespace troupe::test

@@ -1,0 +1,66 @@
+// The rules about what is public.
+
+#include "tests/structure/includes.hpp"
+#include "tests/structure/structure_rules.hpp"
+
+namespace troupe::structure {
+
+namespace {
+
+constexpr std::string_view public_folder = "runtime/include/";
+
+bool may_show_caf(std::string_view path) {
+  path.remove_prefix(public_folder.size());
+  return path == "troupe/caf.hpp" || path == "troupe/module.hpp" ||
+         path.starts_with("troupe/module/");
+}
+
+/// Such as "actors/discovery/cache/x.hpp", or the generated "messages/discovery.pb.h".
+bool belongs_to_discovery(std::string_view path) {
+  return path.starts_with("messages/discovery") || path.starts_with("actors/discovery/") ||
+         path.starts_with("runtime/discovery/");
+}
+
+}  // namespace
+
+violations public_headers(const source_tree& tree) {
+  violations found;
+  for_each_include(tree, [&](const std::string& path, const include_line& include) {
+    if (!path.starts_with(public_folder)) return;
+    const auto& target = include.target;
+    const bool is_caf = target.starts_with("caf/");
+    const bool is_of_compiler =
+        target.find_first_of("/.") == std::string::npos || target.starts_with("sanitizer/");
+    std::set<std::string> seen;
+    if (include.quoted || !(is_of_compiler || is_caf || target.starts_with("troupe/"))) {
+      found.push_back(
+          {location_of(path, include.line),
+           target + ": a public header includes only <troupe/...> and the standard library"});
+    } else if (!may_show_caf(path) &&
+               (is_caf || include_chain_to_caf(tree, path_of(include), seen))) {
+      found.push_back({location_of(path, include.line),
+                       target + ": only <troupe/caf.hpp> and the headers for modules show CAF"});
+    }
+  });
+  return found;
+}
+
+violations discovery_is_a_module(const source_tree& tree) {
+  violations found;
+  for_each_include(tree, [&](const std::string& path, const include_line& include) {
+    if (!include.quoted || belongs_to_discovery(path) == belongs_to_discovery(include.target))
+      return;
+    if (belongs_to_discovery(path)) {
+      found.push_back(
+          {location_of(path, include.line),
+           include.target + " is private: a module includes only <troupe/...> and its own files"});
+    } else if (path.starts_with("messages/") || path.starts_with("actors/") ||
+               (path.starts_with("runtime/") && !path.starts_with("runtime/cli/"))) {
+      found.push_back(
+          {location_of(path, include.line), include.target + ": the runtime knows no module"});
+    }
+  });
+  return found;
+}
+
+}  // namespace troupe::structure
