@@ -16,9 +16,9 @@
 #include <string>
 #include <variant>
 
-#include "chaos/live/discovery_core.hpp"
 #include "chaos/runner/simulate.hpp"
 #include "chaos/scenario/scenario_reader.hpp"
+#include "chaos/world/discovery_core.hpp"
 
 namespace troupe::bench {
 namespace {

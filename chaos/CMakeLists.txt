@@ -12,9 +12,10 @@ troupe_actor_library(troupe_chaos
     world/lifecycle_record.cpp world/open_jobs.cpp
     model/answer_model.cpp model/prediction.cpp model/service_model.cpp
     scenario/scenario_reader.cpp scenario/scenario_writer.cpp scenario/yaml_fields.cpp
-    simulator/attempt_counts.cpp simulator/cache_sample.cpp simulator/compute_gate.cpp simulator/cost_table.cpp
+    simulator/attempt_counts.cpp simulator/compute_gate.cpp simulator/cost_table.cpp
     simulator/links.cpp simulator/modelled_store.cpp simulator/node_actors.cpp simulator/peers.cpp
     simulator/simulated_node.cpp simulator/simulated_stages.cpp simulator/simulated_world.cpp simulator/simulation.cpp
+    simulator/simulated_port.cpp simulator/simulated_thread.cpp
     live/attached_world.cpp live/child_node.cpp live/child_process_world.cpp live/event_loop.cpp live/http_client.cpp
     live/live_actors.cpp live/live_jobs.cpp live/live_machine.cpp live/node_process.cpp live/node_protocol.cpp
     live/own_process_node.cpp live/own_process_world.cpp live/small_disk.cpp live/watchdog.cpp
@@ -25,11 +26,22 @@ troupe_actor_library(troupe_chaos
     swarm/coverage.cpp swarm/swarm.cpp
   LIBRARIES troupe_discovery troupe_wire troupe_proto yaml-cpp CURL::libcurl nlohmann_json::nlohmann_json)
 
+# The operator and the HTTP clients of simulations. Their code runs for moments only, and would take minutes to optimize.
+add_library(troupe_operations OBJECT
+  operations/operations.cpp operations/node_session.cpp operations/http_requests.cpp operations/visitors.cpp
+  operations/inspection.cpp operations/cache_drills.cpp operations/stage_drills.cpp operations/node_drills.cpp
+  operations/http_drills.cpp operations/objective_drill.cpp)
+target_link_libraries(troupe_operations PRIVATE troupe_discovery nlohmann_json::nlohmann_json troupe_warnings)
+target_compile_options(troupe_operations PRIVATE -Og)
+target_precompile_headers(troupe_operations REUSE_FROM troupe_conversations)
+set_target_properties(troupe_operations PROPERTIES UNITY_BUILD ${TROUPE_UNITY_BUILD} UNITY_BUILD_BATCH_SIZE 5)
+target_sources(troupe_chaos PRIVATE $<TARGET_OBJECTS:troupe_operations>)
+
 # The simulation kit for programs (runtime/include/troupe/simulation.hpp).
 troupe_actor_library(troupe_simulation
   SOURCES services/exploration.cpp services/random_faults.cpp services/random_service.cpp
           services/service_gate.cpp services/service_node.cpp services/service_world.cpp
-          services/simulation_api.cpp cli/chaos_main.cpp cli/explain.cpp
+          services/simulation_api.cpp cli/chaos_main.cpp cli/explain.cpp services/random_group.cpp
   LIBRARIES troupe_chaos CLI11::CLI11)
 
 add_subdirectory(cluster)

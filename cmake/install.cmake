@@ -46,6 +46,9 @@ install(FILES
   cmake/dependencies.cmake cmake/FindCAF.cmake
   DESTINATION ${troupe_package_folder} COMPONENT development)
 
+install(DIRECTORY cmake/mutants DESTINATION ${troupe_package_folder} COMPONENT development
+  PATTERN __pycache__ EXCLUDE)
+
 # For programs that are not built with CMake: pkg-config --cflags --libs troupe
 set(troupe_archives "")
 foreach(library IN LISTS runtime_libraries)

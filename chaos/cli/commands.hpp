@@ -55,6 +55,7 @@ struct swarm_request {
   bool with_faults = true;
   bool stop_at_failure = false;  // without making it smaller
   bool guided = false;           // varies scenarios that reached something new
+  bool shows_coverage = false;   // also without guidance
   bool services = false;         // plays services with random options, not protocol discovery
   std::string folder = "chaos-failures";
 };

@@ -71,7 +71,11 @@ void explain_schedule(std::ostream& out) {
          "  from until  begin and end, counted from the end of the undisturbed phase\n"
          "  every lasts time from one repetition to the next, and how long each one lasts\n"
          "  ramp        time in which the fraction of affected messages grows to 100 %\n"
-         "  after       the fault that causes this one; `from` counts from its first effect\n";
+         "  after       the fault that causes this one; `from` counts from its first effect\n"
+         "  at          begins at each such moment, at most once in `every`, and aims at its actor "
+         "or node:\n";
+  for (const auto& known : all_moments)
+    out << "                " << std::left << std::setw(14) << known.name << known.about << '\n';
 }
 
 }  // namespace

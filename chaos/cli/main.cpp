@@ -1,6 +1,6 @@
 #include <unistd.h>
-
 #include <CLI/CLI.hpp>
+
 #include <csignal>
 #include <cstdlib>
 #include <iostream>
@@ -147,10 +147,12 @@ int run(int count, char** values) {
   swarm_subcommand.add_flag(
       "--guided", swarm_args.guided,
       "Vary scenarios that reached something new, and list what was not reached");
-  auto& services_flag =
-      *swarm_subcommand.add_flag("--services", swarm_args.services,
-                                 "Services with random options instead of protocol discovery");
-  for (const auto* other : {"--jobs", "--without-faults", "--guided"}) {
+  swarm_subcommand.add_flag("--coverage", swarm_args.shows_coverage,
+                            "List what was not reached, also without --guided");
+  auto& services_flag = *swarm_subcommand.add_flag(
+      "--services", swarm_args.services,
+      "Services and groups with random options instead of protocol discovery");
+  for (const auto* other : {"--jobs", "--without-faults", "--guided", "--coverage"}) {
     services_flag.excludes(swarm_subcommand.get_option(other));
   }
   swarm_subcommand.add_option("--output", swarm_args.folder,

@@ -13,10 +13,10 @@
 #include "chaos/cli/html.hpp"
 #include "chaos/cli/json.hpp"
 #include "chaos/cli/request_timeline.hpp"
-#include "chaos/live/discovery_core.hpp"
 #include "chaos/runner/simulate.hpp"
 #include "chaos/scenario/scenario_reader.hpp"
 #include "chaos/simulator/cost_table.hpp"
+#include "chaos/world/discovery_core.hpp"
 #include "runtime/discovery/models.hpp"
 
 namespace troupe::chaos {
@@ -81,6 +81,7 @@ exit_status simulate_command(const simulate_request& request, terminal& terminal
   if (loaded_scenario.replay) {
     if (!request.seed_given) options.seed = loaded_scenario.replay->seed;
     options.last_request = loaded_scenario.replay->last_request;
+    options.interleaving = loaded_scenario.replay->interleaving;
   }
   std::optional<cost_table> costs;
   if (!request.costs.empty()) {

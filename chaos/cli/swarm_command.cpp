@@ -1,3 +1,5 @@
+#include <troupe/support/text.hpp>
+
 #include <atomic>
 #include <fstream>
 #include <mutex>
@@ -9,6 +11,7 @@
 #include "chaos/cli/request_timeline.hpp"
 #include "chaos/runner/simulate.hpp"
 #include "chaos/scenario/scenario_writer.hpp"
+#include "chaos/services/random_group.hpp"
 #include "chaos/services/random_service.hpp"
 #include "chaos/swarm/coverage.hpp"
 #include "chaos/swarm/swarm.hpp"
@@ -30,6 +33,12 @@ std::string reason_of(const run_report& report) {
   return report.reasons.empty() ? "" : report.reasons.front();
 }
 
+struct planned_run {
+  scenario played;
+  run_options options;
+  bool had_deaths = false;
+};
+
 /// Runs one swarm. Each job is a thread that takes one seed after another. Results are counted and
 /// printed under one lock.
 class swarm {
@@ -46,13 +55,7 @@ class swarm {
     terminal_.out << finished_ << " scenarios, " << events_ << " events, " << requests_
                   << " requests, " << faults_ << " faults fired, " << restarts_
                   << " restarts: " << failures_ << " failed\n";
-    terminal_.out << coverage_.reached()
-                  << " different counters, alone or with a fault, were above 0\n";
-    if (request_.guided) {
-      for (const auto& counter : coverage_.missing()) {
-        terminal_.out << "  never reached: " << counter << '\n';
-      }
-    }
+    print_coverage();
     return failures_ == 0 && written_ ? 0 : 1;
   }
 
@@ -62,29 +65,48 @@ class swarm {
       const auto index = next_.fetch_add(1);
       if (index >= request_.seeds || stopped_) return;
       const auto seed = request_.first + index;
-      const auto scenario = next_scenario(seed);
-      const run_options options{.seed = seed, .with_faults = request_.with_faults};
-      const auto result = simulate(scenario, options);
+      const auto next = next_run(seed);
+      const auto result = simulate(next.played, next.options);
       const std::lock_guard hold(lock_);
       count(result);
-      if (coverage_.add(scenario, result) > 0) interesting_.push_back(scenario);
-      if (is_failure(result)) save_failure(scenario, options, result);
+      if (coverage_.add(next.played, result) > 0)
+        interesting_.push_back({next.played, next.options, result.report.restarts > 0});
+      if (is_failure(result)) save_failure(seed, next.played, next.options, result);
     }
   }
 
-  // Half of the scenarios of a guided swarm are variations. The latest ones are varied most, because
-  // what is close to them was not played yet.
-  [[nodiscard]] scenario next_scenario(std::uint64_t seed) {
-    if (request_.guided && seed % 2 == 0) {
-      const std::lock_guard hold(lock_);
-      seeded_rng rng(seed, "guidance");
-      const auto age = rng.uniform() * rng.uniform();
-      const auto steps = static_cast<std::size_t>(age * static_cast<double>(interesting_.size()));
-      if (!interesting_.empty()) {
-        return varied(interesting_[interesting_.size() - 1 - steps], seed);
-      }
+  // Half of the runs of a guided swarm are variations. The latest ones are varied most, because what is
+  // close to them was not played yet. A variation keeps the seed of its original, so it is the same run up
+  // to the fault that differs, or up to the first death if the order of the actors differs.
+  [[nodiscard]] planned_run next_run(std::uint64_t seed) {
+    const std::lock_guard hold(lock_);
+    if (!request_.guided || seed % 2 != 0 || interesting_.empty())
+      return {random_scenario(seed), {.seed = seed, .with_faults = request_.with_faults}};
+    seeded_rng rng(seed, "guidance");
+    const auto age = rng.uniform() * rng.uniform();
+    auto out =
+        interesting_[interesting_.size() - 1 -
+                     static_cast<std::size_t>(age * static_cast<double>(interesting_.size()))];
+    if (out.had_deaths && rng.chance(0.2)) {
+      out.played.name = "swarm-" + std::to_string(seed);
+      out.options.interleaving = seed;
+    } else {
+      out.played = varied(std::move(out.played), seed);
     }
-    return random_scenario(seed);
+    return out;
+  }
+
+  void print_coverage() const {
+    auto& out = terminal_.out;
+    out << coverage_.pairs()
+        << " pairs of a kind of fault and a transition or a counter were reached\n";
+    if (!request_.guided && !request_.shows_coverage) return;
+    for (const auto& [name, reached, missing] : coverage_.machines()) {
+      out << "  " << name << ": " << reached << " of " << reached + missing.size() << " transitions"
+          << (missing.empty() ? "" : "; never " + join(missing, ", ")) << '\n';
+    }
+    for (const auto& counter : coverage_.missing_counters())
+      out << "  never above 0: " << counter << '\n';
   }
 
   void count(const run_result& result) {
@@ -99,16 +121,16 @@ class swarm {
     }
   }
 
-  void save_failure(const scenario& scenario, const run_options& options,
+  void save_failure(std::uint64_t seed, const scenario& scenario, const run_options& options,
                     const run_result& result) {
     ++failures_;
-    terminal_.out << "FAIL seed " << options.seed << ": " << reason_of(result.report) << '\n';
+    terminal_.out << "FAIL seed " << seed << ": " << reason_of(result.report) << '\n';
     if (request_.stop_at_failure) {
       stopped_ = true;
       return;
     }
     auto shrunk = shrink(scenario, options, shrinking_runs, [](const std::string&) {});
-    shrunk.reproducer.replay = replay_info{options.seed, shrunk.last_request};
+    shrunk.reproducer.replay = replay_info{options.seed, shrunk.last_request, options.interleaving};
     std::error_code error;
     std::filesystem::create_directories(request_.folder, error);
     const auto file = std::filesystem::path(request_.folder) / (scenario.name + ".yaml");
@@ -128,7 +150,7 @@ class swarm {
   const swarm_request& request_;
   terminal& terminal_;
   coverage coverage_;
-  std::vector<scenario> interesting_;  // that reached something new
+  std::vector<planned_run> interesting_;  // that reached something new
   std::atomic<std::uint64_t> next_ = 0;
   std::atomic<bool> stopped_ = false;
   std::mutex lock_;
@@ -146,7 +168,7 @@ exit_status play_services(const swarm_request& request, terminal& terminal) {
   std::uint64_t failures = 0;
   std::uint64_t events = 0;
   for (auto seed = request.first; seed < request.first + request.seeds; ++seed) {
-    const auto report = play_random_service({.seed = seed});
+    const auto report = (seed % 3 == 0 ? play_random_group : play_random_service)({.seed = seed});
     events += report.events;
     ++played;
     if (report.passed()) continue;

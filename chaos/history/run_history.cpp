@@ -13,6 +13,7 @@ std::string_view to_string(event_record::event_kind kind) noexcept {
     case ended: return "ended";
     case gave_up: return "gave up";
     case node_up: return "node up";
+    case node_stopping: return "node stopping";
     case node_down: return "node down";
     case poisoned: return "poisoned";
     case breaker: return "breaker";

@@ -1,11 +1,11 @@
 #pragma once
 
+#include <troupe/discovery/request.hpp>
+#include <troupe/error.hpp>
+
 #include <cstdint>
 #include <string>
 #include <vector>
-
-#include <troupe/discovery/request.hpp>
-#include <troupe/error.hpp>
 
 namespace troupe::chaos {
 
@@ -53,6 +53,7 @@ struct event_record {
     ended,    // text: the reason
     gave_up,  // a supervisor
     node_up,
+    node_stopping,
     node_down,   // text: the reason
     poisoned,    // text: the worker
     breaker,     // text: its new state
@@ -76,6 +77,15 @@ struct event_record {
 
 [[nodiscard]] std::string_view to_string(event_record::event_kind kind) noexcept;
 
+/// One violation of an invariant.
+struct violation {
+  std::string invariant;
+  std::string text;
+  std::uint64_t request = 0;  // number of the request; 0 means none in particular
+
+  friend bool operator==(const violation&, const violation&) = default;
+};
+
 /// One step of a traced request.
 struct trace_record {
   time_point time;
@@ -94,6 +104,8 @@ struct run_history {
   double probes_lost = 0;                    // breaker probes whose outcome was never reported
   std::uint64_t understated_ages = 0;        // cached answers that reported too low an age
   std::vector<std::string> unexpected_ends;  // processes that ended, but were not stopped
+  std::vector<violation> violations;         // that operators and HTTP clients have noticed at once
+  std::uint64_t other_requests = 0;          // for discovery, which are not among `requests`
   std::uint64_t dropped_events = 0;          // fault events beyond `max_events`, only counted
 
   /// Message faults may fire hundreds of thousands of times. All other events are always kept.

@@ -1,9 +1,11 @@
 #pragma once
 
+#include <functional>
 #include <mutex>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "chaos/base/run_lock.hpp"
 #include "chaos/history/run_history.hpp"
@@ -20,8 +22,16 @@ class run_recorder {
 
   void add(event_record event) {
     const std::lock_guard hold(lock_);
-    history_.add(std::move(event));
+    if (listeners_.empty()) return history_.add(std::move(event));
+    history_.add(event);
+    for (const auto& listener : listeners_) listener(event);
   }
+
+  /// Calls `listener` for each later event, while its cause is still running. Only for simulations.
+  void listen(std::function<void(const event_record&)> listener) {
+    listeners_.push_back(std::move(listener));
+  }
+  void remove_listeners() noexcept { listeners_.clear(); }
 
   /// Selects the request whose steps are recorded. 0 means none.
   void trace(std::uint64_t request) noexcept { traced_request_ = request; }
@@ -34,6 +44,7 @@ class run_recorder {
  private:
   run_lock& lock_;
   run_history history_;
+  std::vector<std::function<void(const event_record&)>> listeners_;
   std::uint64_t traced_request_ = 0;
 };
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <thread>
 
-#include "chaos/live/discovery_core.hpp"
 #include "chaos/live/live_actors.hpp"
+#include "chaos/world/discovery_core.hpp"
 
 namespace troupe::chaos {
 

@@ -18,7 +18,10 @@ struct run_options {
   const cost_table* costs = nullptr;                            // null means the built-in table
   bool with_faults = true;         // false for the control run of the same seed
   std::uint64_t last_request = 0;  // clients stop after this request; 0 means never
-  std::uint64_t trace = 0;         // number of the request to trace; 0 means none
+  // Simulated: unless it is 0, the run is the same until an actor first dies, and then goes on with this
+  // other order of the actors.
+  std::uint64_t interleaving = 0;
+  std::uint64_t trace = 0;  // number of the request to trace; 0 means none
   std::function<void(const std::string&)> on_phase = {};  // called at the start of each phase
 };
 

@@ -30,7 +30,7 @@ live_mode live_mode_of(const fault_plan& plan) {
   if (plan.family->name == "crash" && plan.settings.word("how") == "stopping") {
     return live_mode::unsupported;
   }
-  return plan.family->live;
+  return plan.at != nullptr ? live_mode::unsupported : plan.family->live;
 }
 
 // Live runs are not repeatable. This hash only distinguishes two runs.
@@ -74,10 +74,12 @@ live_support live_support_of(const scenario& scenario) {
   const bool uses_warming = std::ranges::any_of(
       scenario.overrides, [](const auto& setting) { return setting.first == "cache.warm_from"; });
   if (uses_warming) out.reason.append("\n  cache.warm_from: only in a simulation");
-  out.mode = uses_warming    ? live_mode::unsupported
-             : own_process   ? live_mode::own_process
-             : child_process ? live_mode::child_process
-                             : live_mode::unsupported;
+  const bool has_operator = !scenario.drills.empty() || scenario.load.visitors > 0;
+  if (has_operator) out.reason.append("\n  drills and visitors: only in a simulation");
+  out.mode = uses_warming || has_operator ? live_mode::unsupported
+             : own_process                ? live_mode::own_process
+             : child_process              ? live_mode::child_process
+                                          : live_mode::unsupported;
   return out;
 }
 

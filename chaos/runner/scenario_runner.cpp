@@ -35,7 +35,8 @@ std::vector<std::string> find_wrong_counts(const run_history& history,
   }
   std::vector<std::string> out;
   for (const auto& [name, count] : counted) {
-    if (count == seen[name]) continue;
+    const auto excess = count - seen[name];
+    if (excess >= 0 && excess <= static_cast<double>(history.other_requests)) continue;
     std::ostringstream text;
     text << "the metrics count " << count << " answers as " << name << ", and clients got "
          << seen[name];
@@ -47,10 +48,12 @@ std::vector<std::string> find_wrong_counts(const run_history& history,
 }  // namespace
 
 scenario_runner::scenario_runner(world& world, const scenario& scenario, const run_options& options,
-                                 const std::vector<traffic_group_ptr>& contents)
+                                 const std::vector<traffic_group_ptr>& contents,
+                                 operations* operator_work)
     : world_(world),
       scenario_(scenario),
       options_(options),
+      operations_(operator_work),
       clients_(world, scenario, options, contents),
       schedule_(world.clock(), world.faults(), scenario),
       watcher_(world, scenario) {
@@ -79,6 +82,7 @@ void scenario_runner::run_undisturbed() {
   phases_.begin = world_.clock().now();
   phases_.disturbed = phases_.begin + scenario_.before;
   clients_.start();
+  if (operations_ != nullptr) operations_->start_visitors();
   phases_.aborted = !watcher_.watch_until(phases_.disturbed);
   heap_.before = heap_of_product();
   // In a simulation this would be the memory of the simulator.
@@ -103,6 +107,7 @@ void scenario_runner::run_healed() {
 void scenario_runner::run_until_silent() {
   const auto length = scenario_.load.deadline + std::chrono::seconds(2);
   clients_.stop();
+  if (operations_ != nullptr) operations_->stop_visitors();
   announce_phase("silent", length);
   world_.clock().run_until(world_.clock().now() + length);
   heap_.after = heap_of_product();
@@ -122,6 +127,7 @@ void scenario_runner::run_until_silent() {
   measurements_.lasting_damage = find_lasting_damage(world_, options_.seed);
   measurements_.rested = true;
   counters_ = world_.counters();
+  if (operations_ != nullptr) operations_->inspect_and_drill();
 }
 
 run_result scenario_runner::result(const options& settings, duration lateness_tolerance) {

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "chaos/operations/operations.hpp"
 #include "chaos/runner/clients.hpp"
 #include "chaos/runner/heap.hpp"
 #include "chaos/runner/run.hpp"
@@ -12,11 +13,13 @@
 
 namespace troupe::chaos {
 
-/// Plays a scenario in an existing world, from the start of its nodes to their stop.
+/// Plays a scenario in an existing world, from the start of its nodes to their stop. Only simulated worlds have
+/// `operator_work`.
 class scenario_runner {
  public:
   scenario_runner(world& world, const scenario& scenario, const run_options& options,
-                  const std::vector<traffic_group_ptr>& contents);
+                  const std::vector<traffic_group_ptr>& contents,
+                  operations* operator_work = nullptr);
 
   void run();
 
@@ -34,6 +37,7 @@ class scenario_runner {
   world& world_;
   const scenario& scenario_;
   const run_options& options_;
+  operations* operations_;  // may be null
   clients clients_;
   schedule schedule_;
   watcher watcher_;

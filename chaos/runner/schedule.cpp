@@ -14,7 +14,10 @@ schedule::schedule(run_clock& clock, fault_injector& injector, const scenario& s
 void schedule::start() {
   origin_ = clock_.now();
   for (auto& scheduled : faults_) {
-    if (scheduled.plan->after.empty()) {
+    if (scheduled.plan->at != nullptr) {
+      scheduled.next_moment = origin_ + scheduled.plan->from;
+      injector_.recorder().listen(std::bind_front(&schedule::on_event, this, std::ref(scheduled)));
+    } else if (scheduled.plan->after.empty()) {
       clock_.call_at(origin_ + scheduled.plan->from, [this, &scheduled] { begin(scheduled); });
     } else {
       wait_for_cause(scheduled);
@@ -24,6 +27,7 @@ void schedule::start() {
 
 void schedule::end_all() {
   stopped_ = true;
+  injector_.recorder().remove_listeners();
   for (auto& scheduled : faults_) injector_.switch_off(*scheduled.fault);
 }
 
@@ -46,6 +50,19 @@ void schedule::wait_for_cause(scheduled_fault& scheduled) {
     clock_.call_after(std::chrono::milliseconds(1),
                       [this, &scheduled] { wait_for_cause(scheduled); });
   }
+}
+
+void schedule::on_event(scheduled_fault& scheduled, const event_record& event) {
+  const auto& plan = *scheduled.plan;
+  const auto now = clock_.now();
+  const auto until = origin_ + plan.until;
+  if (stopped_ || !plan.at->matches(event) || now < scheduled.next_moment || now > until) return;
+  // First, because the fault may cause such a moment itself.
+  scheduled.next_moment = plan.every > duration{0} ? now + plan.every : time_point::max();
+  const fault_target aim{event.node, event.path, kind_of(event.path)};
+  injector_.switch_on(*scheduled.fault, &aim);
+  clock_.call_at(plan.lasts > duration{0} ? std::min(until, now + plan.lasts) : until,
+                 [this, &scheduled] { injector_.switch_off(*scheduled.fault); });
 }
 
 void schedule::begin(scheduled_fault& scheduled) {

@@ -26,9 +26,11 @@ class schedule {
   struct scheduled_fault {
     const fault_plan* plan = nullptr;
     injected_fault* fault = nullptr;
+    time_point next_moment = {};  // earlier ones are ignored
   };
 
   void wait_for_cause(scheduled_fault& scheduled);
+  void on_event(scheduled_fault& scheduled, const event_record& event);
   void begin(scheduled_fault& scheduled);
   void grow(scheduled_fault& scheduled, time_point from);
 

@@ -20,6 +20,14 @@ world_options world_options_of(const scenario& scenario, const run_options& run)
   return out;
 }
 
+void change_order_at_first_death(simulated_world& world, std::uint64_t interleaving) {
+  world.recorder().listen([&world, interleaving](const event_record& event) mutable {
+    const bool is_death = event.kind == event_record::event_kind::ended && !event.orderly;
+    if (is_death && interleaving != 0)
+      world.clock().change_interleaving(std::exchange(interleaving, 0));
+  });
+}
+
 }  // namespace
 
 run_result simulate(const scenario& scenario, const run_options& options) {
@@ -27,7 +35,9 @@ run_result simulate(const scenario& scenario, const run_options& options) {
   const auto contents = make_contents(scenario.load.contents, options.seed);
   const auto settings = world_options_of(scenario, options);
   simulated_world world(settings);
-  scenario_runner runner(world, scenario, options, contents);
+  if (options.interleaving != 0) change_order_at_first_death(world, options.interleaving);
+  operations operator_work(world, scenario, options.seed);
+  scenario_runner runner(world, scenario, options, contents, &operator_work);
   runner.run();
   const auto run_end = std::chrono::steady_clock::now();
   auto out = runner.result(settings.settings);

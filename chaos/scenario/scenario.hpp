@@ -1,6 +1,10 @@
 #pragma once
 
+#include <troupe/discovery/work.hpp>
+#include <troupe/result.hpp>
+
 #include <algorithm>
+#include <array>
 #include <initializer_list>
 #include <optional>
 #include <string>
@@ -8,9 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include <troupe/discovery/work.hpp>
-#include <troupe/result.hpp>
 #include "chaos/faults/fault.hpp"
+#include "chaos/history/moments.hpp"
 #include "chaos/system/selector.hpp"
 
 namespace troupe::chaos {
@@ -28,6 +31,8 @@ struct load_plan {
   double strict = 0;       // fraction of requests that accept no fallback
   // Fraction of requests with other stages, another priority, another level or other fallbacks.
   double varied = 0;
+  // Simulated only: HTTP clients a second that read pages, discover, or misbehave.
+  double visitors = 0;
 };
 
 /// One fault and its schedule. Times count from the end of the undisturbed phase.
@@ -44,6 +49,9 @@ struct fault_plan {
   // Name of the fault that causes this one, which starts `from` after the first effect of its
   // cause. Empty means that there is no cause.
   std::string after;
+  // If it is set, the fault begins at each such moment between `from` and `until`, at most once in
+  // `every`. It is aimed at the actor or else at the node of that moment. Only for simulations.
+  const moment* at = nullptr;
 };
 
 /// What is expected of a healthy system in every second.
@@ -55,11 +63,18 @@ struct steady_state {
 /// Makes a scenario file a replay of one particular run.
 struct replay_info {
   // Version of the meaning of seeds. With another version, the same seed gives another run.
-  static constexpr std::size_t version = 2;
+  static constexpr std::size_t version = 3;
 
   std::uint64_t seed = 1;
   std::uint64_t last_request = 0;  // clients stop after this request; 0 means never
+  std::uint64_t interleaving = 0;  // see `run_options`
 };
+
+/// The names of the drills, which chaos/operations defines in this order.
+inline constexpr std::array<std::string_view, 15> drill_names{
+    "cache",  "expiry",     "late_work",     "breakers",    "failing_stage",
+    "poison", "kill",       "overload",      "bulkhead",    "rate_limits",
+    "reload", "objectives", "http_requests", "http_limits", "stop"};
 
 /// One experiment, as data.
 struct scenario {
@@ -86,6 +101,8 @@ struct scenario {
   duration recovery = std::chrono::seconds(2);
   std::vector<std::pair<std::string, std::string>> overrides;  // configuration keys of the nodes
   std::vector<fault_plan> faults;
+  // Simulated only: what an operator tries on a node at the end, when all has come to rest.
+  std::vector<std::string> drills;
   std::optional<replay_info> replay;
   std::vector<std::string> never;      // cases that must not occur
   std::vector<std::string> sometimes;  // cases that must occur; see sometimes.hpp

@@ -1,10 +1,12 @@
 #include "chaos/scenario/scenario_reader.hpp"
 
+#include <troupe/load_options.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <fstream>
 #include <sstream>
 
-#include <troupe/load_options.hpp>
 #include "chaos/history/sometimes.hpp"
 #include "chaos/scenario/yaml_fields.hpp"
 #include "runtime/config/keys.hpp"
@@ -31,6 +33,7 @@ void read_load(const YAML::Node& node, load_plan& load, problems& problems) {
   fields.fraction("other_modes", load.other_modes);
   fields.fraction("strict", load.strict);
   fields.fraction("varied", load.varied);
+  fields.number("visitors", load.visitors, 0, 10'000);
   std::string mode(to_string(load.mode));
   fields.word("mode", mode, modes);
   load.mode = mode == "fast"       ? quality_mode::fast
@@ -112,6 +115,22 @@ std::vector<std::string_view> kind_names() {
   return out;
 }
 
+std::vector<std::string_view> moment_names() {
+  std::vector<std::string_view> out;
+  for (const auto& known : all_moments) out.push_back(known.name);
+  return out;
+}
+
+void read_drills(const YAML::Node& node, scenario& scenario, problems& problems) {
+  if (!node.IsSequence()) return problems.add(node, "this must be a list of names: [cache, stop]");
+  for (const auto& name : node) {
+    if (std::ranges::count(drill_names, name.Scalar()) == 0)
+      problems.add(name, "there is no drill named '" + name.Scalar() + "'; there are " +
+                             join(drill_names, ", "));
+    scenario.drills.push_back(name.Scalar());
+  }
+}
+
 void read_fault(const YAML::Node& node, scenario& scenario, problems& problems) {
   fault_plan plan;
   yaml_fields fields(node, "a fault", problems);
@@ -136,6 +155,11 @@ void read_fault(const YAML::Node& node, scenario& scenario, problems& problems) 
   fields.time("lasts", plan.lasts);
   fields.time("ramp", plan.ramp);
   fields.text("after", plan.after);
+  std::string moment_name;
+  fields.word("at", moment_name, moment_names());
+  plan.at = find_moment(moment_name);
+  if (plan.at != nullptr && !plan.after.empty())
+    problems.add(node, "a fault has either `at` or `after`");
   for (const auto& parameter : plan.family->parameters)
     read_parameter(fields, parameter, plan.settings);
   fields.finish();
@@ -160,18 +184,20 @@ void read_replay(const YAML::Node& node, scenario& scenario, problems& problems)
   std::size_t version = 0;
   std::size_t seed = 1;
   std::size_t last_request = 0;
+  std::size_t interleaving = 0;
   // A double holds integers exactly up to here.
   constexpr std::size_t max_exact = std::size_t{1} << 53U;
   fields.count("version", version, 0, 1'000'000);
   fields.count("seed", seed, 0, max_exact);
   fields.count("last_request", last_request, 0, max_exact);
+  fields.count("interleaving", interleaving, 0, max_exact);
   fields.finish();
   if (version != replay_info::version) {
     problems.add(node, "this is a replay of version " + std::to_string(version) + ", and this is " +
                            std::to_string(replay_info::version) +
                            ": its seed means another run here");
   }
-  scenario.replay = {seed, last_request};
+  scenario.replay = {seed, last_request, interleaving};
 }
 
 void read_cases(const YAML::Node& node, std::vector<std::string>& cases, problems& problems) {
@@ -235,6 +261,7 @@ result<scenario> read_scenario(const std::string& text, const std::string& file)
         }
       }
     });
+    fields.section("drills", [&](const YAML::Node& node) { read_drills(node, out, problems); });
     fields.section("replay", [&](const YAML::Node& node) { read_replay(node, out, problems); });
     fields.section("sometimes",
                    [&](const YAML::Node& node) { read_cases(node, out.sometimes, problems); });

@@ -39,7 +39,7 @@ std::string to_yaml(const scenario& scenario) {
       << "\n  deadline: " << format_duration(scenario.load.deadline)
       << "\n  mode: " << to_string(scenario.load.mode)
       << "\n  other_modes: " << scenario.load.other_modes << "\n  strict: " << scenario.load.strict
-      << "\n  varied: " << scenario.load.varied
+      << "\n  varied: " << scenario.load.varied << "\n  visitors: " << scenario.load.visitors
       << "\ntime:\n  before: " << format_duration(scenario.before)
       << "\n  during: " << format_duration(scenario.during)
       << "\n  after: " << format_duration(scenario.after)
@@ -51,7 +51,8 @@ std::string to_yaml(const scenario& scenario) {
       << "\n  predictable: " << (scenario.predictable ? "true" : "false") << '\n';
   if (scenario.replay) {
     out << "replay:\n  version: " << replay_info::version << "\n  seed: " << scenario.replay->seed
-        << "\n  last_request: " << scenario.replay->last_request << '\n';
+        << "\n  last_request: " << scenario.replay->last_request
+        << "\n  interleaving: " << scenario.replay->interleaving << '\n';
   }
   if (!scenario.overrides.empty()) {
     out << "config:\n";
@@ -67,12 +68,15 @@ std::string to_yaml(const scenario& scenario) {
         << "\n    lasts: " << format_duration(fault.lasts)
         << "\n    ramp: " << format_duration(fault.ramp) << '\n';
     if (fault.targets.kind) out << "    kind: " << to_string(*fault.targets.kind) << '\n';
+    if (fault.at != nullptr) out << "    at: " << fault.at->name << '\n';
     if (!fault.after.empty()) out << "    after: " << fault.after << '\n';
     for (const auto& parameter : fault.family->parameters) {
       out << "    " << parameter.name << ": " << format_parameter(parameter, fault.settings)
           << '\n';
     }
   }
+  if (!scenario.drills.empty()) out << "drills:\n";
+  for (const auto& drill : scenario.drills) out << "  - " << drill << '\n';
   if (!scenario.never.empty()) out << "never:\n";
   for (const auto& case_name : scenario.never) out << "  - " << case_name << '\n';
   if (!scenario.sometimes.empty()) out << "sometimes:\n";

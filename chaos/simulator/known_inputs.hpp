@@ -1,9 +1,10 @@
 #pragma once
 
+#include <troupe/discovery/request.hpp>
+
+#include <map>
 #include <optional>
 #include <unordered_map>
-
-#include <troupe/discovery/request.hpp>
 
 namespace troupe::chaos {
 
@@ -24,8 +25,14 @@ class known_inputs {
     return found != facts_.end() ? found->second : add(input);
   }
 
-  /// Throws std::out_of_range if the input has not been passed to `find_or_add` before.
-  [[nodiscard]] input_facts& at(const traffic_group& input) { return facts_.at(&input); }
+  /// An input that a node has read from an HTTP request is known by a copy with the same content.
+  [[nodiscard]] input_facts& at(const traffic_group& input) {
+    if (const auto found = facts_.find(&input); found != facts_.end()) return found->second;
+    const auto hash = hash_of(input);
+    auto& copy = copies_[{hash.high, hash.low}];
+    if (!copy) copy = std::make_shared<traffic_group>(input);
+    return find_or_add(copy);
+  }
 
  private:
   input_facts& add(const traffic_group_ptr& input) {
@@ -43,6 +50,7 @@ class known_inputs {
   }
 
   std::unordered_map<const traffic_group*, input_facts> facts_;
+  std::map<std::pair<std::uint64_t, std::uint64_t>, traffic_group_ptr> copies_;  // by hash
 };
 
 }  // namespace troupe::chaos

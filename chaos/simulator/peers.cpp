@@ -14,7 +14,7 @@ constexpr duration response_grace = 4 * routing::coordinator_grace;
 }  // namespace
 
 peer_ingress_state::peer_ingress_state(handle::pointer self,
-                                       std::shared_ptr<detail::node_directory> directory,
+                                       std::shared_ptr<const detail::node_directory> directory,
                                        actor_clock time)
     : self_(self), directory_(std::move(directory)), time_(std::move(time)) {}
 

@@ -27,13 +27,13 @@ class peer_ingress_state {
   using handle = peer_ingress_actor;
   static constexpr const char* name = "peer_door";
 
-  peer_ingress_state(handle::pointer self, std::shared_ptr<detail::node_directory> directory,
+  peer_ingress_state(handle::pointer self, std::shared_ptr<const detail::node_directory> directory,
                      actor_clock time);
   handle::behavior_type make_behavior();
 
  private:
   handle::pointer self_;
-  std::shared_ptr<detail::node_directory> directory_;
+  std::shared_ptr<const detail::node_directory> directory_;
   actor_clock time_;
 };
 

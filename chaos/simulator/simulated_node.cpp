@@ -25,32 +25,84 @@ simulated_node::simulated_node(std::uint32_t number, simulated_environment& envi
       clock_(std::make_shared<node_clock>(environment.sim)),
       disk_(std::make_shared<modelled_disk>(environment.sim,
                                             environment.options.settings.log.waiting_lines)),
+      thread_(std::make_shared<simulated_thread>(environment.sim, number, clock_)),
+      port_(environment.sim, thread_),
       breakers_(environment.options.settings.breaker.open_time,
-                environment.options.settings.cache.late_time) {}
+                environment.options.settings.cache.late_time) {
+  disk_->on_line = std::bind_front(&simulated_node::on_log_line, this);
+}
+
+options simulated_node::settings() const {
+  auto out = environment_.options.settings;
+  out.node.seed =
+      supervision::seed_for(environment_.options.seed, "node " + std::to_string(number_));
+  out.log.sink = disk_;
+  out.http.enabled = true;
+  return out;
+}
 
 void simulated_node::start() {
+  thread_->post([this] { start_core(); });
+}
+
+void simulated_node::start_core() {
   if (actors_) return;
-  ++start_number_;
+  observed_ = {observed_.start_number + 1, environment_.run.history().events.size(), {}};
   breakers_.reset();
+  environment_.stages.begin_counting(number_);
   stopping_ = false;
   restart_delay_.reset();
   leaked_bytes_ = 0;
   auto& sim = environment_.sim;
+  const auto start_number = observed_.start_number;
+  const auto parts = node_parts();
+  const detail::simulated_process process{.system = sim.system(),
+                                          .actor_time = {clock_},
+                                          .thread_time = thread_,
+                                          .boot = parts.boot,
+                                          .start_server = port_.server_factory()};
+  std::unique_ptr<detail::discovery_core> core;
+  try {
+    core = std::make_unique<detail::discovery_core>(settings(), parts, process);
+  } catch (const std::runtime_error& problem) {  // Faults may keep the tree from starting.
+    record({.kind = event_kind::node_down, .text = problem.what(), .incarnation = start_number});
+    return plan_next_start();
+  }
   actors_ = std::make_unique<node_actors>(number_, environment_.options, sim, environment_.links,
-                                          node_parts(), tree_environment());
-  actors_->on_end([this, start_number = start_number_](const caf::error& reason) {
-    on_end(start_number, reason);
-  });
-  sim.call_after(start_time, [this, start_number = start_number_] { on_ready(start_number); });
+                                          std::move(core), process.actor_time);
+  actors_->core().tree().root()->attach_functor(
+      [this, start_number](const caf::error& reason) { on_end(start_number, reason); });
+  sim.call_after(start_time, [this, start_number] { on_ready(start_number); });
 }
 
-detail::discovery_parts simulated_node::node_parts() {
+// Others still reach the node while it stops, so it is destroyed only afterwards.
+void simulated_node::end_core() {
+  if (!actors_) return;
+  actors_->core().stop();
+  actors_.reset();
+  thread_->skip_waits(false);
+  plan_next_start();
+}
+
+void simulated_node::plan_next_start() {
+  if (stopping_ && !restart_delay_) return;
+  environment_.sim.call_after(restart_delay_.value_or(environment_.options.restart_node_after),
+                              [this] { start(); });
+}
+
+void simulated_node::post(std::function<void(detail::discovery_core*)> task) {
+  thread_->post([this, task = std::move(task)] { task(actors_ ? &actors_->core() : nullptr); });
+}
+
+detail::node_parts simulated_node::node_parts() {
   const auto& settings = environment_.options.settings;
-  detail::discovery_parts parts({.settings = settings, .node_metrics = {}, .log = logger(disk_)});
+  detail::node_parts parts;
+  parts.boot = 1000 * observed_.start_number + number_;
+  parts.decorate = std::bind_front(&simulated_node::decorate, this);
+  parts.on_lifecycle_event =
+      std::bind_front(&simulated_node::record_lifecycle, this, observed_.start_number);
   parts.stages = std::make_shared<const worker::stage_table>(environment_.stages.table_of(number_));
   parts.model_version = 1;
-  parts.objective_met = std::make_shared<std::atomic<bool>>(true);
-  parts.overloaded = std::make_shared<std::atomic<bool>>(false);
   parts.breaker_changed = [this](stage_id stage,
                                  const resilience::circuit_breaker::change& change) {
     const std::string name(to_string(stage));
@@ -69,67 +121,45 @@ detail::discovery_parts simulated_node::node_parts() {
   if (settings.cache.tier != "memory") {
     parts.connect_store = [this] { return environment_.store.link(); };
   }
-  if (!settings.cache.warm_from.empty()) {
-    parts.warm_from = [this](const std::function<void(warm_batch)>& on_collected) {
-      environment_.warm(number_, on_collected);
-    };
-    parts.warmed = [this](const warm_counts& counts, const error&) {
-      record({.kind = event_kind::warmed,
-              .path = "cache/warmer",
-              .incarnation = counts.of(warm_outcome::kept),
-              .orderly = true});
-    };
-  }
+  if (!settings.cache.warm_from.empty()) parts.warm_from = environment_.warm_from_peer(number_);
   return parts;
 }
 
-supervision::tree_environment simulated_node::tree_environment() {
-  supervision::tree_environment out;
-  out.seed = supervision::seed_for(environment_.options.seed, "node " + std::to_string(number_));
-  out.time.clock = clock_;
-  out.single_threaded = true;
-  out.decorate = [this](const std::string& path, const caf::actor& spawned) {
-    return decorate(path, spawned);
-  };
-  out.log = [this, start_number = start_number_](const supervision::lifecycle_event& event) {
-    record_lifecycle(start_number, event);
-  };
-  return out;
+void simulated_node::on_log_line(log_level level, std::string_view event,
+                                 std::span<const log_field> fields) {
+  if (level >= log_level::warn) ++observed_.warnings[std::string(event)];
+  if (event != "cache_warmed") return;
+  record({.kind = event_kind::warmed,
+          .path = "cache/warmer",
+          .incarnation = std::stoull(std::ranges::find(fields, "kept", &log_field::key)->value),
+          .orderly = true});
 }
 
 void simulated_node::on_ready(std::uint64_t start_number) {
-  if (start_number_ != start_number || !actors_ || stopping_) return;
+  if (observed_.start_number != start_number || !actors_ || stopping_ || !actors_->core().live())
+    return;
   is_up_ = true;
   record({.kind = event_kind::node_up, .incarnation = start_number, .orderly = true});
 }
 
 // The root has given up, was stopped or was killed.
 void simulated_node::on_end(std::uint64_t start_number, const caf::error& reason) {
-  if (start_number_ != start_number) return;
+  if (observed_.start_number != start_number) return;
   is_up_ = false;
   record({.kind = event_kind::node_down,
           .text = to_error(reason).text,
           .incarnation = start_number,
           .orderly = stopping_});
-  // The actors cannot be destroyed here, because their root is still running this function.
-  environment_.sim.call_after(duration{0}, [this, start_number, was_expected = stopping_] {
-    if (start_number_ == start_number) clean_up(was_expected);
-  });
-}
-
-void simulated_node::clean_up(bool was_expected) {
-  actors_.reset();
-  is_up_ = false;
-  if (was_expected && !restart_delay_) return;
-  environment_.sim.call_after(restart_delay_.value_or(environment_.options.restart_node_after),
-                              [this] { start(); });
+  // A process whose tree has given up ends itself.
+  if (!stopping_) thread_->post([this] { end_core(); });
 }
 
 void simulated_node::stop() {
   if (!actors_ || stopping_) return;
   stopping_ = true;
   is_up_ = false;
-  actors_->stop();
+  thread_->post([this] { end_core(); });
+  record({.kind = event_kind::node_stopping, .orderly = true});
 }
 
 void simulated_node::restart() {
@@ -143,19 +173,25 @@ bool simulated_node::crash(duration downtime) {
   stopping_ = true;
   is_up_ = false;
   restart_delay_ = downtime;
+  port_.reset_all();
   actors_->kill();
+  thread_->skip_waits(true);
+  thread_->post([this] { end_core(); });
   return true;
 }
 
 void simulated_node::destroy() {
   resume();
   stopping_ = true;
+  restart_delay_.reset();
+  thread_->finish();
+  if (actors_) actors_->kill();
   actors_.reset();
 }
 
 bool simulated_node::invalidate_cache() {
   if (!is_up_) return false;
-  actors_->invalidate_cache();
+  actors_->core().discovery().cache().invalidate(std::nullopt);
   record({.kind = event_kind::invalidated, .orderly = true});
   return true;
 }

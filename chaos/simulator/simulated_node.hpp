@@ -10,6 +10,7 @@
 #include "chaos/simulator/modelled_store.hpp"
 #include "chaos/simulator/node_actors.hpp"
 #include "chaos/simulator/node_clock.hpp"
+#include "chaos/simulator/simulated_port.hpp"
 #include "chaos/simulator/simulated_stages.hpp"
 #include "chaos/world/decorated_actors.hpp"
 
@@ -24,11 +25,11 @@ struct simulated_environment {
   simulated_stages& stages;
   network& links;
   modelled_store& store;
-  // Passes the cache entries of another node to a node that is starting.
-  std::function<void(std::uint32_t node, const std::function<void(warm_batch)>& on_collected)> warm;
+  // Returns the source from which a node that is starting gets the cache entries of another one.
+  std::function<warm_source(std::uint32_t node)> warm_from_peer;
 };
 
-/// One node of a simulated cluster: a real supervision tree with a clock and a disk of its own. A
+/// One node of a simulated cluster: the node of the product with a clock, a thread, a port and a disk of its own. A
 /// node that ends is started again, as by its operator, unless it was stopped.
 class simulated_node final : public node_controls {
  public:
@@ -36,9 +37,10 @@ class simulated_node final : public node_controls {
   static constexpr duration start_time = std::chrono::milliseconds(50);
 
   simulated_node(std::uint32_t number, simulated_environment& environment);
+  ~simulated_node() override { disk_->on_line = nullptr; }
 
   void start();
-  /// Ends the tree in an orderly way.
+  /// Stops the node as a signal would: it first waits for its open requests.
   void stop();
   /// Ends all actors at once and for good.
   void destroy();
@@ -49,6 +51,19 @@ class simulated_node final : public node_controls {
   [[nodiscard]] bool is_up() const noexcept { return is_up_; }
   /// The actors of this node, which must exist.
   [[nodiscard]] node_actors& actors() const noexcept { return *actors_; }
+  /// Runs a task that may block, unless the node has ended before its turn. Then it gets null.
+  void post(std::function<void(detail::discovery_core*)> task);
+  [[nodiscard]] simulated_port& port() noexcept { return port_; }
+  /// The settings with which the node is started.
+  [[nodiscard]] options settings() const;
+
+  /// What the node has done since its last start, to compare with what it reports.
+  struct observations {
+    std::uint64_t start_number = 0;  // counts the starts, to recognise events of an earlier one
+    std::size_t first_event = 0;     // its index in the history
+    std::map<std::string, double> warnings;  // log lines of that level or above, by their event
+  };
+  [[nodiscard]] const observations& observed() const noexcept { return observed_; }
 
   bool crash(duration downtime) override;
   void restart() override;
@@ -61,13 +76,15 @@ class simulated_node final : public node_controls {
   [[nodiscard]] disk_controls& disk() override { return *disk_; }
 
  private:
-  [[nodiscard]] detail::discovery_parts node_parts();
-  [[nodiscard]] supervision::tree_environment tree_environment();
+  void start_core();
+  void end_core();
+  [[nodiscard]] detail::node_parts node_parts();
+  void on_log_line(log_level level, std::string_view event, std::span<const log_field> fields);
   caf::actor decorate(const std::string& path, const caf::actor& spawned);
   void check_stage_start(const std::string& stage, time_point deadline);
   void on_ready(std::uint64_t start_number);
   void on_end(std::uint64_t start_number, const caf::error& reason);
-  void clean_up(bool was_expected);
+  void plan_next_start();
   void record_lifecycle(std::uint64_t start_number, const supervision::lifecycle_event& event);
   /// Records an event of this node that happens now.
   void record(event_record event);
@@ -76,10 +93,11 @@ class simulated_node final : public node_controls {
   const std::uint32_t number_;
   const std::shared_ptr<node_clock> clock_;
   const std::shared_ptr<modelled_disk> disk_;
+  const std::shared_ptr<simulated_thread> thread_;
+  simulated_port port_;
   breaker_watch breakers_;
   std::unique_ptr<node_actors> actors_;  // null while the node is down
-  // Counts the starts, to recognise events that belong to an earlier one.
-  std::uint64_t start_number_ = 0;
+  observations observed_;
   bool is_up_ = false;
   bool stopping_ = false;  // its end is expected
   // Time from an expected end to the next start. Empty if the node shall not be started again.

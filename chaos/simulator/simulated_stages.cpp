@@ -18,12 +18,15 @@ worker::stage_table simulated_stages::table_of(std::uint32_t node) {
   for (const auto stage : all_stages) {
     const auto target = workers_target(node, stage);
     out[static_cast<std::size_t>(stage)] =
-        [this, stage, target, faults = faults_.faults_at(target)](
+        [this, stage, target, &record = record_of(node, stage), faults = faults_.faults_at(target)](
             const worker::stage_input& input, findings& found, bool& cut_short) {
           auto cost =
               costs_.sample(stage, input.context.effort, input.traffic.messages.size(), cost_rng_);
           if (faults_.any_on()) cost = faults_.stretched(target, faults, cost);
-          simulation_.compute(cost);
+          simulation_.compute(record.fixed_cost.value_or(cost));
+          ++record.executions;
+          if (record.poisonous_input == &input.traffic) throw std::runtime_error("poisonous input");
+          if (record.fixed_error) return record.fixed_error;
           auto& facts = inputs_.at(input.traffic);
           facts.last_computed = simulation_.now();
           return run(stage, input, facts, found, cut_short);

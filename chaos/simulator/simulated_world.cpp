@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "chaos/simulator/attempt_counts.hpp"
-#include "chaos/simulator/cache_sample.hpp"
+#include "runtime/discovery/cache/saved_answers.hpp"
 
 namespace troupe::chaos {
 
@@ -29,9 +29,7 @@ simulated_world::simulated_world(world_options options)
                    .stages = stages_,
                    .links = links_,
                    .store = *store_,
-                   .warm = [this](std::uint32_t node, const auto& on_collected) {
-                     warm_from_peer(node, on_collected);
-                   }} {
+                   .warm_from_peer = std::bind_front(&simulated_world::warm_from_peer, this)} {
   for (std::uint32_t number = 1; number <= nodes(); ++number) {
     nodes_.try_emplace(number, number, environment_);
   }
@@ -47,6 +45,7 @@ simulated_world::~simulated_world() {
 
 void simulated_world::start() {
   for (auto& [number, node] : nodes_) node.start();
+  sim_.settle();
   sim_.run_until(sim_.now() + simulated_node::start_time);
 }
 
@@ -85,11 +84,15 @@ void simulated_world::submit(std::uint32_t number, std::uint32_t served_by,
           unchecked_caller->deliver(std::move(outcome));
         });
   }
+  if (served_by == number) {
+    return node.actors().core().discover(std::move(request), [caller](discovery_outcome outcome) {
+      caller->deliver(std::move(outcome));
+    });
+  }
   const auto now = node.clock().at(sim_.now());
   const auto deadline = now + request.budget;
   coordinator_job job{
       .request = std::move(request), .input = input, .accepted = now, .deadline = deadline};
-  if (served_by == number) return node.actors().submit(std::move(job), std::move(caller));
   const auto& server = nodes_.at(served_by);
   if (!server.exists())
     return caller->deliver(error{errc::unavailable, "the other node is not running"});
@@ -142,16 +145,23 @@ std::map<std::string, double> simulated_world::counters() {
   return out;
 }
 
-// Collects the cache entries of the next running node.
-void simulated_world::warm_from_peer(std::uint32_t number,
-                                     const std::function<void(warm_batch)>& on_collected) {
+// Reads the pages of the next node that is up now. Without one, the cache starts empty.
+warm_source simulated_world::warm_from_peer(std::uint32_t number) {
   for (std::uint32_t step = 1; step < nodes(); ++step) {
-    const auto& peer = nodes_.at((number - 1 + step) % nodes() + 1);
+    auto& peer = nodes_.at((number - 1 + step) % nodes() + 1);
     if (!peer.is_up()) continue;
-    return collect_entries(sim_.system(), peer.actors().shards(), options_.settings.cache.warm_time,
-                           on_collected);
+    return [this, &peer, pages = std::make_shared<cache::page_sequence>("the other node")](
+               std::function<void(warm_batch)> deliver) {
+      peer.post([this, pages, begin = sim_.now(),
+                 deliver = std::move(deliver)](detail::discovery_core* core) {
+        const auto page = core != nullptr ? core->discovery().cache().page(pages->next_from())
+                                          : error{errc::unavailable, "the other node has ended"};
+        deliver(page ? pages->read(*page, sim_.now() - begin)
+                     : warm_batch{.entries = {}, .rejected = {}, .first_error = page.error()});
+      });
+    };
   }
-  on_collected({});
+  return [](const std::function<void(warm_batch)>& deliver) { deliver({}); };
 }
 
 // The reported age counts from when the answer was cached. That is after it was computed, by the

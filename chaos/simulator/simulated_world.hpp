@@ -8,18 +8,19 @@
 namespace troupe::chaos {
 
 /// Simulates a whole cluster: logical nodes with links between them, and the faults that are
-/// switched on. All actors of the product and all messages are real. Time, processor, disk, network
+/// switched on. The nodes, their actors and all messages are real. Time, threads, processor, disk, network
 /// and the shared cache store are modelled, and by default also what the stages find.
 class simulated_world final : public world {
  public:
   explicit simulated_world(world_options options);
   ~simulated_world() override;
 
+  [[nodiscard]] simulated_stages& stages() noexcept { return stages_; }
   [[nodiscard]] event_log& log() noexcept { return sim_.log(); }
 
-  [[nodiscard]] run_clock& clock() noexcept override { return sim_; }
+  [[nodiscard]] simulation& clock() noexcept override { return sim_; }
   [[nodiscard]] std::vector<fault_target> existing_targets() const override;
-  [[nodiscard]] node_controls& node(std::uint32_t number) override { return nodes_.at(number); }
+  [[nodiscard]] simulated_node& node(std::uint32_t number) override { return nodes_.at(number); }
   [[nodiscard]] actor_controls& actors() override { return actors_; }
   [[nodiscard]] store_controls& store() override { return *store_; }
 
@@ -39,7 +40,7 @@ class simulated_world final : public world {
   [[nodiscard]] std::map<std::string, double> counters() override;
 
  private:
-  void warm_from_peer(std::uint32_t number, const std::function<void(warm_batch)>& on_collected);
+  [[nodiscard]] warm_source warm_from_peer(std::uint32_t number);
   void check_age(const discovery_request& request, const discovery_outcome& outcome,
                  time_point sent);
 

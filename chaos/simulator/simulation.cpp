@@ -1,6 +1,7 @@
 #include "chaos/simulator/simulation.hpp"
 
 #include <caf/scheduled_actor.hpp>
+
 #include <utility>
 
 namespace troupe::chaos {
@@ -82,12 +83,15 @@ bool simulation::run_next() {
   return true;
 }
 
+// A waiter that goes on may change the list, so the search ends with it.
+bool simulation::continue_waiter() { return std::ranges::any_of(waiters_, &waiter::try_continue); }
+
 void simulation::settle() {
   // Spawning an actor attaches CAF's logger to this thread. The logger writes nothing (Debian
   // compiles it out), but while it is attached, CAF looks up each running actor in the logger's
   // table twice.
   if (caf::logger::current_logger() != nullptr) caf::logger::set_current_actor_system(nullptr);
-  while (run_next()) {
+  while (run_next() || continue_waiter()) {
   }
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <troupe/interface.hpp>
 #include <troupe/module/caf.hpp>
 
 #include <caf/scheduler/test_coordinator.hpp>
@@ -73,6 +74,21 @@ class simulation final : public run_clock {
   /// Actors of a paused node do not run. Their messages wait.
   void pause(domain node);
   void resume(domain node);
+  [[nodiscard]] bool is_paused(domain node) const { return paused_.contains(node); }
+
+  /// Something besides the actors that may be able to go on after any event, such as a thread that waits.
+  class waiter : public interface {
+   public:
+    /// Is called whenever no actor has anything to do. Returns whether it has gone on.
+    virtual bool try_continue() = 0;
+  };
+  void add_waiter(waiter& added) { waiters_.push_back(&added); }
+  void remove_waiter(waiter& removed) { std::erase(waiters_, &removed); }
+
+  /// From now on the actors take their turns in another order. Each number gives a different one.
+  void change_interleaving(std::uint64_t number) {
+    order_rng_ = seeded_rng(number, "interleaving");
+  }
 
  private:
   /// The execution unit of all actors. It queues actors that have been woken.
@@ -87,6 +103,7 @@ class simulation final : public run_clock {
   };
 
   bool run_next();
+  bool continue_waiter();
   void run(caf::resumable* job);
   bool advance(time_point end);
   [[nodiscard]] domain domain_of(caf::resumable* job) const;
@@ -100,6 +117,7 @@ class simulation final : public run_clock {
   planned_calls calls_;
   std::unordered_map<caf::actor_id, domain> domains_;
   std::map<domain, std::vector<caf::resumable*>> paused_;  // with their waiting jobs
+  std::vector<waiter*> waiters_;
   duration computed_{0};
   caf::actor_id running_actor_ = 0;
   std::set<caf::actor_id> scheduled_crashes_;

@@ -1,28 +1,41 @@
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "chaos/runner/run.hpp"
+#include "chaos/scenario/scenario.hpp"
 
 namespace troupe::chaos {
 
-/// What the runs of a swarm have reached so far: the counters of the nodes that are not zero, and each of
-/// them together with each kind of fault. The counters cover the transitions of all state machines: the
-/// fates of jobs, the states of breakers, the outcomes of lookups and calls.
+/// What the runs of a swarm have reached together: the transitions of the state machines of a node, the
+/// kinds of faults that were on during each of them, and the counters that were above 0. A run that
+/// reaches something new is worth varying.
 class coverage {
  public:
-  /// Returns how many things this run was the first to reach.
+  /// Returns how many things this run has reached for the first time.
   std::size_t add(const scenario& played, const run_result& result);
 
-  [[nodiscard]] std::size_t reached() const noexcept { return reached_.size(); }
-  /// The counters that exist and were zero in all runs.
-  [[nodiscard]] std::vector<std::string> missing() const;
+  struct machine_report {
+    std::string name;
+    std::size_t reached = 0;           // of its transitions
+    std::vector<std::string> missing;  // such as "open -> forced_closed"
+  };
+  [[nodiscard]] std::vector<machine_report> machines() const;
+  /// The number of pairs of a kind of fault and a transition or a counter.
+  [[nodiscard]] std::size_t pairs() const noexcept { return pairs_.size(); }
+  /// The counters that exist and were never above 0, sorted.
+  [[nodiscard]] std::vector<std::string> missing_counters() const;
 
  private:
-  std::set<std::string> counters_;  // all that exist
-  std::set<std::string> reached_;
+  void add_transitions(const scenario& played, const run_history& history);
+
+  std::map<std::string, std::set<std::string>> transitions_;  // by machine
+  std::map<std::string, bool> counters_;                      // whether each was above 0
+  std::set<std::string> pairs_;
+  std::size_t reached_ = 0;  // of all three
 };
 
 }  // namespace troupe::chaos

@@ -74,6 +74,8 @@ fault_plan random_fault(const scenario& scenario, std::span<const std::string_vi
   if (rng.chance(0.7)) out.every = std::max<duration>(100ms, grid(2s));
   if (rng.chance(0.5)) out.lasts = std::max<duration>(50ms, grid(1s));
   if (rng.chance(0.2)) out.ramp = grid(1s);
+  // The first fault has to cause the moments.
+  if (number > 0 && rng.chance(0.3)) out.at = &all_moments[rng.below(all_moments.size())];
   return out;
 }
 
@@ -144,6 +146,15 @@ scenario with_failing_stage(scenario out, seeded_rng& rng) {
   return out;
 }
 
+void add_operations(scenario& out, seeded_rng& rng) {
+  if (rng.chance(0.5)) out.load.visitors = 5;
+  for (const auto name : drill_names) {
+    if (rng.chance(0.15)) out.drills.emplace_back(name);
+  }
+  for (auto left = out.drills.size(); left > 1; --left)
+    std::swap(out.drills[left - 1], out.drills[rng.below(left)]);
+}
+
 /// Nothing happens, so each answer can be predicted. The load is low enough for every setting.
 scenario without_faults(scenario out, seeded_rng& rng) {
   out.load.rate = 10.0 * out.nodes;
@@ -187,6 +198,7 @@ scenario random_scenario(std::uint64_t seed) {
   out.steady = {0.9, out.load.deadline * 2};
   if (rng.chance(0.5)) out.load.other_modes = 0.3;
   if (rng.chance(0.5)) out.load.varied = 0.3;
+  add_operations(out, rng);
   if (rng.chance(0.2)) return without_faults(std::move(out), rng);
   if (rng.chance(0.2)) return with_worker_crashes(std::move(out), rng);
   if (rng.chance(0.2)) return with_failing_stage(std::move(out), rng);
@@ -210,6 +222,7 @@ scenario random_scenario(std::uint64_t seed) {
   if (rng.chance(0.2)) out.overrides.emplace_back("compute.waiting_limit", "4");
   if (rng.chance(0.2)) out.overrides.emplace_back("bulkhead.concurrent", "4");
   if (rng.chance(0.2)) out.overrides.emplace_back("breaker.minimum_calls", "5");
+  if (rng.chance(0.2)) out.overrides.emplace_back("cache.warm_from", "http://peer");
   if (rng.chance(0.2)) out.load.strict = 0.2;
   if (rng.chance(0.2)) {  // enough for all clients, as long as tokens come back
     const auto rate = static_cast<std::uint64_t>(2 * out.load.rate);
@@ -224,13 +237,13 @@ scenario varied(scenario base, std::uint64_t seed) {
   seeded_rng rng(seed, "variation of a scenario");
   base.name = "swarm-" + std::to_string(seed);
   base.about = "Varied by the swarm with seed " + std::to_string(seed) + ".";
-  if (base.faults.empty()) return base;
+  if (base.faults.empty()) return random_scenario(seed);
   base.never.clear();  // these are promises about certain faults only
   base.good_during = 0;
   const auto chosen = rng.below(base.faults.size());
   auto& fault = base.faults[chosen];
   switch (rng.below(6)) {
-    case 0: break;
+    case 0: fault.at = chosen > 0 ? &all_moments[rng.below(all_moments.size())] : nullptr; break;
     case 1: fault.from = rng.between(0ns, std::max<duration>(fault.until - 100ms, 0ns)); break;
     case 2:
       fault.until = rng.between(std::min(fault.from + 100ms, base.during), base.during);
@@ -303,6 +316,13 @@ shrink_result shrink(const scenario& failing, const run_options& options, std::s
       if (half < 10ms) continue;
       fault.until = fault.from + half;
       smaller = attempt(shorter, best.last_request, fault.name + " for half the time") || smaller;
+    }
+    for (std::size_t i = best.reproducer.drills.size(); i-- > 0;) {
+      auto without = best.reproducer;
+      without.drills.erase(without.drills.begin() + static_cast<std::ptrdiff_t>(i));
+      smaller =
+          attempt(without, best.last_request, "without the drill " + best.reproducer.drills[i]) ||
+          smaller;
     }
     if (best.reproducer.nodes > 1 && best.reproducer.load.forwarded == 0) {
       auto fewer = best.reproducer;

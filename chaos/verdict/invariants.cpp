@@ -82,6 +82,8 @@ void check_poison(const run_history& history, const run_measurements& measuremen
   std::map<std::pair<std::uint64_t, std::string>, std::uint32_t> kills;
   for (const auto& event : history.events) {
     if (event.kind != event_record::event_kind::ended || event.request == 0) continue;
+    // Nodes generate larger ids for visitors and drills, of whose requests the history knows nothing.
+    if (event.request > UINT32_MAX) continue;
     const auto stage = event.path.substr(0, event.path.rfind('/'));
     const auto limit = measurements.settings.compute.kills_limit;
     const auto count = ++kills[{event.request, stage}];
@@ -205,6 +207,7 @@ std::vector<violation> check_invariants(const run_history& history,
                    concat({"a router sent ", rounded(measurements.extra_attempts + 0.5),
                            " jobs more a second time than its budget allows"}));
   }
+  for (const auto& noticed : history.violations) violations.add(noticed.invariant, noticed.text);
   for (const auto& process_end : history.unexpected_ends)
     violations.add("no_process_died", process_end);
   check_poison(history, measurements, violations);

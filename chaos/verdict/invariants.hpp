@@ -1,9 +1,10 @@
 #pragma once
 
+#include <troupe/options.hpp>
+
 #include <string>
 #include <vector>
 
-#include <troupe/options.hpp>
 #include "chaos/history/run_history.hpp"
 
 namespace troupe::chaos {
@@ -31,15 +32,6 @@ struct run_measurements {
   double heap_growth_limit = 0;           // 0 means no limit
   // Live: an answer may arrive this much after its deadline and still claim to be in time.
   duration lateness_tolerance{0};
-};
-
-/// One violation of an invariant.
-struct violation {
-  std::string invariant;
-  std::string text;
-  std::uint64_t request = 0;  // number of the request; 0 means none in particular
-
-  friend bool operator==(const violation&, const violation&) = default;
 };
 
 /// Checks all invariants. Returns the first violations of each, at most `limit`.

@@ -12,10 +12,10 @@ injected_fault& fault_injector::add(std::string name, const fault_family& family
       std::move(name), family, std::move(targets), settings, environment_));
 }
 
-void fault_injector::switch_on(injected_fault& fault) {
+void fault_injector::switch_on(injected_fault& fault, const fault_target* aim) {
   const std::lock_guard hold(environment_.lock);
   if (!fault.is_on()) ++faults_on_;
-  fault.begin();
+  fault.begin(aim);
 }
 
 void fault_injector::switch_off(injected_fault& fault) {

@@ -27,9 +27,10 @@ class fault_injector {
   /// In live runs, all faults are added before the nodes start.
   injected_fault& add(std::string name, const fault_family& family, selector targets,
                       const fault_settings& settings);
-  void switch_on(injected_fault& fault);
+  void switch_on(injected_fault& fault, const fault_target* aim = nullptr);
   void switch_off(injected_fault& fault);
   void switch_all_off();
+  [[nodiscard]] run_recorder& recorder() noexcept { return environment_.recorder; }
   [[nodiscard]] std::size_t count() const noexcept { return faults_.size(); }
   [[nodiscard]] bool any_on() const noexcept { return faults_on_ > 0; }
 

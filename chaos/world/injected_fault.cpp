@@ -1,5 +1,6 @@
 #include "chaos/world/injected_fault.hpp"
 
+#include <algorithm>
 #include <mutex>
 #include <utility>
 
@@ -9,10 +10,18 @@ bool injected_fault::may_affect(const fault_target& target) const {
   return reaches(family_.scope, target) && selects(targets_, target, environment_.seed, name_);
 }
 
-void injected_fault::begin() {
+void injected_fault::begin(const fault_target* aim) {
   if (!std::exchange(is_on_, true)) record_switch(event_record::event_kind::fault_on);
   auto affected = environment_.system.existing_targets();
   std::erase_if(affected, [this](const fault_target& target) { return !may_affect(target); });
+  if (aim != nullptr) {
+    const bool hits_actor = std::ranges::any_of(affected, [aim](const fault_target& target) {
+      return target.node == aim->node && target.path == aim->path;
+    });
+    std::erase_if(affected, [&](const fault_target& target) {
+      return target.node != aim->node || (hits_actor && target.path != aim->path);
+    });
+  }
   fault_->begin(*this, affected);
 }
 

@@ -43,8 +43,9 @@ class injected_fault final : public fault_context {
 
   /// Sets the fraction of messages that the fault looks at. It is below 1 while the fault ramps up.
   void set_intensity(double fraction) noexcept { intensity_ = fraction; }
-  /// Switches the fault on. A fault that is on already begins again.
-  void begin();
+  /// Switches the fault on. A fault that is on already begins again. With an `aim`, it begins
+  /// only at that actor if it may affect it, and else at its targets on the same node.
+  void begin(const fault_target* aim = nullptr);
   void end();
 
   void decide(message_delivery& delivery);

@@ -50,8 +50,8 @@ class dictionary : public troupe::node_module {
   troupe::result<entry> look_up(std::string word) {
     const auto permit = node_.actors.lifecycle().enter();  // keeps the actor system alive
     if (!permit) return permit.error();
-    const lookup job{{++last_id_}, std::chrono::steady_clock::now() + 1s, std::move(word)};
-    return troupe::query<entry>(node_.actors.system(), router(), 2s, job);
+    const lookup job{{++last_id_}, node_.actors.clock()->now() + 1s, std::move(word)};
+    return troupe::query<entry>(node_.actors, router(), 2s, job);
   }
 
   troupe::module_children children() override {

@@ -27,14 +27,14 @@ std::vector<breaker_report> breaker_registry::send(const std::vector<breaker>& b
   std::vector<breaker_report> out;
   const auto permit = tree_.lifecycle().enter();
   if (!permit) return out;
-  const auto until = std::chrono::steady_clock::now() + query_timeout;
+  const auto until = tree_.clock()->now() + query_timeout;
   std::vector<pending_response<breaker_status>> pending;
   for (const auto& target : breakers) {
     pending.push_back(send_query<breaker_status>(tree_.system(), target.actor, message));
   }
   for (std::size_t i = 0; i < breakers.size(); ++i) {
     const auto& dependency = breakers[i].dependency;
-    if (auto status = wait_for(pending[i], until)) {
+    if (auto status = wait_for(*tree_.clock(), pending[i], until)) {
       out.push_back({dependency, *std::move(status)});
     } else {
       log_.warn("breaker_did_not_answer",

@@ -57,13 +57,11 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
   }
 
  private:
-  using clock = std::chrono::steady_clock;
-
   void run_locally() {
     if (auto error = read_input()) return respond_(error_response(error));
     select_groups();
     if (answer_.groups.empty()) return respond();
-    respond_.expire_at(std::max(deadline_, clock::now()) + stuck_node_grace);
+    respond_.expire_at(std::max(deadline_, node_->clock->now()) + stuck_node_grace);
     unanswered_ = answer_.groups.size();
     for (std::size_t count = 0; count < max_parallel_groups; ++count) discover_next_group();
   }
@@ -152,7 +150,7 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
     request.id = request_.id;
     request.trace = request_.trace;
     request.input = std::move(input);
-    request.budget = deadline_ - clock::now();  // the node rejects it if no time is left
+    request.budget = deadline_ - node_->clock->now();  // the node rejects it if no time is left
     request.mode =
         body_.mode.value_or(wire::mode_named(defaults.mode).value_or(quality_mode::balanced));
     request.level = body_.level.value_or(
@@ -211,7 +209,7 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
   const std::shared_ptr<const discovery_cluster> cluster_ = node_->cluster();
   http_request request_;
   const http_responder respond_;
-  const time_point started_ = clock::now();
+  const time_point started_ = node_->clock->now();
   time_point deadline_;
   wire::discover_body body_;
   std::vector<traffic_group_ptr> inputs_;

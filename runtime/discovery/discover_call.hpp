@@ -2,6 +2,7 @@
 
 #include <troupe/discovery.hpp>
 #include <troupe/http.hpp>
+#include <troupe/module/thread_clock.hpp>
 #include <troupe/options.hpp>
 #include <troupe/result.hpp>
 
@@ -32,6 +33,7 @@ struct discovery_backend {
   std::function<void()> count_rejection;
   std::function<void(std::optional<std::uint64_t> model_version)> invalidate;
   std::function<result<std::string>(std::uint64_t from)> cache_page;
+  std::shared_ptr<const thread_clock> clock = std::make_shared<thread_clock>();
   // Returns null outside of a cluster, and for requests that another node has forwarded.
   std::function<std::shared_ptr<const discovery_cluster>()> cluster = [] { return nullptr; };
 };

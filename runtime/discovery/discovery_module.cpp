@@ -12,17 +12,16 @@ namespace troupe::detail {
 
 namespace {
 
-using clock = std::chrono::steady_clock;
-
 std::shared_ptr<process_cache> make_process_cache(
     const options& settings, std::uint64_t model_version,
-    std::shared_ptr<const std::atomic<std::uint64_t>> invalidations) {
+    std::shared_ptr<const std::atomic<std::uint64_t>> invalidations,
+    std::shared_ptr<const thread_clock> clock) {
   const auto& cache = settings.cache;
   if (!cache.enabled || cache.near_bytes == 0) return nullptr;
   return std::make_shared<process_cache>(
       cache::result_cache::options{.capacity_bytes = cache.near_bytes,
                                    .time_to_live = cache.time_to_live},
-      model_version, std::move(invalidations), [] { return clock::now(); });
+      model_version, std::move(invalidations), [clock = std::move(clock)] { return clock->now(); });
 }
 
 discovery_parts parts_of(const module_context& node, const node_parts& parts) {
@@ -36,7 +35,8 @@ discovery_parts parts_of(const module_context& node, const node_parts& parts) {
   out.overloaded = std::make_shared<std::atomic<bool>>(false);
   out.connect_store = parts.connect_store;
   out.load_changed = parts.load_changed;
-  out.caller_cache = make_process_cache(settings, parts.model_version, directory->invalidations());
+  out.caller_cache = make_process_cache(settings, parts.model_version, directory->invalidations(),
+                                        node.actors.clock());
   out.warm_from = parts.warm_from;
   out.directory = std::move(directory);
   return out;
@@ -45,7 +45,8 @@ discovery_parts parts_of(const module_context& node, const node_parts& parts) {
 }  // namespace
 
 discovery_module::discovery_module(const module_context& node, const node_parts& parts)
-    : settings_(std::make_shared<const options>(node.parts.settings)),
+    : clock_(node.actors.clock()),
+      settings_(std::make_shared<const options>(node.parts.settings)),
       availability_(std::make_shared<stage_availability>(settings_->breaker.open_time)),
       model_note_(parts.model_note),
       parts_(parts_of(node, parts)),
@@ -54,14 +55,16 @@ discovery_module::discovery_module(const module_context& node, const node_parts&
                  .cache = parts_.caller_cache,
                  .outcomes = outcome_metrics(parts_.node_metrics),
                  .log = parts_.log,
-                 .boot = parts.boot}),
+                 .boot = parts.boot,
+                 .clock = clock_}),
       cache_(parts_.settings.cache, parts.warm_from != nullptr, node.actors, parts_.directory,
              parts_.log),
       breakers_(node.actors, parts_.directory, parts_.log) {
   requests_.bypass_cache(make_rate_limiter(settings_->rate_limit) != nullptr);
-  parts_.breaker_changed = [availability = availability_, notify = parts.breaker_changed](
+  parts_.breaker_changed = [availability = availability_, clock = clock_,
+                            notify = parts.breaker_changed](
                                stage_id stage, const resilience::circuit_breaker::change& change) {
-    availability->changed(stage, change.to, clock::now());
+    availability->changed(stage, change.to, clock->now());
     if (notify) notify(stage, change);
   };
   parts_.warmed = cache_.warming_reporter();
@@ -72,14 +75,14 @@ discovery_module::discovery_module(const module_context& node, const node_parts&
 }
 
 pending_answer discovery_module::discover(discovery_request request) {
-  auto state = std::make_shared<pending_answer_state>(clock::now() + request.budget);
+  auto state = std::make_shared<pending_answer_state>(clock_->now() + request.budget);
   discover(std::move(request),
            [state](discovery_outcome outcome) { state->put(std::move(outcome)); });
   return pending_answer(std::move(state));
 }
 
 module_children discovery_module::children() {
-  cache_.begin_warming(clock::now());
+  cache_.begin_warming(clock_->now());
   return discovery_children(parts_);
 }
 
@@ -103,7 +106,8 @@ discovery_backend discovery_module::local_backend() {
       .discover = std::bind_front(&request_dispatcher::discover, &requests_),
       .count_rejection = [this] { requests_.count_rejection(); },
       .invalidate = [this](std::optional<std::uint64_t> version) { cache_.invalidate(version); },
-      .cache_page = [this](std::uint64_t from) { return cache_.page(from); }};
+      .cache_page = [this](std::uint64_t from) { return cache_.page(from); },
+      .clock = clock_};
 }
 
 std::shared_ptr<const options> discovery_module::current_settings() const {
@@ -122,7 +126,7 @@ void discovery_module::reload(const options& settings) {
 }
 
 error discovery_module::check_readiness() const {
-  const auto now = clock::now();
+  const auto now = clock_->now();
   if (availability_->all_reject(now))
     return {errc::unavailable, "the breakers of all stages are open"};
   if (*parts_.overloaded) return {errc::overloaded, "the node is overloaded"};
@@ -133,8 +137,8 @@ error discovery_module::check_readiness() const {
 std::vector<component_health> discovery_module::health_report() const {
   return evaluate_discovery({.deadlines_met = *parts_.objective_met,
                              .overloaded = *parts_.overloaded,
-                             .all_stages_reject = availability_->all_reject(clock::now()),
-                             .warming_problem = cache_.warming_problem(clock::now()),
+                             .all_stages_reject = availability_->all_reject(clock_->now()),
+                             .warming_problem = cache_.warming_problem(clock_->now()),
                              .model_note = model_note_});
 }
 

@@ -37,6 +37,9 @@ class discovery_module final : public node_module {
   void join(discovery_cluster others);
   [[nodiscard]] node_cache& cache() noexcept { return cache_; }
   [[nodiscard]] const node_directory& directory() const noexcept { return *parts_.directory; }
+  [[nodiscard]] std::shared_ptr<const node_directory> shared_directory() const noexcept {
+    return parts_.directory;
+  }
 
   [[nodiscard]] module_children children() override;
   [[nodiscard]] std::vector<http_route> routes() override;
@@ -58,6 +61,7 @@ class discovery_module final : public node_module {
  private:
   [[nodiscard]] std::shared_ptr<const options> current_settings() const;
 
+  const std::shared_ptr<const thread_clock> clock_;
   mutable std::mutex settings_lock_;
   std::shared_ptr<const options> settings_;  // as of the last reload
   std::shared_ptr<const discovery_cluster> cluster_;

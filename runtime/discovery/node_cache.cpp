@@ -12,8 +12,6 @@ namespace troupe::detail {
 
 namespace {
 
-using clock = std::chrono::steady_clock;
-
 constexpr auto save_limit = std::chrono::seconds(5);
 
 }  // namespace
@@ -46,8 +44,7 @@ result<std::string> node_cache::read(std::uint64_t from) const {
   const auto written = cache::stamp_now();
   shard_page page(from, shards.size());
   for (std::size_t shard = 0; shard < shards.size(); ++shard) {
-    auto sample =
-        query<cache_sample_response>(tree_.system(), shards[shard], query_timeout, page.request());
+    auto sample = query<cache_sample_response>(tree_, shards[shard], query_timeout, page.request());
     if (!sample) return sample.error();
     page.add(shard, *std::move(sample));
   }
@@ -63,9 +60,9 @@ void node_cache::save(bool was_ready) const {
               {{"file", file}, {"reason", "the node stops before its cache was warmed"}});
     return;
   }
-  const auto until = clock::now() + save_limit;
+  const auto until = tree_.clock()->now() + save_limit;
   const auto saved_all = cache::save_answers(file, [&](std::uint64_t from) -> result<std::string> {
-    if (clock::now() < until) return read(from);
+    if (tree_.clock()->now() < until) return read(from);
     return error{errc::deadline_exceeded, "the disk is too slow to save the cache"};
   });
   if (!saved_all) {
@@ -83,9 +80,9 @@ void node_cache::begin_warming(time_point now) {
 }
 
 std::function<void(const warm_counts&, const error&)> node_cache::warming_reporter() const {
-  return [warming = warming_, log = log_, from = settings_.warm_from](const warm_counts& counts,
-                                                                      const error& error) {
-    warming->finish(error, clock::now());
+  return [warming = warming_, log = log_, clock = tree_.clock(), from = settings_.warm_from](
+             const warm_counts& counts, const error& error) {
+    warming->finish(error, clock->now());
     const auto kept = counts.of(warm_outcome::kept);
     std::uint64_t all = 0;
     for (const auto count : counts.by_outcome) all += count;

@@ -11,8 +11,6 @@ namespace troupe::detail {
 
 namespace {
 
-using clock = std::chrono::steady_clock;
-
 constexpr auto ingress_close_timeout = std::chrono::seconds(1);  // to answer all open requests
 
 template <class Call>
@@ -86,7 +84,7 @@ void request_dispatcher::count_rejection() const {
 }
 
 void request_dispatcher::discover(discovery_request request, callback done) {
-  const auto accepted = clock::now();
+  const auto accepted = deps_.clock->now();
   ids_.assign(request.id, request.trace);
   const log_context context{request.id, request.trace};
   auto answer = accept(request, accepted, done);
@@ -147,15 +145,20 @@ void request_dispatcher::submit(coordinator_job job, callback done) {
   caf::anon_send(deps_.directory->ingress(), ingress_request{std::move(job), caller});
 }
 
+bool request_dispatcher::wait_for_answers(time_point until) {
+  return open_->wait_for_none(
+      deps_.clock->prepare_wait([this] { return open_->size() == 0; }, until));
+}
+
 void request_dispatcher::drain(time_point until) {
-  if (!open_->wait_for_none(until)) {
+  if (!wait_for_answers(until)) {
     deps_.log.warn("drain_time_over", {{"open_requests", std::to_string(open_->size())}});
   }
 }
 
 void request_dispatcher::answer_open_requests() {
   if (const auto ingress = deps_.directory->ingress()) caf::anon_send(ingress, close_atom::value);
-  if (open_->wait_for_none(clock::now() + ingress_close_timeout)) return;
+  if (wait_for_answers(deps_.clock->now() + ingress_close_timeout)) return;
   deps_.log.error("ingress_did_not_close", {{"open_requests", std::to_string(open_->size())}});
   open_->answer_all({errc::stopping, "the node is stopping"});
 }

@@ -3,6 +3,7 @@
 #include <troupe/log.hpp>
 #include <troupe/module/node_lifecycle.hpp>
 #include <troupe/module/request_id_generator.hpp>
+#include <troupe/module/thread_clock.hpp>
 
 #include <functional>
 #include <memory>
@@ -27,6 +28,7 @@ class request_dispatcher {
     outcome_metrics outcomes;
     logger log;
     std::uint64_t boot = 0;  // see `request_id_generator`
+    std::shared_ptr<const thread_clock> clock = std::make_shared<thread_clock>();
   };
 
   explicit request_dispatcher(dependencies deps);
@@ -52,6 +54,7 @@ class request_dispatcher {
                                                         time_point accepted, callback& done);
   [[nodiscard]] std::optional<discovery_result_ptr> find_cached(const coordinator_job& job);
   void submit(coordinator_job job, callback done);
+  [[nodiscard]] bool wait_for_answers(time_point until);
 
   dependencies deps_;
   std::shared_ptr<open_calls> open_ = std::make_shared<open_calls>();

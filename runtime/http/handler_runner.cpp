@@ -15,7 +15,9 @@ namespace troupe::http {
 class handler_runner::executors {
  public:
   executors(std::uint32_t work_threads, loop_poster post_to_loop)
-      : post_to_loop_(std::move(post_to_loop)) {
+      : post_elsewhere_([post = std::move(post_to_loop)](http_executor, thread_pool::task work) {
+          post(std::move(work));
+        }) {
     pools_.try_emplace(http_executor::metrics, 1);
     // With two threads, a handler that waits for an unresponsive actor does not hold up the next.
     pools_.try_emplace(http_executor::status, 2);
@@ -23,14 +25,17 @@ class handler_runner::executors {
     pools_.try_emplace(http_executor::work, work_threads);
   }
 
+  explicit executors(task_poster post) : post_elsewhere_(std::move(post)) {}
+
   /// Does nothing after `stop`.
   void post(http_executor executor, thread_pool::task work,
             std::optional<std::stop_token> stop = {}) {
     std::vector<thread_pool::task> abandoned;  // they end after the lock is released
     const std::shared_lock hold(lock_);
-    if (pools_.empty()) return;
-    if (executor == http_executor::event_loop) return post_to_loop_(std::move(work));
-    abandoned = pools_.at(executor).post({std::move(work), std::move(stop)});
+    if (has_stopped_) return;
+    const auto pool = pools_.find(executor);
+    if (pool == pools_.end()) return post_elsewhere_(executor, std::move(work));
+    abandoned = pool->second.post({std::move(work), std::move(stop)});
   }
 
   void stop() {
@@ -38,11 +43,13 @@ class handler_runner::executors {
     std::map<http_executor, thread_pool> ending;
     const std::unique_lock hold(lock_);
     ending.swap(pools_);
+    has_stopped_ = true;
   }
 
  private:
   std::shared_mutex lock_;
-  loop_poster post_to_loop_;
+  bool has_stopped_ = false;
+  task_poster post_elsewhere_;  // for executors without a pool
   std::map<http_executor, thread_pool> pools_;
 };
 
@@ -141,6 +148,9 @@ class handler_runner::exchange final : public detail::http_exchange,
 handler_runner::handler_runner(std::uint32_t work_threads, loop_poster post_to_loop, logger log)
     : executors_(std::make_shared<executors>(work_threads, std::move(post_to_loop))),
       log_(std::move(log)) {}
+
+handler_runner::handler_runner(task_poster post, logger log)
+    : executors_(std::make_shared<executors>(std::move(post))), log_(std::move(log)) {}
 
 handler_runner::~handler_runner() { executors_->stop(); }
 

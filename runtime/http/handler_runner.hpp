@@ -18,6 +18,9 @@ class handler_runner {
   using loop_poster = std::function<void(std::function<void()>)>;
 
   handler_runner(std::uint32_t work_threads, loop_poster post_to_loop, logger log);
+  /// Has no threads: it passes each task to `post`, which a simulation runs in its own time.
+  using task_poster = std::function<void(http_executor, std::function<void()>)>;
+  handler_runner(task_poster post, logger log);
   /// Waits for the handlers that are running. Later responses are discarded.
   ~handler_runner();
   handler_runner(const handler_runner&) = delete;

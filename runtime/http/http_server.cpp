@@ -19,11 +19,13 @@ namespace troupe::http {
 
 namespace asio = boost::asio;
 
-class http_server::event_loop final : public server_io {
+namespace {
+
+class event_loop final : public server_io {
  public:
   using clock = std::chrono::steady_clock;
 
-  event_loop(const server_config& config, const dependencies& deps)
+  event_loop(const server_config& config, const http_server::dependencies& deps)
       : deps_(deps),
         tls_(config.tls),
         state_({.io = *this,
@@ -166,7 +168,7 @@ class http_server::event_loop final : public server_io {
     std::shared_ptr<std::promise<void>> ended;  // null if nobody waits
   };
 
-  const dependencies deps_;
+  const http_server::dependencies deps_;
   asio::io_context context_{1};
   asio::ip::tcp::acceptor listener_{context_};
   asio::steady_timer ticker_{context_};
@@ -181,10 +183,29 @@ class http_server::event_loop final : public server_io {
   std::jthread thread_;  // the last member, so that it ends first
 };
 
-http_server::http_server(std::unique_ptr<event_loop> loop)
-    : loop_(std::move(loop)), port_(loop_->port()) {}
+class socket_server final : public http_server {
+ public:
+  explicit socket_server(std::unique_ptr<event_loop> loop)
+      : loop_(std::move(loop)), port_(loop_->port()) {}
+  ~socket_server() override { stop(std::chrono::seconds(1)); }
 
-http_server::~http_server() { stop(std::chrono::seconds(1)); }
+  [[nodiscard]] std::uint16_t port() const noexcept override { return port_; }
+  void configure(const server_config& config) override {
+    if (loop_) loop_->configure(config);
+  }
+  void drain(time_point until) override {
+    if (loop_) loop_->drain(until);
+  }
+  void stop(duration timeout) final {
+    if (const auto loop = std::move(loop_)) loop->stop(timeout);
+  }
+
+ private:
+  std::unique_ptr<event_loop> loop_;  // null after `stop`
+  std::uint16_t port_;
+};
+
+}  // namespace
 
 result<std::unique_ptr<http_server>> http_server::start(const server_config& config,
                                                         const dependencies& deps) {
@@ -200,19 +221,7 @@ result<std::unique_ptr<http_server>> http_server::start(const server_config& con
                  concat({"http: cannot listen on ", format_address(settings.address, settings.port),
                          ": ", thrown.code().message(), advice})};
   }
-  return std::unique_ptr<http_server>(new http_server(std::move(loop)));
-}
-
-void http_server::configure(const server_config& config) {
-  if (loop_) loop_->configure(config);
-}
-
-void http_server::drain(time_point until) {
-  if (loop_) loop_->drain(until);
-}
-
-void http_server::stop(duration timeout) {
-  if (const auto loop = std::move(loop_)) loop->stop(timeout);
+  return std::unique_ptr<http_server>(std::make_unique<socket_server>(std::move(loop)));
 }
 
 }  // namespace troupe::http

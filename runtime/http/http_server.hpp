@@ -1,5 +1,6 @@
 #pragma once
 
+#include <troupe/interface.hpp>
 #include <troupe/log.hpp>
 #include <troupe/result.hpp>
 
@@ -17,7 +18,7 @@ namespace troupe::http {
 /// waits for any of them. `server_state` makes its decisions, and docs/http.md describes them.
 ///
 /// `configure`, `drain` and `stop` must not be called at the same time, nor by a handler.
-class http_server {
+class http_server : public interface {
  public:
   /// The references must outlive the server.
   struct dependencies {
@@ -31,30 +32,23 @@ class http_server {
   [[nodiscard]] static result<std::unique_ptr<http_server>> start(const server_config& config,
                                                                   const dependencies& deps);
 
-  http_server(const http_server&) = delete;
-  http_server& operator=(const http_server&) = delete;
-  ~http_server();
-
   /// The port on which the server listens, also if http.port is 0 (any free port).
-  [[nodiscard]] std::uint16_t port() const noexcept { return port_; }
+  [[nodiscard]] virtual std::uint16_t port() const noexcept = 0;
 
   /// Takes over limits, tokens and the certificate. Open connections keep their certificate. The
   /// address, the port and the number of threads stay as they are.
-  void configure(const server_config& config);
+  virtual void configure(const server_config& config) = 0;
 
   /// Rejects new work, and waits until all accepted work has its response or `until` is reached.
-  void drain(time_point until);
+  virtual void drain(time_point until) = 0;
 
   /// Closes the port and waits up to `timeout` for the responses of handlers. Requests that have none
   /// by then get `stopping`. Returns when no handler runs any more. Further calls do nothing.
-  void stop(duration timeout);
-
- private:
-  class event_loop;
-  explicit http_server(std::unique_ptr<event_loop> loop);
-
-  std::unique_ptr<event_loop> loop_;  // null after `stop`
-  std::uint16_t port_;
+  virtual void stop(duration timeout) = 0;
 };
+
+/// Starts a server. A simulation has one without sockets in place of `http_server::start`.
+using server_factory = std::function<result<std::unique_ptr<http_server>>(
+    const server_config&, const http_server::dependencies&)>;
 
 }  // namespace troupe::http

@@ -32,19 +32,21 @@ class holder_registry {
   }
 
   /// Asks all of them at the same time, and blocks for `query_timeout` at most.
-  [[nodiscard]] held_by_path query_all(caf::actor_system& system) const {
+  [[nodiscard]] held_by_path query_all(const running_actors& node) const {
     std::unique_lock hold(lock_);
     const auto holders = holders_;
     hold.unlock();
-    const auto until = std::chrono::steady_clock::now() + query_timeout;
+    const auto until = node.clock()->now() + query_timeout;
     std::vector<std::pair<std::string, pending_response<held_resources>>> pending;
     for (const auto& [path, address] : holders) {
       if (const auto handle = caf::actor_cast<caf::actor>(address)) {
-        pending.emplace_back(path, send_query<held_resources>(system, handle, held_atom::value));
+        pending.emplace_back(path,
+                             send_query<held_resources>(node.system(), handle, held_atom::value));
       }
     }
     held_by_path out;
-    for (const auto& [path, response] : pending) out.emplace(path, wait_for(response, until));
+    for (const auto& [path, response] : pending)
+      out.emplace(path, wait_for(*node.clock(), response, until));
     return out;
   }
 

@@ -18,17 +18,16 @@ namespace troupe::detail {
 
 namespace {
 
-using clock = std::chrono::steady_clock;
-
 constexpr auto http_stop_timeout = std::chrono::seconds(2);  // to send the last responses
 
 }  // namespace
 
 node_core::node_core(options settings, const std::vector<module_factory>& modules, tree_hooks hooks)
-    : telemetry_(settings.log),
+    : telemetry_(settings.log, hooks.simulated.has_value()),
       parts_(std::move(settings), telemetry_.metrics, telemetry_.log),
-      tree_(parts_.settings.node, telemetry_.log, hooks.extend_system),
-      supervision_([this] { return tree_.counters(); }, [] { return clock::now(); }) {
+      tree_(parts_.settings.node, telemetry_.log, hooks.extend_system, hooks.simulated),
+      supervision_([this] { return tree_.counters(); }, [this] { return tree_.clock()->now(); }),
+      http_(*telemetry_.metrics, telemetry_.log, hooks.simulated) {
   try {
     for (const auto& make : modules) modules_.push_back(make({parts_, tree_}));
     start(std::move(hooks));
@@ -48,8 +47,11 @@ void node_core::end() {
 
 // The HTTP server starts first, so that clients learn that the node is starting.
 void node_core::start(tree_hooks hooks) {
+  const auto read_counters = [this] {
+    return tree_.clock()->may_wait() ? supervision_.read() : supervision_.latest();
+  };
   define_node_metrics(*telemetry_.metrics, {.ready = [this] { return !check_readiness(); },
-                                            .supervision = [this] { return supervision_.read(); }});
+                                            .supervision = read_counters});
   if (parts_.settings.http.enabled) start_http();
   start_tree(std::move(hooks));
   telemetry_.log.info("node_ready", {{"name", parts_.settings.node.name}});
@@ -60,6 +62,8 @@ void node_core::start_tree(tree_hooks hooks) {
   environment.seed = parts_.settings.node.seed;
   environment.decorate = std::move(hooks.decorate);
   environment.log = std::move(hooks.on_lifecycle_event);
+  if (hooks.simulated) environment.time = hooks.simulated->actor_time;
+  environment.single_threaded = hooks.simulated.has_value();
   std::vector<module_children> children;
   for (const auto& module : modules_) children.push_back(module->children());
   tree_.start(make_tree(parts_, std::move(children)), std::move(environment));
@@ -81,6 +85,12 @@ error node_core::check_readiness() const {
     if (auto reason = module->check_readiness()) return reason;
   }
   return {};
+}
+
+// The tree is asked first, so that no lock of the metrics is held while it takes its time.
+std::string node_core::metrics_text() const {
+  static_cast<void>(supervision_.read());
+  return telemetry_.metrics->text();
 }
 
 std::uint64_t node_core::open_requests() const {
@@ -123,8 +133,8 @@ result<reload_report> node_core::apply(const options& wanted) {
   for (const auto& module : modules_) module->reload(settings);
   settings.objectives = current_settings_.objectives;
   current_settings_ = std::move(settings);
-  if (const auto problem = replace_objectives(parts_, tree_.system(), current_settings_.objectives,
-                                              wanted.objectives)) {
+  if (const auto problem =
+          replace_objectives(parts_, tree_, current_settings_.objectives, wanted.objectives)) {
     return error{errc::unavailable,
                  concat({"all but the objectives was reloaded: ", problem.text, "; reload again"})};
   }
@@ -166,7 +176,7 @@ void node_core::stop() {
       is_draining_ = true;
     }
     log.info("node_stopping", {{"open_requests", std::to_string(open_requests())}});
-    const auto drained = clock::now() + parts_.settings.node.drain_time;
+    const auto drained = tree_.clock()->now() + parts_.settings.node.drain_time;
     for (const auto& module : modules_) module->prepare_stop(drained);
     // Requests that the server has accepted may not have reached their modules yet.
     auto* const server = http_.server();

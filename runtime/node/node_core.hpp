@@ -25,6 +25,7 @@ struct tree_hooks {
   // supervisors.
   std::function<void(const supervision::lifecycle_event&)> on_lifecycle_event = {};
   system_extension extend_system = {};
+  std::optional<simulated_process> simulated = {};
 };
 
 /// Joins the parts of a node and its modules, and starts and stops them in order. `node` documents
@@ -48,7 +49,7 @@ class node_core {
   [[nodiscard]] std::vector<objective_status_ptr> objectives() const {
     return parts_.objectives->statuses();
   }
-  [[nodiscard]] std::string metrics_text() const { return telemetry_.metrics->text(); }
+  [[nodiscard]] std::string metrics_text() const;
   [[nodiscard]] std::uint16_t http_port() const noexcept {
     return http_.server() != nullptr ? http_.server()->port() : 0;
   }
@@ -85,9 +86,9 @@ class node_core {
   node_telemetry telemetry_;
   tree_parts parts_;
   running_tree tree_;
-  supervision_counters supervision_;
+  mutable supervision_counters supervision_;
   module_list modules_;
-  node_http http_{*telemetry_.metrics, telemetry_.log};
+  node_http http_;
   std::mutex reload_lock_;                      // a stop takes it as well
   options current_settings_ = parts_.settings;  // those of `parts_` stay as they were at the start
   std::atomic<bool> is_draining_ = false;

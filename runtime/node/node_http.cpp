@@ -20,8 +20,12 @@ T value_or_throw(result<T> outcome) {
 
 }  // namespace
 
-node_http::node_http(telemetry::metrics& metrics, logger log)
-    : log_(std::move(log)), metrics_(metrics), ids_(std::random_device{}()) {}
+node_http::node_http(telemetry::metrics& metrics, logger log,
+                     const std::optional<simulated_process>& simulated)
+    : log_(std::move(log)),
+      metrics_(metrics),
+      ids_(simulated ? simulated->boot : std::random_device{}()),
+      start_server_(simulated ? simulated->start_server : http::http_server::start) {}
 
 void node_http::add(http_route route) {
   if (const auto problem = routes_.add(route)) throw std::invalid_argument(problem.text);
@@ -40,7 +44,7 @@ result<http::server_config> node_http::load(const http_section& settings) const 
 
 void node_http::start(const http_section& settings) {
   config_ = value_or_throw(load(settings));
-  server_ = value_or_throw(http::http_server::start(
+  server_ = value_or_throw(start_server_(
       config_,
       {.routes = routes_,
        .metrics = metrics_,

@@ -3,10 +3,12 @@
 #include <troupe/module/request_id_generator.hpp>
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "runtime/http/http_server.hpp"
+#include "runtime/node/simulated_process.hpp"
 
 namespace troupe::detail {
 
@@ -14,7 +16,8 @@ namespace troupe::detail {
 /// `routes` are thread-safe. Of the other functions, only one may run at a time.
 class node_http {
  public:
-  node_http(telemetry::metrics& metrics, logger log);
+  node_http(telemetry::metrics& metrics, logger log,
+            const std::optional<simulated_process>& simulated);
 
   /// Throws std::invalid_argument if the route is invalid or exists already.
   void add(http_route route);
@@ -36,6 +39,7 @@ class node_http {
   http::route_table routes_;
   http::http_metrics metrics_;
   request_id_generator ids_;
+  http::server_factory start_server_;
   http::server_config config_;
   std::unique_ptr<http::http_server> server_;
 };

@@ -19,13 +19,14 @@ telemetry::log_service open_log(log_section settings) {
 
 }  // namespace
 
-node_telemetry::node_telemetry(const log_section& settings)
-    : log_service(open_log(settings)),
-      log(settings.sink ? logger(settings.sink) : log_service.log()),
+node_telemetry::node_telemetry(const log_section& settings, bool is_simulated)
+    : log_service(is_simulated ? std::nullopt : std::optional(open_log(settings))),
+      log(settings.sink ? logger(settings.sink) : log_service.value().log()),
       metrics(std::make_shared<telemetry::metrics>()),
       own_metrics(metrics->registry()) {
+  if (is_simulated) return;
   telemetry::define_process_metrics(*metrics, TROUPE_VERSION);
-  telemetry::define_log_metrics(*metrics, log_service);
+  telemetry::define_log_metrics(*metrics, *log_service);
 }
 
 }  // namespace troupe::detail

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include "runtime/telemetry/custom_metrics.hpp"
 #include "runtime/telemetry/log.hpp"
@@ -11,15 +12,15 @@ namespace troupe::detail {
 /// The log and the metrics of a node.
 struct node_telemetry {
   /// Opens the log and defines the metrics of the process and of the log. Throws std::runtime_error
-  /// if the log cannot be opened.
-  explicit node_telemetry(const log_section& settings);
+  /// if the log cannot be opened. A simulated node has none of these, and needs a `sink`.
+  node_telemetry(const log_section& settings, bool is_simulated);
 
   /// Does nothing if the program takes the log. See `log_service::reopen`.
   [[nodiscard]] error reopen_log(const log_section& settings) {
-    return settings.sink ? error{} : log_service.reopen(settings);
+    return settings.sink ? error{} : log_service->reopen(settings);
   }
 
-  telemetry::log_service log_service;
+  std::optional<telemetry::log_service> log_service;  // empty in a simulation
   logger log;
   std::shared_ptr<telemetry::metrics> metrics;  // shared with the tree
   telemetry::custom_metrics own_metrics;        // of the embedding program

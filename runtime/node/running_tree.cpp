@@ -29,25 +29,16 @@ void write(const logger& log, const supervision::lifecycle_event& event) {
   log.write(level_of(event), to_string(event.type), fields, {event.killer, {}});
 }
 
-// Sends an order whose response has no content. Returns the error, if any.
-template <class Order>
-caf::error send_order(caf::actor_system& system, const supervision::supervisor& root,
-                      duration timeout, Order order) {
-  caf::error out;
-  const foreign_thread_guard guard;
-  caf::scoped_actor self(system);
-  self->request(root, timeout, order)
-      .receive([](caf::ok_atom) {}, [&](caf::error& error) { out = std::move(error); });
-  return out;
-}
-
 }  // namespace
 
-running_tree::running_tree(const node_section& settings, logger log, const system_extension& extend)
+running_tree::running_tree(const node_section& settings, logger log, const system_extension& extend,
+                           const std::optional<simulated_process>& simulated)
     : stop_time_(settings.stop_time),
       log_(std::move(log)),
       lifecycle_(std::make_shared<node_lifecycle>()),
-      world_(std::make_unique<actor_world>(settings, extend)) {
+      world_(simulated ? nullptr : std::make_unique<actor_world>(settings, extend)),
+      system_(simulated ? simulated->system : world_->system),
+      clock_(simulated ? simulated->thread_time : std::make_shared<thread_clock>()) {
   // Creating the actor system has used it as well. `start` may never be called, if a port is in use.
   const foreign_thread_guard guard;
 }
@@ -67,16 +58,14 @@ void running_tree::start(supervision::supervisor_plan plan,
     if (observe) observe(event);
   };
   const foreign_thread_guard guard;
-  root_ = supervision::spawn_root(world_->system, std::move(plan), std::move(environment));
+  root_ = supervision::spawn_root(system_, std::move(plan), std::move(environment));
   // The root has no supervisor that would restart it.
   root_->attach_functor([lifecycle = lifecycle_, log = log_](const caf::error& reason) {
     if (lifecycle->give_up()) log.error("node_dead", {{"reason", to_error(reason).text}});
   });
-  const auto start_error =
-      send_order(world_->system, root_, start_timeout, supervision::start_atom::value);
-  if (start_error) {
-    throw std::runtime_error("the node's tree did not start: " + to_error(start_error).text);
-  }
+  const auto started =
+      query<caf::atom_value>(*this, root_, start_timeout, supervision::start_atom::value);
+  if (!started) throw std::runtime_error("the node's tree did not start: " + started.error().text);
   if (!lifecycle_->finish_start()) {
     throw std::runtime_error("the node's tree gave up as soon as it ran");
   }
@@ -86,7 +75,7 @@ template <class Response, class Request>
 std::optional<Response> running_tree::query_root(Request request) const {
   const auto permit = lifecycle_->enter();
   if (!permit) return std::nullopt;
-  auto response = query<Response>(world_->system, root_, query_timeout, request);
+  auto response = query<Response>(*this, root_, query_timeout, request);
   if (response) return *std::move(response);
   log_.warn("root_did_not_answer", {{"reason", response.error().text}});
   return std::nullopt;
@@ -103,12 +92,12 @@ std::optional<supervision::supervision_report> running_tree::counters() const {
 result<held_by_path> running_tree::held() const {
   const auto permit = lifecycle_->enter();
   if (!permit) return permit.error();
-  return holders_->query_all(world_->system);
+  return holders_->query_all(*this);
 }
 
 std::string running_tree::running_actors() const {
   const auto tree =
-      query<tree_snapshot>(world_->system, root_, query_timeout, supervision::snapshot_atom::value);
+      query<tree_snapshot>(*this, root_, query_timeout, supervision::snapshot_atom::value);
   if (!tree) return "not known: the root does not answer";
   std::string paths;
   for (const auto& entry : tree->entries) {
@@ -119,9 +108,9 @@ std::string running_tree::running_actors() const {
 
 bool running_tree::stop_root() {
   if (!root_) return true;
-  const auto stop_error =
-      send_order(world_->system, root_, stop_time_, supervision::stop_atom::value);
-  if (stop_error != caf::sec::request_timeout) return true;
+  const auto stopped =
+      query<caf::atom_value>(*this, root_, stop_time_, supervision::stop_atom::value);
+  if (stopped || stopped.error().code != errc::deadline_exceeded) return true;
   log_.error("actors_left_behind", {{"paths", running_actors()}});
   // Members stop one after another, so most of them were not even asked yet.
   caf::anon_send_exit(root_, caf::exit_reason::kill);
@@ -153,7 +142,7 @@ void running_tree::stop(const std::function<void()>& release_handles) {
   root_ = nullptr;
   release_handles();
   if (ended) {
-    left_actors_ = !destroy_system();
+    left_actors_ = world_ && !destroy_system();
   } else {
     left_actors_ = true;
     static_cast<void>(world_.release());  // the actors that are left may still use it

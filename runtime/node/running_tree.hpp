@@ -12,6 +12,7 @@
 
 #include "runtime/node/actor_world.hpp"
 #include "runtime/node/holder_registry.hpp"
+#include "runtime/node/simulated_process.hpp"
 
 namespace troupe::detail {
 
@@ -21,7 +22,9 @@ namespace troupe::detail {
 /// functions are thread-safe.
 class running_tree final : public running_actors {
  public:
-  running_tree(const node_section& settings, logger log, const system_extension& extend = {});
+  /// Without a simulated process it creates an actor system, which `extend` may configure.
+  running_tree(const node_section& settings, logger log, const system_extension& extend,
+               const std::optional<simulated_process>& simulated);
 
   /// Spawns the tree and waits until all its actors have started; the node is then ready. Logs the
   /// events of the tree. Throws std::runtime_error if the tree does not start.
@@ -41,7 +44,12 @@ class running_tree final : public running_actors {
   [[nodiscard]] std::shared_ptr<const node_lifecycle> shared_lifecycle() const {
     return lifecycle_;
   }
-  [[nodiscard]] caf::actor_system& system() const noexcept override { return world_->system; }
+  [[nodiscard]] caf::actor_system& system() const noexcept override { return system_; }
+  [[nodiscard]] const std::shared_ptr<const thread_clock>& clock() const noexcept override {
+    return clock_;
+  }
+  /// Empty before `start` and after `stop`. Only for simulations, which kill it.
+  [[nodiscard]] const supervision::supervisor& root() const noexcept { return root_; }
 
   /// Ends the use of the tree by other threads, see `node_lifecycle::begin_stop`.
   bool begin_stop() { return lifecycle_->begin_stop(); }
@@ -63,7 +71,9 @@ class running_tree final : public running_actors {
   // Shared with the tree: actors that a stop left behind may still use it.
   std::shared_ptr<node_lifecycle> lifecycle_;
   std::shared_ptr<holder_registry> holders_ = std::make_shared<holder_registry>();
-  std::unique_ptr<actor_world> world_;
+  std::unique_ptr<actor_world> world_;  // null in a simulation
+  caf::actor_system& system_;
+  std::shared_ptr<const thread_clock> clock_;
   supervision::supervisor root_;
   std::atomic<bool> left_actors_ = false;
 };

@@ -81,7 +81,7 @@ supervised_child sla_branch(const tree_parts& parts, std::vector<supervised_chil
   return child;
 }
 
-error replace_objectives(const tree_parts& parts, caf::actor_system& system,
+error replace_objectives(const tree_parts& parts, const running_actors& actors,
                          std::vector<objective>& running, const std::vector<objective>& wanted) {
   if (running == wanted) return {};
   const auto supervisor = parts.objectives->supervisor();
@@ -90,7 +90,7 @@ error replace_objectives(const tree_parts& parts, caf::actor_system& system,
   // The child may be missing, or be left from an attempt whose response came too late.
   const auto remove = [&](const objective& watched) {
     const auto stopped = query<caf::atom_value>(
-        system, supervisor, timeout, supervision::stop_atom::value, child_id_of(watched));
+        actors, supervisor, timeout, supervision::stop_atom::value, child_id_of(watched));
     return stopped || stopped.error().code == errc::bad_input ? error{} : stopped.error();
   };
   for (const auto& old : std::vector(running)) {
@@ -104,7 +104,7 @@ error replace_objectives(const tree_parts& parts, caf::actor_system& system,
     if (std::ranges::find(running, added) != running.end()) continue;
     if (auto problem = remove(added)) return problem;
     const auto path = query<std::string>(
-        system, supervisor, timeout,
+        actors, supervisor, timeout,
         supervision::start_child{objective_child(parts, child_id_of(added), added)});
     if (!path) return path.error();
     running.push_back(added);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <troupe/module/running_actors.hpp>
 #include <troupe/module/supervision.hpp>
 
 #include <vector>
@@ -21,7 +22,7 @@ namespace troupe::detail {
 /// Replaces the monitors of the `running` objectives that differ from the `wanted` ones. The others
 /// keep their history. Blocks until the supervisor has responded. If it does not, `running` says how
 /// far the change has come.
-[[nodiscard]] error replace_objectives(const tree_parts& parts, caf::actor_system& system,
+[[nodiscard]] error replace_objectives(const tree_parts& parts, const running_actors& actors,
                                        std::vector<objective>& running,
                                        const std::vector<objective>& wanted);
 

@@ -21,13 +21,24 @@ class supervision_counters {
                        std::function<time_point()> now)
       : query_(std::move(query)), now_(std::move(now)) {}
 
-  /// Counters must not decrease, so the latest report stays valid while the tree does not respond.
+  /// Counters must not decrease, so the latest report stays valid while the tree does not respond, and
+  /// while another thread waits for it.
   [[nodiscard]] supervision::supervision_report read() {
+    std::unique_lock hold(lock_);
+    if (is_querying_ || (queried_ && now_() - *queried_ <= max_age)) return latest_;
+    is_querying_ = true;
+    hold.unlock();
+    auto report = query_();
+    hold.lock();
+    is_querying_ = false;
+    if (report) latest_ = *std::move(report);
+    queried_ = now_();
+    return latest_;
+  }
+
+  /// The same without a query.
+  [[nodiscard]] supervision::supervision_report latest() {
     const std::lock_guard hold(lock_);
-    if (!queried_ || now_() - *queried_ > max_age) {
-      if (auto report = query_()) latest_ = *std::move(report);
-      queried_ = now_();
-    }
     return latest_;
   }
 
@@ -35,6 +46,7 @@ class supervision_counters {
   std::function<std::optional<supervision::supervision_report>()> query_;
   std::function<time_point()> now_;
   std::mutex lock_;
+  bool is_querying_ = false;
   supervision::supervision_report latest_;
   std::optional<time_point> queried_;  // when the latest query ended
 };

@@ -1,5 +1,6 @@
 troupe_test(chaos_test
   SOURCES seeded_rng_test.cpp heap_test.cpp live_test.cpp model_test.cpp scenario_test.cpp simulation_test.cpp verdict_test.cpp
+          operations_test.cpp
   LIBRARIES troupe_chaos)
 
 troupe_test(chaos_scenarios_test
@@ -24,8 +25,7 @@ add_test(NAME chaos.a_simulated_cluster_of_a_hundred_nodes_agrees COMMAND troupe
 set_tests_properties(chaos.a_hundred_simulated_clusters_keep_all_rules chaos.a_simulated_cluster_of_a_hundred_nodes_agrees
   PROPERTIES LABELS chaos)
 
-# In the first, a request is planned again after its coordinator has ended. In the second, one overtakes another on a link.
-foreach(seed 302357 307826)
-  add_test(NAME chaos.the_seed_${seed}_raises_no_false_alarm COMMAND troupe-chaos swarm --seeds 1 --first ${seed})
-  set_tests_properties(chaos.the_seed_${seed}_raises_no_false_alarm PROPERTIES LABELS chaos)
-endforeach()
+add_test(NAME chaos.forty_random_scenarios_keep_all_rules COMMAND troupe-chaos swarm --seeds 40 --stop-at-failure)
+add_test(NAME chaos.random_services_and_groups_behave_as_their_models_say COMMAND troupe-chaos swarm --services --seeds 90)
+set_tests_properties(chaos.forty_random_scenarios_keep_all_rules chaos.random_services_and_groups_behave_as_their_models_say
+  PROPERTIES LABELS chaos)

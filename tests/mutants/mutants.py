@@ -7,66 +7,44 @@ All mutants are compiled into one build. Each test, each shipped scenario and ea
 without a mutant, to learn which mutants it reaches. Then each mutant is tried by the tests, by the scenarios and by the
 swarm, apart from each other. A finder plays only what reaches the mutant, and stops at its first failure.
 
+--planted adds bugs that people have written without knowing the tests (tests/mutants/blind_bugs.json). They are tried in
+the same way, with more seeds, and reported apart.
+
 The report names every mutant that nothing has noticed. If one does not change what the program does, add it to
 tests/mutants/equivalent.txt with the reason. The exit code is 1 if fewer were found than --minimum asks for.
 """
 import argparse
 import collections
 import concurrent.futures
-import hashlib
 import json
 import os
 import pathlib
 import re
-import signal
-import subprocess
 import sys
 import tempfile
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "cmake" / "mutants"))
 import mutation  # noqa: E402
+from mutant_builds import broken, draw, execute, one_line, run, say  # noqa: E402
 
 FOLDERS = ["runtime/supervision", "runtime/routing", "runtime/node", "runtime/service", "runtime/discovery",
            "actors/base", "actors/resilience", "actors/sla", "actors/discovery/cache", "actors/discovery/coordinator",
-           "actors/discovery/breaker"]
+           "actors/discovery/breaker", "actors/discovery/deadlines", "runtime/include/troupe/module",
+           "runtime/include/troupe/resilience"]
 # The decisions of HTTP.
 FILES = [f"runtime/http/{name}" for name in (
     "access_log.hpp", "access_policy.cpp", "connection.cpp", "connection_table.cpp", "http_rules.cpp", "request_reader.cpp",
     "request_slots.hpp", "responses.cpp", "route_table.cpp", "server_state.cpp")]
-INCLUDE = '#include "tests/mutants/active_mutant.hpp"\n#line 1\n'
+INCLUDE = '#include "cmake/mutants/active_mutant.hpp"\n#line 1\n'
 TABLE = "docs/scenario_results.md"
 SIMULATIONS = {"scenarios": "the rules in shipped scenarios", "table": f"other results in {TABLE}",
                "swarm": "random scenarios", "services": "random services"}
+RULES = [finder for finder in SIMULATIONS if finder != "table"]  # the table notices changes, not errors
 FINDERS = ("tests", *SIMULATIONS)
+FIRST_PLANTED = 10_001  # the number of the first bug that a person has written
 LONGEST_TEST = 3.0  # seconds; longer ones are left out
-LIMIT = 10.0  # a run that takes so many times as long as without a mutant hangs
-
-
-def run(command, **more):
-    return subprocess.run(command, capture_output=True, text=True, check=False, errors="replace", **more)
-
-
-def execute(command, folder, seconds, **environment):
-    """Runs a test or a simulation. Returns its exit code and output, or None if it takes longer than `seconds`. Ends
-    all processes that it has started."""
-    process = subprocess.Popen(command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True,
-                               errors="replace", start_new_session=True, env={**os.environ, **environment})
-    try:
-        output = process.communicate(timeout=seconds)[0]
-        return process.returncode, output
-    except subprocess.TimeoutExpired:
-        return None
-    finally:
-        try:
-            os.killpg(process.pid, signal.SIGKILL)
-        except ProcessLookupError:
-            pass
-        process.communicate()
-
-
-def say(text):
-    print(text, flush=True)
+LIMIT = 4.0  # a run that takes so many times as long as without a mutant hangs
 
 
 def prepare_copy(tree, work):
@@ -90,33 +68,21 @@ def original(work, file):
     return run(["git", "-C", str(work), "show", f"HEAD:{file}"]).stdout
 
 
-def ranked(seed, file, changes):
-    """Gives each change a random rank that does not depend on other changes, so that most mutants stay the same when
-    the code changes. Equal changes of one file are counted, or all of them would have the same rank."""
-    seen = collections.Counter()
-    for change in changes:
-        text = f"{seed} {file} {change.rule} {change.before} {change.after}"
-        seen[text] += 1
-        yield hashlib.sha256(f"{text} {seen[text]}".encode()).digest(), file, change
-
-
-def choose(work, seed, count, only):
-    """Draws `count` mutants that do not overlap. Returns the texts of all files and the mutants by number."""
+def choose(work, seed, count, only, planted):
+    """Returns the texts of all files, and by their numbers the planted bugs and `count` mutants that do not overlap."""
     files = [file for folder in FOLDERS for file in run(["git", "-C", str(work), "ls-files", folder]).stdout.split()
              if file.endswith((".cpp", ".hpp")) and "/wire/" not in file]  # conversions only
     texts = {file: original(work, file) for file in files + FILES if file.startswith(only)}
-    places = [place for file, text in texts.items() for place in ranked(seed, file, mutation.changes_of(text))]
-    places.sort(key=lambda place: place[0])
     chosen = {}
-    taken = collections.defaultdict(list)
-    for _, file, change in places:
-        if len(chosen) == count:
-            break
-        if any(change.start < end and start < change.end for start, end in taken[file]):
-            continue
-        taken[file].append((change.start, change.end))
-        chosen[len(chosen) + 1] = (file, change)
-    return texts, chosen
+    for number, bug in enumerate(planted, FIRST_PLANTED):
+        text = texts.get(bug["file"], "")
+        if text.count(bug["before"]) != 1:
+            sys.exit(f"mutants: bug {number - FIRST_PLANTED + 1} cannot be planted, because {bug['file']} has changed")
+        start = text.index(bug["before"])
+        chosen[number] = (bug["file"], mutation.Change("planted", start, start + len(bug["before"]),
+                                                       bug["after"].replace("PLANTED", mutation.ON),
+                                                       text.count("\n", 0, start) + 1, bug["before"], bug["name"]))
+    return texts, draw(texts, seed, count, chosen)
 
 
 def write(work, texts, chosen, previous):
@@ -148,7 +114,8 @@ def build(work, jobs, texts, chosen, previous, finders, only):
         targets.append("troupe-chaos")
     while True:
         write(work, texts, chosen, previous)
-        process = run(["ninja", "-C", str(folder), "-j", str(jobs), "-k", "0", *targets])
+        process = run(["ninja", "-C", str(folder), "-j", str(jobs), "-k", "0", *targets],
+                      env={**os.environ, "CCACHE_IGNOREOPTIONS": "-w"})  # so that it shares the objects of other builds
         if process.returncode == 0:
             return
         (work / "build" / "errors.txt").write_text(process.stdout, encoding="utf-8")
@@ -156,22 +123,10 @@ def build(work, jobs, texts, chosen, previous, finders, only):
         if not wrong:
             sys.exit(f"mutants: the build failed for another reason; see {work / 'build' / 'errors.txt'}")
         say(f"{len(wrong)} mutants do not compile")
+        if max(wrong) >= FIRST_PLANTED > min(wrong):  # a neighbour in the same line is to blame
+            wrong = {number for number in wrong if number < FIRST_PLANTED}
         for number in wrong:
             del chosen[number]
-
-
-def broken(output, texts, chosen):
-    """The mutants that stand where the compiler reports an error, or else all of a file with errors."""
-    places = {(match[1], int(match[2])) for match in re.finditer(r"((?:actors|runtime)/[\w/]+\.[ch]pp):(\d+):", output)}
-    lines = collections.defaultdict(set)
-    for number, (file, change) in chosen.items():
-        for line in range(change.line, change.line + change.before.count("\n") + 1):
-            lines[(file, line)].add(number)
-    wrong = set().union(*(lines[place] for place in places))
-    if wrong:
-        return wrong
-    files = {file for file, line in places}
-    return {number for number, (file, change) in chosen.items() if file in files}
 
 
 class Play:
@@ -230,33 +185,46 @@ def combined(plays):
                sum(play.seconds for play in group), program.rsplit("/", 1)[1])
 
 
-def seeds_in_one_run(plays):
-    """The seeds of the swarm in one process, from the first to the last that reaches the mutant."""
-    numbers = [int(play.name.removeprefix("seed ")) for play in plays]
-    first, count = min(numbers), max(numbers) - min(numbers) + 1
-    return [(swarm_command(plays[0].program, plays[0].finder, first, count), plays[0].folder,
-             sum(play.seconds for play in plays), plays[0].finder)]
+def runs_of_seeds(plays):
+    """Seeds that follow each other run in one process."""
+    groups = []
+    for play in plays:
+        seed = int(play.name.removeprefix("seed "))
+        if groups and groups[-1][0] + len(groups[-1][1]) == seed:
+            groups[-1][1].append(play)
+        else:
+            groups.append((seed, [play]))
+    return [(swarm_command(group[0].program, group[0].finder, first, len(group)), group[0].folder,
+             sum(play.seconds for play in group), group[0].finder) for first, group in groups]
 
 
-def find(number, plays):
+def first_failure(number, runs):
     """Returns what noticed the mutant, or None."""
-    finder = plays[0].finder if plays else None
-    if finder == "tests":
-        runs = sorted(combined(plays), key=lambda each: each[2])
-    elif finder in ("swarm", "services"):
-        runs = seeds_in_one_run(plays)
-    else:
-        runs = sorted(((play.command, play.folder, play.seconds, play.name) for play in plays),
-                      key=lambda each: each[2])
     for command, folder, seconds, name in runs:
-        ended = execute(command, folder, 2 + LIMIT * seconds, TROUPE_MUTANT=str(number))
+        ended = execute(command, folder, 3 + LIMIT * seconds, TROUPE_MUTANT=str(number))
         if ended is None:
             return f"{name} (hangs)"
         code, output = ended
         if code != 0:
-            failed = re.search(r"(?:\[  FAILED  \]|FAIL) ((?:seed )?[\w./]+)", output)
+            failed = re.search(r"(?:\[  FAILED  \]|^FAIL) (seed \d+|\w+[./][\w./]+)", output, re.MULTILINE)
             return failed[1] if failed else name
     return None
+
+
+def find(number, plays):
+    finder = plays[0].finder if plays else None
+    if finder in ("swarm", "services"):
+        return first_failure(number, runs_of_seeds(plays))
+    runs = combined(plays) if finder == "tests" else (
+        (play.command, play.folder, play.seconds, play.name) for play in plays)
+    return first_failure(number, sorted(runs, key=lambda each: each[2]))
+
+
+def find_with_further_seeds(number, plays, arguments):
+    count = arguments.planted_seeds - arguments.swarm_seeds
+    command = swarm_command(plays[0].program, plays[0].finder, arguments.swarm_seeds + 1, count)
+    seconds = count * sum(play.seconds for play in plays) / len(plays)
+    return first_failure(number, [(command, plays[0].folder, seconds, plays[0].finder)]) if count > 0 else None
 
 
 def equivalent_mutants(tree):
@@ -264,10 +232,6 @@ def equivalent_mutants(tree):
     path = tree / "tests" / "mutants" / "equivalent.txt"
     lines = path.read_text(encoding="utf-8").splitlines() if path.exists() else []
     return {line.rsplit(": ", 1)[0] for line in lines if line and not line.startswith("#")}
-
-
-def one_line(text):
-    return " ".join(text.split())
 
 
 def describe(file, change):
@@ -281,6 +245,8 @@ def main():
     parser.add_argument("--seed", type=int, default=1, help="chooses the mutants (1)")
     parser.add_argument("--count", type=int, default=1000, help="how many mutants (1000)")
     parser.add_argument("--swarm-seeds", type=int, default=60, help="how many random scenarios and services (60)")
+    parser.add_argument("--planted", type=pathlib.Path, help="a file of bugs that are tried as well")
+    parser.add_argument("--planted-seeds", type=int, default=300, help="how many seeds for each of these (300)")
     parser.add_argument("--try", type=int, dest="tried", help="try only the first of them (all)")
     parser.add_argument("--only", choices=[*FOLDERS, "runtime/http"], default="", metavar="FOLDER",
                         help="change only this folder, and build only its own tests")
@@ -293,7 +259,8 @@ def main():
     tree, work = arguments.tree.resolve(), arguments.work.resolve()
     start = time.monotonic()
     previous = prepare_copy(tree, work)
-    texts, chosen = choose(work, arguments.seed, arguments.count, arguments.only)
+    planted = json.loads(arguments.planted.read_text(encoding="utf-8")) if arguments.planted else []
+    texts, chosen = choose(work, arguments.seed, arguments.count, arguments.only, planted)
     build(work, arguments.jobs, texts, chosen, previous, finders, arguments.only)
     say(f"{len(chosen)} mutants built after {time.monotonic() - start:.0f} s")
 
@@ -306,7 +273,8 @@ def main():
         plays = [play for play, success in zip(plays, passed) if success and play.seconds <= LONGEST_TEST]
         say(f"{len(plays)} tests, scenarios and seeds after {time.monotonic() - start:.0f} s")
 
-        chosen = {number: place for number, place in chosen.items() if number <= (arguments.tried or number)}
+        chosen = {number: place for number, place in chosen.items() 
+                  if number <= (arguments.tried or number) or number >= FIRST_PLANTED}
 
         def try_mutant(number):
             """Mutants are numbered in random order, so those that fit into the time are a fair sample."""
@@ -314,8 +282,13 @@ def main():
                 return None
             if number % 100 == 0:
                 say(f"mutant {number} after {time.monotonic() - start:.0f} s")
-            return {finder: find(number, [play for play in plays if play.finder == finder and number in play.reached])
-                    for finder in FINDERS}
+            found = {finder: find(number, [play for play in plays if play.finder == finder and number in play.reached])
+                     for finder in FINDERS}
+            for finder in ("swarm", "services") if number >= FIRST_PLANTED else ():
+                of_finder = [play for play in plays if play.finder == finder]
+                if not any(found[each] for each in RULES) and any(number in play.reached for play in of_finder):
+                    found[finder] = find_with_further_seeds(number, of_finder, arguments)
+            return found
 
         results = {number: found for number, found in zip(chosen, pool.map(try_mutant, chosen)) if found}
         say(f"{len(results)} of {len(chosen)} mutants tried after {time.monotonic() - start:.0f} s")
@@ -325,8 +298,20 @@ def main():
     return report(work, chosen, results, reached, equivalent, arguments.minimum)
 
 
+def report_planted(chosen, results):
+    planted = [number for number in chosen if number >= FIRST_PLANTED]
+    for number in planted:
+        finds = ", ".join(f"{finder} ({found})" for finder, found in results[number].items() if found)
+        say(f"bug {number - FIRST_PLANTED + 1}: {chosen[number][1].after} Found by: {finds or 'NOTHING'}")
+    for name, finders in (("the rules of simulations", RULES), ("simulation", SIMULATIONS), ("anything", FINDERS)):
+        found = sum(any(results[number][finder] for finder in finders) for number in planted)
+        if planted:
+            say(f"planted bugs found by {name}: {found} of {len(planted)}")
+
+
 def report(work, chosen, results, reached, equivalent, minimum):
-    harmful = [number for number, place in chosen.items() if describe(*place) not in equivalent]
+    drawn = [number for number in chosen if number < FIRST_PLANTED]
+    harmful = [number for number in drawn if describe(*chosen[number]) not in equivalent]
     (work / "build" / "mutants.json").write_text(json.dumps(
         [{"number": number, "rule": chosen[number][1].rule, "mutant": describe(*chosen[number]),
           "line": chosen[number][1].line, "reached_by": [finder for finder in FINDERS if number in reached[finder]],
@@ -350,10 +335,16 @@ def report(work, chosen, results, reached, equivalent, minimum):
     say(f"found by tests: {share(['tests'])[1]}")
     for finder, description in SIMULATIONS.items():
         say(f"found by {description}: {share([finder])[1]}")
-    say(f"found by simulation, without the table: {share([each for each in SIMULATIONS if each != 'table'])[1]}")
+    say(f"found by simulation, without the table: {share(RULES)[1]}")
     say(f"found by simulation: {share(SIMULATIONS)[1]}")
     found, text = share(FINDERS)
-    say(f"found by anything: {text}; {len(chosen) - len(harmful)} more change nothing")
+    say(f"found by anything: {text}; {len(drawn) - len(harmful)} more change nothing")
+    for finder in ("swarm", "services"):
+        seeds = sorted(int(results[number][finder].split()[1]) for number in harmful
+                       if (results[number][finder] or "").startswith("seed "))
+        if seeds:
+            say(f"{SIMULATIONS[finder]} found half of theirs by seed {seeds[len(seeds) // 2]}, and all by seed {seeds[-1]}")
+    report_planted(chosen, results)
     return 0 if found >= minimum * len(harmful) else 1
 
 

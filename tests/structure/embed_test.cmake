@@ -36,6 +36,11 @@ expect("Modbus, [1-9]" ${work}/build/discovery ${SOURCE_DIR}/tests/captures/modb
 expect("asks 5, and alice owes 5" sh -c "cd ${work} && mkfifo ended && build/cluster serve 127.0.0.1:0 <>ended |
   (read -r _ _ address && build/cluster call $address 2>&1 | tee ended)")
 
+step(${CMAKE_COMMAND} -S ${SOURCE_DIR}/tests/mutants/program -B ${work}/shop -G Ninja
+  -DCMAKE_PREFIX_PATH=${work}/prefix -DCMAKE_CXX_COMPILER=${COMPILER})
+expect("discount.hpp:4: not noticed: [^\n]*10.*notices 3 of 4 mutants"
+  ${CMAKE_COMMAND} --build ${work}/shop --target discount_test_mutants)
+
 # A program with services of its own carries no part of protocol discovery.
 step(ldd ${work}/build/first_service)
 if(output MATCHES "(libre2|pcap|protobuf|tcmalloc|curl|hiredis|xxhash|sqlite3|pq)")

@@ -126,39 +126,21 @@ class file_page_reader {
 class node_page_reader {
  public:
   node_page_reader(std::string url, std::string token, duration timeout)
-      : url_(std::move(url)), token_(std::move(token)), timeout_(timeout) {}
+      : url_(url), token_(std::move(token)), timeout_(timeout), pages_(std::move(url)) {}
 
   warm_batch next() {
     const auto start_time = read_clock(CLOCK_BOOTTIME);
-    const auto response = http::http_get(page_url(url_, from_), token_, {timeout_, max_page_bytes});
+    const auto response =
+        http::http_get(page_url(url_, pages_.next_from()), token_, {timeout_, max_page_bytes});
     if (!response) return final_batch(response.error());
-    const std::string_view bytes = *response;
-    const auto decoded = read_page_header(bytes);
-    if (const auto* reason = std::get_if<decode_error>(&decoded))
-      return unreadable_page(url_, offset_, *reason);
-    const auto& header = std::get<page_header>(decoded);
-    // The clocks of two machines are never compared. Instead, the whole duration of the request is
-    // added to the age of the entries: not more time can have passed since the node sent them.
-    auto out = read_page_body(header, bytes.substr(page_header_bytes),
-                              read_clock(CLOCK_BOOTTIME) - start_time, {url_, offset_, entries_});
-    if (header.next != 0 && header.next <= from_) {
-      out.last = true;
-      if (!out.first_error)
-        out.first_error = page_error(url_, offset_, "is followed by an earlier one");
-    }
-    offset_ += bytes.size();
-    entries_ += header.entries;
-    from_ = header.next;
-    return out;
+    return pages_.read(*response, read_clock(CLOCK_BOOTTIME) - start_time);
   }
 
  private:
   std::string url_;
   std::string token_;
   duration timeout_;
-  std::uint64_t from_ = 0;
-  std::uint64_t offset_ = 0;
-  std::uint64_t entries_ = 0;
+  page_sequence pages_;
 };
 
 template <class Reader>
@@ -169,6 +151,24 @@ warm_source make_source(std::shared_ptr<Reader> reader) {
 }
 
 }  // namespace
+
+warm_batch page_sequence::read(std::string_view page, duration request_time) {
+  const auto decoded = read_page_header(page);
+  if (const auto* reason = std::get_if<decode_error>(&decoded))
+    return unreadable_page(node_, offset_, *reason);
+  const auto& header = std::get<page_header>(decoded);
+  auto out = read_page_body(header, page.substr(page_header_bytes), request_time,
+                            {node_, offset_, entries_});
+  if (header.next != 0 && header.next <= from_) {
+    out.last = true;
+    if (!out.first_error)
+      out.first_error = page_error(node_, offset_, "is followed by an earlier one");
+  }
+  offset_ += page.size();
+  entries_ += header.entries;
+  from_ = header.next;
+  return out;
+}
 
 cache::page_stamp stamp_now() {
   static const auto boot = machine_boot_id();

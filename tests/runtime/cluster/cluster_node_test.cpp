@@ -121,6 +121,16 @@ class two_nodes : public testing::Test {
   cluster_node beta{settings_of("beta", alpha.view().address)};
 };
 
+TEST_F(two_nodes, a_call_goes_to_the_member_that_it_names_or_is_cancelled_if_it_would_stay) {
+  alpha.add_function("name", [](const word&) { return word{"alpha"}; });
+  beta.add_function("name", [](const word&) { return word{"beta"}; });
+  wait_for_providers(beta, "name", 2);
+  EXPECT_EQ(ask(beta.service<word, word>("name", {.member = "alpha"})), "alpha");
+  EXPECT_EQ(ask(beta.service<word, word>("name", {.member = "beta"})), "beta");
+  EXPECT_EQ(ask(beta.service<word, word>("name", {.cancels_if_local = true, .member = "beta"})),
+            "cancelled");
+}
+
 TEST_F(two_nodes, a_service_in_a_group_is_called_across_until_the_group_is_removed) {
   alpha.add_group("shop").add_function(
       "double", [](const word& request) { return word{request.text + request.text}; });

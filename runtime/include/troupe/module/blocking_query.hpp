@@ -1,6 +1,7 @@
 #pragma once
 
 #include <troupe/module/external_request.hpp>
+#include <troupe/module/running_actors.hpp>
 #include <troupe/result.hpp>
 #include <troupe/support/awaited_value.hpp>
 
@@ -40,18 +41,20 @@ template <class Response, class Actor, class... Request>
 
 /// To be called once for each request.
 template <class Response>
-[[nodiscard]] result<Response> wait_for(const pending_response<Response>& pending,
+[[nodiscard]] result<Response> wait_for(const thread_clock& clock,
+                                        const pending_response<Response>& pending,
                                         time_point until) {
-  if (auto response = pending->take_until(until)) return *std::move(response);
+  const auto blocks_until = clock.prepare_wait([&] { return pending->ready(); }, until);
+  if (auto response = pending->take_until(blocks_until)) return *std::move(response);
   return error{errc::deadline_exceeded, "the actor does not respond"};
 }
 
-/// Sends a request and blocks until the response arrives or `timeout` has passed.
+/// Sends a request and blocks until the response arrives or `timeout` has passed. The caller holds a permit.
 template <class Response, class Actor, class... Request>
-[[nodiscard]] result<Response> query(caf::actor_system& system, const Actor& actor,
+[[nodiscard]] result<Response> query(const running_actors& node, const Actor& actor,
                                      duration timeout, const Request&... request) {
-  const auto until = std::chrono::steady_clock::now() + timeout;
-  return wait_for(send_query<Response>(system, actor, request...), until);
+  const auto until = node.clock()->now() + timeout;
+  return wait_for(*node.clock(), send_query<Response>(node.system(), actor, request...), until);
 }
 
 }  // namespace troupe

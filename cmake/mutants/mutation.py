@@ -1,7 +1,7 @@
 """Finds the places of a C++ file at which a small change makes a mutant, and writes the file with such changes.
 
 It reads tokens and no syntax tree, and relies on the layout of clang-format: a binary operator stands between spaces,
-and the bracket of a template does not. Some changes do not compile; `mutants.py` takes them back.
+and the bracket of a template does not. Some changes do not compile; the callers take them back.
 """
 import dataclasses
 import re

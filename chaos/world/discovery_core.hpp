@@ -12,9 +12,12 @@ namespace troupe::detail {
 /// replace. `discovery_node` documents the functions that it has as well. Thread-safe.
 class discovery_core final : public node_core {
  public:
-  discovery_core(options settings, const node_parts& parts)
+  discovery_core(options settings, const node_parts& parts,
+                 std::optional<simulated_process> simulated = {})
       : node_core(std::move(settings), module_factories({module_of<discovery_module>(parts)}, {}),
-                  {.decorate = parts.decorate, .on_lifecycle_event = parts.on_lifecycle_event}),
+                  {.decorate = parts.decorate,
+                   .on_lifecycle_event = parts.on_lifecycle_event,
+                   .simulated = std::move(simulated)}),
         discovery_(find_module<discovery_module>()) {}
 
   [[nodiscard]] pending_answer discover(discovery_request request) {

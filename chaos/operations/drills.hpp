@@ -1,0 +1,34 @@
+#pragma once
+
+#include "chaos/operations/node_session.hpp"
+
+// A drill is something that an operator tries on a node that is at rest, with random numbers and with the
+// settings of the scenario. It says what must happen, and leaves the node as it has found it. What earlier
+// faults have left behind in the node makes it fail.
+
+namespace troupe::chaos {
+
+/// Compares the pages of the node with the history of the run.
+void inspect(node_session& node);
+
+void drill_cache(node_session& node);
+void drill_expiry(node_session& node);
+void drill_late_work(node_session& node);
+
+void drill_breakers(node_session& node);
+void drill_failing_stage(node_session& node);
+void drill_poison(node_session& node);
+void drill_bulkhead(node_session& node);
+
+void drill_kill(node_session& node);
+void drill_overload(node_session& node);
+void drill_rate_limits(node_session& node);
+void drill_reload(node_session& node);
+void drill_stop(node_session& node);
+
+void drill_objectives(node_session& node);
+
+void drill_http_requests(node_session& node);
+void drill_http_limits(node_session& node);
+
+}  // namespace troupe::chaos

@@ -1,0 +1,250 @@
+// What docs/sla.md promises. Objectives of each aggregation watch metrics that the drill sets slice by
+// slice, and their reports are compared with a model.
+
+#include <algorithm>
+#include <cmath>
+#include <numeric>
+
+#include "chaos/operations/drills.hpp"
+
+namespace troupe::chaos {
+
+namespace {
+
+constexpr duration slice_time = 10s;
+
+/// The good and bad events of each slice that has ended, and what follows from them.
+struct objective_model {
+  struct counts {
+    double good = 0;
+    double bad = 0;
+  };
+
+  [[nodiscard]] counts last(duration time) const {
+    counts out;
+    const auto size =
+        std::min(slices.size(), static_cast<std::size_t>((time + slice_time - 1ns) / slice_time));
+    for (const auto& slice : std::span(slices).last(size))
+      out = {out.good + slice.good, out.bad + slice.bad};
+    return out;
+  }
+  [[nodiscard]] double burn_rate(duration time) const {
+    const auto [good, bad] = last(time);
+    return bad == 0 ? 0 : bad / (good + bad) / (1 - definition.target);
+  }
+
+  objective definition;
+  std::vector<counts> slices = {};
+  double value = 0;  // of the indicator in the last slice
+};
+
+/// Sets the metrics of the drill. Each slice has ten events, of which some are bad.
+class metric_source {
+ public:
+  explicit metric_source(telemetry::custom_metrics& metrics)
+      : depth_(metrics.gauge("drill_depth", "The bad events of this slice.", {})),
+        good_(metrics.counter("drill_total", "Events.", {{"outcome", "good"}})),
+        bad_(metrics.counter("drill_total", "Events.", {{"outcome", "bad"}})),
+        seconds_(metrics.histogram("drill_seconds", "Good events take 0.5 s, and bad ones 1.5 s.",
+                                   {1, 2}, {})) {}
+
+  void add_events(int bad) {
+    depth_(bad);
+    good_(10 - bad);
+    bad_(bad);
+    for (int event = 0; event < 10; ++event) seconds_(event < bad ? 1.5 : 0.5);
+  }
+  void reset_gauge() { depth_(0); }
+
+ private:
+  telemetry::custom_metrics::recorder depth_, good_, bad_, seconds_;
+};
+
+std::vector<objective_model> make_models(rng& random) {
+  const metric_selector all{"drill_total", {}};
+  const metric_selector bad{"drill_total", {{"outcome", "bad"}}};
+  const metric_selector seconds{"drill_seconds", {}};
+  std::vector<objective> objectives{
+      {.name = "gauge", .metric = {"drill_depth", {}}, .of = {}, .threshold = 2},
+      {.name = "rate",
+       .metric = bad,
+       .of = {},
+       .kind = metric_kind::counter,
+       .by = aggregation::rate,
+       .threshold = 0.25},
+      {.name = "ratio",
+       .metric = bad,
+       .of = all,
+       .kind = metric_kind::counter,
+       .by = aggregation::ratio,
+       .threshold = 0.25},
+      {.name = "quantile",
+       .metric = seconds,
+       .of = {},
+       .kind = metric_kind::histogram,
+       .by = aggregation::quantile,
+       .quantile = 0.75,
+       .threshold = 1},
+      {.name = "counted",
+       .metric = {"drill_total", {{"outcome", "good"}}},
+       .of = all,
+       .kind = metric_kind::counter,
+       .by = aggregation::share},
+      {.name = "observed",
+       .metric = seconds,
+       .of = {},
+       .kind = metric_kind::histogram,
+       .by = aggregation::share,
+       .threshold = 1}};
+  std::vector<objective_model> out;
+  for (auto& definition : objectives) {
+    definition.window = random.chance(0.5) ? 3min : 3h;
+    definition.target = random.chance(0.5) ? 0.77 : 0.93;
+    definition.page_factor = 2.9;
+    definition.ticket_factor = 1.9;
+    out.push_back({std::move(definition)});
+  }
+  return out;
+}
+
+void add_slice(objective_model& model, int bad_events) {
+  const double bad = bad_events;
+  switch (model.definition.by) {
+    case aggregation::value: model.value = bad; break;
+    case aggregation::rate:
+    case aggregation::ratio: model.value = bad / 10; break;
+    case aggregation::quantile:
+      model.value = bad <= 2.5 ? 7.5 / (10 - bad) : 1 + (bad - 2.5) / bad;
+      break;
+    case aggregation::share:
+      model.value = 1 - bad / 10;
+      return model.slices.push_back({10 - bad, bad});
+  }
+  model.slices.push_back(bad > 2 ? objective_model::counts{0, 1} : objective_model::counts{1, 0});
+}
+
+void compare_burn(const objective_model& model, const objective_status& status,
+                  const metrics_page& metrics) {
+  const auto& rules = model.definition;
+  const auto check = [&](const char* window, double reported, duration time) {
+    const auto expected = model.burn_rate(time);
+    const auto subject = concat({"the burn rate ", window, " of ", rules.name});
+    node_session::expect_equal(reported, expected, subject);
+    node_session::expect_equal(metrics.sum("troupe_objective_burn_rate",
+                                           concat({"\"", rules.name, "\",window=\"", window})),
+                               expected, "the metric for " + subject);
+    return expected;
+  };
+  const auto page_long =
+      check("page_long", status.page_long, std::max<duration>(rules.window / 720, 1min));
+  const auto page_short = check("page_short", status.page_short, rules.window / 8640);
+  const auto ticket_long =
+      check("ticket_long", status.ticket_long, std::max<duration>(rules.window / 120, 1min));
+  const auto ticket_short = check("ticket_short", status.ticket_short, rules.window / 1440);
+  node_session::expect(
+      status.pages == (std::min(page_long, page_short) > rules.page_factor) &&
+          status.tickets == (std::min(ticket_long, ticket_short) > rules.ticket_factor),
+      rules.name + " alerts exactly if both of its windows burn too fast");
+}
+
+void compare_state(const objective_status& status) {
+  const auto expect = [&](bool holds, const char* rule) {
+    node_session::expect(holds, concat({status.definition.name, " ", rule}));
+  };
+  const bool is_violated = status.state == objective_state::violated;
+  expect(is_violated == (status.budget_spent > 1),
+         "is violated exactly if its budget is exhausted");
+  expect(is_violated == (!status.violations.empty() && !status.violations.back().end),
+         "has an open violation exactly if it is violated");
+  expect(status.violations.size() == status.violations_total, "lists its violations");
+  const auto chance = status.exhaustion_probability;
+  expect(chance >= 0 && chance <= 1 && (!is_violated || chance == 1),
+         "forecasts a probability, which is 1 after the exhaustion");
+  expect(status.state != objective_state::ok || !(status.pages || status.tickets || chance >= 0.5),
+         "is at risk if it alerts");
+  expect(
+      status.exhausted_p10 <= status.exhausted_p50 && status.exhausted_p50 <= status.exhausted_p90,
+      "forecasts times in their order");
+  const auto add_bad = [](std::uint64_t sum, const objective_stretch& stretch) {
+    return sum + stretch.bad;
+  };
+  const auto add_good = [](std::uint64_t sum, const objective_stretch& stretch) {
+    return sum + stretch.good;
+  };
+  expect(std::accumulate(status.history.begin(), status.history.end(), std::uint64_t{0}, add_bad) ==
+                 status.bad &&
+             std::accumulate(status.history.begin(), status.history.end(), std::uint64_t{0},
+                             add_good) == status.good,
+         "has a history that adds up");
+  expect(!status.silent && status.missing == 0 && status.unusable == 0, "has all its samples");
+}
+
+void compare(const objective_model& model, const objective_status& status,
+             const metrics_page& metrics) {
+  const auto& rules = model.definition;
+  const auto [good, bad] = model.last(rules.window);
+  node_session::expect_equal(static_cast<double>(status.good), good,
+                             "the number of good events of " + rules.name);
+  node_session::expect_equal(static_cast<double>(status.bad), bad,
+                             "the number of bad events of " + rules.name);
+  // The first slice has one sample less than the others.
+  if (rules.by != aggregation::rate || model.slices.size() > 1)
+    node_session::expect_equal(status.value.value_or(-1), model.value,
+                               "the value of " + rules.name);
+  const auto covered =
+      std::min<duration>(rules.window, slice_time * static_cast<int>(model.slices.size()));
+  node_session::expect(status.covered == covered,
+                       rules.name + " says how much of its window it covers");
+  const auto allowed =
+      (1 - rules.target) * (good + bad) * (rules.window / std::chrono::duration<double>(covered));
+  node_session::expect_equal(status.budget_spent, bad / allowed,
+                             "the spent budget of " + rules.name);
+  compare_burn(model, status, metrics);
+  compare_state(status);
+}
+
+}  // namespace
+
+void drill_objectives(node_session& node) {
+  auto& core = node.node().actors().core();
+  const auto time_in_slice = [&] {
+    return node.node().clock().at(node.now()).time_since_epoch() % slice_time;
+  };
+  metric_source source(core.own_metrics());
+  auto models = make_models(node.rng);
+  auto wanted = node.settings;
+  wanted.objectives = {{.name = "missing", .metric = {"drill_nothing", {}}, .of = {}}};
+  for (const auto& model : models) wanted.objectives.push_back(model.definition);
+  node.wait(slice_time - time_in_slice() + 1s);
+  node.expect(static_cast<bool>(node.reload(wanted)), "a reload of the objectives succeeds");
+  const auto error_rate = node.rng.uniform() * 0.6;
+  for (int slice = 0; slice < 22; ++slice) {
+    const auto bad = node.rng.chance(error_rate) ? static_cast<int>(node.rng.between(1, 10)) : 0;
+    node.wait(1s);
+    source.add_events(bad);
+    for (auto& model : models) add_slice(model, bad);
+    node.wait(1s);
+    source.reset_gauge();
+    // Their heirs keep what they have counted.
+    if (slice == 5)
+      node.world().actors().kill({node.number(), "sla/objective-counted", actor_kind::monitor});
+    node.wait(slice_time - time_in_slice() + 1s);
+    if (slice % 3 != 0) continue;
+    const auto statuses = core.objectives();
+    node.expect(statuses.size() == wanted.objectives.size(),
+                "a node watches the objectives of its last reload");
+    node.expect(statuses[0]->silent == (slice > 5) || slice == 6,
+                "an objective is silent after a minute without its metric");
+    const auto metrics = node.metrics();
+    for (std::size_t index = 0; index < models.size(); ++index)
+      compare(models[index], *statuses[index + 1], metrics);
+  }
+  node.expect_equal(node.health()["objective missing"], "degraded",
+                    "the health of an objective without its metric");
+  node.expect(static_cast<bool>(node.reload(node.settings)),
+              "a reload of the earlier objectives succeeds");
+  node.expect(std::isnan(node.metrics().sum("troupe_objective_state", "\"gauge\"")),
+              "an objective that was removed has no state");
+}
+
+}  // namespace troupe::chaos

@@ -1,0 +1,23 @@
+#pragma once
+
+#include <troupe/module/actor_clock.hpp>
+#include <troupe/module/thread_clock.hpp>
+
+#include <cstdint>
+#include <memory>
+
+#include "runtime/http/http_server.hpp"
+
+namespace troupe::detail {
+
+/// What a simulation gives a node in place of threads, clocks, sockets and the random device. Such a node
+/// has neither a log file nor the metrics of a process.
+struct simulated_process {
+  caf::actor_system& system;  // shared by all nodes; it outlives them
+  actor_clock actor_time;
+  std::shared_ptr<const thread_clock> thread_time;
+  std::uint64_t boot = 0;  // see `request_id_generator`
+  http::server_factory start_server;
+};
+
+}  // namespace troupe::detail

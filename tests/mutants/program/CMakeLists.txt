@@ -1,0 +1,9 @@
+# A user's project whose test misses one edge. tests/structure/embed_test.cmake lets its mutants be tried.
+cmake_minimum_required(VERSION 3.22)
+project(shop LANGUAGES CXX)
+find_package(troupe REQUIRED)
+
+add_executable(discount_test discount_test.cpp)
+target_include_directories(discount_test PRIVATE .)
+target_compile_features(discount_test PRIVATE cxx_std_20)
+troupe_add_mutants(discount_test FILES discount.hpp)
