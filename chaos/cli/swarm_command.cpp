@@ -21,6 +21,8 @@ namespace troupe::chaos {
 namespace {
 
 constexpr std::size_t shrinking_runs = 60;
+// Further failures are only listed: most have the same causes, and each takes seconds to shrink.
+constexpr std::uint64_t max_saved_failures = 3;
 
 std::string reason_of(const run_report& report) {
   if (!report.violations.empty()) {
@@ -124,11 +126,12 @@ class swarm {
   void save_failure(std::uint64_t seed, const scenario& scenario, const run_options& options,
                     const run_result& result) {
     ++failures_;
-    terminal_.out << "FAIL seed " << seed << ": " << reason_of(result.report) << '\n';
+    terminal_.out << "FAIL seed " << seed << ": " << reason_of(result.report) << std::endl;
     if (request_.stop_at_failure) {
       stopped_ = true;
       return;
     }
+    if (failures_ > max_saved_failures) return;
     auto shrunk = shrink(scenario, options, shrinking_runs, [](const std::string&) {});
     shrunk.reproducer.replay = replay_info{options.seed, shrunk.last_request, options.interleaving};
     std::error_code error;

@@ -78,7 +78,14 @@ exit_status table_command(const table_request& request, terminal& terminal) {
   for (const auto& file : files) {
     const auto loaded = load_scenario(file);
     if (!loaded) return usage_error(terminal, loaded.error().text);
-    const auto row = row_of(loaded->name, simulate(*loaded, {.seed = 1}));
+    const auto result = simulate(*loaded, {.seed = 1});
+    if (result.report.verdict != run_verdict::pass) {
+      terminal.out << "FAIL " << loaded->name
+                   << ": its results are not worth a row; see `troupe-chaos simulate "
+                   << loaded->name << "`\n";
+      return 1;
+    }
+    const auto row = row_of(loaded->name, result);
     stale.erase(row);
     if (known.contains(row)) continue;
     terminal.out << row << '\n';

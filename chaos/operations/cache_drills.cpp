@@ -60,7 +60,7 @@ void check_invalidation(node_session& node) {
   node.wait(1ms);
   expect_answer(node, request, "cached", "the answer after another model was invalidated");
   node.page(order);
-  node.wait(node.rng.chance(0.5) ? 1ms : 0ms);
+  node.wait(node.rng.chance(0.5) ? duration(1ms) : 1us);
   expect_answer(node, request, "whole", "the answer after an invalidation");
   expect_answer(node, request, "cached", "the second answer after an invalidation");
 

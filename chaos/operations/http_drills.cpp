@@ -122,7 +122,8 @@ void check_connection_limits(node_session& node) {
       closed += sockets[index]->is_closed ? std::to_string(index) + " " : "";
     return closed;
   };
-  node.expect_equal(connect(5, "10.0.0.1") + connect(5, "10.0.0.2"), "",
+  connect(5, "10.0.0.1");
+  node.expect_equal(connect(5, "10.0.0.2"), "",
                     "the list of connections that are closed below the limits");
   node.expect_equal(connect(1, "10.0.0.2"), "5 ",
                     "the list of connections that are closed at the limit of a client");

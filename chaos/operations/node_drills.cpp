@@ -36,20 +36,13 @@ void apply(const node_session& node, const options& wanted) {
               "a reload succeeds" + (report ? "" : ": " + report.error().text));
 }
 
-void hang_workers(const node_session& node) {
-  for (const auto& target : node.world().existing_targets()) {
-    if (target.node == node.number() && target.kind == actor_kind::worker)
-      node.world().actors().hang(target);
-  }
-}
-
 void check_start_after_stop(node_session& node, const discovery_request& known_to_peer) {
   node.wait_until([&] { return node.node().is_up(); }, 5s, "a node starts again");
   node.expect_equal(node.call("GET /health/ready").status, 200,
                     "the status of readiness after a start");
   const auto& cache = node.settings.cache;
-  const bool has_it = cache.enabled && node.world().nodes() > 1 &&
-                      (!cache.warm_from.empty() || cache.tier != "memory");
+  const bool has_it = cache.enabled && (cache.tier != "memory" ||
+                                        (node.world().nodes() > 1 && !cache.warm_from.empty()));
   if (has_it && cache.time_to_live < 1min) return;
   node.wait(200ms);  // for the connection to the store
   node.expect_equal(node.ask(known_to_peer).kind(), has_it ? "cached" : "whole",
@@ -126,9 +119,11 @@ void drill_overload(node_session& node) {
   }
   node.expect(whole >= 0.8 * (1200ms / 5ms),
               "an overloaded node serves about as much as one worker can, or more");
-  // Behind a bulkhead or a router that rejects, admission has no queue in which priorities count.
-  if (node.settings.compute.waiting_limit > 100 &&
-      node.settings.bulkhead.concurrent >= node.settings.admission.least)
+  // Priorities count in the queue of admission. It stays short if a bulkhead or a router rejects first, or
+  // if several coordinators together admit more than the workers can serve in time.
+  const auto& limits = node.settings;
+  if (limits.compute.waiting_limit > 100 && limits.bulkhead.concurrent >= limits.admission.least &&
+      limits.discovery.coordinators == 1)
     node.expect(served[2] >= 0.8 && served[1] > served[0],
                 "requests are served by their priority during overload");
   node.stage(stage_id::statistics).fixed_cost = node.stage_cost;
@@ -237,7 +232,7 @@ void drill_stop(node_session& node) {
   if (hangs && node.settings.breaker.enabled) {
     for (const auto stage : all_stages) node.order_breaker(to_string(stage), "force_closed");
   }
-  if (hangs) hang_workers(node);
+  if (hangs) node.hang_workers();
   auto request = node.new_request();
   request.budget = 1min;
   const auto direct = node.send(request);

@@ -185,6 +185,12 @@ void node_session::order_breaker(std::string_view dependency, std::string_view o
   page(concat({"POST /v1/breakers/order?dependency=", dependency, "&order=", order}));
 }
 
+void node_session::hang_workers() const {
+  for (const auto& target : world_.existing_targets()) {
+    if (target.node == number_ && target.kind == actor_kind::worker) world_.actors().hang(target);
+  }
+}
+
 result<reload_report> node_session::reload(const options& wanted) const {
   const auto report = std::make_shared<std::optional<result<reload_report>>>();
   node().post([report, wanted](detail::discovery_core* core) {

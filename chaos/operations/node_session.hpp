@@ -103,6 +103,8 @@ class node_session {
   /// The state that /v1/breakers shows.
   [[nodiscard]] std::string breaker_state_of(std::string_view dependency) const;
   void order_breaker(std::string_view dependency, std::string_view order) const;
+  /// They hang until `end_hangs` of the world's actors.
+  void hang_workers() const;
   result<reload_report> reload(const options& wanted) const;
 
   const options settings;

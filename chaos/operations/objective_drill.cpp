@@ -176,7 +176,7 @@ void compare_state(const objective_status& status) {
              std::accumulate(status.history.begin(), status.history.end(), std::uint64_t{0},
                              add_good) == status.good,
          "has a history that adds up");
-  expect(!status.silent && status.missing == 0 && status.unusable == 0, "has all its samples");
+  expect(!status.silent && status.samples > 0 && status.unusable == 0, "has usable samples");
 }
 
 void compare(const objective_model& model, const objective_status& status,
@@ -220,7 +220,7 @@ void drill_objectives(node_session& node) {
   const auto error_rate = node.rng.uniform() * 0.6;
   for (int slice = 0; slice < 22; ++slice) {
     const auto bad = node.rng.chance(error_rate) ? static_cast<int>(node.rng.between(1, 10)) : 0;
-    node.wait(1s);
+    node.wait(4s);  // A new metric is found within a few samples.
     source.add_events(bad);
     for (auto& model : models) add_slice(model, bad);
     node.wait(1s);

@@ -10,6 +10,9 @@ namespace troupe::chaos {
 
 namespace {
 
+// Objectives report when their slice of 10 s has ended, and an overloaded node recovers sooner.
+constexpr duration rest_time = std::chrono::seconds(11);
+
 using drill_function = void (*)(node_session&);
 
 constexpr std::array<drill_function, drill_names.size()> drill_functions{
@@ -45,8 +48,7 @@ void operations::inspect_and_drill() {
   visitors_->evaluate();
   seeded_rng rng(seed_, "operator");
   const auto drilled = static_cast<std::uint32_t>(1 + rng.below(world_.nodes()));
-  // Objectives report when their slice of 10 s has ended.
-  world_.clock().run_until(world_.clock().now() + std::chrono::seconds(11));
+  world_.clock().run_until(world_.clock().now() + rest_time);
   for (std::uint32_t node = 1; node <= world_.nodes(); ++node)
     play(inspect, {world_, node, rng, "pages_are_true"});
   for (const auto& name : scenario_.drills) {
@@ -55,9 +57,9 @@ void operations::inspect_and_drill() {
     const auto index =
         static_cast<std::size_t>(std::ranges::find(drill_names, name) - drill_names.begin());
     play(drill_functions.at(index), {world_, drilled, rng, "drill_" + name});
+    world_.clock().run_until(world_.clock().now() + rest_time);
   }
   if (scenario_.drills.empty() || !world_.history().violations.empty()) return;
-  world_.clock().run_until(world_.clock().now() + std::chrono::seconds(11));
   play(inspect, {world_, drilled, rng, "pages_are_true"});
 }
 

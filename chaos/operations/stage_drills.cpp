@@ -54,21 +54,48 @@ void expect_state(node_session& node, std::string_view state, std::string_view s
                     concat({"the state of the breaker ", subject}));
 }
 
-void check_trial_calls(node_session& node, std::string_view outcome) {
-  const auto& rules = node.settings.breaker;
-  node.wait(rules.open_time);
-  const auto trials = std::min<std::size_t>(rules.probes, 2);
-  // One after another at first, so that neither admission nor the bulkhead holds any back.
-  for (auto call = trials; call < rules.probes; ++call) {
-    node.expect_equal(node.ask(node.new_strict_request()).kind(), outcome,
-                      "the answer of a trial call");
-    if (outcome == "whole") expect_state(node, "half_open", "before its last trial call");
-    if (node.breaker_state_of("statistics") == "open") return;
+/// Lets the workers hang, and sends them requests one after another.
+void send_unanswered_calls(node_session& node, std::uint32_t calls) {
+  for (std::uint32_t call = 0; call < calls; ++call) {
+    node.hang_workers();
+    auto request = node.new_strict_request();
+    request.budget = 200ms;
+    node.expect(!*node.ask(request).outcome, "a stage that hangs gives no result");
+    // The late answer frees the worker for the next call.
+    node.world().actors().end_hangs();
+    node.wait(0s);
   }
-  auto kinds = node.count_answers(send_strict_requests(node, trials + 1));
+}
+
+void wait_for_trials(node_session& node) {
+  const auto& events = node.world().history().events;
+  const auto opened = std::find_if(events.rbegin(), events.rend(), [](const event_record& event) {
+    return event.kind == event_record::event_kind::breaker;
+  });
+  const auto executions = node.stage(stage_id::statistics).executions;
+  node.wait(opened->time + node.settings.breaker.open_time - 5ms - node.now());
+  const auto rejected = node.ask(node.new_strict_request());
   node.expect(
-      kinds[std::string(outcome)] == static_cast<double>(trials) && kinds["unavailable"] == 1,
-      "a breaker permits exactly its trial calls");
+      rejected.kind() == "unavailable" && node.stage(stage_id::statistics).executions == executions,
+      "a breaker stays open for its time");
+  node.expect(rejected.outcome->error().retry_after == 5ms,
+              "an open breaker says when to come back");
+  node.wait(5ms);
+}
+
+void check_good_trials(node_session& node) {
+  const auto probes = node.settings.breaker.probes;
+  const auto last_trials = std::min(probes, 2U);
+  // One after another at first, so that neither admission nor the bulkhead holds any back.
+  for (auto call = last_trials; call < probes; ++call) {
+    node.expect_equal(node.ask(node.new_strict_request()).kind(), "whole",
+                      "the answer of a trial call");
+    expect_state(node, "half_open", "before its last trial call");
+  }
+  auto kinds = node.count_answers(send_strict_requests(node, last_trials + 1));
+  node.expect(kinds["whole"] == last_trials && kinds["unavailable"] == 1,
+              "a breaker permits exactly its trial calls");
+  expect_state(node, "closed", "after good trial calls");
 }
 
 }  // namespace
@@ -94,39 +121,22 @@ void drill_breakers(node_session& node) {
 void drill_failing_stage(node_session& node) {
   const auto& rules = node.settings.breaker;
   if (!rules.enabled) return;
-  auto& stage = node.stage(stage_id::statistics);
-  const auto fail = [&](std::uint32_t calls) {
-    stage.fixed_error = {errc::internal, "the stage has a defect"};
-    for (std::uint32_t call = 0; call < calls; ++call)
-      node.expect_equal(node.ask(node.new_strict_request()).kind(), "internal",
-                        "the answer of a failing stage");
-  };
   node.order_breaker("statistics", "force_closed");
-  fail(rules.minimum_calls + 1);
+  node.count_answers(send_strict_requests(node, node.settings.discovery.coordinators));
+  send_unanswered_calls(node, rules.silent_calls + 1);
   expect_state(node, "forced_closed", "that was forced closed");
   node.order_breaker("statistics", "reset");
-  const auto failures_before = node.metrics().sum("troupe_breaker_calls_total",
-                                                  R"(dependency="statistics",outcome="failed")");
-  fail(rules.minimum_calls - 1);
-  expect_state(node, "closed", "before it has seen enough calls");
-  fail(1);
-  expect_state(node, "open", "after enough failures");
-  node.expect_equal(node.metrics().sum("troupe_breaker_calls_total",
-                                       R"(dependency="statistics",outcome="failed")") -
-                        failures_before,
-                    rules.minimum_calls, "the count of failed calls");
-  const auto executions = stage.executions;
-  node.wait(rules.open_time - 5ms);
-  const auto rejected = node.ask(node.new_strict_request());
-  node.expect(rejected.kind() == "unavailable" && stage.executions == executions,
-              "a breaker stays open for its time");
-  const auto retry_after = rejected.outcome->error().retry_after;
-  node.expect(retry_after > 0ms && retry_after <= 5ms, "an open breaker says when to come back");
-  check_trial_calls(node, "internal");
+  send_unanswered_calls(node, rules.silent_calls - 1);
+  expect_state(node, "closed", "before it has seen enough calls without an answer");
+  send_unanswered_calls(node, 1);
+  expect_state(node, "open", "after enough calls without an answer");
+  wait_for_trials(node);
+  for (std::uint32_t call = 0;
+       call < rules.probes && (call == 0 || node.breaker_state_of("statistics") != "open"); ++call)
+    send_unanswered_calls(node, 1);
   expect_state(node, "open", "after trial calls that failed");
-  stage.fixed_error = {};
-  check_trial_calls(node, "whole");
-  expect_state(node, "closed", "after good trial calls");
+  wait_for_trials(node);
+  check_good_trials(node);
 }
 
 void drill_poison(node_session& node) {

@@ -228,6 +228,7 @@ scenario random_scenario(std::uint64_t seed) {
     const auto rate = static_cast<std::uint64_t>(2 * out.load.rate);
     out.overrides.emplace_back("rate_limit.total", std::to_string(rate));
     out.overrides.emplace_back("rate_limit.total_burst", std::to_string(rate));
+    out.drills.clear();  // They send more than that.
   }
   add_random_faults(out, discovery_paths, rng);
   return out;

@@ -8,6 +8,7 @@
 #include <memory>
 #include <utility>
 
+#include "runtime/discovery/wire/body_kind.hpp"
 #include "runtime/discovery/wire/discover_body.hpp"
 #include "runtime/discovery/wire/discover_response.hpp"
 
@@ -45,7 +46,7 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
         respond_(std::move(respond)) {}
 
   void start() {
-    if (auto error = decode()) return respond_(error_response(error));
+    if (auto error = decode()) return reject_body(error);
     if (auto error = check_deadline()) return respond_(error_response(error));
     if (!cluster_) return run_locally();
     respond_.expire_at(deadline_ + stuck_node_grace);
@@ -57,6 +58,14 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
   }
 
  private:
+  void reject_body(const error& reason) const {
+    constexpr int unsupported_media_type = 415;
+    auto response = error_response(reason);
+    if (!wire::body_kind_of(request_.header("Content-Type").value_or("")))
+      response.status = unsupported_media_type;
+    respond_(std::move(response));
+  }
+
   void run_locally() {
     if (auto error = read_input()) return respond_(error_response(error));
     select_groups();

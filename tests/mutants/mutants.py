@@ -161,11 +161,14 @@ def all_plays(work, seeds):
         yield Play("tests", command[0], test["name"], command, properties.get("WORKING_DIRECTORY", str(work)))
     program = str(folder / "bin" / "troupe-chaos")
     for scenario in sorted((work / "chaos" / "scenarios").glob("*.yaml")):
-        yield Play("scenarios", program, scenario.stem, [program, "simulate", scenario.stem], str(work))
-        yield Play("table", program, scenario.stem, [program, "table", "--compare", TABLE, scenario.stem], str(work))
+        yield Play("scenarios", program, scenario.stem, table_command(program, [scenario.stem]), str(work))
     for seed in range(1, seeds + 1):
         for finder in ("swarm", "services"):
             yield Play(finder, program, f"seed {seed}", swarm_command(program, finder, seed, 1), str(work))
+
+
+def table_command(program, scenarios):
+    return [program, "table", "--compare", TABLE, *scenarios]
 
 
 def swarm_command(program, finder, first, count):
@@ -212,12 +215,29 @@ def first_failure(number, runs):
 
 
 def find(number, plays):
-    finder = plays[0].finder if plays else None
-    if finder in ("swarm", "services"):
-        return first_failure(number, runs_of_seeds(plays))
-    runs = combined(plays) if finder == "tests" else (
-        (play.command, play.folder, play.seconds, play.name) for play in plays)
-    return first_failure(number, sorted(runs, key=lambda each: each[2]))
+    """Returns, by finder, what noticed the mutant."""
+    reaching = collections.defaultdict(list)
+    for play in plays:
+        if number in play.reached:
+            reaching[play.finder].append(play)
+    return {"tests": first_failure(number, sorted(combined(reaching["tests"]), key=lambda each: each[2])),
+            **find_in_scenarios(number, sorted(reaching["scenarios"], key=lambda play: play.seconds)),
+            "swarm": first_failure(number, runs_of_seeds(reaching["swarm"])),
+            "services": first_failure(number, runs_of_seeds(reaching["services"]))}
+
+
+def find_in_scenarios(number, plays):
+    """One run tells both whether a rule is broken and whether a row of the table differs."""
+    if not plays:
+        return {"scenarios": None, "table": None}
+    ended = execute(table_command(plays[0].program, [play.name for play in plays]), plays[0].folder,
+                    3 + LIMIT * sum(play.seconds for play in plays), TROUPE_MUTANT=str(number))
+    code, output = ended or (None, "")
+    failed = re.search(r"^FAIL (\w+)", output, re.MULTILINE)
+    row = re.search(r"^\| (\w+)", output, re.MULTILINE)
+    has_crashed = code != 0 and not failed and (code != 1 or not row)
+    return {"scenarios": failed[1] if failed else "hangs" if code is None else "crashes" if has_crashed else None,
+            "table": row[1] if row else None}
 
 
 def find_with_further_seeds(number, plays, arguments):
@@ -251,7 +271,7 @@ def main():
     parser.add_argument("--only", choices=[*FOLDERS, "runtime/http"], default="", metavar="FOLDER",
                         help="change only this folder, and build only its own tests")
     parser.add_argument("--minutes", type=float, default=float("inf"), help="begin no further mutant after this time")
-    parser.add_argument("--finders", default=",".join(FINDERS), help="who tries them (%(default)s)")
+    parser.add_argument("--finders", default="tests,scenarios,swarm,services", help="who tries them (%(default)s)")
     parser.add_argument("--jobs", type=int, default=2, help="how many processes at the same time (2)")
     parser.add_argument("--minimum", type=float, default=0, help="the share that must be found (0)")
     arguments = parser.parse_args()
@@ -282,8 +302,7 @@ def main():
                 return None
             if number % 100 == 0:
                 say(f"mutant {number} after {time.monotonic() - start:.0f} s")
-            found = {finder: find(number, [play for play in plays if play.finder == finder and number in play.reached])
-                     for finder in FINDERS}
+            found = find(number, plays)
             for finder in ("swarm", "services") if number >= FIRST_PLANTED else ():
                 of_finder = [play for play in plays if play.finder == finder]
                 if not any(found[each] for each in RULES) and any(number in play.reached for play in of_finder):

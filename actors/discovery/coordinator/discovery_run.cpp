@@ -47,6 +47,11 @@ void merge(findings& into, const findings& from) {
   if (from.validity) into.validity = from.validity;
 }
 
+stage_report::outcome stage_outcome_of(const error& reason) noexcept {
+  return reason.code == errc::deadline_exceeded ? stage_report::outcome::late
+                                                : stage_report::outcome::failed;
+}
+
 // Whether the stage failed because of this work and may succeed with less of it. That is not so
 // when, for example, no worker serves the stage.
 bool may_succeed_with_less_work(errc code) {
@@ -255,7 +260,7 @@ void discovery_run::answered(const planned_job& job, const findings& found,
     started += report.elapsed;
     if (report.error) {
       record_error(report.stage, report.error);
-      give_up(report.stage, stage_report::outcome::failed, report.error.text);
+      give_up(report.stage, stage_outcome_of(report.error), report.error.text);
     } else {
       plan.state = stage_state::done;
       plan.report.state =
@@ -279,8 +284,6 @@ void discovery_run::record_error(stage_id stage, const error& error) {
 }
 
 void discovery_run::failed(const planned_job& job, const error& error) {
-  const auto outcome = error.code == errc::deadline_exceeded ? stage_report::outcome::late
-                                                             : stage_report::outcome::failed;
   record_error(job.stages.front(), error);
   const auto text = std::string(to_string(error.code)) + ": " + error.text;
   const bool retry = may_succeed_with_less_work(error.code) &&
@@ -291,7 +294,7 @@ void discovery_run::failed(const planned_job& job, const error& error) {
       fusing_disabled_ || retry;  // so that the stage at fault does not fail the others again
   for (const auto stage : job.stages) {
     if (!retry) {
-      give_up(stage, outcome, text);
+      give_up(stage, stage_outcome_of(error), text);
     } else if (may_downgrade_to_fast(stage)) {
       downgrade_to_fast(text);
     } else {

@@ -12,6 +12,7 @@
 #include <cctype>
 #include <cmath>
 
+#include "runtime/discovery/wire/body_kind.hpp"
 #include "runtime/discovery/wire/text.hpp"
 #include "runtime/discovery/wire/to_proto.hpp"
 
@@ -224,15 +225,6 @@ decoded from_capture(std::string_view body) {
   return out;
 }
 
-std::string media_type(std::string_view content_type) {
-  std::string out;
-  for (const char c : content_type.substr(0, content_type.find(';'))) {
-    if (c != ' ' && c != '\t')
-      out += static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  }
-  return out;
-}
-
 }  // namespace
 
 decoded decode_body(std::string_view content_type, std::string_view body,
@@ -241,15 +233,11 @@ decoded decode_body(std::string_view content_type, std::string_view body,
     return too_large("the body has " + std::to_string(body.size()) + " bytes, the limit is " +
                      std::to_string(limits.bytes));
   }
-  const auto type = media_type(content_type);
-  if (type == "application/json") return from_json(body, limits);
-  if (type == "application/x-protobuf" || type == "application/protobuf") {
-    return from_binary(body, limits);
-  }
-  if (type == "application/vnd.tcpdump.pcap" || type == "application/octet-stream") {
-    return from_capture(body);
-  }
-  return bad_input("content type \"" + clean_text(type.substr(0, 80)) +
+  const auto kind = body_kind_of(content_type);
+  if (kind == body_kind::json) return from_json(body, limits);
+  if (kind == body_kind::protobuf) return from_binary(body, limits);
+  if (kind == body_kind::capture) return from_capture(body);
+  return bad_input("content type \"" + clean_text(media_type(content_type).substr(0, 80)) +
                    "\" is not known: send application/json, application/x-protobuf or "
                    "application/vnd.tcpdump.pcap");
 }

@@ -127,6 +127,17 @@ TEST(discovery_run, after_a_failed_stage_only_the_stages_that_need_it_are_skippe
   EXPECT_EQ(report_of(result, stage_id::classifier).state, outcome::done);
 }
 
+// Only a result without a stage that has failed is completed in the background.
+TEST(discovery_run, a_stage_for_which_its_worker_had_no_time_left_is_late_and_has_not_failed) {
+  auto run = run_of(traffic(1000, 200), 1s);
+  const auto jobs = run.next(start);
+  auto of_worker = reports(jobs[1], 1ms);
+  of_worker.front().error = {errc::deadline_exceeded,
+                             "the stages before it took until the deadline"};
+  run.answered(jobs[1], {}, of_worker);
+  EXPECT_EQ(report_of(run.conclude(start + 1s), stage_id::classifier).state, outcome::late);
+}
+
 TEST(discovery_run, at_the_deadline_running_stages_are_late_and_the_rest_is_the_answer) {
   auto run = run_of(traffic(1000, 200), 1s);
   const auto jobs = run.next(start);
