@@ -32,7 +32,7 @@ add_library(troupe_operations OBJECT
   operations/inspection.cpp operations/cache_drills.cpp operations/stage_drills.cpp operations/node_drills.cpp
   operations/http_drills.cpp operations/objective_drill.cpp)
 target_link_libraries(troupe_operations PRIVATE troupe_discovery nlohmann_json::nlohmann_json troupe_warnings)
-target_compile_options(troupe_operations PRIVATE -Og)
+target_compile_options(troupe_operations PRIVATE $<$<NOT:$<CONFIG:Debug>>:-Og>)
 target_precompile_headers(troupe_operations REUSE_FROM troupe_conversations)
 set_target_properties(troupe_operations PROPERTIES UNITY_BUILD ${TROUPE_UNITY_BUILD} UNITY_BUILD_BATCH_SIZE 5)
 target_sources(troupe_chaos PRIVATE $<TARGET_OBJECTS:troupe_operations>)

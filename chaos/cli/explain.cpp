@@ -72,7 +72,7 @@ void explain_schedule(std::ostream& out) {
          "  every lasts time from one repetition to the next, and how long each one lasts\n"
          "  ramp        time in which the fraction of affected messages grows to 100 %\n"
          "  after       the fault that causes this one; `from` counts from its first effect\n"
-         "  at          begins at each such moment, at most once in `every`, and aims at its actor "
+         "  at          begins at this moment, and at the next after `every`; it aims at its actor "
          "or node:\n";
   for (const auto& known : all_moments)
     out << "                " << std::left << std::setw(14) << known.name << known.about << '\n';

@@ -74,16 +74,23 @@ void visitors::begin_visit() {
 std::string visitors::find_problem(const visit& finished) const {
   const auto& socket = *finished.socket;
   if (finished.leaves_early) return socket.is_closed ? "" : "has left, and its connection is kept";
-  const auto node_ended =
-      std::ranges::any_of(world_.history().events, [&](const event_record& event) {
-        using kind = event_record::event_kind;
-        return (event.kind == kind::node_stopping || event.kind == kind::node_down) &&
-               event.node == finished.node && event.time >= finished.began;
-      });
+  const auto& events = world_.history().events;
+  const auto node_end = std::ranges::find_if(events, [&](const event_record& event) {
+    using kind = event_record::event_kind;
+    return (event.kind == kind::node_stopping || event.kind == kind::node_down) &&
+           event.node == finished.node && event.time >= finished.began;
+  });
+  const bool is_complete = socket.responses.size() >= finished.sent.statuses.size();
+  const bool was_interrupted =
+      node_end != events.end() && !(is_complete && socket.responses.back().time < node_end->time);
   // A clock that jumps ends the time for a request at once.
-  if (!node_ended && !scenario_.has_fault({"clock_jump"}))
+  if (!was_interrupted && !scenario_.has_fault({"clock_jump"}))
     return compare_responses(finished.sent, socket, !scenario_.predictable);
-  return socket.responses.size() > finished.sent.statuses.size() ? "gets too many responses" : "";
+  if (socket.responses.size() > finished.sent.statuses.size()) return "gets too many responses";
+  const bool was_sent = was_interrupted && finished.began + max_pause < node_end->time;
+  return was_sent && !socket.is_reset && socket.responses.empty()
+             ? "gets no response from a node that stops"
+             : "";
 }
 
 void visitors::evaluate() {

@@ -34,9 +34,15 @@ std::vector<std::string> find_wrong_counts(const run_history& history,
     if (request.code != errc::rate_limited) ++seen[request.claims_in_time ? "in time" : "missed"];
   }
   std::vector<std::string> out;
+  double outcome_excess = 0;
+  double timeliness_excess = 0;
   for (const auto& [name, count] : counted) {
+    // Each request of a visitor adds to one outcome at most, and to the answers in time.
     const auto excess = count - seen[name];
-    if (excess >= 0 && excess <= static_cast<double>(history.other_requests)) continue;
+    auto& explained = name == "in time" || name == "missed" ? timeliness_excess : outcome_excess;
+    explained += excess;
+    if (excess == 0 || (excess > 0 && explained <= static_cast<double>(history.other_requests)))
+      continue;
     std::ostringstream text;
     text << "the metrics count " << count << " answers as " << name << ", and clients got "
          << seen[name];

@@ -49,8 +49,8 @@ struct fault_plan {
   // Name of the fault that causes this one, which starts `from` after the first effect of its
   // cause. Empty means that there is no cause.
   std::string after;
-  // If it is set, the fault begins at each such moment between `from` and `until`, at most once in
-  // `every`. It is aimed at the actor or else at the node of that moment. Only for simulations.
+  // If it is set, the fault begins at the first such moment between `from` and `until`, and again at the
+  // next one after `every`. See `injected_fault::begin` for its aim. Only for simulations.
   const moment* at = nullptr;
 };
 

@@ -158,8 +158,8 @@ void read_fault(const YAML::Node& node, scenario& scenario, problems& problems) 
   std::string moment_name;
   fields.word("at", moment_name, moment_names());
   plan.at = find_moment(moment_name);
-  if (plan.at != nullptr && !plan.after.empty())
-    problems.add(node, "a fault has either `at` or `after`");
+  if (plan.at != nullptr && (!plan.after.empty() || plan.ramp > duration{0}))
+    problems.add(node, "a fault with `at` has neither `after` nor `ramp`");
   for (const auto& parameter : plan.family->parameters)
     read_parameter(fields, parameter, plan.settings);
   fields.finish();

@@ -36,6 +36,7 @@ service_world::service_world(const simulation_options& options)
 }
 
 service_world::~service_world() {
+  recorder().remove_listeners();
   faults().switch_all_off();
   nodes_.clear();
   // Only leaked actors are still running. They use this world, and CAF waits for all actors.

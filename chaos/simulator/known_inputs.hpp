@@ -39,13 +39,15 @@ class known_inputs {
     auto stats = std::make_shared<traffic_statistics>();
     stats->messages = input->messages.size();
     stats->bytes = input->bytes.size();
+    auto grammar = std::make_shared<format>();
+    grammar->types.resize(1);  // A format without types is not valid.
     return facts_
-        .try_emplace(input.get(), input_facts{input,
-                                              hash_of(*input),
-                                              {std::move(stats), std::make_shared<format>(),
-                                               std::make_shared<parse_report>(),
-                                               std::make_shared<classification>(),
-                                               std::make_shared<validation>()}})
+        .try_emplace(
+            input.get(),
+            input_facts{input,
+                        hash_of(*input),
+                        {std::move(stats), std::move(grammar), std::make_shared<parse_report>(),
+                         std::make_shared<classification>(), std::make_shared<validation>()}})
         .first->second;
   }
 

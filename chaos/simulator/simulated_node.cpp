@@ -169,14 +169,13 @@ void simulated_node::restart() {
 }
 
 bool simulated_node::crash(duration downtime) {
-  if (!actors_ || stopping_) return false;
-  stopping_ = true;
+  if (!actors_) return false;
+  if (!std::exchange(stopping_, true)) thread_->post([this] { end_core(); });
   is_up_ = false;
   restart_delay_ = downtime;
   port_.reset_all();
   actors_->kill();
   thread_->skip_waits(true);
-  thread_->post([this] { end_core(); });
   return true;
 }
 

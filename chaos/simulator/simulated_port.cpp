@@ -155,6 +155,7 @@ class simulated_port::server final : public http::http_server {
     static_cast<void>(clock_.prepare_wait([this] { return loop_->state.open_work() == 0; }, until));
   }
   void stop(duration timeout) override {
+    if (!loop_) return;
     const auto has_ended = [this] { return loop_->state.connections() == 0; };
     loop_->is_listening = false;
     loop_->state.stop(clock_.now());

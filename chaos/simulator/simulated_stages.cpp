@@ -4,20 +4,6 @@
 
 namespace troupe::chaos {
 
-namespace {
-
-// A format without types is not valid, and cannot be written into an HTTP response.
-const std::shared_ptr<const format>& smallest_format() {
-  static const auto shared = [] {
-    format out;
-    out.types.resize(1);
-    return std::make_shared<const format>(std::move(out));
-  }();
-  return shared;
-}
-
-}  // namespace
-
 simulated_stages::simulated_stages(const world_options& options, simulation& simulation,
                                    known_inputs& inputs, fault_injector& faults)
     : options_(options),
@@ -59,7 +45,7 @@ error simulated_stages::run(stage_id stage, const worker::stage_input& input,
   const auto& modelled = facts.modelled_findings;
   switch (stage) {
     case stage_id::statistics: found.stats = modelled.stats; break;
-    case stage_id::grammar: found.grammar = smallest_format(); break;
+    case stage_id::grammar: found.grammar = modelled.grammar; break;
     case stage_id::parser: found.parse = modelled.parse; break;
     case stage_id::classifier: found.protocol = modelled.protocol; break;
     case stage_id::validator: found.validity = modelled.validity; break;

@@ -76,6 +76,7 @@ fault_plan random_fault(const scenario& scenario, std::span<const std::string_vi
   if (rng.chance(0.2)) out.ramp = grid(1s);
   // The first fault has to cause the moments.
   if (number > 0 && rng.chance(0.3)) out.at = &all_moments[rng.below(all_moments.size())];
+  if (out.at != nullptr) out.ramp = duration{0};
   return out;
 }
 
@@ -244,7 +245,10 @@ scenario varied(scenario base, std::uint64_t seed) {
   const auto chosen = rng.below(base.faults.size());
   auto& fault = base.faults[chosen];
   switch (rng.below(6)) {
-    case 0: fault.at = chosen > 0 ? &all_moments[rng.below(all_moments.size())] : nullptr; break;
+    case 0:
+      fault.at = chosen > 0 ? &all_moments[rng.below(all_moments.size())] : nullptr;
+      fault.ramp = duration{0};
+      break;
     case 1: fault.from = rng.between(0ns, std::max<duration>(fault.until - 100ms, 0ns)); break;
     case 2:
       fault.until = rng.between(std::min(fault.from + 100ms, base.during), base.during);

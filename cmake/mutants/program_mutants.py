@@ -47,6 +47,7 @@ def main():
     parser.add_argument("--program", type=pathlib.Path, required=True, help="its file in the build folder")
     parser.add_argument("--count", type=int, default=200, help="how many mutants at most (200)")
     parser.add_argument("--minimum", type=float, default=0, help="the fraction that must be noticed (0)")
+    parser.add_argument("--generator", required=True, help="that of the build folder")
     parser.add_argument("--define", action="append", default=[], help="a CMake variable for the copy")
     parser.add_argument("files", type=pathlib.Path, nargs="+", help="the files to change")
     arguments = parser.parse_args()
@@ -55,10 +56,15 @@ def main():
     copy_project(arguments.source, copy)
     texts = {str(file.relative_to(arguments.source)): file.read_text(encoding="utf-8") for file in arguments.files}
     chosen = draw(texts, 1, arguments.count, {})
-    process = run(["cmake", "-S", str(copy), "-B", str(folder), *(f"-D{each}" for each in arguments.define)])
+    process = run(["cmake", "-S", str(copy), "-B", str(folder), "-G", arguments.generator,
+                   *(f"-D{each}" for each in arguments.define)])
     if process.returncode != 0:
         sys.exit(f"mutants: the copy in {copy} cannot be configured:\n{process.stderr}")
+    drawn = len(chosen)
     build(copy, folder, arguments.target, texts, chosen)
+    if not chosen:
+        sys.exit(f"mutants: these files have {drawn} places for a mutant, and none that compiles")
+    say(f"{len(chosen)} of {drawn} mutants compile")
 
     command = [str(folder / arguments.program.relative_to(arguments.build))]
     start = time.monotonic()

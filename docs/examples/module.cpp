@@ -61,12 +61,16 @@ class dictionary : public troupe::node_module {
       return caf::actor_cast<caf::actor>(
           routing::spawn_router<lookup, entry>(context.system, for_incarnation(setup, context)));
     });
+    // Each new incarnation is announced here.
     router.publish = [this](const caf::actor& handle) { set_router(handle); };
 
     const auto spawn = [](spawn_context& context) {
       return spawn_worker<actor_base<worker_state>>(context, placement::pool);
     };
-    supervisor_plan workers{leaf_rules(node_.parts, strategy::one_for_one), {}, {"router"}};
+    // Its listener, the router, learns of each worker that starts or ends.
+    supervisor_plan workers{.rules = leaf_rules(node_.parts, strategy::one_for_one),
+                            .children = {},
+                            .listeners = {"router"}};
     for (int n = 1; n <= workers_; ++n) {
       workers.children.push_back(
           leaf_child(node_.parts, "worker-" + std::to_string(n), spawn, placement::pool));

@@ -1,6 +1,7 @@
 #include "runtime/discovery/cluster_forwarding.hpp"
 
 #include <troupe/blocking_pool.hpp>
+#include <troupe/support/mix.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 
@@ -86,10 +87,11 @@ struct discovery_worker {
   }
 };
 
+// Nodes of different versions must agree on it.
 std::string affinity_key_of(const wire::discover_body& body) {
   auto hash = XXH3_64bits(body.capture.data(), body.capture.size());
   for (const auto& message : body.messages)
-    hash = XXH3_64bits_withSeed(message.bytes.data(), message.bytes.size(), hash);
+    hash = mix(hash, XXH3_64bits(message.bytes.data(), message.bytes.size()));
   return std::to_string(hash);
 }
 

@@ -20,6 +20,18 @@ namespace {
 
 constexpr auto http_stop_timeout = std::chrono::seconds(2);  // to send the last responses
 
+// Modules may belong to the embedding program. If one throws, the stop still has to reach its end.
+void stop_step(const module_list& modules, const logger& log,
+               const std::function<void(node_module*)>& step) {
+  for (const auto& module : modules) {
+    try {
+      step(module.get());
+    } catch (...) {
+      log.error("module_threw", {{"reason", text_of(std::current_exception())}});
+    }
+  }
+}
+
 }  // namespace
 
 node_core::node_core(options settings, const std::vector<module_factory>& modules, tree_hooks hooks)
@@ -177,16 +189,16 @@ void node_core::stop() {
     }
     log.info("node_stopping", {{"open_requests", std::to_string(open_requests())}});
     const auto drained = tree_.clock()->now() + parts_.settings.node.drain_time;
-    for (const auto& module : modules_) module->prepare_stop(drained);
+    stop_step(modules_, log, [&](node_module* module) { module->prepare_stop(drained); });
     // Requests that the server has accepted may not have reached their modules yet.
     auto* const server = http_.server();
     if (server != nullptr) server->drain(drained);
     const bool was_ready = tree_.begin_stop();
-    for (const auto& module : modules_) module->close(drained);
+    stop_step(modules_, log, [&](node_module* module) { module->close(drained); });
     if (server != nullptr) server->stop(http_stop_timeout);
-    for (const auto& module : modules_) module->save(was_ready);
-    tree_.stop([this] {
-      for (const auto& module : modules_) module->release();
+    stop_step(modules_, log, [&](node_module* module) { module->save(was_ready); });
+    tree_.stop([&] {
+      stop_step(modules_, log, &node_module::release);
       parts_.objectives->clear();
     });
     log.info("node_stopped");

@@ -68,7 +68,7 @@ def original(work, file):
     return run(["git", "-C", str(work), "show", f"HEAD:{file}"]).stdout
 
 
-def choose(work, seed, count, only, planted):
+def choose(work, seed, count, only, planted, endings):
     """Returns the texts of all files, and by their numbers the planted bugs and `count` mutants that do not overlap."""
     files = [file for folder in FOLDERS for file in run(["git", "-C", str(work), "ls-files", folder]).stdout.split()
              if file.endswith((".cpp", ".hpp")) and "/wire/" not in file]  # conversions only
@@ -82,7 +82,7 @@ def choose(work, seed, count, only, planted):
         chosen[number] = (bug["file"], mutation.Change("planted", start, start + len(bug["before"]),
                                                        bug["after"].replace("PLANTED", mutation.ON),
                                                        text.count("\n", 0, start) + 1, bug["before"], bug["name"]))
-    return texts, draw(texts, seed, count, chosen)
+    return texts, draw({file: text for file, text in texts.items() if file.endswith(endings)}, seed, count, chosen)
 
 
 def write(work, texts, chosen, previous):
@@ -267,6 +267,8 @@ def main():
     parser.add_argument("--swarm-seeds", type=int, default=60, help="how many random scenarios and services (60)")
     parser.add_argument("--planted", type=pathlib.Path, help="a file of bugs that are tried as well")
     parser.add_argument("--planted-seeds", type=int, default=300, help="how many seeds for each of these (300)")
+    parser.add_argument("--without-headers", action="store_true",
+                        help="draw no mutants in headers, which make the build several times as long")
     parser.add_argument("--try", type=int, dest="tried", help="try only the first of them (all)")
     parser.add_argument("--only", choices=[*FOLDERS, "runtime/http"], default="", metavar="FOLDER",
                         help="change only this folder, and build only its own tests")
@@ -280,7 +282,8 @@ def main():
     start = time.monotonic()
     previous = prepare_copy(tree, work)
     planted = json.loads(arguments.planted.read_text(encoding="utf-8")) if arguments.planted else []
-    texts, chosen = choose(work, arguments.seed, arguments.count, arguments.only, planted)
+    endings = (".cpp",) if arguments.without_headers else (".cpp", ".hpp")
+    texts, chosen = choose(work, arguments.seed, arguments.count, arguments.only, planted, endings)
     build(work, arguments.jobs, texts, chosen, previous, finders, arguments.only)
     say(f"{len(chosen)} mutants built after {time.monotonic() - start:.0f} s")
 

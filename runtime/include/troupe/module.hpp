@@ -22,7 +22,7 @@
 
 namespace troupe {
 
-/// The node that a module belongs to. What it refers to outlives the module.
+/// The node that a module belongs to. A module may keep a copy: what it refers to outlives it.
 struct module_context {
   const module_parts& parts;
   const running_actors& actors;
@@ -39,9 +39,9 @@ struct module_children {
 /// supervision tree and takes part in the HTTP interface, the health report and the stop of the
 /// node.
 ///
-/// The functions are called in this order: `children` and `routes` while the node starts;
-/// `prepare_stop`, `close`, `save` and `release` while it stops. The others may be called at any time between, on
-/// any thread.
+/// The functions are called in this order: `routes` (with `http.enabled`) and `children` while the node
+/// starts; `prepare_stop`, `close`, `save` and `release` while it stops, also after a start that failed. Their
+/// exceptions during a stop are logged. The others may be called at any time between, on any thread.
 class node_module : public interface {
  public:
   [[nodiscard]] virtual module_children children() = 0;
