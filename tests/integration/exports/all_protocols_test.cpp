@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "actors/discovery/pipeline/grammar/grammar.hpp"
+#include "actors/discovery/pipeline/parser/parser.hpp"
 #include "actors/discovery/pipeline/statistics/statistics.hpp"
 #include "tests/actors/discovery/pipeline/grammar/labelled_traffic.hpp"
 #include "tests/integration/exports/tools.hpp"
@@ -43,6 +44,19 @@ std::vector<export_case> labelled_cases() {
   return cases;
 }
 
+/// Keeps the messages whose checksum is right, and changes one bit of it in each.
+export_case with_damaged_checksums(const export_case& original) {
+  auto damaged = without_escapes(original);
+  std::erase_if(damaged.samples, [&](const auto& sample) {
+    return checksum_verdicts(damaged.message_format, sample) != std::vector{true};
+  });
+  const parser::message_parser format_parser(damaged.message_format);
+  for (auto& sample : damaged.samples)
+    for (const auto& leaf : format_parser.parse(sample.bytes, sample.dir).fields)
+      if (leaf.kind == field_kind::checksum) sample.bytes[leaf.offset + leaf.size - 1] ^= 1U;
+  return damaged;
+}
+
 template <class Tool>
 void expect_all_equal(Tool check, const std::string& folder) {
   if (!std::filesystem::exists(labelled_folder)) GTEST_SKIP() << labelled_folder << " is absent";
@@ -68,6 +82,24 @@ void expect_all_equal(Tool check, const std::string& folder) {
 
 TEST(all_protocols, kaitai_reads_the_fields_that_the_parser_reads) {
   expect_all_equal(check_with_kaitai, "kaitai_all_protocols");
+}
+
+TEST(all_protocols, kaitai_notices_every_damaged_checksum) {
+  if (!std::filesystem::exists(labelled_folder)) GTEST_SKIP() << labelled_folder << " is absent";
+  std::vector<export_case> cases;
+  for (const auto& original : labelled_cases())
+    if (auto damaged = with_damaged_checksums(original); !damaged.samples.empty())
+      cases.push_back(std::move(damaged));
+  tool_verdict total;
+  for (const auto& verdict : check_with_kaitai(cases, fresh_folder("kaitai_damaged"))) {
+    EXPECT_EQ(verdict.difference.substr(0, 4'000), "");
+    total.messages += verdict.messages;
+    total.wrong_checksums += verdict.wrong_checksums;
+  }
+  std::printf("%zu protocols, %zu damaged checksums, %zu noticed\n", cases.size(), total.messages,
+              total.wrong_checksums);
+  EXPECT_GT(total.messages, 0U);
+  EXPECT_EQ(total.wrong_checksums, total.messages);
 }
 
 TEST(all_protocols, tshark_shows_the_fields_that_the_parser_reads) {

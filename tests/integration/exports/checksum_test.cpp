@@ -11,7 +11,7 @@
 namespace troupe {
 namespace {
 
-TEST(device_exports, kaitai_reads_the_fields_that_the_parser_reads) {
+TEST(device_exports, kaitai_tells_right_checksums_from_wrong_ones) {
   expect_equal(device_cases(), check_with_kaitai, "kaitai_devices");
 }
 

@@ -4,7 +4,8 @@
 //
 // MODULES is the folder that holds node_modules. One case a line:
 //   {"ksy": "...", "messages": [{"hex": "0102", "server_to_client": false}]}
-// One result a line: {"messages": [[[offset, size], ...] or "error text"]} or {"error": "..."}.
+// One result a line: {"messages": [...]} or {"error": "..."}. Each message is an error text, or
+//   {"leaves": [[offset, size], ...], "checksums": [true, ...]}
 
 const { createRequire } = require("module");
 const path = require("path");
@@ -40,12 +41,18 @@ function leaves(node, found) {
   return found;
 }
 
+// Returns for each checksum of a message whether it is right.
+function checksums(body) {
+  const names = Object.getOwnPropertyNames(Object.getPrototypeOf(body));
+  return names.filter((name) => name.endsWith("IsRight")).map((name) => body[name]);
+}
+
 function parse(Type, message) {
   const bytes = Uint8Array.from(Buffer.from(message.hex, "hex"));
   try {
     const root = new Type(new KaitaiStream(bytes.buffer), null, null, message.server_to_client);
     root._read();
-    return leaves(root, []);
+    return { leaves: leaves(root, []), checksums: checksums(root.message) };
   } catch (problem) {
     return String(problem);
   }

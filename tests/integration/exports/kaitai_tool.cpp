@@ -52,11 +52,14 @@ tool_verdict check_case(const export_case& test_case, const json& answer) {
     const auto parsed = format_parser.parse(sample.bytes, sample.dir);
     if (parsed.error) continue;
     ++verdict.compared;
-    auto expected = json::array();
-    for (const auto& leaf : parsed.fields) expected.push_back({leaf.offset, leaf.size});
+    const auto checksums = checksum_verdicts(test_case.message_format, sample);
+    json expected{{"leaves", json::array()}, {"checksums", checksums}};
+    for (const auto& leaf : parsed.fields) expected["leaves"].push_back({leaf.offset, leaf.size});
     const auto& read = answer["messages"][i];
     if (read == expected) {
       ++verdict.equal;
+      if (checksums.empty()) continue;
+      ++(checksums.front() ? verdict.checksums : verdict.wrong_checksums);
     } else if (verdict.difference.empty()) {
       verdict.difference = "message " + std::to_string(i) + ' ' + to_hex(sample.bytes) + "\nread " +
                            read.dump() + "\nours " + expected.dump() + '\n' +

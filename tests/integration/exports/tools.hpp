@@ -14,14 +14,15 @@ namespace troupe {
 /// How a real tool read the messages of one case with the exported format.
 struct tool_verdict {
   std::size_t messages = 0;
-  std::size_t compared = 0;   // messages that the tool must read like the parser
-  std::size_t equal = 0;      // messages with the same leaves as the parser's
-  std::size_t checksums = 0;  // messages whose checksum the tool has found right
-  std::string difference;     // the first difference with the export, or why the tool failed
+  std::size_t compared = 0;         // messages that the tool must read like the parser
+  std::size_t equal = 0;            // messages with the same leaves as the parser's
+  std::size_t checksums = 0;        // messages whose checksum the tool has found right
+  std::size_t wrong_checksums = 0;  // Kaitai Struct only: those that it has found wrong
+  std::string difference;           // the first difference with the export, or why the tool failed
 };
 
 /// Uses the compiler and runtime of Kaitai Struct. Compares the messages that parse without error. It gets
-/// them without escapes, and does not compute checksums.
+/// them without escapes. It must find the same checksums right and wrong as the parser.
 [[nodiscard]] std::vector<tool_verdict> check_with_kaitai(const std::vector<export_case>& cases,
                                                           const std::string& folder);
 

@@ -123,14 +123,14 @@ std::string kaitai_writer::write(const format& format, std::string_view protocol
   root.names.take("server_to_client");
   std::vector<std::string> types;
   for (const auto& type : format.types)
-    types.push_back(
-        body_type("type_" + type.name, type.elements,
-                  "seen " + std::to_string(type.seen) + " times; " + join(type.evidence, "; ")));
+    types.push_back(body_type(
+        "type_" + type.name, type.elements,
+        "seen " + std::to_string(type.seen) + " times; " + join(type.evidence, "; "), true));
   write_selector(format, types, root);
 
   std::string text = "meta:\n  id: " + unique_names().take(protocol_name) + '\n';
   text += "  title: " + quoted(protocol_name) + '\n';
-  // Kaitai Struct can only do this with code in the target language.
+  // Expressions cannot join bytes, so only code in the target language could replace escapes.
   const auto escapes =
       format.escapes ? "Replace escapes before parsing: " + describe(*format.escapes) + ". " : "";
   text +=
@@ -142,11 +142,12 @@ std::string kaitai_writer::write(const format& format, std::string_view protocol
 }
 
 std::string kaitai_writer::body_type(std::string_view preferred_name, const body& elements,
-                                     std::string_view doc) {
+                                     std::string_view doc, bool is_message) {
   body_context context{.elements = elements,
                        .referenced = references(elements),
                        .ids = {},
-                       .type = kaitai_type(type_names_.take(preferred_name), {"start"})};
+                       .type = kaitai_type(type_names_.take(preferred_name), {"start"}),
+                       .is_message = is_message};
   context.type.doc = doc;
   for (const auto& element : elements)
     context.ids.push_back(
@@ -158,7 +159,15 @@ std::string kaitai_writer::body_type(std::string_view preferred_name, const body
 std::string kaitai_writer::write_node(const field& f, body_context& context) {
   auto lines = field_lines(f, context);
   lines.push_back("doc: " + quoted(join(describe(f), "; ")));
+  const bool is_verified = context.is_message && can_verify_in_kaitai(f);
+  const auto mark =
+      is_verified ? context.type.attribute(f.name + "_begin", {"type: " + mark_type()}) : "";
   auto id = context.type.attribute(f.name, lines);
+  if (is_verified) {
+    const auto verifier = context.type.instance(
+        id + "_verifier", {"pos: 0", concat({"type: ", checksum_type(f), "(", mark, ".at)"})});
+    context.type.instance(id + "_is_right", {"value: " + verifier + ".is_right"});
+  }
   const bool is_numeric = lines.front().starts_with("type: ");
   if (is_numeric && !scale_text(f.number).empty())
     context.type.instance(id + "_scaled",

@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include <troupe/discovery/format.hpp>
@@ -44,10 +45,14 @@ class kaitai_writer {
     std::set<std::uint32_t> referenced;  // elements that sizes, counts and choices refer to
     std::vector<std::string> ids;        // names of the elements written so far
     kaitai_type type;
+    bool is_message = false;  // the body is that of a message type, so its stream is the message
   };
 
-  std::string body_type(std::string_view preferred_name, const body& elements,
-                        std::string_view doc);
+  /// The rule of a checksum, and the size and byte order of its field.
+  using checksum_layout = std::tuple<checksum_relation, std::uint32_t, byte_order>;
+
+  std::string body_type(std::string_view preferred_name, const body& elements, std::string_view doc,
+                        bool is_message = false);
   std::string write_node(const field& f, body_context& context);
   std::string write_node(const list& l, body_context& context);
   std::string write_node(const choice& c, body_context& context);
@@ -71,6 +76,7 @@ class kaitai_writer {
   std::string flag_type();
   std::string until_type(std::string_view delimiter);
   std::string name_type();
+  std::string checksum_type(const field& checksum);
   std::string ber_type();
   std::string ber_enter_type(std::uint32_t depth);
   std::string words_type();
@@ -90,8 +96,12 @@ class kaitai_writer {
 
   std::vector<std::string> written_;
   std::set<std::string, std::less<>> helpers_;
+  std::vector<checksum_layout> checksums_;  // by the number of their helper type
   unique_names type_names_;
 };
+
+/// Whether the field is a checksum of a fixed size whose value has at most 32 bits.
+[[nodiscard]] bool can_verify_in_kaitai(const field& checksum);
 
 /// The bytes as a Kaitai expression, such as "[1, 2]".
 [[nodiscard]] std::string byte_array(std::string_view bytes);
