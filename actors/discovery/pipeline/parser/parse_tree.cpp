@@ -4,7 +4,7 @@ namespace troupe::parser {
 
 void parse_tree::clear() {
   type = {};
-  unescaped = {};
+  unescaped.reset();
   leaves.clear();
   path_nodes.clear();
   extents.clear();

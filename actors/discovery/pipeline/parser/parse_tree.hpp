@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <limits>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -54,10 +55,11 @@ struct parse_tree {
     std::uint32_t parent = 0;  // index into `path_nodes`
   };
 
-  /// The bytes that all offsets of the tree refer to: the message, or `unescaped.bytes` if the
+  /// The bytes that all offsets of the tree refer to: the message, or `unescaped->bytes` if the
   /// format has escapes.
   std::span<const std::uint8_t> bytes;
-  unescaped_message unescaped;
+  /// Null without escapes. Copies of the tree share it, so that their `bytes` stay valid.
+  std::shared_ptr<const unescaped_message> unescaped;
   selected_type type;
   std::vector<leaf> leaves;  // they cover the message without gaps or overlaps
   std::vector<path_node> path_nodes;

@@ -47,8 +47,8 @@ void message_parser::parse_into(parse_tree& out, std::span<const std::uint8_t> b
   if (format_error_) return reject(format_error_.text);
   if (bytes.size() > max_message_bytes) return reject("the message has more than 2 GiB");
   if (const auto& escapes = executed_format_->escapes) {
-    out.unescaped = unescape(*escapes, bytes);
-    out.bytes = bytes = out.unescaped.bytes;
+    out.unescaped = std::make_shared<const unescaped_message>(unescape(*escapes, bytes));
+    out.bytes = bytes = out.unescaped->bytes;
   }
   out.type = select_type(executed_format_->type_selector, bytes, dir, out.keyword_values);
   message_reader(out, bytes).read_message(executed_format_->types[out.type.type].elements);
@@ -62,8 +62,8 @@ parsed_message message_parser::parse(std::span<const std::uint8_t> bytes, direct
                         .fields = {},
                         .error = std::move(tree.error)};
   parsed.fields.reserve(tree.leaves.size());
-  const auto wire_offset = [&offsets = tree.unescaped.wire_offsets](std::uint32_t offset) {
-    return offsets.empty() ? offset : offsets[offset];
+  const auto wire_offset = [&](std::uint32_t offset) {
+    return tree.unescaped ? tree.unescaped->wire_offsets[offset] : offset;
   };
   for (const auto& leaf : tree.leaves)
     parsed.fields.push_back(

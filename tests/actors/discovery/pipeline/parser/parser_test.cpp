@@ -264,6 +264,17 @@ TEST(parser, unknown_keyword_values_give_the_fallback_type_marked_as_unknown) {
   EXPECT_FALSE(parse(format, bytes("b")).known_type);
 }
 
+TEST(parser, a_copied_tree_keeps_its_unescaped_bytes_when_the_original_is_reused) {
+  auto format = format_of({{leaf("all", rest())}});
+  format.escapes = {0x7d, {{0x5e, 0x7e}}};
+  const message_parser format_parser(format);
+  parse_tree tree;
+  format_parser.parse_into(tree, hex("7e 7d5e 01 7e"), direction::client_to_server);
+  const auto copy = tree;
+  format_parser.parse_into(tree, hex("7e 02 03 7e"), direction::client_to_server);
+  EXPECT_EQ(std::vector(copy.bytes.begin(), copy.bytes.end()), hex("7e 7e 01 7e"));
+}
+
 TEST(parser, parsing_stops_with_an_error_at_the_limit_of_elements) {
   const auto format = format_of({{repeated("l", {{leaf("v", fixed(1))}})}});
   EXPECT_EQ(reason(parse(format, std::vector<std::uint8_t>(131'071))), "none");
