@@ -56,8 +56,7 @@ struct item_bounds {
   std::uint64_t end = no_item;
 };
 
-// This runs for every offset of every scope and shape. So it does not allocate, and divides only if
-// items are padded.
+// This runs for every offset of every scope and shape. So it neither allocates nor divides.
 inline item_bounds bounds_of(const item_list& shape, bytes_view bytes, std::uint32_t offset) {
   const std::uint64_t size = bytes.size();
   const std::uint64_t value_begin = std::uint64_t{offset} + shape.header_size();
@@ -74,8 +73,8 @@ inline item_bounds bounds_of(const item_list& shape, bytes_view bytes, std::uint
   }
   if (length > size - value_begin) return {};
   const auto value_end = value_begin + length;
-  auto end = value_end;
-  if (shape.align > 1) end += (shape.align - (value_end - offset) % shape.align) % shape.align;
+  const std::uint64_t align_mask = shape.align - 1;  // `align` is a power of two
+  const auto end = offset + ((value_end - offset + align_mask) & ~align_mask);
   if (end > size) return {};
   return {value_end, end};
 }

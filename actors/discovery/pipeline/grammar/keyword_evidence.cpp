@@ -174,9 +174,10 @@ void keyword_rounds::add_byte(std::uint32_t offset, std::optional<std::uint32_t>
 }
 
 void keyword_rounds::describe_split(keyword_evidence& out, const partition& groups,
-                                    const partition& split) const {
+                                    const partition& split,
+                                    std::array<double, 2> groups_beside) const {
   const auto beside_size = intersect(split, sizes_).entropy();
-  const auto groups_beside_size = intersect(groups, sizes_).entropy();
+  const auto [groups_beside_size, groups_beside_direction] = groups_beside;
   out.is_eligible = 1;
   out.log_groups = {log_scale(groups.group_count() - 1, 6), log_scale(split.group_count() - 1, 6)};
   out.size_entropy = {entropy_feature(groups_beside_size - groups.entropy()),
@@ -185,8 +186,8 @@ void keyword_rounds::describe_split(keyword_evidence& out, const partition& grou
       std::sqrt(fraction(std::ranges::count(split.group_sizes, 1U), bodies_.size()));
   out.added_entropy = entropy_feature(split.entropy() - groups.entropy());
   out.entropy_beside_size = entropy_feature(beside_size - groups_beside_size);
-  out.entropy_beside_direction = entropy_feature(intersect(split, directions_).entropy() -
-                                                 intersect(groups, directions_).entropy());
+  out.entropy_beside_direction =
+      entropy_feature(intersect(split, directions_).entropy() - groups_beside_direction);
   for (std::size_t i = 0; i < bodies_.size(); ++i) {
     const auto group_size = groups.group_sizes[groups.group_of[i]];
     if (split.group_sizes[split.group_of[i]] == group_size) continue;
@@ -226,6 +227,8 @@ keyword_round keyword_rounds::prepare(std::span<const keyword> chosen,
                                        ? round.groups
                                        : by_being_shortest(bodies_, round.groups);
   const auto costs = layout_.costs(round.groups);
+  const std::array groups_beside{intersect(round.groups, sizes_).entropy(),
+                                 intersect(round.groups, directions_).entropy()};
   double max_gain = 0;
   for (std::size_t i = 0; i < round.candidates.size(); ++i) {
     auto& candidate = round.candidates[i];
@@ -233,11 +236,11 @@ keyword_round keyword_rounds::prepare(std::span<const keyword> chosen,
     out.round.at(chosen.size()) = 1;
     out.is_chosen = indicator(std::ranges::count(chosen, candidate.key) > 0);
     const auto values = std::exchange(candidate.groups, {});
+    if (out.is_in_frame > 0 || values.group_count() < 2) continue;
     auto split = intersect(round.groups, values);
-    if (out.is_in_frame > 0 || split.group_count() == round.groups.group_count() ||
-        split.group_count() > max_groups)
+    if (split.group_count() == round.groups.group_count() || split.group_count() > max_groups)
       continue;
-    describe_split(out, round.groups, split);
+    describe_split(out, round.groups, split, groups_beside);
     out.implies_groups = fraction(values.entropy(), split.entropy());
     out.repeats_earlier_byte =
         indicator(std::ranges::any_of(round.candidates, [&](const auto& other) {

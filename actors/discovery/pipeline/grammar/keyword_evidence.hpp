@@ -85,7 +85,9 @@ class keyword_rounds {
 
  private:
   void add_byte(std::uint32_t offset, std::optional<std::uint32_t> tree_begin);
-  void describe_split(keyword_evidence& out, const partition& groups, const partition& split) const;
+  /// `groups_beside` has the entropies of the groups together with the size, and with the direction.
+  void describe_split(keyword_evidence& out, const partition& groups, const partition& split,
+                      std::array<double, 2> groups_beside) const;
   void compare_pairs(keyword_round& round) const;
 
   const sample_list& samples_;

@@ -28,6 +28,13 @@ struct length_field {
                                                            double min_coverage,
                                                            std::uint32_t min_sizes);
 
+/// These are the two steps of `find_length_fields`, so that one search can serve several limits.
+/// `min_coverage` must be more than a half, and `min_sizes` at least 2.
+[[nodiscard]] std::vector<length_field> length_candidates(std::span<const scope> scopes,
+                                                          double min_coverage);
+[[nodiscard]] std::vector<length_field> best_lengths(std::vector<length_field> candidates,
+                                                     double min_coverage, std::uint32_t min_sizes);
+
 [[nodiscard]] bool overlap(const length_field& left, const length_field& right);
 
 /// Returns the fraction of the scopes whose size the field gives, 0..1.

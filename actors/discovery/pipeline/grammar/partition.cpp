@@ -4,6 +4,7 @@
 #include <bit>
 #include <cmath>
 #include <numbers>
+#include <numeric>
 
 #include "actors/discovery/pipeline/grammar/byte_class.hpp"
 #include "actors/discovery/pipeline/grammar/entropy.hpp"
@@ -24,14 +25,15 @@ partition::partition(std::span<const std::uint32_t> values) {
   if (values.empty()) return;
   std::vector<std::uint16_t> group_number(std::ranges::max(values) +
                                           std::size_t{1});  // the group plus 1
-  group_of.reserve(values.size());
-  for (const auto value : values) {
-    if (group_number[value] == 0) {
-      group_sizes.push_back(0);
-      group_number[value] = static_cast<std::uint16_t>(group_sizes.size());
-    }
-    ++group_sizes[group_of.emplace_back(group_number[value] - 1)];
+  group_of.resize(values.size());
+  std::uint16_t groups = 0;
+  for (std::size_t i = 0; i < values.size(); ++i) {
+    auto& number = group_number[values[i]];
+    if (number == 0) number = ++groups;
+    group_of[i] = number - 1U;
   }
+  group_sizes.resize(groups);
+  for (const auto group : group_of) ++group_sizes[group];
 }
 
 double partition::entropy() const {
@@ -65,16 +67,19 @@ std::vector<double> layout_description::costs(const partition& groups) const {
   const auto count = groups.group_of.size();
   const auto cell_nats = std::log(static_cast<double>(count)) / 2;
   const auto group_nats = sum_of_n_log_n(groups.group_sizes);
+  // What a cell takes, by the number of its messages.
+  std::vector<double> nats_of_cell(count + 1);
+  for (std::size_t size = 1; size <= count; ++size) nats_of_cell[size] = cell_nats - n_log_n(size);
   std::vector<double> nats;
+  nats.reserve(properties_.size());
   std::vector<std::uint32_t> cells;
   for (const auto& [values, offset] : properties_) {
     const auto row_size = values.group_count();
     cells.assign(groups.group_count() * row_size, 0);
     for (std::size_t i = 0; i < count; ++i)
       ++cells[groups.group_of[i] * row_size + values.group_of[i]];
-    std::erase(cells, 0U);
-    nats.push_back(group_nats - sum_of_n_log_n(cells) +
-                   cell_nats * static_cast<double>(cells.size()));
+    nats.push_back(std::transform_reduce(cells.begin(), cells.end(), group_nats, std::plus{},
+                                         [&](std::uint32_t size) { return nats_of_cell[size]; }));
   }
   return nats;
 }

@@ -57,12 +57,14 @@ record_histograms histograms_of(std::span<const scope> scopes, std::uint32_t beg
                                 std::uint32_t size) {
   record_histograms out{{}, std::vector<class_histogram>(size, class_histogram{})};
   for (const auto& scope : scopes) {
+    std::uint32_t position = 0;
     for (auto offset = begin; offset < scope.size(); ++offset) {
-      const auto byte_class = class_of(scope.bytes[offset]);
-      out.all[byte_class] += 1;
-      out.positions[(offset - begin) % size][byte_class] += 1;
+      out.positions[position][class_of(scope.bytes[offset])] += 1;
+      if (++position == size) position = 0;
     }
   }
+  for (const auto& position : out.positions)
+    std::ranges::transform(out.all, position, out.all.begin(), std::plus{});
   return out;
 }
 

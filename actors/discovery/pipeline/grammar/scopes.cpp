@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bitset>
 #include <set>
 #include <string>
 #include <unordered_map>
@@ -59,9 +60,16 @@ std::uint32_t max_size(std::span<const scope> scopes) {
 }
 
 std::uint32_t distinct_sizes(std::span<const scope> scopes) {
-  std::set<std::uint32_t> sizes;
-  for (const auto& scope : scopes) sizes.insert(scope.size());
-  return static_cast<std::uint32_t>(sizes.size());
+  std::bitset<2048> usual_sizes;  // these need no allocation
+  std::set<std::uint32_t> large_sizes;
+  for (const auto& scope : scopes) {
+    if (scope.size() < usual_sizes.size()) {
+      usual_sizes.set(scope.size());
+    } else {
+      large_sizes.insert(scope.size());
+    }
+  }
+  return static_cast<std::uint32_t>(usual_sizes.count() + large_sizes.size());
 }
 
 std::uint32_t distinct_contents(std::span<const scope> scopes, std::uint32_t limit) {
