@@ -123,7 +123,7 @@ class refiner {
  public:
   refiner(const format& stored, const traffic_group& group, const work_context& work,
           const grammar::grammar_model& model)
-      : group_(group), work_(work), model_(model) {
+      : stored_(stored), group_(group), work_(work), model_(model) {
     out_.updated = stored;
   }
 
@@ -193,7 +193,7 @@ class refiner {
 
   [[nodiscard]] message_type infer_type(const std::vector<std::uint32_t>& message_indices) const {
     const auto part = part_of(group_, message_indices);
-    return grammar::infer_single_type(part, work_, model_);
+    return grammar::infer_single_type(part, work_, model_, stored_);
   }
 
   void replace_bodies() {
@@ -293,6 +293,7 @@ class refiner {
       out_.updated.transitions.push_back({pair.first, pair.second, seen});
   }
 
+  const format& stored_;
   const traffic_group& group_;
   const work_context& work_;
   const grammar::grammar_model& model_;

@@ -28,7 +28,8 @@ struct refinement {
 /// - Messages that fit add to the counts, sizes, ranges, ends and known values. A constant with a
 ///   second value becomes an enumeration. An enumeration with more than 16 values becomes a number
 ///   or opaque.
-/// - Messages with new keyword values form a new type, which is inferred from them.
+/// - Messages with new keyword values form a new type, which is inferred from them. It gets the
+///   header, the checksum and the end mark of the stored types, as far as they fit its messages.
 /// - Messages of a known type that do not fit are counted. If they outnumber all messages that fit,
 ///   old and new, the body of the type is inferred again from them.
 ///

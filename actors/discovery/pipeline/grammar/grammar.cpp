@@ -16,6 +16,7 @@
 #include "actors/discovery/pipeline/grammar/message_ends_counter.hpp"
 #include "actors/discovery/pipeline/grammar/message_types.hpp"
 #include "actors/discovery/pipeline/grammar/status_codes.hpp"
+#include "actors/discovery/pipeline/grammar/stored_frame.hpp"
 #include "actors/discovery/pipeline/grammar/text_records.hpp"
 #include "actors/discovery/pipeline/grammar/text_shape.hpp"
 #include "actors/discovery/pipeline/grammar/wire_encodings.hpp"
@@ -46,8 +47,11 @@ double confidence_of(const body& elements) {
 /// Infers the types of a group's messages and their bodies.
 class inference {
  public:
-  inference(const work_context& work, predictor& model, bool single_type)
-      : work_(work), model_(model), single_type_(single_type) {}
+  inference(const work_context& work, predictor& model) : work_(work), model_(model) {}
+
+  /// Takes all messages as one type, which is to join the types that `stored` comes from.
+  inference(const work_context& work, predictor& model, stored_frame stored)
+      : work_(work), model_(model), single_type_(true), stored_(std::move(stored)) {}
 
   format run(const traffic_group& group) {
     sample(group);
@@ -57,13 +61,13 @@ class inference {
       out_.escapes = escapes;
       sample(plain);
       infer_binary(plain, true);
-    } else if (const auto hex =
-                   too_few_to_compare(messages_) ? std::nullopt : find_hex_text(messages_)) {
+    } else if (const auto hex = hex_encoding()) {
+      stored_ = *decoded(stored_, *hex);
       const auto binary = decoded(group, *hex);
       sample(binary);
       infer_binary(binary, false);
       encode_format(out_, *hex);
-    } else if (text_ratio(samples_) > 0.7) {
+    } else if (!stored_.is_binary() && text_ratio(samples_) > 0.7) {
       infer_text(group);
     } else {
       infer_binary(group, true);
@@ -76,6 +80,12 @@ class inference {
   void sample(const traffic_group& group) {
     samples_ = choose_samples(group, work_);
     messages_ = message_scopes(samples_);
+  }
+
+  [[nodiscard]] std::optional<hex_text> hex_encoding() const {
+    if (too_few_to_compare(messages_) && !stored_.is_binary()) return std::nullopt;
+    const auto hex = find_hex_text(messages_);
+    return hex && decoded(stored_, *hex) ? hex : std::nullopt;
   }
 
   /// Divides the messages into types and calls `describe(type name, messages)` for the body of each. The
@@ -105,7 +115,9 @@ class inference {
   void infer_text(const traffic_group& group) {
     out_.is_text = true;
     keyword_choice choice;
-    if (const auto records = find_text_records(messages_, work_)) {
+    auto records = fitting_records(stored_, messages_);
+    if (!records) records = find_text_records(messages_, work_);
+    if (records) {
       if (!single_type_) choice = choose_first_value(*records, messages_);
       return build_types(group, choice, [&](const auto&, const scope_list& lines) {
         return describe_records(*records, lines);
@@ -127,14 +139,15 @@ class inference {
   }
 
   void infer_binary(const traffic_group& group, bool can_read_sizes) {
-    if (messages_.empty() ||
-        (too_few_to_compare(messages_) && group.hints.empty() && can_read_sizes))
+    if (messages_.empty() || (too_few_to_compare(messages_) && group.hints.empty() &&
+                              !stored_.is_binary() && can_read_sizes))
       return build_types(group, {}, [&](const auto&, const scope_list& messages) {
         return describe_few(messages, samples_);
       });
-    const message_frame frame(samples_, work_);
-    const auto choice =
-        single_type_ ? keyword_choice{} : choose_keywords(samples_, frame, model_, work_);
+    const message_frame frame(samples_, work_, stored_.checksum, stored_.end_mark);
+    const auto choice = single_type_ || !has_distinct_columns(messages_)
+                            ? keyword_choice{}
+                            : choose_keywords(samples_, frame, model_, work_);
     field_cutter cutter(samples_, frame, choice.keywords, model_, work_.effort);
     const builder_context context{
         .samples = samples_,
@@ -146,8 +159,10 @@ class inference {
     body_builder builder(context);
     builder.learn_common(frame.bodies);
     build_types(group, choice, [&](const std::string& name, const scope_list& messages) {
-      return build_framed(builder, frame, samples_, messages,
-                          pins_of_hints(group.hints, name, messages, samples_));
+      auto pins = pins_of_header(stored_, messages, samples_);
+      std::ranges::move(pins_of_hints(group.hints, name, messages, samples_),
+                        std::back_inserter(pins));
+      return build_framed(builder, frame, samples_, messages, std::move(pins));
     });
     out_.order = cutter.usual_order();
   }
@@ -180,7 +195,8 @@ class inference {
 
   const work_context& work_;
   predictor& model_;
-  bool single_type_;
+  bool single_type_ = false;
+  stored_frame stored_;
   sample_list samples_;
   scope_list messages_;  // one for each sample
   std::vector<std::uint32_t> type_by_message_;
@@ -212,7 +228,7 @@ sample_list choose_samples(const traffic_group& group, const work_context& work)
 }
 
 format infer_format(const traffic_group& group, const work_context& work, predictor& model) {
-  return inference(work, model, false).run(group);
+  return inference(work, model).run(group);
 }
 
 format infer_format(const traffic_group& group, const traffic_statistics& stats,
@@ -225,9 +241,9 @@ format infer_format(const traffic_group& group, const traffic_statistics& stats,
 }
 
 message_type infer_single_type(const traffic_group& group, const work_context& work,
-                               const grammar_model& model) {
+                               const grammar_model& model, const format& stored) {
   model_predictor networks(model);
-  return std::move(inference(work, networks, true).run(group).types.front());
+  return std::move(inference(work, networks, frame_of(stored)).run(group).types.front());
 }
 
 }  // namespace troupe::grammar

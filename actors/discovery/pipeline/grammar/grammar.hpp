@@ -37,9 +37,10 @@ class predictor;
 [[nodiscard]] format infer_format(const traffic_group& group, const work_context& work,
                                   predictor& model);
 
-/// Infers the body of messages that are known to be of one type, and are not escaped.
+/// Infers the body of messages that are known to be of one type, and are not escaped. It gets the
+/// header, the checksum and the end mark of the types in `stored`, as far as they fit the messages.
 [[nodiscard]] message_type infer_single_type(const traffic_group& group, const work_context& work,
-                                             const grammar_model& model);
+                                             const grammar_model& model, const format& stored = {});
 
 /// Returns the name that the result format of score_discovery.py has for the type of a parsed leaf,
 /// or an empty view if it has none.

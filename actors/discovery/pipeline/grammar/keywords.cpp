@@ -62,6 +62,39 @@ std::optional<std::size_t> few_values(const sample_list& samples, const keyword&
 
 }  // namespace
 
+bool has_distinct_columns(std::span<const scope> messages) {
+  // These values were set beforehand, and not fitted to any protocols.
+  constexpr std::uint32_t max_columns = 40;
+  constexpr double distinct_prior = 1.0 / 16;  // the chance that a column has values of its own
+  constexpr double pool_weight = 2;            // in messages, for the values of such a column
+  constexpr double min_bayes_factor = 100;
+  const auto subset = subsample(messages, 64);
+  const auto end = std::min(max_size(subset), max_columns);
+  std::array<int, 256> pool{};
+  double pool_size = 0;
+  for (const auto& message : subset) {
+    for (const auto byte : message.bytes.first(std::min(message.size(), end))) ++pool[byte];
+    pool_size += std::min(message.size(), end);
+  }
+  double bayes_factor = 1;
+  for (std::uint32_t offset = 0; offset < end && bayes_factor < min_bayes_factor; ++offset) {
+    std::array<int, 256> counts{};
+    std::vector<std::uint8_t> column;
+    for (const auto& message : subset)
+      if (offset < message.size()) ++counts[column.emplace_back(message.bytes[offset])];
+    // Each byte is predicted from the bytes above it, and from the other columns alone.
+    std::array<int, 256> above{};
+    double column_factor = 1;
+    for (double row = 0; const auto byte : column) {
+      const auto elsewhere = (pool[byte] - counts[byte] + 0.5) /
+                             (pool_size - static_cast<double>(column.size()) + 128);
+      column_factor *= (above[byte]++ / elsewhere + pool_weight) / (row++ + pool_weight);
+    }
+    bayes_factor *= 1 - distinct_prior + distinct_prior * column_factor;
+  }
+  return bayes_factor >= min_bayes_factor;
+}
+
 keyword_choice choose_keywords(const sample_list& samples, const message_frame& frame,
                                predictor& model, const work_context& work) {
   const bool is_fast = work.effort == quality_mode::fast;

@@ -18,6 +18,11 @@ struct keyword_choice {
   std::optional<last_keyword_filter> filter = {};
 };
 
+/// Whether the values of the first bytes depend on their offsets. If they do not, the messages are noise, and
+/// any types among them would be chance. Noise passes about once in a hundred times at most, because a
+/// Bayes factor of B has a chance of at most 1/B (Ville's inequality).
+[[nodiscard]] bool has_distinct_columns(std::span<const scope> messages);
+
 /// Chooses up to three keywords of binary messages, each in addition to those before it, for as long
 /// as the predictor rates a candidate better than none.
 [[nodiscard]] keyword_choice choose_keywords(const sample_list& samples, const message_frame& frame,

@@ -1,5 +1,7 @@
 #include "actors/discovery/pipeline/grammar/message_frame.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <map>
 #include <utility>
@@ -9,7 +11,12 @@ namespace troupe::grammar {
 namespace {
 
 /// Without a checksum before it, an end mark needs messages of several sizes, and is not zero.
-std::uint32_t find_end_mark(const scope_list& messages) {
+std::uint32_t find_end_mark(const scope_list& messages, std::string_view known) {
+  const auto has_known = [&](const scope& message) {
+    return as_text(message.bytes).ends_with(known);
+  };
+  if (!known.empty() && std::ranges::all_of(messages, has_known))
+    return static_cast<std::uint32_t>(known.size());
   std::map<std::uint32_t, bytes_view> by_size;
   for (const auto& message : messages) by_size.emplace(message.size(), message.bytes);
   std::vector<bytes_view> examples;
@@ -92,11 +99,16 @@ protocol_features features_of(const message_frame& frame, const sample_list& sam
 
 }  // namespace
 
-message_frame::message_frame(const sample_list& samples, const work_context& work)
-    : messages(message_scopes(samples)), checksum(find_checksum(messages, work)), ngrams(messages) {
+message_frame::message_frame(const sample_list& samples, const work_context& work,
+                             const std::optional<found_checksum>& known_checksum,
+                             std::string_view known_end_mark)
+    : messages(message_scopes(samples)), ngrams(messages) {
   constexpr double min_length_coverage = 0.85;
+  if (known_checksum) checksum = adapt_checksum(*known_checksum, messages);
+  if (!checksum) checksum = find_checksum(messages, work);
   const bool has_trailer = checksum && checksum->position.in_trailer;
-  const auto trailer_bytes = has_trailer ? checksum->position.distance : find_end_mark(messages);
+  const auto trailer_bytes =
+      has_trailer ? checksum->position.distance : find_end_mark(messages, known_end_mark);
   end_mark_bytes = trailer_bytes - (has_trailer ? checksum->position.width : 0);
   for (const auto& message : messages)
     bodies.push_back(message.size() > trailer_bytes
@@ -110,10 +122,13 @@ message_frame::message_frame(const sample_list& samples, const work_context& wor
           return samples[message.sample_index].dir != dir;
         }) == 0)
       continue;
-    std::ranges::copy(find_length_fields(one_way, min_length_coverage, 2),
-                      std::back_inserter(lengths));
     // Acknowledgements often lack the count of the other answers. A third size makes up for that.
-    std::ranges::copy(find_length_fields(one_way, 0.6, 3), std::back_inserter(lengths));
+    constexpr double min_partial_coverage = 0.6;
+    const auto candidates = length_candidates(one_way, min_partial_coverage);
+    std::ranges::copy(best_lengths(candidates, min_length_coverage, 2),
+                      std::back_inserter(lengths));
+    std::ranges::copy(best_lengths(candidates, min_partial_coverage, 3),
+                      std::back_inserter(lengths));
   }
   columns = describe_columns(subsample_runs(bodies, work.effort == quality_mode::fast ? 48 : 128),
                              samples, 48);

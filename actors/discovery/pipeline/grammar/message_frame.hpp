@@ -31,7 +31,10 @@ struct protocol_features {
 
 /// What binary messages of all types have in common. It is found before their types are known.
 struct message_frame {
-  message_frame(const sample_list& samples, const work_context& work);
+  /// A known checksum or end mark is taken without a search if the messages have it.
+  message_frame(const sample_list& samples, const work_context& work,
+                const std::optional<found_checksum>& known_checksum = {},
+                std::string_view known_end_mark = {});
 
   /// Whether the byte at `offset` belongs to the length or the checksum of all messages.
   [[nodiscard]] bool explains(std::uint32_t offset) const;

@@ -7,7 +7,7 @@
 #include "actors/discovery/pipeline/grammar/message_ends_counter.hpp"
 #include "actors/discovery/pipeline/parser/format_check.hpp"
 #include "actors/discovery/pipeline/parser/parse_all.hpp"
-#include "tests/actors/discovery/pipeline/grammar/synthetic_traffic.hpp"
+#include "tests/actors/discovery/pipeline/grammar/device_traffic.hpp"
 
 namespace troupe::formats {
 namespace {
@@ -95,6 +95,70 @@ TEST(refine, a_new_keyword_value_makes_a_new_type_and_a_new_version) {
   const auto again = refine(found.updated, group, {}, *test::shipped_grammar());
   EXPECT_EQ(again.updated.version, found.updated.version);
   EXPECT_EQ(again.fitting, 20U);
+}
+
+/// Returns messages of the battery with the type 0x85 and a body of three bytes.
+std::vector<payload> alarms(const checksum_relation& rule, std::uint64_t count) {
+  using test::operator+;
+  std::vector<payload> payloads;
+  for (std::uint64_t i = 0; i < count; ++i) {
+    const auto covered = payload{0x85, 3} + big(0x90 + 5 * i, 1) + big(0x0a0b0c + 977 * i, 3);
+    payloads.push_back(payload{0xa5} + covered +
+                       test::little_endian(parser::checksum_function(rule)(covered), 2));
+  }
+  return payloads;
+}
+
+const field* checksum_of(const message_type& type) {
+  for (const auto& element : type.elements)
+    if (const auto* leaf = std::get_if<field>(&element.node); leaf != nullptr && leaf->sums)
+      return leaf;
+  return nullptr;
+}
+
+TEST(refine, a_new_type_gets_the_header_and_the_checksum_of_the_stored_types) {
+  const auto rule = *checksum_of(test::infer(group_of(test::battery_messages())).types[0])->sums;
+  for (const bool is_hex : {false, true}) {
+    const auto on_wire = [&](const std::vector<payload>& payloads) {
+      return group_of(is_hex ? test::as_hex_text(payloads) : payloads);
+    };
+    const auto stored = test::infer(on_wire(test::battery_messages()));
+    for (const auto count : {1U, 2U, 12U}) {
+      SCOPED_TRACE(testing::Message() << count << (is_hex ? " lines of hex" : " messages"));
+      const auto group = on_wire(alarms(rule, count));
+      const auto updated = refine(stored, group, {}, *test::shipped_grammar()).updated;
+      ASSERT_EQ(updated.types.size(), 3U);
+      for (std::size_t i = 0; i < 4; ++i) {
+        EXPECT_EQ(field_at(updated, 2, i).name, field_at(stored, 0, i).name);
+        EXPECT_EQ(field_at(updated, 2, i).size, field_at(stored, 0, i).size);
+        EXPECT_EQ(field_at(updated, 2, i).measures, field_at(stored, 0, i).measures);
+      }
+      ASSERT_NE(checksum_of(updated.types[2]), nullptr);
+      EXPECT_EQ(checksum_of(updated.types[2])->sums, checksum_of(stored.types[0])->sums);
+      EXPECT_FALSE(parser::check_format(updated));
+      EXPECT_EQ(parser::parse_all(updated, group, {}).parsed, count);
+    }
+  }
+}
+
+TEST(refine, a_new_type_does_not_get_a_length_or_checksum_that_is_wrong_in_its_messages) {
+  const auto stored = test::infer(group_of(test::battery_messages()));
+  const auto updated =
+      refine(stored, group_of({{0xa5, 0x85, 9, 1, 2, 3, 4, 5}}), {}, *test::shipped_grammar())
+          .updated;
+  ASSERT_EQ(updated.types.size(), 3U);
+  EXPECT_EQ(checksum_of(updated.types[2]), nullptr);
+  for (const auto& element : updated.types[2].elements)
+    EXPECT_FALSE(std::get<field>(element.node).measures);
+}
+
+TEST(refine, a_new_type_of_text_lines_gets_the_stored_checksum) {
+  const auto stored = test::infer(group_of(test::sentences()));
+  const auto group = group_of({test::text("$WXERR,7*51\r\n")});
+  const auto updated = refine(stored, group, {}, *test::shipped_grammar()).updated;
+  ASSERT_EQ(updated.types.size(), 3U);
+  EXPECT_NE(checksum_of(updated.types[2]), nullptr);
+  EXPECT_EQ(parser::parse_all(updated, group, {}).parsed, 1U);
 }
 
 format one_byte_format(field_kind kind, std::vector<known_value> values) {
