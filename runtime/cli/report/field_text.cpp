@@ -100,7 +100,9 @@ std::string size_text(const size_rule& size, const body& enclosing) {
 
 std::string content_text(const field& field, const body& enclosing) {
   if (field.sums) return parser::describe(*field.sums);
-  if (field.measures) return relation_text(*field.measures, enclosing);
+  if (field.measures)
+    return relation_text(*field.measures, enclosing) +
+           (field.meaning.empty() ? "" : "; " + field.meaning);
   if (!field.meaning.empty()) return field.meaning;
   if (!field.values.empty()) return known_values(field);
   if (field.kind == field_kind::opaque) return "unknown";

@@ -218,5 +218,37 @@ TEST(infer_format, a_large_group_is_learnt_from_a_sample_and_nearly_all_of_it_pa
   EXPECT_LE(failed * 20, static_cast<std::ptrdiff_t>(group.messages.size()));
 }
 
+TEST(grammar, a_length_between_zeros_says_that_its_byte_order_is_a_guess) {
+  for (const std::uint8_t behind : {std::uint8_t{0}, std::uint8_t{0x55}}) {
+    std::mt19937_64 random(12);
+    std::vector<payload> payloads;
+    for (std::size_t i = 0; i < 40; ++i) {
+      const auto size = 4 + random() % 20;
+      payloads.push_back(payload{0xa5, 0x5a} + big(size, 2) + payload{behind, 0x77} +
+                         noise(random, size));
+    }
+    const auto found = infer(group_of(payloads));
+    const auto& elements = found.types.at(0).elements;
+    const auto length = std::ranges::find_if(elements, [](const element& part) {
+      return std::get<field>(part.node).kind == field_kind::length;
+    });
+    ASSERT_NE(length, elements.end());
+    EXPECT_EQ(std::get<field>(length->node).meaning.empty(), behind != 0);
+  }
+}
+
+TEST(grammar, noise_of_small_bytes_seldom_gets_several_types) {
+  std::mt19937_64 random(11);
+  int with_types = 0;
+  for (int trial = 0; trial < 40; ++trial) {
+    std::vector<payload> payloads(10 + random() % 30);
+    for (auto& bytes : payloads)
+      for (auto& byte : bytes = noise(random, 8 + random() % 8))
+        byte = static_cast<std::uint8_t>(byte >> random() % 9);
+    with_types += infer(group_of(payloads, true)).types.size() > 1 ? 1 : 0;
+  }
+  EXPECT_LE(with_types, 1);
+}
+
 }  // namespace
 }  // namespace troupe::grammar
