@@ -4,6 +4,7 @@
 
 #include <tuple>
 
+#include "runtime/telemetry/metrics.hpp"
 #include "tests/support/virtual_time.hpp"
 
 namespace troupe::test {

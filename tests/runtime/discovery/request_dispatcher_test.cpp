@@ -4,6 +4,8 @@
 
 #include <stdexcept>
 
+#include "runtime/telemetry/metrics.hpp"
+
 namespace troupe::detail {
 namespace {
 

@@ -43,7 +43,7 @@ namespace troupe::telemetry {
   cache::store_metrics(metrics.registry()).hit();
   cache::warm_metrics(metrics.registry()).warmed({});
   resilience::circuit_breaker_metrics(metrics.registry(), "grammar").show(breaker_state::closed);
-  sla::sla_metrics(metrics.registry()).update({});
+  deadlines::sla_metrics(metrics.registry()).update({});
   sla::objective_metrics(metrics.registry(), "answered_in_time").update({});
   discovery::discovery_metrics(metrics.registry(), "coordinator-1").flush(0);
   worker::stage_metrics(metrics.registry()).record_run(stage_id::grammar, {}, errc::none);
