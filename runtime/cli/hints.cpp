@@ -11,6 +11,20 @@
 #include "actors/discovery/pipeline/questions/hint_text.hpp"
 
 namespace troupe::cli {
+namespace {
+
+bool is_applied(const field_hint& hint, const format& inferred) {
+  return std::ranges::any_of(inferred.types, [&](const message_type& type) {
+    const auto has_name = [&](const auto& row) {
+      return row.source != nullptr && row.source->name.starts_with(hint.name) &&
+             std::ranges::count(row.source->evidence, grammar::hint_evidence) > 0;
+    };
+    return (hint.type.empty() || hint.type == type.name) &&
+           std::ranges::any_of(formats::rows_of(type.elements), has_name);
+  });
+}
+
+}  // namespace
 
 result<std::string> read_small_file(const std::string& path) {
   std::string text(std::size_t{4} << 20U, '\0');
@@ -50,15 +64,22 @@ error save_hints(std::span<const field_hint> hints, const std::string& file) {
   return stream.flush() ? error{} : error{errc::bad_input, "cannot write " + file};
 }
 
-bool is_applied(const field_hint& hint, const format& inferred) {
-  return std::ranges::any_of(inferred.types, [&](const message_type& type) {
-    const auto has_name = [&](const auto& row) {
-      return row.source != nullptr && row.source->name.starts_with(hint.name) &&
-             std::ranges::count(row.source->evidence, grammar::hint_evidence) > 0;
-    };
-    return (hint.type.empty() || hint.type == type.name) &&
-           std::ranges::any_of(formats::rows_of(type.elements), has_name);
-  });
+void hint_usage::add(const format& inferred) {
+  has_format_ = true;
+  has_binary_format_ |= !inferred.is_text;
+  std::erase_if(unused_, [&](const field_hint& hint) { return is_applied(hint, inferred); });
+}
+
+std::vector<std::string> hint_usage::errors() const {
+  std::vector<std::string> texts;
+  if (!has_format_) return texts;
+  for (const auto& hint : unused_)
+    texts.push_back(concat(
+        {"the hint \"", questions::hint_text(hint), "\" was not used: ",
+         !has_binary_format_ && hint.inferred_name.empty()
+             ? "in text, give the name of a field instead of its offset"
+             : "no such type has this field, or these bytes before its checksum in all messages"}));
+  return texts;
 }
 
 }  // namespace troupe::cli

@@ -2,6 +2,7 @@
 
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <troupe/discovery/format.hpp>
@@ -19,7 +20,21 @@ namespace troupe::cli {
 /// Appends hints to a file that `load_hints` reads.
 [[nodiscard]] error save_hints(std::span<const field_hint> hints, const std::string& file);
 
-/// Whether the format has a field that comes from the hint.
-[[nodiscard]] bool is_applied(const field_hint& hint, const format& inferred);
+/// Finds the hints that fit no traffic group. A hint is usually meant for one group of several.
+class hint_usage {
+ public:
+  explicit hint_usage(std::vector<field_hint> hints) : unused_(std::move(hints)) {}
+
+  /// Notes the hints from which the format of a group has a field.
+  void add(const format& inferred);
+
+  /// Returns a text for the user about each hint that no format has used. Without formats there are none.
+  [[nodiscard]] std::vector<std::string> errors() const;
+
+ private:
+  std::vector<field_hint> unused_;
+  bool has_format_ = false;
+  bool has_binary_format_ = false;
+};
 
 }  // namespace troupe::cli

@@ -108,10 +108,21 @@ std::string locations_text(const questions::readings& measured,
   return text + rows.text(style, 2);
 }
 
+/// A hint holds in all messages of its type. If only some of them followed the readings, its name says so.
+field_hint hint_of(const questions::location& found) {
+  auto hint = found.field;
+  if (found.condition.empty()) return hint;
+  auto condition = found.condition;
+  if (const auto equals = condition.find(" = "); equals != std::string::npos)
+    condition.replace(equals, 3, "_");
+  hint.name = parser::unique_names().take(concat({hint.name, "_if_", condition}));
+  return hint;
+}
+
 nlohmann::ordered_json locations_json(const std::vector<questions::location>& locations) {
   auto out = nlohmann::ordered_json::array();
   for (const auto& found : locations)
-    out.emplace_back(hint_json(found.field))
+    out.emplace_back(hint_json(hint_of(found)))
         .update({{"condition", found.condition},
                  {"clock_shift", found.clock_shift},
                  {"error", found.error},
@@ -147,7 +158,7 @@ exit_code answer_locate(const locate_request& request, console& io) {
     code = exit_code::done;
     const auto& best = locations.front();
     const bool is_clear = locations.size() == 1 || best.confidence >= 0.5;
-    if (best.can_be_hinted && is_clear) hints.push_back(best.field);
+    if (best.can_be_hinted && is_clear) hints.push_back(hint_of(best));
     if (!is_clear)
       print_error(io, measured.name + ": several bytes fit; more readings would tell which");
   }

@@ -7,8 +7,6 @@
 #include <stop_token>
 
 #include "actors/discovery/ingest/tally.hpp"
-#include "actors/discovery/pipeline/questions/hint_text.hpp"
-#include "runtime/cli/hints.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/packet_stream.hpp"
 #include "runtime/cli/refine_group.hpp"
@@ -72,6 +70,7 @@ session::session(console& io, options settings, discovery_parameters parameters)
     : io_(io),
       settings_(std::move(settings)),
       parameters_(std::move(parameters)),
+      hint_usage_(parameters_.hints),
       started_(clock_now()) {}
 
 session::~session() = default;
@@ -92,7 +91,13 @@ exit_code session::run(const std::vector<std::string>& files, result_sink& sink)
     print_error(io_, fatal_error_.text);
     return exit_code::usage;
   }
-  if (signal_.empty()) return check_group_names();
+  if (signal_.empty()) {
+    for (const auto& text : hint_usage_.errors()) {
+      ++counts_.rejected;
+      print_error(io_, text);
+    }
+    return check_group_names();
+  }
   print_error(io_, "stopped by " + signal_ + stop_position_ + "; " +
                        counted(counts_.done, "group") + " done before");
   return final_exit_code();
@@ -232,17 +237,7 @@ void session::count_outcome(const std::string& path, const wire::group_result& a
   if (!error) {
     ++counts_.done;
     const auto inferred = *answer.outcome ? (*answer.outcome)->found.grammar : nullptr;
-    for (const auto& hint : parameters_.hints) {
-      if (!inferred || is_applied(hint, *inferred)) continue;
-      ++counts_.rejected;
-      print_error(io_, input_name(path) + ": " + answer.input->name + ": the hint \"" +
-                           questions::hint_text(hint) + "\" was not used: " +
-                           (inferred->is_text && hint.inferred_name.empty()
-                                ? "in text, give the name of a field instead of its offset"
-                                : "no such type has this field, or these bytes before its checksum "
-                                  "in all messages") +
-                           "; hints are for one --group");
-    }
+    if (inferred) hint_usage_.add(*inferred);
     return;
   }
   const bool is_timeout = error.code == errc::deadline_exceeded;

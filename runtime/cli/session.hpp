@@ -15,6 +15,7 @@
 #include <troupe/result.hpp>
 #include "actors/discovery/pipeline/grammar/grammar_model.hpp"
 #include "runtime/cli/console.hpp"
+#include "runtime/cli/hints.hpp"
 #include "runtime/cli/progress_line.hpp"
 #include "runtime/discovery/wire/discover_response.hpp"
 
@@ -135,6 +136,7 @@ class session {
   console& io_;
   options settings_;
   discovery_parameters parameters_;
+  hint_usage hint_usage_;
   time_point started_;
   std::unique_ptr<discovery_node> node_;
   counts counts_;

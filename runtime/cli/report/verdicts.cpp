@@ -141,12 +141,14 @@ line validity_line(const validation& checked) {
         ink::dim}}};
 }
 
-line answer_line(const discovery_result& result) {
-  line out{"answer", {}};
-  out.pieces.emplace_back(percent(result.confidence) + " confidence", score_ink(result.confidence));
-  out.pieces.emplace_back("  " + std::string(to_string(result.mode)), ink::plain);
-  out.pieces.emplace_back(", " + time_span(result.elapsed) + " of " + time_span(result.budget),
-                          result.in_time ? ink::plain : ink::bad);
+// The confidence of the whole result is left out. It is a mean of figures in the lines above, and
+// readers took it for a statement about the answers of the protocol.
+line analysis_line(const discovery_result& result) {
+  line out{"analysis", {}};
+  out.pieces.emplace_back(concat({"mode ", to_string(result.mode)}), ink::plain);
+  out.pieces.emplace_back(
+      concat({", ", time_span(result.elapsed), " (limit ", time_span(result.budget), ")"}),
+      result.in_time ? ink::plain : ink::bad);
   if (!result.in_time) out.pieces.emplace_back(", late", ink::bad);
   if (result.partial) out.pieces.emplace_back(", partial", ink::doubtful);
   if (result.from_cache) out.pieces.emplace_back(", from the cache", ink::dim);
@@ -169,7 +171,7 @@ std::vector<line> lines_of(const discovery_result& result) {
   lines.push_back(format_line(found));
   if (found.parse) lines.push_back(parse_line(*found.parse));
   if (found.validity) lines.push_back(validity_line(*found.validity));
-  lines.push_back(answer_line(result));
+  lines.push_back(analysis_line(result));
   return lines;
 }
 

@@ -52,6 +52,36 @@ TEST_F(question_commands, a_hint_that_is_wrong_or_fits_nowhere_is_reported) {
   EXPECT_TRUE(contains(outcome.err, "\"40:2 = far\" was not used")) << outcome.err;
 }
 
+TEST_F(question_commands, a_hint_that_fits_one_input_of_several_is_no_error) {
+  const auto outcome = run_cli(
+      {"discover", log_of("short.hex", {{1, 2, 3}}), battery_, "--hint", "type_83 4:2 = volts le"});
+  EXPECT_EQ(outcome.code, exit_code::done) << outcome.err;
+  EXPECT_FALSE(contains(outcome.err, "was not used")) << outcome.err;
+}
+
+TEST_F(question_commands, a_value_of_one_device_among_several_keeps_its_condition_in_the_hint) {
+  using test::operator+;
+  std::mt19937_64 random(3);
+  std::string lines;
+  std::string readings = "time,level\n";
+  for (unsigned second = 0; second < 240; second += 2) {
+    const auto device = 1 + second / 2 % 3;
+    const auto level = 1000 + random() % 3000;
+    const auto bytes = test::payload{0xa5} + test::big(device, 1) + test::big(level, 2);
+    lines += concat({R"({"hex": ")", to_hex(bytes), R"(", "direction": "c2s", "flow": 0, "t": )",
+                     std::to_string(second), "}\n"});
+    if (device == 2)
+      readings += concat({std::to_string(second + 5), ",", std::to_string(level), "\n"});
+  }
+  const auto hints = folder_.path("hints.txt");
+  const auto outcome =
+      run_cli({"locate", folder_.write("bus.jsonl", lines), "--values",
+               folder_.write("levels.csv", readings), "--max-shift", "0", "--save-hints", hints});
+  ASSERT_TRUE(contains(outcome.out, "in the messages with ")) << outcome.out << outcome.err;
+  EXPECT_TRUE(contains(content_of(hints), "2:2 = level_if_")) << content_of(hints);
+  EXPECT_TRUE(content_of(hints).ends_with("02\n")) << content_of(hints);
+}
+
 TEST_F(question_commands, readings_with_times_need_messages_with_times) {
   const auto outcome = run_cli({"locate", battery_, "--value", "3", "--at", "12:03"});
   EXPECT_EQ(outcome.code, exit_code::bad_input);

@@ -44,6 +44,13 @@ TEST(report, shows_evidence_only_on_demand) {
   EXPECT_TRUE(contains(group_report(example_group(), explained), "equals the bytes that follow"));
 }
 
+TEST(report, gives_no_confidence_for_the_whole_analysis_and_names_its_mode_and_time) {
+  const auto text = group_report(example_group(), plain(80));
+  EXPECT_FALSE(contains(text, "│ answer ")) << text;
+  EXPECT_TRUE(contains(text, "│ analysis    mode ")) << text;
+  EXPECT_TRUE(contains(text, " (limit ")) << text;
+}
+
 TEST(report, has_every_section) {
   const auto text = group_report(example_group(), {.explain = true});
   for (const auto* part : {"UDP/4711",
