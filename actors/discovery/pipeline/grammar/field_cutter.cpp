@@ -165,14 +165,7 @@ std::vector<column_prediction> field_cutter::predict(const column_run& run,
           std::ranges::count(keywords_, keyword{keyword::source::bytes, (*offset)++, 1}) > 0);
     }
   }
-  auto columns = model_.predict_columns(scopes, samples_, evidence);
-  // Nothing in the messages shows a boundary between two constant bytes, so it must be likelier to be
-  // drawn. On protocols that were left out, this value lowered the FPR by 0.005 and kept the F1.
-  constexpr float doubt_between_constants = 0.1F;
-  for (std::size_t i = 1; i < columns.size(); ++i)
-    if (evidence[i - 1].own.is_constant > 0 && evidence[i].own.is_constant > 0)
-      columns[i].boundary -= doubt_between_constants;
-  return columns;
+  return model_.predict_columns(scopes, samples_, evidence);
 }
 
 const field* field_cutter::known_field(const column_run& run, std::uint32_t offset,
