@@ -50,17 +50,21 @@ std::set<std::string> names_of(const std::vector<traffic_group_ptr>& groups) {
   return out;
 }
 
+// Returns the error of the first stage that failed, if one did.
+error stage_failure(const discovery_result& result) {
+  const auto failed =
+      std::ranges::find(result.stages, stage_report::outcome::failed, &stage_report::state);
+  if (failed == result.stages.end()) return {};
+  return {errc::unavailable, missing_stage_reason(result, failed->stage)};
+}
+
 // Returns the error that explains why a group has no result at all. There is no error if the group
 // has a result, or no payload to look at.
 error no_result_error(const wire::group_result& answer) {
   if (!answer.outcome) return answer.outcome.error();
   const auto& result = *answer.outcome;
   if (result == nullptr || result->found != findings{}) return {};
-  for (const auto& report : result->stages) {
-    if (report.state == stage_report::outcome::failed) {
-      return {errc::unavailable, missing_stage_reason(*result, report.stage)};
-    }
-  }
+  if (auto failure = stage_failure(*result)) return failure;
   return {errc::deadline_exceeded, "no stage had a result within " + duration_text(result->budget)};
 }
 
@@ -238,6 +242,10 @@ void session::count_outcome(const std::string& path, const wire::group_result& a
     ++counts_.done;
     const auto inferred = *answer.outcome ? (*answer.outcome)->found.grammar : nullptr;
     if (inferred) hint_usage_.add(*inferred);
+    if (const auto failure = *answer.outcome ? stage_failure(**answer.outcome) : troupe::error{}) {
+      ++counts_.rejected;
+      print_error(io_, input_name(path) + ": " + answer.input->name + ": " + failure.text);
+    }
     return;
   }
   const bool is_timeout = error.code == errc::deadline_exceeded;

@@ -91,6 +91,8 @@ void make_embedded(loaded_options& settings) {
   values.cluster = {};
   if (has_default(settings, "log.level")) values.log.level = "error";
   if (has_default(settings, "compute.priority")) values.compute.priority = "normal";
+  // A command makes one request at a time. On a busy machine, a breaker would only cost it results.
+  if (has_default(settings, "breaker.enabled")) values.breaker.enabled = false;
 }
 
 bool has_default(const loaded_options& settings, std::string_view key) {

@@ -1,11 +1,12 @@
 #pragma once
 
-#include <string>
-#include <vector>
-
 #include <troupe/error.hpp>
 #include <troupe/load_options.hpp>
 #include <troupe/result.hpp>
+
+#include <string>
+#include <vector>
+
 #include "runtime/cli/console.hpp"
 
 namespace CLI {
@@ -43,8 +44,8 @@ void use_default_names(loaded_options& settings, const console& io);
                                                    const console& io);
 
 /// Adapts the settings for a command that a user waits for: no HTTP server, no loading or saving of
-/// the cache, only errors in the log, and workers at normal priority. Log level and priority stay
-/// as they are if the user's file, variables or overrides set them.
+/// the cache, only errors in the log, workers at normal priority, and no circuit breakers. The last
+/// three stay as they are if the user's file, variables or overrides set them.
 void make_embedded(loaded_options& settings);
 
 /// Whether the user has not set the key.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "runtime/cli/settings.hpp"
 #include "tests/runtime/cli/cli_run.hpp"
 #include "tests/support/contains.hpp"
 
@@ -120,6 +121,18 @@ TEST(command_line, config_show_prints_the_origin_of_each_value) {
   EXPECT_EQ(outcome.code, exit_code::done);
   EXPECT_TRUE(contains(outcome.out, "9123"));
   EXPECT_TRUE(contains(outcome.out, "TROUPE__HTTP__PORT"));
+}
+
+TEST(settings, a_command_has_no_breakers_unless_its_user_asks_for_them) {
+  const auto has_breakers = [](const config_request& request) {
+    auto settings = load_options(request).value();
+    make_embedded(settings);
+    return settings.values.breaker.enabled;
+  };
+  config_request request;
+  EXPECT_FALSE(has_breakers(request));
+  request.overrides.push_back(parse_override("breaker.enabled=true").value());
+  EXPECT_TRUE(has_breakers(request));
 }
 
 TEST(console, colours_follow_the_terminal_and_no_color) {

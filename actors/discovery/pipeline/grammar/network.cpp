@@ -1,12 +1,8 @@
 #include "actors/discovery/pipeline/grammar/network.hpp"
 
 #include <Eigen/Core>
+
 #include <algorithm>
-#include <array>
-#include <bit>
-#include <cstring>
-#include <memory>
-#include <utility>
 
 namespace troupe::grammar {
 
@@ -21,6 +17,21 @@ matrix_view view_of(std::span<const float> values, Index rows) {
 }
 matrix_view view_of(const MatrixXf& matrix) {
   return {matrix.data(), matrix.rows(), matrix.cols()};
+}
+
+Index rows_of(const network& net, std::uint32_t step) {
+  return step > net.layers ? net.outputs : net.channels;
+}
+
+/// Returns W x + b of one step.
+std::vector<float> apply_step(const network& net, std::uint32_t step, const matrix_view& input) {
+  const matrix_view weights(&net.weights[net.first_weight(step)], rows_of(net, step), input.rows());
+  std::vector<float> values(static_cast<std::size_t>(weights.rows() * input.cols()));
+  Eigen::Map<MatrixXf> output(values.data(), weights.rows(), input.cols());
+  output.colwise() =
+      Eigen::Map<const Eigen::VectorXf>(weights.data() + weights.size(), weights.rows());
+  output.noalias() += weights * input;
+  return values;
 }
 
 /// Writes the derivative by the weights of one step into `gradient`. Returns the derivative by the
@@ -62,112 +73,6 @@ MatrixXf stack_neighbours(const matrix_view& hidden, std::span<const std::uint32
   return stacked;
 }
 
-using four_floats [[gnu::vector_size(16)]] = float;
-using eight_floats [[gnu::vector_size(32)]] = float;
-
-/// Computes W x + b of one step for each position. A run has few positions, for which a general product
-/// of matrices would spend much of its time on rearranging W, and about half of all inputs are zero.
-class sparse_step {
- public:
-  sparse_step(const network& net, std::uint32_t step, std::span<const float> inputs,
-              std::span<const std::uint32_t> lengths)
-      : weights_(&net.weights[net.first_weight(step)]),
-        rows_(step > net.layers ? net.outputs : net.channels),
-        width_(step == 0 ? net.inputs : net.channels),
-        taps_(step == 0 || step > net.layers ? 1 : 3),
-        terms_(std::make_unique_for_overwrite<term[]>(inputs.size())),
-        sources_(inputs.size() / width_ * taps_) {
-    auto* end = terms_.get();
-    for (std::size_t position = 0; position * width_ < inputs.size(); ++position) {
-      const auto* begin = end;
-      std::uint32_t first_weight = 0;
-      for (const auto value : inputs.subspan(position * width_, width_)) {
-        *end = {std::exchange(first_weight, first_weight + rows_), value};
-        end += std::bit_cast<std::uint32_t>(value) != 0 ? 1 : 0;
-      }
-      sources_[position * taps_ + taps_ / 2] = {begin, end};
-    }
-    if (taps_ == 1) return;
-    for_each_neighbour(lengths, step - 1, [&](Index left, Index right, Index count) {
-      for (Index i = 0; i < count; ++i) {
-        auto* of_left = sources_.data() + 3 * (left + i);
-        auto* of_right = sources_.data() + 3 * (right + i);
-        of_left[2] = of_right[1];
-        of_right[0] = of_left[1];
-      }
-    });
-  }
-
-  [[nodiscard]] std::vector<float> outputs() const {
-    std::vector<float> values(sources_.size() / taps_ * rows_);
-#ifdef __x86_64__
-    if (__builtin_cpu_supports("avx2")) {
-      multiply_by_avx2(values.data());
-      return values;
-    }
-#endif
-    multiply<four_floats>(values.data());
-    return values;
-  }
-
- private:
-  /// An input that is not zero, and where its column begins among the weights of a tap.
-  struct term {
-    std::uint32_t first_weight;
-    float value;
-  };
-
-  /// Computes `Rows` rows from `first_row` on. Their sums stay in registers of the type `Lanes`.
-  template <class Lanes, std::size_t Rows>
-  [[gnu::always_inline]] void multiply_rows(std::size_t position, std::size_t first_row,
-                                            float* outputs) const {
-    constexpr auto lanes = sizeof(Lanes) / sizeof(float);
-    const std::size_t weights_per_tap = std::size_t{width_} * rows_;
-    std::array<Lanes, Rows / lanes> sums{};
-    const auto add = [&sums](const float* column, float value) __attribute__((always_inline)) {
-#pragma GCC unroll 10
-      for (std::size_t i = 0; i < Rows / lanes; ++i) {
-        Lanes part;
-        std::memcpy(&part, column + i * lanes, sizeof part);
-        sums[i] += part * value;
-      }
-    };
-    add(weights_ + taps_ * weights_per_tap + first_row, 1);
-    for (std::size_t tap = 0; tap < taps_; ++tap) {
-      const auto* weights = weights_ + tap * weights_per_tap + first_row;
-      for (const auto& input : sources_[position * taps_ + tap])
-        add(weights + input.first_weight, input.value);
-    }
-    std::memcpy(outputs + position * rows_ + first_row, sums.data(), sizeof sums);
-  }
-
-  template <class Lanes>
-  [[gnu::always_inline]] void multiply(float* outputs) const {
-    for (std::size_t position = 0; position * taps_ < sources_.size(); ++position) {
-      std::size_t row = 0;
-      for (; row + 40 <= rows_; row += 40) multiply_rows<Lanes, 40>(position, row, outputs);
-      for (; row + 32 <= rows_; row += 32) multiply_rows<Lanes, 32>(position, row, outputs);
-      for (; row + 16 <= rows_; row += 16) multiply_rows<Lanes, 16>(position, row, outputs);
-      for (; row < rows_; ++row) multiply_rows<float, 1>(position, row, outputs);
-    }
-  }
-
-#ifdef __x86_64__
-  /// Each sum has the same operations in the same order as without AVX2, so the results are the same.
-  [[gnu::target("avx2")]] void multiply_by_avx2(float* outputs) const {
-    multiply<eight_floats>(outputs);
-  }
-#endif
-
-  const float* weights_;
-  std::uint32_t rows_;
-  std::uint32_t width_;  // the inputs of one position
-  std::uint32_t
-      taps_;  // the positions that an output depends on: its own, and in a layer two neighbours
-  std::unique_ptr<term[]> terms_;
-  std::vector<std::span<const term>> sources_;  // by position and tap; empty outside of a sequence
-};
-
 }  // namespace
 
 std::size_t network::first_weight(std::uint32_t step) const {
@@ -180,16 +85,17 @@ std::size_t network::first_weight(std::uint32_t step) const {
 network_pass::network_pass(const network& net, std::span<const float> inputs,
                            std::span<const std::uint32_t> lengths)
     : net_(net), inputs_(inputs), lengths_(lengths) {
-  hidden_.push_back(sparse_step(net, 0, inputs, lengths).outputs());
+  hidden_.push_back(apply_step(net, 0, view_of(inputs, net.inputs)));
   for (auto& value : hidden_.back()) value = std::max(value, 0.0F);
   for (std::uint32_t layer = 0; layer < net.layers; ++layer) {
     const auto& before = hidden_.back();
-    auto after = sparse_step(net, layer + 1, before, lengths).outputs();
+    auto after = apply_step(
+        net, layer + 1, view_of(stack_neighbours(view_of(before, net.channels), lengths, layer)));
     for (std::size_t i = 0; i < after.size(); ++i)
       after[i] = std::max(before[i] + after[i], before[i]);
     hidden_.push_back(std::move(after));
   }
-  outputs_ = sparse_step(net, net.layers + 1, hidden_.back(), lengths).outputs();
+  outputs_ = apply_step(net, net.layers + 1, view_of(hidden_.back(), net.channels));
 }
 
 std::vector<float> network_pass::gradient(std::span<const float> output_gradient) const {
