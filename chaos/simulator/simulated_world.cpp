@@ -12,22 +12,6 @@ namespace {
 
 constexpr duration stop_timeout = std::chrono::seconds(60);
 
-// The process cache answers on the thread of the caller, which stands still with its node.
-void submit_to(simulated_node& node, const simulation& sim, std::uint32_t number,
-               discovery_request request, std::shared_ptr<detail::completion> caller) {
-  auto deliver = [caller = std::move(caller)](discovery_outcome outcome) {
-    caller->deliver(std::move(outcome));
-  };
-  if (!sim.is_paused(number))
-    return node.actors().core().discover(std::move(request), std::move(deliver));
-  node.post([request = std::move(request), deliver, &sim,
-             sent = sim.now()](detail::discovery_core* core) mutable {
-    if (core == nullptr) return deliver(error{errc::unavailable, "the node is not running"});
-    request.budget -= sim.now() - sent;
-    core->discover(std::move(request), deliver);
-  });
-}
-
 }  // namespace
 
 simulated_world::simulated_world(world_options options)
@@ -102,7 +86,9 @@ void simulated_world::submit(std::uint32_t number, std::uint32_t served_by,
         });
   }
   if (served_by == number) {
-    return submit_to(node, sim_, number, std::move(request), std::move(caller));
+    return node.actors().core().discover(std::move(request), [caller](discovery_outcome outcome) {
+      caller->deliver(std::move(outcome));
+    });
   }
   const auto now = node.clock().at(sim_.now());
   const auto deadline = now + request.budget;
