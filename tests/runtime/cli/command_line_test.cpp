@@ -125,13 +125,13 @@ TEST(command_line, config_show_prints_the_origin_of_each_value) {
 
 TEST(settings, a_command_has_no_breakers_unless_its_user_asks_for_them) {
   const auto has_breakers = [](const config_request& request) {
-    auto settings = load_options(request).value();
+    auto settings = *load_options(request);
     make_embedded(settings);
     return settings.values.breaker.enabled;
   };
   config_request request;
   EXPECT_FALSE(has_breakers(request));
-  request.overrides.push_back(parse_override("breaker.enabled=true").value());
+  request.overrides.emplace_back("breaker.enabled", "true");
   EXPECT_TRUE(has_breakers(request));
 }
 
