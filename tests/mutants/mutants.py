@@ -241,10 +241,23 @@ def find_in_scenarios(number, plays):
 
 
 def find_with_further_seeds(number, plays, arguments):
-    count = arguments.planted_seeds - arguments.swarm_seeds
-    command = swarm_command(plays[0].program, plays[0].finder, arguments.swarm_seeds + 1, count)
-    seconds = count * sum(play.seconds for play in plays) / len(plays)
-    return first_failure(number, [(command, plays[0].folder, seconds, plays[0].finder)]) if count > 0 else None
+    """These seeds have not been played without a mutant, so one that fails must show that it passes without it."""
+    program, finder, folder = plays[0].program, plays[0].finder, plays[0].folder
+    seconds_per_seed = sum(play.seconds for play in plays) / len(plays)
+    first = arguments.swarm_seeds + 1
+    while (count := arguments.planted_seeds + 1 - first) > 0:
+        command = swarm_command(program, finder, first, count)
+        found = first_failure(number, [(command, folder, count * seconds_per_seed, finder)])
+        if found is None:
+            return None
+        seed = int(found.split()[1]) if found.startswith("seed ") else None
+        control = swarm_command(program, finder, seed, 1) if seed else command
+        ended = execute(control, folder, 3 + LIMIT * count * seconds_per_seed)
+        if ended is not None and ended[0] == 0:
+            return found
+        say(f"left out, because it fails without a mutant: {found}")
+        first = (seed or arguments.planted_seeds) + 1
+    return None
 
 
 def equivalent_mutants(tree):
