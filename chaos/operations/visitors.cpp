@@ -14,6 +14,11 @@ constexpr duration max_pause = std::chrono::milliseconds(50);  // between the pi
 
 std::string compare_responses(const http_case& sent, const simulated_socket& socket,
                               bool is_disturbed) {
+  if (is_disturbed && sent.discovers && socket.responses.size() == 1) {
+    const http_reply reply(socket.responses[0].bytes);
+    if (reply.status == 504 && reply.body.find("the handler has not") != std::string::npos)
+      return reply.header("Connection") == "close" ? "" : "stays although its handler is late";
+  }
   if (socket.responses.size() != sent.statuses.size())
     return concat({"gets ", std::to_string(socket.responses.size()), " responses"});
   for (std::size_t index = 0; index < sent.statuses.size(); ++index) {

@@ -120,6 +120,7 @@ bool running_tree::stop_root() {
 // The destructor of the actor system waits for every actor, also for those that the program has
 // spawned itself.
 bool running_tree::destroy_system() {
+  { const foreign_thread_guard guard; }  // The program may have used the system on this thread.
   const auto destroyed = std::make_shared<awaited_value<bool>>();
   std::thread destroyer(
       [world = std::shared_ptr<actor_world>(std::move(world_)), destroyed]() mutable {

@@ -1,9 +1,11 @@
-#include <gtest/gtest.h>
 #include <troupe/caf.hpp>
+
+#include <gtest/gtest.h>
 
 #include <stdexcept>
 #include <string>
 
+#include "runtime/node/node_core.hpp"
 #include "tests/runtime/service/quiet_node.hpp"
 
 struct caf_order {
@@ -33,6 +35,13 @@ TEST(a_service_as_an_actor, responds_to_requests_of_other_actors) {
                [](const caf::error& reason) {
                  EXPECT_EQ(to_error(reason), (error{errc::bad_input, "negative"}));
                });
+}
+
+TEST(a_node, ends_its_actor_system_after_the_stopping_thread_has_used_it) {
+  node running(quiet());
+  { const caf::scoped_actor self(actor_system_of(running)); }
+  running.stop();
+  EXPECT_FALSE(detail::core_of(running).left_actors());
 }
 
 caf::behavior counter(caf::stateful_actor<std::shared_ptr<int>>* self,
