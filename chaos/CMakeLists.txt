@@ -30,7 +30,7 @@ troupe_actor_library(troupe_chaos
 add_library(troupe_operations OBJECT
   operations/operations.cpp operations/node_session.cpp operations/http_requests.cpp operations/visitors.cpp
   operations/inspection.cpp operations/cache_drills.cpp operations/stage_drills.cpp operations/node_drills.cpp
-  operations/http_drills.cpp operations/objective_drill.cpp)
+  operations/http_drills.cpp operations/objective_drill.cpp operations/store_drill.cpp operations/caller_drills.cpp)
 target_link_libraries(troupe_operations PRIVATE troupe_discovery nlohmann_json::nlohmann_json troupe_warnings)
 target_compile_options(troupe_operations PRIVATE $<$<NOT:$<CONFIG:Debug>>:-Og>)
 target_precompile_headers(troupe_operations REUSE_FROM troupe_conversations)
@@ -42,6 +42,7 @@ troupe_actor_library(troupe_simulation
   SOURCES services/exploration.cpp services/random_faults.cpp services/random_service.cpp
           services/service_gate.cpp services/service_node.cpp services/service_world.cpp
           services/simulation_api.cpp cli/chaos_main.cpp cli/explain.cpp services/random_group.cpp
+          services/random_tree.cpp
   LIBRARIES troupe_chaos CLI11::CLI11)
 
 add_subdirectory(cluster)

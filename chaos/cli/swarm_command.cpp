@@ -1,5 +1,6 @@
 #include <troupe/support/text.hpp>
 
+#include <array>
 #include <atomic>
 #include <fstream>
 #include <mutex>
@@ -13,6 +14,7 @@
 #include "chaos/scenario/scenario_writer.hpp"
 #include "chaos/services/random_group.hpp"
 #include "chaos/services/random_service.hpp"
+#include "chaos/services/random_tree.hpp"
 #include "chaos/swarm/coverage.hpp"
 #include "chaos/swarm/swarm.hpp"
 
@@ -171,7 +173,9 @@ exit_status play_services(const swarm_request& request, terminal& terminal) {
   std::uint64_t failures = 0;
   std::uint64_t events = 0;
   for (auto seed = request.first; seed < request.first + request.seeds; ++seed) {
-    const auto report = (seed % 3 == 0 ? play_random_group : play_random_service)({.seed = seed});
+    constexpr std::array kinds{play_random_group, play_random_service, play_random_tree,
+                               play_random_service};
+    const auto report = kinds[seed % kinds.size()]({.seed = seed});
     events += report.events;
     ++played;
     if (report.passed()) continue;

@@ -1,6 +1,7 @@
 // What docs/cache.md promises.
 
 #include <algorithm>
+#include <utility>
 
 #include "chaos/operations/drills.hpp"
 
@@ -181,8 +182,9 @@ void drill_late_work(node_session& node) {
   const auto& cache = node.settings.cache;
   auto& slow = node.stage(stage_id::statistics);
   auto& later = node.stage(stage_id::validator);
-  for (int round = 0; round < 3; ++round) {
+  for (int round = 0; round < 4; ++round) {
     slow.fixed_cost = 30ms;
+    if (round == 2) later.fixed_error = {errc::overloaded, "the stage has no time"};
     auto request = node.new_request();
     request.budget = 10ms;
     request.use_cache = round != 1;
@@ -195,10 +197,11 @@ void drill_late_work(node_session& node) {
     if (!completes)
       node.expect(later.executions == executions, "no stage works for a request that has ended");
     slow.fixed_cost = node.stage_cost;
+    const bool has_failed = static_cast<bool>(std::exchange(later.fixed_error, {}));
     request.budget = 1s;
     request.use_cache = true;
     if (hasty.kind() == "partial" || !completes)
-      expect_answer(node, request, completes ? "cached" : "whole",
+      expect_answer(node, request, completes && !has_failed ? "cached" : "whole",
                     "the answer after one that was partial");
     for (int calm = 0; calm < 20; ++calm)
       node.ask(node.new_strict_request());  // The predicted cost falls again.

@@ -14,8 +14,11 @@ void inspect(node_session& node);
 void drill_cache(node_session& node);
 void drill_expiry(node_session& node);
 void drill_late_work(node_session& node);
+void drill_cache_history(node_session& node);
+void drill_store(node_session& node);
 
 void drill_breakers(node_session& node);
+void drill_breaker_history(node_session& node);
 void drill_failing_stage(node_session& node);
 void drill_poison(node_session& node);
 void drill_bulkhead(node_session& node);
@@ -27,6 +30,8 @@ void drill_reload(node_session& node);
 void drill_stop(node_session& node);
 
 void drill_objectives(node_session& node);
+void drill_deadlines(node_session& node);
+void drill_callers(node_session& node);
 
 void drill_http_requests(node_session& node);
 void drill_http_limits(node_session& node);

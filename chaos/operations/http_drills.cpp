@@ -14,6 +14,8 @@ void leave_all(const node_session& node, const std::vector<socket_ptr>& sockets)
   node.wait(50ms);
   node.expect_equal(node.node().port().count().connections, 0,
                     "the number of connections when all clients have left");
+  node.expect_equal(node.node().port().count().held, "",
+                    "what requests hold when all clients have left");
 }
 
 void change_limits(const node_session& node, const std::function<void(http_section&)>& change) {
@@ -44,6 +46,19 @@ void check_leaving_clients(node_session& node) {
   node.expect_equal(node.reply_on(waiting).status, 200,
                     "the status for a client that has only closed its sending side");
   node.expect_equal(node.reply_on(broken).status, 400, "the status of a request that breaks off");
+}
+
+/// Each client breaks its connection in another phase.
+void check_broken_connections(node_session& node) {
+  const auto reading =
+      node.open("POST /v1/discover HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\n{");
+  const auto handling = node.open(discovery_text(node.rng));
+  const auto writing = node.open(http_text("GET /livez"));
+  writing->reads = false;
+  const auto idle = node.open("");
+  node.wait(node.stage_cost / 2);
+  for (const auto& socket : {reading, handling, writing, idle}) node.node().port().abort(socket);
+  leave_all(node, {});
 }
 
 void check_time_limits(node_session& node) {
@@ -81,15 +96,20 @@ void check_time_limits(node_session& node) {
 }
 
 void check_request_limits(node_session& node) {
-  change_limits(node, [](http_section& limits) {
+  const bool has_proxy = node.rng.chance(0.5);
+  change_limits(node, [&](http_section& limits) {
+    if (has_proxy) limits.client_header = "X-Client";
     limits.max_requests = 3;
     limits.client_requests = 2;
   });
   const auto failed = node.metrics().sum("troupe_requests_total", "failed");
   for (int round = 0; round < 2; ++round) {
     std::vector<socket_ptr> sockets;
-    for (const auto* address : {"10.0.0.1", "10.0.0.1", "10.0.0.1", "10.0.0.2", "10.0.0.2"})
-      sockets.push_back(node.open(discovery_text(node.rng), address));
+    for (const auto* address : {"10.0.0.1", "10.0.0.1", "10.0.0.1", "10.0.0.2", "10.0.0.2"}) {
+      const auto header = concat({"X-Client: ", has_proxy ? address : "anybody", "\r\n"});
+      sockets.push_back(
+          node.open(discovery_text(node.rng, "", header), has_proxy ? "10.0.0.8" : address));
+    }
     node.wait(0s);
     node.expect_equal(node.call("GET /v1/breakers").status, 200,
                       "the status of a page while work is at its limit");
@@ -110,6 +130,8 @@ void check_connection_limits(node_session& node) {
     limits.max_connections = 16;
     limits.client_connections = 5;
   });
+  node.expect_equal(node.metrics().sum("troupe_http_max_connections"), 16,
+                    "troupe_http_max_connections");
   const auto working = node.open(discovery_text(node.rng), "10.0.0.9");
   std::vector<socket_ptr> sockets;
   const auto connect = [&](int count, const std::string& address) {
@@ -183,6 +205,7 @@ void drill_http_requests(node_session& node) {
   }
   check_expectation(node);
   check_leaving_clients(node);
+  check_broken_connections(node);
 }
 
 void drill_http_limits(node_session& node) {

@@ -79,6 +79,7 @@ std::vector<http_case> page_cases() {
       {"a parameter against caches", http_text("GET /livez?t=%31+2&&u"), {200}},
       {"the wrong method", http_text("POST /health"), {405}},
       {"a body for a page", http_text("GET /livez", "", "x"), {400}, true},
+      {"a query with a letter that is no digit", http_text("GET /livez?a=%4g"), {400}, true},
       {"a broken query", http_text("GET /livez?a=%4"), {400}, true},
   };
 }
@@ -156,6 +157,13 @@ std::vector<http_case> malformed_cases() {
       {"chunks in HTTP/1.0", post + " HTTP/1.0\r\n" + in_chunks + "\r\n0\r\n\r\n", {400}, true},
       {"an unknown encoding", http_text(post, "Transfer-Encoding: gzip\r\n"), {501}, true},
       {"broken chunks", http_text(post, json_type + in_chunks) + "xyz\r\nabc\r\n", {400}, true},
+      {"chunks for no path", http_text("POST /nowhere", in_chunks) + chunked("{}"), {404}, true},
+      {"a body for no path", http_text("POST /nowhere", "", "{}"), {404}, true},
+      {"chunks for a page", http_text("GET /livez", in_chunks) + chunked("{}"), {400}, true},
+      {"an error before a good request",
+       http_text(post, json_type, "{") + http_text("GET /livez"),
+       {400, 200}},
+      {"a request behind one that is none", "GET\r\n\r\n" + http_text("GET /livez"), {400}, true},
       {"an unknown expectation", http_text("GET /livez", "Expect: more\r\n"), {417}, true},
       {"an unknown type", http_text(post, "Content-Type: text/html\r\n", "x"), {415}},
       {"broken JSON", http_text(post, json_type, "{"), {400}},
@@ -211,8 +219,7 @@ std::string http_text(const std::string& line, const std::string& headers,
   return concat({line, " HTTP/1.1\r\nHost: localhost\r\n", headers, length, "\r\n", body});
 }
 
-traffic_group_ptr random_input(rng& random) {
-  constexpr std::uint32_t messages = 8;
+traffic_group_ptr random_input(rng& random, std::uint32_t messages) {
   auto group = std::make_shared<traffic_group>();
   group->name = "drill";
   group->flows.resize(1);

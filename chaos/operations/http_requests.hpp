@@ -25,8 +25,8 @@ struct http_reply {
 [[nodiscard]] std::string http_text(const std::string& line, const std::string& headers = "",
                                     const std::string& body = "");
 
-/// A few messages that are in no other input.
-[[nodiscard]] traffic_group_ptr random_input(rng& random);
+/// Messages that are in no other input.
+[[nodiscard]] traffic_group_ptr random_input(rng& random, std::uint32_t messages = 8);
 /// A request for discovery about such messages. `query` begins with `?`.
 [[nodiscard]] std::string discovery_text(rng& random, const std::string& query = "",
                                          const std::string& headers = "");

@@ -105,6 +105,11 @@ void inspect_supervision(const node_session& node, const std::vector<event_recor
   node.expect(warnings["child_ended"] >= crashes, "each crash is in the log");
   node.expect(warnings["supervisor_gave_up"] >= gave_up,
               "each supervisor that gave up is in the log");
+  node.expect_equal(warnings["breaker_changed"], count_events(events, event_kind::breaker),
+                    "the number of changes of breakers in the log");
+  node.expect_equal(warnings["request_poisoned"],
+                    metrics.sum("troupe_router_jobs_total", "poisoned"),
+                    "the number of poisoned requests in the log");
   node.expect_equal(metrics.sum("troupe_actor_starts_total"),
                     count_events(events, event_kind::started) + failed_starts,
                     "troupe_actor_starts_total");
@@ -117,7 +122,13 @@ void inspect_supervision(const node_session& node, const std::vector<event_recor
               "no more deaths and restarts are counted than there were");
   const bool had_orderly_ends = count_events(events, event_kind::ended) > crashes;
   if (had_orderly_ends || gave_up > 0) return;
-  node.expect_equal(deaths, crashes + failed_starts, "troupe_actor_deaths_total");
+  // Of siblings that are killed together, the first one may get the others asked to stop.
+  std::set<time_point> crash_times;
+  for (const auto& event : events) {
+    if (event.kind == event_kind::ended) crash_times.insert(event.time);
+  }
+  node.expect(deaths >= static_cast<double>(crash_times.size()) + failed_starts,
+              "troupe_actor_deaths_total counts each death");
 }
 
 void inspect_gauges(const node_session& node, const metrics_page& metrics) {
@@ -135,6 +146,8 @@ void inspect_gauges(const node_session& node, const metrics_page& metrics) {
                     "troupe_last_reload_successful");
   node.expect_equal(metrics.sum("troupe_http_connections"), 1,
                     "the number of connections, with that of this scrape,");
+  node.expect_equal(metrics.sum("troupe_http_max_connections"), node.settings.http.max_connections,
+                    "troupe_http_max_connections");
   node.expect(metrics.sum("troupe_http_buffered_bytes") == 0,
               "no bytes of HTTP are left in memory");
   if (!node.settings.cache.enabled) return;
@@ -229,11 +242,14 @@ void inspect_objectives(const node_session& node, const std::vector<event_record
 void inspect(node_session& node) {
   const auto events = own_events(node);
   const auto served = node.node().port().count();
+  node.expect_equal(served.held, "", "what HTTP requests hold at rest");
   const auto metrics = node.metrics();
   for (const auto& [status, count] : served.responses) {
     const auto label = concat({"status=\"", std::to_string(status), "\""});
-    node.expect_equal(metrics.sum("troupe_http_requests_total", label), count,
-                      "troupe_http_requests_total with " + label);
+    const auto counted = metrics.sum("troupe_http_requests_total", label);
+    // A request whose connection breaks is counted as cancelled, and gets no response.
+    node.expect(counted >= count && counted <= count + (status == 499 ? served.broken : 0),
+                "troupe_http_requests_total counts the responses with " + label);
   }
   inspect_health(node);
   inspect_tree(node, events, metrics);

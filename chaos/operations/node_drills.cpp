@@ -239,6 +239,8 @@ void drill_stop(node_session& node) {
   const auto idle = node.open("");
   const auto halfway = node.open("GET /livez HTTP/1.1\r\n");
   const auto working = node.open(discovery_text(node.rng, "?deadline_ms=60000"));
+  const auto slow_reader = node.open(http_text("GET /livez"));
+  slow_reader->reads = false;
   node.wait(node.stage_cost / 2);
   const auto begin = node.now();
   node.node().restart();
@@ -261,6 +263,9 @@ void drill_stop(node_session& node) {
   node.expect_equal(last.header("Connection"), "close", "the connection after the last response");
   node.expect_equal(node.reply_on(halfway).status, 503, "the status of half a request at a stop");
   node.expect(idle->ended && idle->responses.empty(), "a stop closes idle connections");
+  node.expect(!slow_reader->ended, "a stop waits for a response that is being written");
+  slow_reader->reads = true;
+  node.node().port().write(slow_reader, {});
   node.world().actors().end_hangs();
   node.wait_until([&] { return !node.node().exists(); }, 1500ms,
                   "a stop ends soon after its last answer");

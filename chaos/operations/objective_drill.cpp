@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cmath>
 #include <numeric>
+#include <utility>
 
 #include "chaos/operations/drills.hpp"
 
@@ -71,7 +72,7 @@ std::vector<objective_model> make_models(rng& random) {
        .of = {},
        .kind = metric_kind::counter,
        .by = aggregation::rate,
-       .threshold = 0.25},
+       .threshold = 0.27},
       {.name = "ratio",
        .metric = bad,
        .of = all,
@@ -107,9 +108,13 @@ std::vector<objective_model> make_models(rng& random) {
   return out;
 }
 
-void add_slice(objective_model& model, int bad_events) {
-  const double bad = bad_events;
-  switch (model.definition.by) {
+/// `bad_events` is empty for a slice without any events.
+void add_slice(objective_model& model, std::optional<int> bad_events) {
+  const auto method = model.definition.by;
+  if (!bad_events && method != aggregation::value && method != aggregation::rate)
+    return model.slices.push_back({});
+  const double bad = bad_events.value_or(0);
+  switch (method) {
     case aggregation::value: model.value = bad; break;
     case aggregation::rate:
     case aggregation::ratio: model.value = bad / 10; break;
@@ -187,7 +192,7 @@ void compare(const objective_model& model, const objective_status& status,
                              "the number of good events of " + rules.name);
   node_session::expect_equal(static_cast<double>(status.bad), bad,
                              "the number of bad events of " + rules.name);
-  // The first slice has one sample less than the others.
+  // The first slice has up to two samples less than the others.
   if (rules.by != aggregation::rate || model.slices.size() > 1)
     node_session::expect_equal(status.value.value_or(-1), model.value,
                                "the value of " + rules.name);
@@ -197,15 +202,52 @@ void compare(const objective_model& model, const objective_status& status,
                        rules.name + " says how much of its window it covers");
   const auto allowed =
       (1 - rules.target) * (good + bad) * (rules.window / std::chrono::duration<double>(covered));
-  node_session::expect_equal(status.budget_spent, bad / allowed,
+  node_session::expect_equal(status.budget_spent, bad == 0 ? 0 : bad / allowed,
                              "the spent budget of " + rules.name);
   compare_burn(model, status, metrics);
   compare_state(status);
 }
 
+/// Each reload adds, keeps, changes or removes each of three objectives.
+void check_reloads(node_session& node) {
+  auto wanted = node.settings;
+  std::map<std::string, double> incarnations;  // by path
+  for (int round = 0; round < 5; ++round) {
+    const auto earlier = std::exchange(wanted.objectives, {});
+    for (const auto* name : {"first", "second", "third"}) {
+      if (node.rng.chance(0.25)) continue;
+      wanted.objectives.push_back({.name = name,
+                                   .metric = {"troupe_ready", {}},
+                                   .of = {},
+                                   .threshold = node.rng.chance(0.5) ? 2.0 : 3.0});
+    }
+    node.expect(static_cast<bool>(node.reload(wanted)), "each reload of the objectives succeeds");
+    node.wait(node.rng.chance(0.5) ? 1ms : slice_time + 1s);
+    std::vector<objective> watched;
+    for (const auto& status : node.node().actors().core().objectives())
+      watched.push_back(status->definition);
+    node.expect(std::ranges::is_permutation(watched, wanted.objectives),
+                "a node watches the objectives of its last reload, as they are defined there");
+    const auto before = std::exchange(incarnations, {});
+    const auto tree = node.page("GET /v1/tree");
+    for (const auto& entry : tree.at("entries")) {
+      const std::string path = entry.at("path");
+      if (path.starts_with("sla/objective-")) incarnations[path] = entry.at("incarnation");
+    }
+    node.expect(incarnations.size() == watched.size(), "each objective has exactly one monitor");
+    for (const auto& definition : watched) {
+      const auto path = "sla/objective-" + definition.name;
+      const bool is_kept = before.contains(path) && before.at(path) == incarnations.at(path);
+      node.expect(is_kept == (std::ranges::count(earlier, definition) > 0),
+                  "a reload replaces exactly the monitors of objectives that have changed");
+    }
+  }
+}
+
 }  // namespace
 
 void drill_objectives(node_session& node) {
+  check_reloads(node);
   auto& core = node.node().actors().core();
   const auto time_in_slice = [&] {
     return node.node().clock().at(node.now()).time_since_epoch() % slice_time;
@@ -218,11 +260,14 @@ void drill_objectives(node_session& node) {
   node.wait(slice_time - time_in_slice() + 1s);
   node.expect(static_cast<bool>(node.reload(wanted)), "a reload of the objectives succeeds");
   const auto error_rate = node.rng.uniform() * 0.6;
-  for (int slice = 0; slice < 22; ++slice) {
+  // The events may end early, so that the shorter windows become empty again.
+  const bool falls_idle = node.rng.chance(0.4);
+  for (int slice = 0; slice < (falls_idle ? 25 : 22); ++slice) {
     const auto bad = node.rng.chance(error_rate) ? static_cast<int>(node.rng.between(1, 10)) : 0;
     node.wait(4s);  // A new metric is found within a few samples.
-    source.add_events(bad);
-    for (auto& model : models) add_slice(model, bad);
+    const bool has_events = slice == 0 || (falls_idle ? slice < 5 : node.rng.chance(0.9));
+    if (has_events) source.add_events(bad);
+    for (auto& model : models) add_slice(model, has_events ? std::optional(bad) : std::nullopt);
     node.wait(1s);
     source.reset_gauge();
     // Their heirs keep what they have counted.

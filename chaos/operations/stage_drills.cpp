@@ -1,6 +1,7 @@
 // What docs/resilience.md promises about stages.
 
 #include <algorithm>
+#include <array>
 
 #include "chaos/operations/drills.hpp"
 
@@ -98,7 +99,74 @@ void check_good_trials(node_session& node) {
   expect_state(node, "closed", "after good trial calls");
 }
 
+/// Takes one random step from `state`, and returns the state in which the breaker must be then.
+std::string step_breaker(node_session& node, const std::string& state) {
+  const auto& rules = node.settings.breaker;
+  if (node.rng.chance(state == "closed" || state == "open" ? 0.35 : 0.8)) {
+    constexpr std::array orders{"force_open", "force_closed", "reset"};
+    constexpr std::array states{"forced_open", "forced_closed", "closed"};
+    const auto index = node.rng.below(orders.size());
+    node.order_breaker("statistics", orders[index]);
+    return states[index];
+  }
+  if (state == "open") wait_for_trials(node);
+  if (state == "closed" || state == "forced_closed") {
+    node.count_answers(send_strict_requests(node, node.settings.discovery.coordinators));
+    send_unanswered_calls(node, rules.silent_calls);
+    return state == "closed" ? "open" : state;
+  }
+  if (state == "half_open") {
+    for (std::uint32_t call = 1; call < rules.probes; ++call) node.ask(node.new_strict_request());
+    return "closed";
+  }
+  node.expect_equal(node.ask(node.new_strict_request()).kind(),
+                    state == "open" ? "whole" : "unavailable",
+                    "the answer of a breaker that was " + state);
+  return state == "open" ? "half_open" : state;
+}
+
+/// Calls that take longer than `breaker.slow_call` are not slow if that was to be expected.
+void check_expensive_calls(node_session& node) {
+  const auto& rules = node.settings.breaker;
+  auto request = node.new_strict_request();
+  request.input = random_input(node.rng, 1000);  // The cost model expects little of small inputs.
+  const auto send_calls = [&](std::uint32_t calls) {
+    for (std::uint32_t call = 0; call < calls; ++call) node.ask(request);
+  };
+  node.order_breaker("statistics", "force_closed");
+  auto& cost = node.stage(stage_id::statistics).fixed_cost;
+  cost = rules.slow_call * 6 / 5;
+  constexpr std::uint32_t calls_to_learn = 20;
+  send_calls(calls_to_learn);
+  node.order_breaker("statistics", "reset");
+  send_calls(rules.minimum_calls + 1);
+  node.wait(200ms);
+  expect_state(node, "closed", "after calls that were expected to be expensive");
+  cost = node.stage_cost;
+  node.order_breaker("statistics", "reset");
+  send_unanswered_calls(node, rules.silent_calls);
+  expect_state(node, "open", "after calls without an answer");
+  node.wait(rules.open_time);
+  cost = rules.slow_call * 6 / 5;
+  send_calls(rules.probes);
+  expect_state(node, "closed", "after trial calls that were expected to be expensive");
+}
+
 }  // namespace
+
+void drill_breaker_history(node_session& node) {
+  if (!node.settings.breaker.enabled) return;
+  node.order_breaker("statistics", "reset");
+  std::string state = "closed";
+  for (int step = 0; step < 12; ++step) {
+    state = step_breaker(node, state);
+    expect_state(node, state, "in a random history");
+    node.expect(node.health().contains("breaker/statistics") == !state.ends_with("closed"),
+                "/health names a breaker exactly if it is not closed");
+  }
+  if (node.rng.chance(0.5)) check_expensive_calls(node);
+  node.order_breaker("statistics", "reset");
+}
 
 void drill_breakers(node_session& node) {
   if (!node.settings.breaker.enabled) return;

@@ -73,7 +73,9 @@ void visitors::begin_visit() {
                             });
   if (begun.leaves_early)
     world_.clock().call_after(rng_.between(duration{0}, max_pause),
-                              [&port, socket] { port.leave(socket); });
+                              [&port, socket, aborts = rng_.chance(0.5)] {
+                                aborts ? port.abort(socket) : port.leave(socket);
+                              });
 }
 
 std::string visitors::find_problem(const visit& finished) const {

@@ -6,5 +6,6 @@ config:
   cache.time_to_live: 70s
   cache.warm_from: http://peer
   compute.quarantine_time: 5s
+  sla.window: 20s
 drills: [cache, expiry, late_work, breakers, failing_stage, poison, kill, overload, bulkhead, rate_limits, reload,
-         objectives, http_requests, http_limits, stop]
+         objectives, http_requests, http_limits, cache_history, breaker_history, deadlines, callers, stop]

@@ -67,8 +67,12 @@ class service_node::host final : public detail::service_host {
             "a handler cannot wait for a response in a simulation: pass a callback"};
   }
   bool advance(time_point until) override {
-    return !is_destroyed && now() < until &&
-           environment_.sim.step(environment_.sim.now() + (until - now()));
+    if (is_destroyed || now() >= until) return false;
+    // No time passes while the actors may have produced the response.
+    auto& sim = environment_.sim;
+    const auto events = sim.log().events();
+    sim.settle();
+    return sim.log().events() != events || sim.step(sim.now() + (until - now()));
   }
 
   bool is_up = false;

@@ -1,5 +1,7 @@
 #include "chaos/simulator/simulated_port.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <utility>
 
 #include "runtime/http/handler_runner.hpp"
@@ -57,7 +59,13 @@ class simulated_port::event_loop final : public http::server_io,
     for (const auto& [id, socket] : sockets_) socket->is_reset = socket->is_closed = true;
   }
 
-  [[nodiscard]] totals count() const { return {responses_, static_cast<double>(sockets_.size())}; }
+  [[nodiscard]] totals count() const {
+    const auto [slots, body_bytes] = state.held();
+    return {responses_, static_cast<double>(sockets_.size()), broken_,
+            slots + body_bytes == 0 ? ""
+                                    : concat({std::to_string(slots), " slots and ",
+                                              std::to_string(body_bytes), " bytes"})};
+  }
 
   bool is_listening = true;
   http::server_state state;
@@ -91,7 +99,13 @@ class simulated_port::event_loop final : public http::server_io,
   }
 
   bool report_next(simulated_socket& socket) {
-    if (socket.reads && std::exchange(socket.is_sending, false)) {
+    if (socket.is_broken) {
+      // As with a real socket, only an operation that is under way fails.
+      const bool was_sending = std::exchange(socket.is_sending, false);
+      if (!std::exchange(socket.is_receiving, false) && !was_sending) return false;
+      ++broken_;
+      state.broken(socket.id, now());
+    } else if (socket.reads && std::exchange(socket.is_sending, false)) {
       state.sent(socket.id, now());
     } else if (!socket.unread.empty() && std::exchange(socket.is_receiving, false)) {
       state.received(socket.id, std::exchange(socket.unread, {}), now());
@@ -134,6 +148,7 @@ class simulated_port::event_loop final : public http::server_io,
   simulated_port& port_;
   std::map<connection_id, socket_ptr> sockets_;
   std::map<int, double> responses_;
+  double broken_ = 0;
   connection_id last_id_ = 0;
   bool is_ticking_ = false;
   bool is_reset_ = false;
@@ -192,6 +207,11 @@ void simulated_port::write(const socket_ptr& socket, std::string_view bytes) {
 void simulated_port::leave(const socket_ptr& socket) {
   socket->has_left = true;
   write(socket, {});
+}
+
+void simulated_port::abort(const socket_ptr& socket) {
+  socket->is_broken = true;
+  leave(socket);
 }
 
 void simulated_port::reset_all() {

@@ -29,6 +29,7 @@ struct simulated_socket {
   std::uint64_t id = 0;
   std::string unread;
   bool has_left = false;
+  bool is_broken = false;
   bool is_receiving = false;
   bool is_sending = false;
   bool is_closed = false;
@@ -51,6 +52,8 @@ class simulated_port {
   void write(const socket_ptr& socket, std::string_view bytes);
   /// The client closes its sending side.
   void leave(const socket_ptr& socket);
+  /// The client resets its connection.
+  void abort(const socket_ptr& socket);
   /// The process has been killed: no client gets anything any more.
   void reset_all();
 
@@ -58,6 +61,8 @@ class simulated_port {
   struct totals {
     std::map<int, double> responses;  // by status
     double connections = 0;           // that are open
+    double broken = 0;                // connections that their clients have reset
+    std::string held;                 // by requests at handlers
   };
   [[nodiscard]] totals count() const;
 

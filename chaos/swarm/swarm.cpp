@@ -150,7 +150,7 @@ scenario with_failing_stage(scenario out, seeded_rng& rng) {
 void add_operations(scenario& out, seeded_rng& rng) {
   if (rng.chance(0.5)) out.load.visitors = 5;
   for (const auto name : drill_names) {
-    if (rng.chance(0.15)) out.drills.emplace_back(name);
+    if (rng.chance(0.12)) out.drills.emplace_back(name);
   }
   for (auto left = out.drills.size(); left > 1; --left)
     std::swap(out.drills[left - 1], out.drills[rng.below(left)]);
@@ -179,9 +179,24 @@ scenario without_faults(scenario out, seeded_rng& rng) {
   return out;
 }
 
-}  // namespace
+/// Some drills wait until entries and failures are forgotten. Short times make that cheap.
+scenario with_short_memory(scenario out) {
+  const auto shorten = [&](std::string_view drill, const char* key, const char* value) {
+    const bool is_set =
+        std::ranges::any_of(out.overrides, [&](const auto& set) { return set.first == key; });
+    if (!is_set && std::ranges::count(out.drills, drill) > 0)
+      out.overrides.emplace_back(key, value);
+  };
+  for (const auto* drill : {"expiry", "cache_history"}) {
+    shorten(drill, "cache.time_to_live", "20s");
+    shorten(drill, "cache.stale_while_revalidate", "6s");
+  }
+  shorten("deadlines", "sla.window", "12s");
+  shorten("poison", "compute.quarantine_time", "5s");
+  return out;
+}
 
-scenario random_scenario(std::uint64_t seed) {
+scenario scenario_of(std::uint64_t seed) {
   seeded_rng rng(seed, "swarm");
   scenario out;
   out.name = "swarm-" + std::to_string(seed);
@@ -234,6 +249,10 @@ scenario random_scenario(std::uint64_t seed) {
   add_random_faults(out, discovery_paths, rng);
   return out;
 }
+
+}  // namespace
+
+scenario random_scenario(std::uint64_t seed) { return with_short_memory(scenario_of(seed)); }
 
 scenario varied(scenario base, std::uint64_t seed) {
   seeded_rng rng(seed, "variation of a scenario");

@@ -14,8 +14,10 @@ namespace troupe::chaos {
 
 namespace {
 
+// A timer or a handle may keep an actor in memory long after its end.
 bool is_running(const caf::actor_addr& address) {
-  return caf::actor_cast<caf::actor>(address) != nullptr;
+  const auto actor = caf::actor_cast<caf::actor>(address);
+  return actor && !actor->getf(caf::abstract_actor::is_cleaned_up_flag);
 }
 
 bool kill_at(const caf::actor_addr& address) {

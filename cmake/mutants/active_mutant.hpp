@@ -1,7 +1,7 @@
 #pragma once
 
 // Included into every file of a mutated source tree. `mutation.py` guards each of its changes with
-// `TROUPE_MUTANT(n)`, so that one build contains all mutants and the environment switches one on.
+// `TROUPE_MUTANT(n)`, so that one build contains all mutants and the environment switches them on.
 
 #include <array>
 #include <atomic>
@@ -13,10 +13,15 @@ namespace troupe::mutants {
 
 inline constexpr int max_count = 20'000;
 
-/// 0 if none is active. Code that runs before `main` may still see 0.
-inline const int active = [] {
-  const char* text = std::getenv("TROUPE_MUTANT");
-  return text == nullptr ? 0 : std::atoi(text);
+/// The variable TROUPE_MUTANT has the numbers of the active mutants, with commas between them. Code that runs
+/// before `main` may still see none.
+inline const std::array<bool, max_count> active = [] {
+  std::array<bool, max_count> out{};
+  for (char* text = std::getenv("TROUPE_MUTANT"); text != nullptr && *text != 0;) {
+    out.at(std::strtoul(text, &text, 10)) = true;
+    if (*text != 0) ++text;
+  }
+  return out;
 }();
 
 inline constinit std::array<std::atomic<bool>, max_count> reached{};
@@ -38,7 +43,7 @@ inline const reached_report report_at_exit;
 constexpr bool is_active(int number) noexcept {
   if (std::is_constant_evaluated()) return false;
   reached[static_cast<std::size_t>(number)].store(true, std::memory_order_relaxed);
-  return number == active;
+  return active[static_cast<std::size_t>(number)];
 }
 
 }  // namespace troupe::mutants

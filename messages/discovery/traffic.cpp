@@ -5,6 +5,7 @@
 
 #include <xxhash.h>
 
+#include <array>
 #include <cmath>
 #include <memory>
 
@@ -110,9 +111,11 @@ content_hash hash_of(const traffic_group& group) {
   number(static_cast<std::uint64_t>(group.l4));
   number(group.messages.size());
   for (const auto& m : group.messages) {
-    number((std::uint64_t{m.flow} << 1U) | static_cast<std::uint64_t>(m.dir));
-    number(static_cast<std::uint64_t>(m.since_start.count()));
-    number(m.size);
+    // One call for all three, because the calls cost more than the hashing of so few bytes.
+    const std::array<std::uint64_t, 3> head{
+        (std::uint64_t{m.flow} << 1U) | static_cast<std::uint64_t>(m.dir),
+        static_cast<std::uint64_t>(m.since_start.count()), m.size};
+    add(head.data(), sizeof head);
     add(group.bytes.data() + m.offset, m.size);
   }
   for (const auto& f : group.flows) {

@@ -84,8 +84,12 @@ std::vector<http_route> discovery_routes(discovery_backend backend) {
   const auto node = std::make_shared<const discovery_backend>(std::move(backend));
   const auto& request_type = *wire::DiscoverRequest::descriptor();
   const auto& response_type = *wire::DiscoverResponse::descriptor();
-  auto schemas = json_schemas_of(request_type);
-  schemas.merge(json_schemas_of(response_type));
+  // They take a third of the start of a node, and a simulation starts many.
+  static const auto schemas = [&] {
+    auto both = json_schemas_of(request_type);
+    both.merge(json_schemas_of(response_type));
+    return both;
+  }();
   return {
       {.method = "POST",
        .path = "/v1/discover",
@@ -100,7 +104,7 @@ std::vector<http_route> discovery_routes(discovery_backend backend) {
                         {"application/x-protobuf"}},
        .response_body = {{"application/json", response_type.full_name()},
                          {"application/x-protobuf"}},
-       .schemas = std::move(schemas),
+       .schemas = schemas,
        .handler = std::bind_front(handle_discover, node),
        .on_overload = node->count_rejection},
       {.method = "POST",

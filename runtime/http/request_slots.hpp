@@ -47,6 +47,7 @@ class request_slots {
   }
 
   [[nodiscard]] std::uint32_t used() const noexcept { return total_; }
+  [[nodiscard]] std::uint64_t body_bytes() const noexcept { return body_bytes_; }
 
  private:
   std::unordered_map<std::uint64_t, std::uint32_t> by_client_;

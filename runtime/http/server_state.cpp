@@ -92,6 +92,15 @@ bool server_state::expire_next(time_point now) {
   return overdue.has_value();
 }
 
+server_state::held_by_requests server_state::held() const {
+  held_by_requests out;
+  for (const auto& [executor, slots] : context_.slots) {
+    out.slots += slots.used();
+    out.body_bytes += slots.body_bytes();
+  }
+  return out;
+}
+
 void server_state::drain() { context_.phase = std::max(context_.phase, server_phase::draining); }
 
 void server_state::stop(time_point now) {

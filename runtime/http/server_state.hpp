@@ -43,6 +43,13 @@ class server_state {
   /// The requests at the handlers of `http_executor::work`.
   [[nodiscard]] std::size_t open_work() { return context_.slots[http_executor::work].used(); }
 
+  /// What the requests at all handlers hold.
+  struct held_by_requests {
+    std::uint64_t slots = 0;
+    std::uint64_t body_bytes = 0;
+  };
+  [[nodiscard]] held_by_requests held() const;
+
  private:
   template <class Event>
   void apply(connection_id id, Event event);

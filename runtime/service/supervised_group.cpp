@@ -97,7 +97,10 @@ supervised_child supervised_group::supervisor() const {
   }
   auto child = supervisor_child(path_.substr(path_.rfind('/') + 1), std::move(plan));
   child.spec.restart_backoff = member_backoff();
-  child.publish = [slot = supervisor_](const caf::actor& handle) { slot->set(handle); };
+  child.publish = [slot = supervisor_, started = started_](const caf::actor& handle) {
+    slot->set(handle);
+    started->set({});
+  };
   return child;
 }
 
@@ -222,9 +225,7 @@ std::shared_ptr<supervised_group> supervised_group::add_group(const std::string&
                               .period = options.period,
                               .shutdown_on = {}};
   auto added = std::make_shared<supervised_group>(path_ + "/" + name, rules, environment_);
-  const auto started = std::make_shared<start_outcome>();
-  started->set({});  // its supervisor is there as soon as the order was executed
-  start({.group = added}, *started);
+  start({.group = added}, *added->started_);
   return added;
 }
 

@@ -84,6 +84,8 @@ class supervised_group {
   const supervision::supervisor_spec rules_;
   const service_environment environment_;
   const std::shared_ptr<actor_slot> supervisor_ = std::make_shared<actor_slot>();
+  // Is set when its supervisor first runs. That may be long after the order, if the parent is in a restart.
+  const std::shared_ptr<start_outcome> started_ = std::make_shared<start_outcome>();
   mutable std::mutex lock_;
   std::map<std::string, member> members_;
 };

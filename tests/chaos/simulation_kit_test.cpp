@@ -1,7 +1,8 @@
-#include <gtest/gtest.h>
-#include <unistd.h>
 #include <troupe/caf.hpp>
 #include <troupe/simulation.hpp>
+
+#include <gtest/gtest.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <fstream>
@@ -12,6 +13,7 @@
 #include <vector>
 
 #include "chaos/services/random_service.hpp"
+#include "chaos/services/random_tree.hpp"
 #include "tests/chaos/shop.hpp"
 
 namespace troupe::test {
@@ -361,6 +363,32 @@ TEST(chaos_main, explains_wrong_usage) {
 TEST(simulation_kit, gives_each_response_that_the_model_of_a_service_predicts) {
   const auto found = explore(300, chaos::play_random_service);
   EXPECT_TRUE(found.passed()) << found;
+}
+
+TEST(simulation_kit, keeps_the_members_of_a_random_tree_as_its_model_says) {
+  const auto found = explore(100, chaos::play_random_tree);
+  EXPECT_TRUE(found.passed()) << found;
+}
+
+TEST(simulation_kit, a_call_without_a_callback_takes_no_longer_than_its_response) {
+  simulation world;
+  const auto echo = world.node("a").add_function("echo", [](const int& number) { return number; });
+  const auto begin = echo.client()->now();
+  ASSERT_TRUE(echo.call(7, 1s));
+  EXPECT_EQ(echo.client()->now(), begin);
+}
+
+TEST(simulation_kit, a_group_takes_members_at_once_although_its_parent_pauses_for_a_restart) {
+  simulation world;
+  auto parent = world.node("a").add_group("parent", {.strategy = group_strategy::one_for_all});
+  const auto echo = [](const int& number) { return number; };
+  const auto cannot_start = [echo](worker_context&) -> std::remove_const_t<decltype(echo)> {
+    throw std::runtime_error("this worker cannot start");
+  };
+  EXPECT_THROW(static_cast<void>(parent.add_workers("broken", cannot_start, {.direct = true})),
+               std::runtime_error);
+  auto inner = parent.add_group("inner");
+  EXPECT_TRUE(inner.add_function("echo", echo).call(7, 1s));
 }
 
 }  // namespace

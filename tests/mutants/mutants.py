@@ -3,9 +3,9 @@
 
     mutants.py --tree . --work build/mutants [--seed 1] [--count 1000]
 
-All mutants are compiled into one build. Each test, each shipped scenario and each seed of the swarm is played once
-without a mutant, to learn which mutants it reaches. Then each mutant is tried by the tests, by the scenarios and by the
-swarm, apart from each other. A finder plays only what reaches the mutant, and stops at its first failure.
+All mutants are compiled into one build. Each suite of tests, each shipped scenario and each seed of the swarm is played once
+without a mutant, to learn which mutants it reaches. Then the tests, the scenarios and the swarm search for the mutants,
+apart from each other (group_search.py). A finder tries only what it reaches, and leaves a mutant at its first failure.
 
 --planted adds bugs that people have written without knowing the tests (tests/mutants/blind_bugs.json). They are tried in
 the same way, with more seeds, and reported apart.
@@ -26,6 +26,7 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "cmake" / "mutants"))
 import mutation  # noqa: E402
+from group_search import search  # noqa: E402
 from mutant_builds import broken, draw, execute, one_line, run, say  # noqa: E402
 
 FOLDERS = ["runtime/supervision", "runtime/routing", "runtime/node", "runtime/service", "runtime/discovery",
@@ -38,12 +39,13 @@ FILES = [f"runtime/http/{name}" for name in (
     "request_slots.hpp", "responses.cpp", "route_table.cpp", "server_state.cpp")]
 INCLUDE = '#include "cmake/mutants/active_mutant.hpp"\n#line 1\n'
 TABLE = "docs/scenario_results.md"
-SIMULATIONS = {"scenarios": "the rules in shipped scenarios", "table": f"other results in {TABLE}",
+SIMULATIONS = {"scenarios": "the rules in shipped scenarios", "table": f"{TABLE} alone",
                "swarm": "random scenarios", "services": "random services"}
 RULES = [finder for finder in SIMULATIONS if finder != "table"]  # the table notices changes, not errors
 FINDERS = ("tests", *SIMULATIONS)
 FIRST_PLANTED = 10_001  # the number of the first bug that a person has written
-LONGEST_TEST = 3.0  # seconds; longer ones are left out
+LONGEST_PLAY = 12.0  # seconds; longer ones are left out
+SURPLUS = 1.15  # so many more mutants are drawn, because some do not compile
 LIMIT = 4.0  # a run that takes so many times as long as without a mutant hangs
 
 
@@ -98,6 +100,21 @@ def write(work, texts, chosen, previous):
                 os.utime(path, ns=(old_time, old_time))
 
 
+def library_commands(folder, only):
+    """The commands that check the syntax of the libraries with mutants."""
+    parts = tuple(f"{folder}/{part}/" for part in [*FOLDERS, "runtime/http"] if part.startswith(only))
+    entries = json.loads((folder / "compile_commands.json").read_text(encoding="utf-8"))
+    return [re.sub(r" -include \S+| -o \S+", "", entry["command"]) + " -fsyntax-only" for entry in entries
+            if entry["file"].startswith(parts) and "cmake_pch" not in entry["file"] and pathlib.Path(entry["file"]).exists()]
+
+
+def check_syntax(folder, jobs, commands):
+    """Returns the errors of the commands that fail, by command."""
+    with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
+        processes = pool.map(lambda command: run(command, shell=True, cwd=folder), commands)
+        return {command: process.stderr for command, process in zip(commands, processes) if process.returncode != 0}
+
+
 def build(work, jobs, texts, chosen, previous, finders, only):
     """Builds the copy. Takes back the mutants that do not compile."""
     folder = work / "build" / "release"
@@ -107,19 +124,30 @@ def build(work, jobs, texts, chosen, previous, finders, only):
         if process.returncode != 0:
             sys.exit(f"mutants: {process.stdout}{process.stderr}")
     # What can notice a mutant. The other tests do not execute the code of these folders.
-    known = re.findall(r"^(\S+/all):", run(["ninja", "-C", str(folder), "-t", "targets", "all"]).stdout, re.MULTILINE)
-    tested = tuple(f"tests/{part}/" for part in [*FOLDERS, "runtime/http", "chaos"] if part.startswith(only))
+    all_targets = run(["ninja", "-C", str(folder), "-t", "targets", "all"]).stdout
+    known = re.findall(r"^(\S+/all):", all_targets, re.MULTILINE)
+    tested = tuple(f"tests/{part}/" for part in [*FOLDERS, "runtime/http", "runtime/cluster", "chaos"] if part.startswith(only))
     targets = [target for target in known if "tests" in finders and target.startswith(tested)]
     if finders != ["tests"]:
         targets.append("troupe-chaos")
+    # A mutant that is taken back from a header lets nearly everything be built again. So the mutated files are only
+    # checked at first.
+    run(["ninja", "-C", str(folder), *re.findall(r"^(generated/\S+\.h):", all_targets, re.MULTILINE)])
+    has_headers = any(file.endswith(".hpp") for file, change in chosen.values())
+    unchecked = library_commands(folder, only) if has_headers else []
     while True:
         write(work, texts, chosen, previous)
-        process = run(["ninja", "-C", str(folder), "-j", str(jobs), "-k", "0", *targets],
-                      env={**os.environ, "CCACHE_IGNOREOPTIONS": "-w"})  # so that it shares the objects of other builds
-        if process.returncode == 0:
-            return
-        (work / "build" / "errors.txt").write_text(process.stdout, encoding="utf-8")
-        wrong = broken(process.stdout, texts, chosen)
+        errors = check_syntax(folder, jobs, unchecked)
+        unchecked = list(errors)
+        output = "".join(errors.values())
+        if not errors:
+            process = run(["ninja", "-C", str(folder), "-j", str(jobs), "-k", "0", *targets],
+                          env={**os.environ, "CCACHE_IGNOREOPTIONS": "-w"})  # so that it shares the objects of other builds
+            if process.returncode == 0:
+                return
+            output = process.stdout
+        (work / "build" / "errors.txt").write_text(output, encoding="utf-8")
+        wrong = broken(output, texts, chosen)
         if not wrong:
             sys.exit(f"mutants: the build failed for another reason; see {work / 'build' / 'errors.txt'}")
         say(f"{len(wrong)} mutants do not compile")
@@ -130,134 +158,96 @@ def build(work, jobs, texts, chosen, previous, finders, only):
 
 
 class Play:
-    """One test, scenario or seed."""
+    """One suite of tests, one scenario or one seed."""
 
-    def __init__(self, finder, program, name, command, folder):
-        self.finder, self.program, self.name, self.command, self.folder = finder, program, name, command, folder
+    def __init__(self, finder, name, command, folder):
+        self.finder, self.name, self.command, self.folder = finder, name, command, folder
         self.seconds = 0.0
         self.reached = frozenset()
 
     def learn(self):
-        """Plays without a mutant. Returns whether that succeeded."""
+        """Plays without a mutant. Returns whether that succeeded in time."""
         with tempfile.NamedTemporaryFile() as file:
             start = time.monotonic()
-            ended = execute(self.command, self.folder, 60, TROUPE_MUTANTS_REACHED=file.name)
+            ended = execute(self.command, self.folder, LONGEST_PLAY, TROUPE_MUTANTS_REACHED=file.name)
             self.seconds = time.monotonic() - start
             self.reached = frozenset(int(line) for line in pathlib.Path(file.name).read_text().split())
         return ended is not None and ended[0] == 0
 
-
-def all_plays(work, seeds):
-    folder = work / "build" / "release"
-    tests = json.loads(run(["ctest", "--test-dir", str(folder), "--show-only=json-v1"]).stdout)["tests"]
-    for test in tests:
-        properties = {each["name"]: each["value"] for each in test["properties"]}
-        labels = properties.get("LABELS", [])
-        command = test.get("command", [])
-        if not command or not {"unit", "integration"} & set(labels) or "/bin/" not in command[0]:
-            continue
-        if not any(part.startswith("--gtest_filter=") for part in command) or "structure" in command[0]:
-            continue
-        yield Play("tests", command[0], test["name"], command, properties.get("WORKING_DIRECTORY", str(work)))
-    program = str(folder / "bin" / "troupe-chaos")
-    for scenario in sorted((work / "chaos" / "scenarios").glob("*.yaml")):
-        yield Play("scenarios", program, scenario.stem, table_command(program, [scenario.stem]), str(work))
-    for seed in range(1, seeds + 1):
-        for finder in ("swarm", "services"):
-            yield Play(finder, program, f"seed {seed}", swarm_command(program, finder, seed, 1), str(work))
-
-
-def table_command(program, scenarios):
-    return [program, "table", "--compare", TABLE, *scenarios]
-
-
-def swarm_command(program, finder, first, count):
-    kind = ["--services"] if finder == "services" else []
-    return [program, "swarm", *kind, "--stop-at-failure", "--first", str(first), "--seeds", str(count)]
-
-
-def combined(plays):
-    """Tests of one program run in one process."""
-    programs = collections.defaultdict(list)
-    for play in plays:
-        programs[play.program].append(play)
-    for program, group in programs.items():
-        filters = ":".join(part.split("=", 1)[1] for play in group for part in play.command
-                           if part.startswith("--gtest_filter="))
-        yield ([program, "--gtest_fail_fast", f"--gtest_filter={filters}"], group[0].folder,
-               sum(play.seconds for play in group), program.rsplit("/", 1)[1])
-
-
-def runs_of_seeds(plays):
-    """Seeds that follow each other run in one process."""
-    groups = []
-    for play in plays:
-        seed = int(play.name.removeprefix("seed "))
-        if groups and groups[-1][0] + len(groups[-1][1]) == seed:
-            groups[-1][1].append(play)
-        else:
-            groups.append((seed, [play]))
-    return [(swarm_command(group[0].program, group[0].finder, first, len(group)), group[0].folder,
-             sum(play.seconds for play in group), group[0].finder) for first, group in groups]
-
-
-def first_failure(number, runs):
-    """Returns what noticed the mutant, or None."""
-    for command, folder, seconds, name in runs:
-        ended = execute(command, folder, 3 + LIMIT * seconds, TROUPE_MUTANT=str(number))
+    def fails(self, numbers):
+        """Returns what has noticed these mutants, or None."""
+        ended = execute(self.command, self.folder, 2 + LIMIT * self.seconds, TROUPE_MUTANT=",".join(map(str, numbers)))
         if ended is None:
-            return f"{name} (hangs)"
-        code, output = ended
-        if code != 0:
-            failed = re.search(r"(?:\[  FAILED  \]|^FAIL) (seed \d+|\w+[./][\w./]+)", output, re.MULTILINE)
-            return failed[1] if failed else name
-    return None
+            return f"{self.name} (hangs)"
+        failed_test = re.search(r"\[  FAILED  \] (\w+[./][\w./]+)", ended[1])
+        return None if ended[0] == 0 else failed_test[1] if failed_test else self.name
 
 
-def find(number, plays):
-    """Returns, by finder, what noticed the mutant."""
-    reaching = collections.defaultdict(list)
-    for play in plays:
-        if number in play.reached:
-            reaching[play.finder].append(play)
-    return {"tests": first_failure(number, sorted(combined(reaching["tests"]), key=lambda each: each[2])),
-            **find_in_scenarios(number, sorted(reaching["scenarios"], key=lambda play: play.seconds)),
-            "swarm": first_failure(number, runs_of_seeds(reaching["swarm"])),
-            "services": first_failure(number, runs_of_seeds(reaching["services"]))}
+def test_plays(folder):
+    suites = {}
+    for test in json.loads(run(["ctest", "--test-dir", str(folder), "--show-only=json-v1"]).stdout)["tests"]:
+        properties = {each["name"]: each["value"] for each in test["properties"]}
+        command = test.get("command", [])
+        filters = [part for part in command if part.startswith("--gtest_filter=")]
+        if filters and {"unit", "integration"} & set(properties.get("LABELS", [])):
+            suite = filters[0].split("=", 1)[1].split(".")[0]
+            suites[(command[0], suite)] = properties["WORKING_DIRECTORY"]
+    return [Play("tests", suite, [program, "--gtest_fail_fast", f"--gtest_filter={suite}.*"], directory)
+            for (program, suite), directory in suites.items()]
 
 
-def find_in_scenarios(number, plays):
-    """One run tells both whether a rule is broken and whether a row of the table differs."""
-    if not plays:
-        return {"scenarios": None, "table": None}
-    ended = execute(table_command(plays[0].program, [play.name for play in plays]), plays[0].folder,
-                    3 + LIMIT * sum(play.seconds for play in plays), TROUPE_MUTANT=str(number))
-    code, output = ended or (None, "")
-    failed = re.search(r"^FAIL (\w+)", output, re.MULTILINE)
-    row = re.search(r"^\| (\w+)", output, re.MULTILINE)
-    has_crashed = code != 0 and not failed and (code != 1 or not row)
-    return {"scenarios": failed[1] if failed else "hangs" if code is None else "crashes" if has_crashed else None,
-            "table": row[1] if row else None}
+def simulation_plays(work, seeds):
+    program = str(work / "build" / "release" / "bin" / "troupe-chaos")
+    for scenario in sorted((work / "chaos" / "scenarios").glob("*.yaml")):
+        yield Play("scenarios", scenario.stem, [program, "simulate", "--no-control", scenario.stem], str(work))
+    for seed in range(1, seeds + 1):
+        command = [program, "swarm", "--stop-at-failure", "--first", str(seed), "--seeds", "1"]
+        yield Play("swarm", f"seed {seed}", command, str(work))
+        yield Play("services", f"seed {seed}", [*command, "--services"], str(work))
 
 
-def find_with_further_seeds(number, plays, arguments):
-    """These seeds have not been played without a mutant, so one that fails must show that it passes without it."""
-    program, finder, folder = plays[0].program, plays[0].finder, plays[0].folder
-    seconds_per_seed = sum(play.seconds for play in plays) / len(plays)
-    first = arguments.swarm_seeds + 1
-    while (count := arguments.planted_seeds + 1 - first) > 0:
-        command = swarm_command(program, finder, first, count)
-        found = first_failure(number, [(command, folder, count * seconds_per_seed, finder)])
-        if found is None:
-            return None
-        seed = int(found.split()[1]) if found.startswith("seed ") else None
-        control = swarm_command(program, finder, seed, 1) if seed else command
-        ended = execute(control, folder, 3 + LIMIT * count * seconds_per_seed)
-        if ended is not None and ended[0] == 0:
-            return found
-        say(f"left out, because it fails without a mutant: {found}")
-        first = (seed or arguments.planted_seeds) + 1
-    return None
+def table_plays(scenarios):
+    """The same scenarios, compared with their rows in the table."""
+    for scenario in scenarios:
+        yield Play("table", scenario.name, [scenario.command[0], "table", "--compare", TABLE, scenario.name], scenario.folder)
+
+
+def learned(plays, pool):
+    """The plays that pass without a mutant. Tests and scenarios are sorted by their time, and seeds keep their order."""
+    plays = list(plays)
+    passed = list(pool.map(Play.learn, plays))
+    for play, success in zip(plays, passed):
+        if not success:
+            say(f"left out, because it fails or is too slow without a mutant: {play.name}")
+    return sorted((play for play, success in zip(plays, passed) if success),
+                  key=lambda play: 0 if play.name.startswith("seed ") else play.seconds)
+
+
+def try_mutants(work, numbers, arguments, start):
+    """Returns by finder the mutants that it has found, with their failures, and those that it reaches."""
+    planted = {number for number in numbers if number >= FIRST_PLANTED}
+    seeds = max(arguments.swarm_seeds, arguments.planted_seeds if planted else 0)
+    candidates = [*test_plays(work / "build" / "release"), *simulation_plays(work, seeds)]
+    with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
+        plays = learned((play for play in candidates if play.finder in arguments.finders), pool)
+        say(f"{len(plays)} suites, scenarios and seeds after {time.monotonic() - start:.0f} s")
+        for play in plays:
+            if play.name.startswith("seed ") and int(play.name.split()[1]) > arguments.swarm_seeds:
+                play.reached &= planted
+        plays_of = {finder: [play for play in plays if play.finder == finder] for finder in FINDERS}
+
+        def search_with(finder, wanted):
+            finds = search(plays_of[finder], wanted, pool)
+            say(f"{finder}: {len(finds)} found after {time.monotonic() - start:.0f} s")
+            return finds
+
+        # The finders take turns at the processes, so that none of these waits for the last run of a play.
+        with concurrent.futures.ThreadPoolExecutor() as finders:
+            searches = {finder: finders.submit(search_with, finder, numbers) for finder in ("tests", *RULES)}
+            found = {finder: finds.result() for finder, finds in searches.items()}
+        plays_of["table"] = learned(table_plays(plays_of["scenarios"]), pool)
+        found["table"] = search_with("table", numbers - {number for finder in RULES for number in found[finder]})
+    return found, {finder: set().union(*(play.reached for play in plays_of[finder])) for finder in FINDERS}
 
 
 def equivalent_mutants(tree):
@@ -276,59 +266,33 @@ def main():
     parser.add_argument("--tree", type=pathlib.Path, required=True, help="the source tree; its last commit is used")
     parser.add_argument("--work", type=pathlib.Path, required=True, help="the folder for the copy and its build")
     parser.add_argument("--seed", type=int, default=1, help="chooses the mutants (1)")
-    parser.add_argument("--count", type=int, default=1000, help="how many mutants (1000)")
+    parser.add_argument("--count", type=int, default=1000, help="how many mutants that compile (1000)")
     parser.add_argument("--swarm-seeds", type=int, default=60, help="how many random scenarios and services (60)")
     parser.add_argument("--planted", type=pathlib.Path, help="a file of bugs that are tried as well")
     parser.add_argument("--planted-seeds", type=int, default=300, help="how many seeds for each of these (300)")
     parser.add_argument("--without-headers", action="store_true",
                         help="draw no mutants in headers, which make the build several times as long")
-    parser.add_argument("--try", type=int, dest="tried", help="try only the first of them (all)")
     parser.add_argument("--only", choices=[*FOLDERS, "runtime/http"], default="", metavar="FOLDER",
                         help="change only this folder, and build only its own tests")
-    parser.add_argument("--minutes", type=float, default=float("inf"), help="begin no further mutant after this time")
-    parser.add_argument("--finders", default="tests,scenarios,swarm,services", help="who tries them (%(default)s)")
+    parser.add_argument("--finders", type=lambda text: text.split(","), default="tests,scenarios,swarm,services",
+                        help="who tries them (%(default)s)")
     parser.add_argument("--jobs", type=int, default=2, help="how many processes at the same time (2)")
     parser.add_argument("--minimum", type=float, default=0, help="the share that must be found (0)")
     arguments = parser.parse_args()
-    finders = arguments.finders.split(",")
     tree, work = arguments.tree.resolve(), arguments.work.resolve()
     start = time.monotonic()
     previous = prepare_copy(tree, work)
     planted = json.loads(arguments.planted.read_text(encoding="utf-8")) if arguments.planted else []
     endings = (".cpp",) if arguments.without_headers else (".cpp", ".hpp")
-    texts, chosen = choose(work, arguments.seed, arguments.count, arguments.only, planted, endings)
-    build(work, arguments.jobs, texts, chosen, previous, finders, arguments.only)
+    texts, chosen = choose(work, arguments.seed, int(arguments.count * SURPLUS), arguments.only, planted, endings)
+    build(work, arguments.jobs, texts, chosen, previous, arguments.finders, arguments.only)
     say(f"{len(chosen)} mutants built after {time.monotonic() - start:.0f} s")
 
-    with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
-        plays = [play for play in all_plays(work, arguments.swarm_seeds) if play.finder in finders]
-        passed = list(pool.map(Play.learn, plays))
-        for play, success in zip(plays, passed):
-            if not success:
-                say(f"left out, because it fails without a mutant: {play.name}")
-        plays = [play for play, success in zip(plays, passed) if success and play.seconds <= LONGEST_TEST]
-        say(f"{len(plays)} tests, scenarios and seeds after {time.monotonic() - start:.0f} s")
-
-        chosen = {number: place for number, place in chosen.items() 
-                  if number <= (arguments.tried or number) or number >= FIRST_PLANTED}
-
-        def try_mutant(number):
-            """Mutants are numbered in random order, so those that fit into the time are a fair sample."""
-            if time.monotonic() - start > 60 * arguments.minutes:
-                return None
-            if number % 100 == 0:
-                say(f"mutant {number} after {time.monotonic() - start:.0f} s")
-            found = find(number, plays)
-            for finder in ("swarm", "services") if number >= FIRST_PLANTED else ():
-                of_finder = [play for play in plays if play.finder == finder]
-                if not any(found[each] for each in RULES) and any(number in play.reached for play in of_finder):
-                    found[finder] = find_with_further_seeds(number, of_finder, arguments)
-            return found
-
-        results = {number: found for number, found in zip(chosen, pool.map(try_mutant, chosen)) if found}
-        say(f"{len(results)} of {len(chosen)} mutants tried after {time.monotonic() - start:.0f} s")
-        chosen = {number: chosen[number] for number in results}
-    reached = {finder: set().union(*(play.reached for play in plays if play.finder == finder)) for finder in FINDERS}
+    # Mutants are numbered in random order, so the first ones are a fair sample.
+    surplus = sorted(number for number in chosen if number < FIRST_PLANTED)[arguments.count:]
+    chosen = {number: place for number, place in chosen.items() if number not in surplus}
+    found, reached = try_mutants(work, set(chosen), arguments, start)
+    results = {number: {finder: found[finder].get(number) for finder in FINDERS} for number in chosen}
     equivalent = equivalent_mutants(tree)
     return report(work, chosen, results, reached, equivalent, arguments.minimum)
 
