@@ -14,6 +14,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
+constexpr duration forgetting_time = 40s;  // after which supervisors count no earlier restart
+
 using echo_service = service<int, int>;
 
 void require_rule(bool holds, const std::string& rule) {
@@ -94,7 +96,7 @@ class random_tree_run {
                         service_record{parent.add_workers(name, make_worker, options), options});
     } catch (const std::runtime_error& problem) {
       require_rule(fails, problem.what());
-      return wait(1ms);
+      return wait(forgetting_time);  // The failure counts as a crash in its group.
     }
     require_rule(!fails, "a service whose worker cannot start is rejected");
   }
@@ -122,7 +124,7 @@ class random_tree_run {
       steps_.push_back("kill " + victim.path);
       world().actors().kill(victim);
     }
-    wait(40s);  // Supervisors forget their restarts.
+    wait(forgetting_time);
   }
 
   void compare() {
