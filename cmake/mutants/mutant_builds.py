@@ -64,16 +64,16 @@ def draw(texts, seed, count, chosen):
 
 
 def broken(output, texts, chosen):
-    """The mutants that stand where the compiler reports an error, or else all of a file with errors."""
-    places = {(file, int(line)) for path, line in re.findall(r"([\w/.-]+):(\d+):", output)
-              for file in texts if f"/{path}".endswith(f"/{file}")}
+    """The mutants that stand where the compiler reports an error; or else where it has a note; or else all of such a file."""
     lines = collections.defaultdict(set)
     for number, (file, change) in chosen.items():
         for line in range(change.line, change.line + change.before.count("\n") + 1):
             lines[(file, line)].add(number)
-    wrong = set().union(*(lines[place] for place in places))
-    if wrong:
-        return wrong
+    for pattern in (r"([\w/.-]+):(\d+):\d+: error", r"([\w/.-]+):(\d+):"):
+        places = {(file, int(line)) for path, line in set(re.findall(pattern, output))
+                  for file in texts if f"/{path}".endswith(f"/{file}")}
+        if wrong := set().union(*(lines[place] for place in places)):
+            return wrong
     files = {file for file, line in places}
     return {number for number, (file, change) in chosen.items() if file in files}
 

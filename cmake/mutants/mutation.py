@@ -243,5 +243,8 @@ def apply(text, numbered):
     """Writes changes, given as pairs of number and change, into a text. They must not overlap."""
     for number, change in sorted(numbered, key=lambda each: each[1].start, reverse=True):
         guarded = change.replacement.replace(ON, f"TROUPE_MUTANT({number})")
+        lines = text.count("\n", change.start, change.end)
+        if guarded.count("\n") != lines:  # The compiler's errors are traced to mutants by their lines.
+            guarded += f"\n#line {change.line + lines}\n"
         text = text[:change.start] + guarded + text[change.end:]
     return text

@@ -55,6 +55,10 @@ class Mutation(unittest.TestCase):
         self.assertEqual(mutation.apply(text, [(3, negated[0])]),
                          function("if (TROUPE_MUTANT(3) != static_cast<bool>(a < b)) g();"))
 
+    def test_the_lines_behind_a_mutant_keep_their_numbers(self):
+        text = "bool f() {\n  return a <\n         b;\n}\n"
+        self.assertIn("\n#line 3\n;", mutation.apply(text, [(1, mutation.changes_of(text)[0])]))
+
     def test_a_statement_with_braces_keeps_them(self):
         text = function("g({{a, b}});")
         left_out = [change for change in mutation.changes_of(text) if change.rule == "statement left out"]

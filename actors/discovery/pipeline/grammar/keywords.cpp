@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <limits>
 #include <map>
 #include <optional>
 
@@ -22,6 +23,14 @@ std::string evidence_for(const keyword_candidate& candidate) {
                            : concat({"byte ", std::to_string(candidate.key.offset)});
   return concat({subject, " explains ", percent_text(candidate.gain),
                  " of the variety of the first bytes and the length"});
+}
+
+/// Whether the keyword is a byte of the checksum or the end mark in some message.
+bool reaches_trailer(const keyword& key, const message_frame& frame) {
+  if (key.from != keyword::source::bytes) return false;
+  for (std::size_t i = 0; i < frame.bodies.size(); ++i)
+    if (key.offset >= frame.bodies[i].size() && key.offset < frame.messages[i].size()) return true;
+  return false;
 }
 
 /// Returns a filter for a last keyword `length` that sets apart only the shortest messages.
@@ -104,7 +113,10 @@ keyword_choice choose_keywords(const sample_list& samples, const message_frame& 
   partition groups;
   while (out.keywords.size() < (is_fast ? 2 : 3) && !out.filter && !work.stop.stop_requested()) {
     auto round = rounds.prepare(out.keywords, groups);
-    const auto odds = model.rate_keywords(round);
+    auto odds = model.rate_keywords(round);
+    for (std::size_t i = 0; i < odds.size(); ++i)
+      if (reaches_trailer(round.candidates[i].key, frame))
+        odds[i] = -std::numeric_limits<float>::infinity();
     // Several bytes may give the same groups. They then share the probability of these.
     std::map<std::vector<std::uint32_t>, double> odds_of_groups;
     for (std::size_t i = 0; i < odds.size(); ++i)
@@ -117,10 +129,11 @@ keyword_choice choose_keywords(const sample_list& samples, const message_frame& 
     for (std::size_t i = 1; i < odds.size(); ++i)
       if (rank(i) > rank(best)) best = i;
     if (!(rank(best).first > 1)) break;
-    // Of neighbouring bytes that give the same groups, the later ones belong to the body.
-    while (best > 0 && round.candidates[best].key.from == keyword::source::bytes &&
-           round.candidates[best - 1].groups.group_of == round.candidates[best].groups.group_of)
-      --best;
+    // Of bytes that give the same groups, the first is the keyword, and the others follow from it.
+    if (round.candidates[best].key.from == keyword::source::bytes) {
+      const auto same_groups = round.candidates[best].groups.group_of;
+      for (best = 0; round.candidates[best].groups.group_of != same_groups;) ++best;
+    }
     auto& chosen = round.candidates[best];
     out.keywords.push_back(chosen.key);
     out.evidence.push_back(evidence_for(chosen));

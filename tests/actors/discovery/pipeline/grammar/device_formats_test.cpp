@@ -6,6 +6,7 @@
 #include "actors/discovery/pipeline/grammar/clocks.hpp"
 #include "actors/discovery/pipeline/grammar/embedded_content.hpp"
 #include "actors/discovery/pipeline/grammar/field_evidence.hpp"
+#include "actors/discovery/pipeline/grammar/keywords.hpp"
 #include "actors/discovery/pipeline/grammar/prefixed_text.hpp"
 #include "actors/discovery/pipeline/grammar/record_lists.hpp"
 #include "actors/discovery/pipeline/grammar/tagged_values.hpp"
@@ -223,6 +224,48 @@ TEST(embedded_content, the_key_of_masked_text_is_recovered) {
   };
   EXPECT_TRUE(contains(content_behind_header(masked), "repeated key a7 c3 5e"))
       << content_behind_header(masked);
+}
+
+/// Wants the byte at one offset as the keyword, and nothing else.
+class stubborn_predictor final : public model_predictor {
+ public:
+  explicit stubborn_predictor(std::uint32_t offset)
+      : model_predictor(*shipped_grammar()), wanted_{keyword::source::bytes, offset, 1} {}
+
+  std::vector<float> rate_keywords(const keyword_round& round) override {
+    std::vector<float> odds;
+    for (const auto& candidate : round.candidates)
+      odds.push_back(candidate.key == wanted_ ? 9 : -9);
+    return odds;
+  }
+
+ private:
+  keyword wanted_;
+};
+
+offsets keyword_offsets(const synthetic_traffic& traffic, std::uint32_t wanted) {
+  stubborn_predictor model(wanted);
+  offsets out;
+  const message_frame frame(traffic.samples, {});
+  for (const auto& key : choose_keywords(traffic.samples, frame, model, {}).keywords)
+    out.push_back(key.offset);
+  return out;
+}
+
+TEST(keywords, the_first_of_the_bytes_that_give_the_same_types_is_chosen) {
+  const auto traffic = traffic_of(20, [](unsigned i) {
+    return payload{0xaa} + big(i % 2, 1) + big(i, 2) + big(7 * (i % 2), 1) + big(3 * i, 2);
+  });
+  EXPECT_EQ(keyword_offsets(traffic, 4), offsets{1});
+}
+
+TEST(keywords, a_byte_that_is_the_end_mark_of_short_messages_is_not_chosen) {
+  const auto traffic = traffic_of(20, [](unsigned i) {
+    const auto body = i % 4 == 0 ? payload{} : big(i % 3, 1) + big(5 * i, 1);
+    return payload{0xaa, 0xbb} + big(i % 2, 1) + big(i, 1) + body + payload{0x16};
+  });
+  EXPECT_EQ(keyword_offsets(traffic, 2), offsets{2});
+  EXPECT_EQ(keyword_offsets(traffic, 4), offsets{});
 }
 
 }  // namespace
