@@ -56,7 +56,7 @@ class Mutation(unittest.TestCase):
                          function("if (TROUPE_MUTANT(3) != static_cast<bool>(a < b)) g();"))
 
     def test_the_lines_behind_a_mutant_keep_their_numbers(self):
-        text = "bool f() {\n  return a <\n         b;\n}\n"
+        text = "bool f() {\n  return a +\n         b < c;\n}\n"
         self.assertIn("\n#line 3\n;", mutation.apply(text, [(1, mutation.changes_of(text)[0])]))
 
     def test_a_statement_with_braces_keeps_them(self):

@@ -55,7 +55,7 @@ std::string value_of(const keyword& word, std::string_view value) {
   if (value.size() > 1 && std::all_of(value.begin(), value.end(), is_visible)) {
     return quoted(value, 16);
   }
-  return hex_bytes(value, 8);
+  return (value.size() == 1 ? "0x" : "") + hex_bytes(value, 8);
 }
 
 using keyword_values = std::vector<std::set<std::string>>;  // one set for each keyword

@@ -164,7 +164,9 @@ line analysis_line(const discovery_result& result) {
 std::vector<line> lines_of(const discovery_result& result) {
   const auto& found = result.found;
   std::vector<line> lines{protocol_line(found.protocol.get())};
-  if (found.protocol && !found.protocol->overall.evidence.empty()) {
+  // Readers take the evidence for a rejected candidate as a finding about their protocol.
+  if (found.protocol && found.protocol->overall.label &&
+      !found.protocol->overall.evidence.empty()) {
     lines.push_back(evidence_line(*found.protocol));
   }
   if (found.stats) lines.push_back(content_line(*found.stats));

@@ -60,7 +60,7 @@ TEST(report, has_every_section) {
                            "97 %",
                            "2 message types",
                            "Message types",
-                           "byte 2 = 01",
+                           "byte 2 = 0x01",
                            "Sent by the client, answered by",
                            "Order of messages",
                            "the answer carries the same bytes",
