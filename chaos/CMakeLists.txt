@@ -30,7 +30,8 @@ troupe_actor_library(troupe_chaos
 add_library(troupe_operations OBJECT
   operations/operations.cpp operations/node_session.cpp operations/http_requests.cpp operations/visitors.cpp
   operations/inspection.cpp operations/cache_drills.cpp operations/stage_drills.cpp operations/node_drills.cpp
-  operations/http_drills.cpp operations/objective_drill.cpp operations/store_drill.cpp operations/caller_drills.cpp)
+  operations/http_drills.cpp operations/objective_drill.cpp operations/store_drill.cpp operations/caller_drills.cpp
+  operations/cache_history_drill.cpp)
 target_link_libraries(troupe_operations PRIVATE troupe_discovery nlohmann_json::nlohmann_json troupe_warnings)
 target_compile_options(troupe_operations PRIVATE $<$<NOT:$<CONFIG:Debug>>:-Og>)
 target_precompile_headers(troupe_operations REUSE_FROM troupe_conversations)

@@ -102,8 +102,7 @@ void check_single_flight(node_session& node) {
 }
 
 void check_errors(node_session& node) {
-  auto request = node.new_strict_request();
-  request.use_cache = true;
+  auto request = node.new_cached_request();
   auto& stage = node.stage(stage_id::statistics);
   stage.fixed_error = {errc::statistics_failed, "nothing can be said about this input"};
   expect_answer(node, request, "statistics_failed", "the answer about a bad input");

@@ -73,6 +73,7 @@ socket_ptr upload(node_session& node, std::uint32_t groups, const std::string& q
 void check_groups(node_session& node) {
   constexpr std::uint32_t parallel_groups = 32;
   constexpr double deadline_ms = 2000;
+  const bool may_reject_groups = node.settings.compute.waiting_limit < 100;
   const auto groups = parallel_groups + static_cast<std::uint32_t>(node.rng.between(1, 4));
   const auto results_of = [&](const socket_ptr& socket) {
     const auto reply = node.reply_on(socket);
@@ -83,12 +84,10 @@ void check_groups(node_session& node) {
   const auto all = results_of(upload(node, groups, "&deadline_ms=2000"));
   node.expect_equal(static_cast<double>(all.size()), groups, "the number of groups in the answer");
   for (std::size_t index = 0; index < all.size(); ++index) {
-    if (!all[index].contains("result")) continue;  // The settings may allow few open jobs.
-    const double budget_ms = all[index].at("result").at("budget_ms");
     // Groups that are rejected at once make room at once.
-    const bool may_have_all = index < parallel_groups || node.settings.compute.waiting_limit < 100;
-    node.expect(index < parallel_groups ? budget_ms == deadline_ms
-                                        : budget_ms < deadline_ms || may_have_all,
+    if (may_reject_groups && (index >= parallel_groups || !all[index].contains("result"))) continue;
+    const double budget_ms = all[index].at("result").at("budget_ms");
+    node.expect(index < parallel_groups ? budget_ms == deadline_ms : budget_ms < deadline_ms,
                 "all groups share the deadline of their request");
   }
   const auto chosen = results_of(upload(node, 3, "&group=UDP/20000&group=UDP/20002"));
@@ -99,10 +98,9 @@ void check_groups(node_session& node) {
   const auto abandoned = upload(node, 2 * parallel_groups, "&deadline_ms=2000");
   node.node().port().leave(abandoned);
   node.wait(2s);
-  node.expect(
-      node.settings.compute.waiting_limit < 100 ||
-          node.stage(stage_id::classifier).executions - executions < 3 * parallel_groups / 2,
-      "groups that wait are not begun for a client that has left");
+  node.expect(may_reject_groups || node.stage(stage_id::classifier).executions - executions <
+                                       3 * parallel_groups / 2,
+              "groups that wait are not begun for a client that has left");
   node.expect(abandoned->is_closed, "the connection of a client that has left is closed");
 }
 

@@ -14,8 +14,9 @@ void leave_all(const node_session& node, const std::vector<socket_ptr>& sockets)
   node.wait(50ms);
   node.expect_equal(node.node().port().count().connections, 0,
                     "the number of connections when all clients have left");
-  node.expect_equal(node.node().port().count().held, "",
-                    "what requests hold when all clients have left");
+  const auto held = node.node().port().count().held;
+  node.expect(held.slots == 0 && held.body_bytes == 0,
+              "no request holds a slot or memory when all clients have left");
 }
 
 void change_limits(const node_session& node, const std::function<void(http_section&)>& change) {

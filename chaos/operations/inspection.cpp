@@ -123,11 +123,12 @@ void inspect_supervision(const node_session& node, const std::vector<event_recor
   const bool had_orderly_ends = count_events(events, event_kind::ended) > crashes;
   if (had_orderly_ends || gave_up > 0) return;
   // Of siblings that are killed together, the first one may get the others asked to stop.
-  std::set<time_point> crash_times;
+  std::set<std::pair<time_point, std::string>> crashes_by_parent;
   for (const auto& event : events) {
-    if (event.kind == event_kind::ended) crash_times.insert(event.time);
+    if (event.kind == event_kind::ended)
+      crashes_by_parent.emplace(event.time, event.path.substr(0, event.path.rfind('/') + 1));
   }
-  node.expect(deaths >= static_cast<double>(crash_times.size()) + failed_starts,
+  node.expect(deaths >= static_cast<double>(crashes_by_parent.size()) + failed_starts,
               "troupe_actor_deaths_total counts each death");
 }
 
@@ -242,7 +243,8 @@ void inspect_objectives(const node_session& node, const std::vector<event_record
 void inspect(node_session& node) {
   const auto events = own_events(node);
   const auto served = node.node().port().count();
-  node.expect_equal(served.held, "", "what HTTP requests hold at rest");
+  node.expect(served.held.slots == 0 && served.held.body_bytes == 0,
+              "no HTTP request holds a slot or memory at rest");
   const auto metrics = node.metrics();
   for (const auto& [status, count] : served.responses) {
     const auto label = concat({"status=\"", std::to_string(status), "\""});

@@ -101,6 +101,12 @@ discovery_request node_session::new_strict_request() {
   return out;
 }
 
+discovery_request node_session::new_cached_request() {
+  auto out = new_strict_request();
+  out.use_cache = true;
+  return out;
+}
+
 sent_request_ptr node_session::send(discovery_request request, std::uint32_t to) {
   if (to == 0) to = number_;
   auto record = std::make_shared<sent_request>(sent_request{now()});

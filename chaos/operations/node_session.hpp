@@ -65,6 +65,9 @@ class node_session {
   [[nodiscard]] simulated_stages::stage_record& stage(stage_id id) const {
     return world_.stages().record_of(number_, id);
   }
+  [[nodiscard]] bool has_store() const {
+    return settings.cache.enabled && settings.cache.tier != "memory";
+  }
   [[nodiscard]] time_point now() const { return world_.clock().now(); }
 
   /// These throw std::runtime_error with the rule that is broken.
@@ -82,6 +85,8 @@ class node_session {
   [[nodiscard]] discovery_request new_request();
   /// The same for the first stage alone, without cache and fallbacks.
   [[nodiscard]] discovery_request new_strict_request();
+  /// The same with the cache.
+  [[nodiscard]] discovery_request new_cached_request();
   /// Does not wait. `to` is another node, if it is not 0.
   sent_request_ptr send(discovery_request request, std::uint32_t to = 0);
   sent_request ask(discovery_request request, std::uint32_t to = 0);

@@ -130,7 +130,7 @@ class random_tree_run {
   void compare() {
     wait(1ms);
     std::set<std::string> members, objectives, breakers;
-    for (const auto& [path, members_of_group] : groups_) members.insert(path);
+    for (const auto& entry : groups_) members.insert(entry.first);
     for (const auto& [path, record] : services_) {
       const auto response = record.handle.call(7, 1s);
       require_rule(response && *response == 7, "each service responds, also " + path);

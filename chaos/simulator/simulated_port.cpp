@@ -1,11 +1,8 @@
 #include "chaos/simulator/simulated_port.hpp"
 
-#include <troupe/support/text.hpp>
-
 #include <utility>
 
 #include "runtime/http/handler_runner.hpp"
-#include "runtime/http/server_state.hpp"
 
 namespace troupe::chaos {
 
@@ -60,11 +57,7 @@ class simulated_port::event_loop final : public http::server_io,
   }
 
   [[nodiscard]] totals count() const {
-    const auto [slots, body_bytes] = state.held();
-    return {responses_, static_cast<double>(sockets_.size()), broken_,
-            slots + body_bytes == 0 ? ""
-                                    : concat({std::to_string(slots), " slots and ",
-                                              std::to_string(body_bytes), " bytes"})};
+    return {responses_, static_cast<double>(sockets_.size()), broken_, state.held()};
   }
 
   bool is_listening = true;

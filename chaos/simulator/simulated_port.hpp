@@ -10,6 +10,7 @@
 
 #include "chaos/simulator/simulated_thread.hpp"
 #include "runtime/http/http_server.hpp"
+#include "runtime/http/server_state.hpp"
 
 namespace troupe::chaos {
 
@@ -62,7 +63,7 @@ class simulated_port {
     std::map<int, double> responses;  // by status
     double connections = 0;           // that are open
     double broken = 0;                // connections that their clients have reset
-    std::string held;                 // by requests at handlers
+    http::server_state::held_by_requests held = {};
   };
   [[nodiscard]] totals count() const;
 

@@ -180,7 +180,7 @@ scenario without_faults(scenario out, seeded_rng& rng) {
 }
 
 /// Some drills wait until entries and failures are forgotten. Short times make that cheap.
-scenario with_short_memory(scenario out) {
+scenario with_short_expiry_times(scenario out) {
   const auto shorten = [&](std::string_view drill, const char* key, const char* value) {
     const bool is_set =
         std::ranges::any_of(out.overrides, [&](const auto& set) { return set.first == key; });
@@ -196,7 +196,7 @@ scenario with_short_memory(scenario out) {
   return out;
 }
 
-scenario scenario_of(std::uint64_t seed) {
+scenario random_base_scenario(std::uint64_t seed) {
   seeded_rng rng(seed, "swarm");
   scenario out;
   out.name = "swarm-" + std::to_string(seed);
@@ -252,7 +252,9 @@ scenario scenario_of(std::uint64_t seed) {
 
 }  // namespace
 
-scenario random_scenario(std::uint64_t seed) { return with_short_memory(scenario_of(seed)); }
+scenario random_scenario(std::uint64_t seed) {
+  return with_short_expiry_times(random_base_scenario(seed));
+}
 
 scenario varied(scenario base, std::uint64_t seed) {
   seeded_rng rng(seed, "variation of a scenario");

@@ -2,7 +2,7 @@
 
 A mutant that has survived a few plays will most likely survive the next one. So such mutants are switched on together, and
 only a group that fails is halved until the failure has one cause (adaptive group testing; Dorfman 1943). A mutant counts as
-found only if it makes a play fail alone. Two mutants that hide each other can lower the score, but nothing can raise it.
+found only if it makes a play fail alone. So the groups cannot raise the score; two mutants that hide each other can lower it.
 """
 import collections
 import random

@@ -46,7 +46,9 @@ FINDERS = ("tests", *SIMULATIONS)
 FIRST_PLANTED = 10_001  # the number of the first bug that a person has written
 LONGEST_PLAY = 12.0  # seconds; longer ones are left out
 SURPLUS = 1.15  # so many more mutants are drawn, because some do not compile
-LIMIT = 4.0  # a run that takes so many times as long as without a mutant hangs
+HANG_FACTOR = 4.0  # a run that takes so many times as long as without a mutant hangs
+HANGS = " (hangs)"
+INCONCLUSIVE = 3  # the exit code of a scenario that breaks no rule
 
 
 def prepare_copy(tree, work):
@@ -100,6 +102,11 @@ def write(work, texts, chosen, previous):
                 os.utime(path, ns=(old_time, old_time))
 
 
+def test_folders(only):
+    """The tests that can notice a mutant. The others do not execute the code of these folders."""
+    return tuple(f"tests/{part}/" for part in [*FOLDERS, "runtime/http", "runtime/cluster", "chaos"] if part.startswith(only))
+
+
 def library_commands(folder, only):
     """The commands that check the syntax of the libraries with mutants."""
     parts = tuple(f"{folder}/{part}/" for part in [*FOLDERS, "runtime/http"] if part.startswith(only))
@@ -123,11 +130,9 @@ def build(work, jobs, texts, chosen, previous, finders, only):
                        "-DCMAKE_CXX_FLAGS=-w"], cwd=work)
         if process.returncode != 0:
             sys.exit(f"mutants: {process.stdout}{process.stderr}")
-    # What can notice a mutant. The other tests do not execute the code of these folders.
     all_targets = run(["ninja", "-C", str(folder), "-t", "targets", "all"]).stdout
     known = re.findall(r"^(\S+/all):", all_targets, re.MULTILINE)
-    tested = tuple(f"tests/{part}/" for part in [*FOLDERS, "runtime/http", "runtime/cluster", "chaos"] if part.startswith(only))
-    targets = [target for target in known if "tests" in finders and target.startswith(tested)]
+    targets = [target for target in known if "tests" in finders and target.startswith(test_folders(only))]
     if finders != ["tests"]:
         targets.append("troupe-chaos")
     # A mutant that is taken back from a header lets nearly everything be built again. So the mutated files are only
@@ -150,11 +155,12 @@ def build(work, jobs, texts, chosen, previous, finders, only):
         wrong = broken(output, texts, chosen)
         if not wrong:
             sys.exit(f"mutants: the build failed for another reason; see {work / 'build' / 'errors.txt'}")
-        say(f"{len(wrong)} mutants do not compile")
-        if max(wrong) >= FIRST_PLANTED > min(wrong):  # a neighbour in the same line is to blame
-            wrong = {number for number in wrong if number < FIRST_PLANTED}
+        say(f"{len(wrong)} mutants in {len({chosen[number][0] for number in wrong})} files do not compile")
+        if min(wrong) >= FIRST_PLANTED:
+            sys.exit(f"mutants: bug {min(wrong) - FIRST_PLANTED + 1} does not compile; see {work / 'build' / 'errors.txt'}")
         for number in wrong:
-            del chosen[number]
+            if number < FIRST_PLANTED:  # otherwise a neighbour in the same line is to blame
+                del chosen[number]
 
 
 class Play:
@@ -176,20 +182,34 @@ class Play:
 
     def fails(self, numbers):
         """Returns what has noticed these mutants, or None."""
-        ended = execute(self.command, self.folder, 2 + LIMIT * self.seconds, TROUPE_MUTANT=",".join(map(str, numbers)))
+        seconds = 2 + HANG_FACTOR * self.seconds
+        failure = self.run_with(numbers, seconds)
+        # Real threads and time limits can fail by chance.
+        if len(numbers) == 1 and failure and (self.finder == "tests" or failure.endswith(HANGS)):
+            return self.run_with(numbers, 1.5 * seconds)
+        return failure
+
+    def run_with(self, numbers, seconds):
+        ended = execute(self.command, self.folder, seconds, TROUPE_MUTANT=",".join(map(str, numbers)))
         if ended is None:
-            return f"{self.name} (hangs)"
-        failed_test = re.search(r"\[  FAILED  \] (\w+[./][\w./]+)", ended[1])
-        return None if ended[0] == 0 else failed_test[1] if failed_test else self.name
+            return self.name + HANGS
+        code, output = ended
+        if code == 0 or (code == INCONCLUSIVE and self.finder == "scenarios"):
+            return None
+        failed_test = re.search(r"\[  FAILED  \] (\w+[./][\w./]+)", output)
+        return failed_test[1] if failed_test else self.name
 
 
-def test_plays(folder):
+def test_plays(folder, only):
+    """Programs of other folders may be left from a build with other mutants."""
+    built = tuple(f"{folder}/{tests}" for tests in test_folders(only))
     suites = {}
     for test in json.loads(run(["ctest", "--test-dir", str(folder), "--show-only=json-v1"]).stdout)["tests"]:
         properties = {each["name"]: each["value"] for each in test["properties"]}
         command = test.get("command", [])
         filters = [part for part in command if part.startswith("--gtest_filter=")]
-        if filters and {"unit", "integration"} & set(properties.get("LABELS", [])):
+        is_built = f"{properties.get('WORKING_DIRECTORY')}/".startswith(built)
+        if filters and is_built and {"unit", "integration"} & set(properties.get("LABELS", [])):
             suite = filters[0].split("=", 1)[1].split(".")[0]
             suites[(command[0], suite)] = properties["WORKING_DIRECTORY"]
     return [Play("tests", suite, [program, "--gtest_fail_fast", f"--gtest_filter={suite}.*"], directory)
@@ -212,7 +232,7 @@ def table_plays(scenarios):
         yield Play("table", scenario.name, [scenario.command[0], "table", "--compare", TABLE, scenario.name], scenario.folder)
 
 
-def learned(plays, pool):
+def passing_plays(plays, pool):
     """The plays that pass without a mutant. Tests and scenarios are sorted by their time, and seeds keep their order."""
     plays = list(plays)
     passed = list(pool.map(Play.learn, plays))
@@ -227,9 +247,9 @@ def try_mutants(work, numbers, arguments, start):
     """Returns by finder the mutants that it has found, with their failures, and those that it reaches."""
     planted = {number for number in numbers if number >= FIRST_PLANTED}
     seeds = max(arguments.swarm_seeds, arguments.planted_seeds if planted else 0)
-    candidates = [*test_plays(work / "build" / "release"), *simulation_plays(work, seeds)]
+    candidates = [*test_plays(work / "build" / "release", arguments.only), *simulation_plays(work, seeds)]
     with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
-        plays = learned((play for play in candidates if play.finder in arguments.finders), pool)
+        plays = passing_plays((play for play in candidates if play.finder in arguments.finders), pool)
         say(f"{len(plays)} suites, scenarios and seeds after {time.monotonic() - start:.0f} s")
         for play in plays:
             if play.name.startswith("seed ") and int(play.name.split()[1]) > arguments.swarm_seeds:
@@ -241,24 +261,26 @@ def try_mutants(work, numbers, arguments, start):
             say(f"{finder}: {len(finds)} found after {time.monotonic() - start:.0f} s")
             return finds
 
-        # The finders take turns at the processes, so that none of these waits for the last run of a play.
+        # The finders share one pool, so that no core idles at the end of a play.
         with concurrent.futures.ThreadPoolExecutor() as finders:
             searches = {finder: finders.submit(search_with, finder, numbers) for finder in ("tests", *RULES)}
             found = {finder: finds.result() for finder, finds in searches.items()}
-        plays_of["table"] = learned(table_plays(plays_of["scenarios"]), pool)
+        plays_of["table"] = passing_plays(table_plays(plays_of["scenarios"]), pool)
         found["table"] = search_with("table", numbers - {number for finder in RULES for number in found[finder]})
     return found, {finder: set().union(*(play.reached for play in plays_of[finder])) for finder in FINDERS}
 
 
 def equivalent_mutants(tree):
-    """Lines of `file: code -> changed code: reason`."""
+    """Lines of `file: line of code: code -> changed code # reason`."""
     path = tree / "tests" / "mutants" / "equivalent.txt"
     lines = path.read_text(encoding="utf-8").splitlines() if path.exists() else []
-    return {line.rsplit(": ", 1)[0] for line in lines if line and not line.startswith("#")}
+    return {line.rsplit(" # ", 1)[0] for line in lines if line and not line.startswith("#")}
 
 
-def describe(file, change):
-    return f"{file}: {one_line(change.before)} -> {one_line(change.after)}"
+def describe(texts, file, change):
+    """Has the text of the line and not its number, so that it stays the same when the file changes."""
+    line = texts[file].split("\n")[change.line - 1]
+    return f"{file}: {one_line(line)}: {one_line(change.before)} -> {one_line(change.after)}"
 
 
 def main():
@@ -294,7 +316,7 @@ def main():
     found, reached = try_mutants(work, set(chosen), arguments, start)
     results = {number: {finder: found[finder].get(number) for finder in FINDERS} for number in chosen}
     equivalent = equivalent_mutants(tree)
-    return report(work, chosen, results, reached, equivalent, arguments.minimum)
+    return report(work, texts, chosen, results, reached, equivalent, arguments.minimum)
 
 
 def report_planted(chosen, results):
@@ -308,11 +330,12 @@ def report_planted(chosen, results):
             say(f"planted bugs found by {name}: {found} of {len(planted)}")
 
 
-def report(work, chosen, results, reached, equivalent, minimum):
+def report(work, texts, chosen, results, reached, equivalent, minimum):
     drawn = [number for number in chosen if number < FIRST_PLANTED]
-    harmful = [number for number in drawn if describe(*chosen[number]) not in equivalent]
+    harmful = [number for number in drawn if any(results[number].values())
+               or describe(texts, *chosen[number]) not in equivalent]
     (work / "build" / "mutants.json").write_text(json.dumps(
-        [{"number": number, "rule": chosen[number][1].rule, "mutant": describe(*chosen[number]),
+        [{"number": number, "rule": chosen[number][1].rule, "mutant": describe(texts, *chosen[number]),
           "line": chosen[number][1].line, "reached_by": [finder for finder in FINDERS if number in reached[finder]],
           **results[number]} for number in chosen],
         indent=1), encoding="utf-8")
@@ -338,6 +361,8 @@ def report(work, chosen, results, reached, equivalent, minimum):
     say(f"found by simulation: {share(SIMULATIONS)[1]}")
     found, text = share(FINDERS)
     say(f"found by anything: {text}; {len(drawn) - len(harmful)} more change nothing")
+    failures = [[failure for failure in results[number].values() if failure] for number in harmful]
+    say(f"found only by a time limit: {sum(bool(each) and all(text.endswith(HANGS) for text in each) for each in failures)}")
     for finder in ("swarm", "services"):
         seeds = sorted(int(results[number][finder].split()[1]) for number in harmful
                        if (results[number][finder] or "").startswith("seed "))

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <cmath>
 #include <limits>
 #include <map>
 #include <optional>
@@ -25,12 +26,15 @@ std::string evidence_for(const keyword_candidate& candidate) {
                  " of the variety of the first bytes and the length"});
 }
 
-/// Whether the keyword is a byte of the checksum or the end mark in some message.
+/// Whether the keyword is a byte of the checksum or the end mark in a tenth of the messages or more.
+/// Fewer may be messages that were cut off.
 bool reaches_trailer(const keyword& key, const message_frame& frame) {
   if (key.from != keyword::source::bytes) return false;
+  std::size_t count = 0;
   for (std::size_t i = 0; i < frame.bodies.size(); ++i)
-    if (key.offset >= frame.bodies[i].size() && key.offset < frame.messages[i].size()) return true;
-  return false;
+    count +=
+        key.offset >= frame.bodies[i].size() && key.offset < frame.messages[i].size() ? 1U : 0U;
+  return 10 * count >= frame.bodies.size();
 }
 
 /// Returns a filter for a last keyword `length` that sets apart only the shortest messages.
@@ -130,10 +134,10 @@ keyword_choice choose_keywords(const sample_list& samples, const message_frame& 
       if (rank(i) > rank(best)) best = i;
     if (!(rank(best).first > 1)) break;
     // Of bytes that give the same groups, the first is the keyword, and the others follow from it.
-    if (round.candidates[best].key.from == keyword::source::bytes) {
-      const auto same_groups = round.candidates[best].groups.group_of;
-      for (best = 0; round.candidates[best].groups.group_of != same_groups;) ++best;
-    }
+    for (auto i = best; i-- > 0 && round.candidates[best].key.from == keyword::source::bytes;)
+      if (!std::isinf(odds[i]) &&
+          round.candidates[i].groups.group_of == round.candidates[best].groups.group_of)
+        best = i;
     auto& chosen = round.candidates[best];
     out.keywords.push_back(chosen.key);
     out.evidence.push_back(evidence_for(chosen));
