@@ -44,7 +44,8 @@ SIMULATIONS = {"scenarios": "the rules in shipped scenarios", "table": f"{TABLE}
 RULES = [finder for finder in SIMULATIONS if finder != "table"]  # the table notices changes, not errors
 FINDERS = ("tests", *SIMULATIONS)
 FIRST_PLANTED = 10_001  # the number of the first bug that a person has written
-LONGEST_PLAY = 12.0  # seconds; longer ones are left out
+LONGEST_PLAY = 4.0  # seconds; longer ones are left out
+LONGEST_SUITE = 0.3  # seconds; the tests of a longer one are played one by one
 SURPLUS = 1.15  # so many more mutants are drawn, because some do not compile
 HANG_FACTOR = 4.0  # a run that takes so many times as long as without a mutant hangs
 HANGS = " (hangs)"
@@ -164,18 +165,18 @@ def build(work, jobs, texts, chosen, previous, finders, only):
 
 
 class Play:
-    """One suite of tests, one scenario or one seed."""
+    """One test or suite of tests, one scenario or one seed."""
 
     def __init__(self, finder, name, command, folder):
         self.finder, self.name, self.command, self.folder = finder, name, command, folder
         self.seconds = 0.0
         self.reached = frozenset()
 
-    def learn(self):
+    def learn(self, seconds=LONGEST_PLAY):
         """Plays without a mutant. Returns whether that succeeded in time."""
         with tempfile.NamedTemporaryFile() as file:
             start = time.monotonic()
-            ended = execute(self.command, self.folder, LONGEST_PLAY, TROUPE_MUTANTS_REACHED=file.name)
+            ended = execute(self.command, self.folder, seconds, TROUPE_MUTANTS_REACHED=file.name)
             self.seconds = time.monotonic() - start
             self.reached = frozenset(int(line) for line in pathlib.Path(file.name).read_text().split())
         return ended is not None and ended[0] == 0
@@ -200,20 +201,24 @@ class Play:
         return failed_test[1] if failed_test else self.name
 
 
-def test_plays(folder, only):
-    """Programs of other folders may be left from a build with other mutants."""
-    built = tuple(f"{folder}/{tests}" for tests in test_folders(only))
-    suites = {}
+def test_plays(folder, only, pool):
+    """The suites that pass quickly without a mutant, and the single tests of the others."""
+    built = tuple(f"{folder}/{tests}" for tests in test_folders(only))  # Others may have the mutants of an earlier build.
+    tests_of = collections.defaultdict(list)
     for test in json.loads(run(["ctest", "--test-dir", str(folder), "--show-only=json-v1"]).stdout)["tests"]:
         properties = {each["name"]: each["value"] for each in test["properties"]}
-        command = test.get("command", [])
-        filters = [part for part in command if part.startswith("--gtest_filter=")]
-        is_built = f"{properties.get('WORKING_DIRECTORY')}/".startswith(built)
-        if filters and is_built and {"unit", "integration"} & set(properties.get("LABELS", [])):
-            suite = filters[0].split("=", 1)[1].split(".")[0]
-            suites[(command[0], suite)] = properties["WORKING_DIRECTORY"]
-    return [Play("tests", suite, [program, "--gtest_fail_fast", f"--gtest_filter={suite}.*"], directory)
-            for (program, suite), directory in suites.items()]
+        command, directory = test.get("command", []), properties.get("WORKING_DIRECTORY")
+        names = [part.removeprefix("--gtest_filter=") for part in command if part.startswith("--gtest_filter=")]
+        if names and f"{directory}/".startswith(built) and {"unit", "integration"} & set(properties.get("LABELS", [])):
+            tests_of[(command[0], directory, names[0].split(".")[0])].append(names[0])
+
+    def play_of(program, directory, name):
+        return Play("tests", name, [program, "--gtest_fail_fast", f"--gtest_filter={name}"], directory)
+
+    suites = {key: play_of(key[0], key[1], f"{key[2]}.*") for key in tests_of}
+    is_quick = dict(zip(suites, pool.map(lambda play: play.learn(LONGEST_SUITE), suites.values())))
+    singles = [play_of(key[0], key[1], name) for key in suites if not is_quick[key] for name in tests_of[key]]
+    return sorted([suites[key] for key in suites if is_quick[key]] + passing_plays(singles, pool), key=lambda play: play.seconds)
 
 
 def simulation_plays(work, seeds):
@@ -247,21 +252,24 @@ def try_mutants(work, numbers, arguments, start):
     """Returns by finder the mutants that it has found, with their failures, and those that it reaches."""
     planted = {number for number in numbers if number >= FIRST_PLANTED}
     seeds = max(arguments.swarm_seeds, arguments.planted_seeds if planted else 0)
-    candidates = [*test_plays(work / "build" / "release", arguments.only), *simulation_plays(work, seeds)]
-    with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
-        plays = passing_plays((play for play in candidates if play.finder in arguments.finders), pool)
-        say(f"{len(plays)} suites, scenarios and seeds after {time.monotonic() - start:.0f} s")
+    # Tests with real threads wait most of the time, so they have processes of their own.
+    with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool, \
+            concurrent.futures.ThreadPoolExecutor(arguments.jobs) as test_pool:
+        plays = passing_plays((play for play in simulation_plays(work, seeds) if play.finder in arguments.finders), pool)
+        if "tests" in arguments.finders:
+            plays += test_plays(work / "build" / "release", arguments.only, test_pool)
+        say(f"{len(plays)} tests, scenarios and seeds after {time.monotonic() - start:.0f} s")
         for play in plays:
             if play.name.startswith("seed ") and int(play.name.split()[1]) > arguments.swarm_seeds:
                 play.reached &= planted
         plays_of = {finder: [play for play in plays if play.finder == finder] for finder in FINDERS}
 
         def search_with(finder, wanted):
-            finds = search(plays_of[finder], wanted, pool)
+            finds = search(plays_of[finder], wanted, test_pool if finder == "tests" else pool)
             say(f"{finder}: {len(finds)} found after {time.monotonic() - start:.0f} s")
             return finds
 
-        # The finders share one pool, so that no core idles at the end of a play.
+        # The simulations share one pool, so that no core idles at the end of a play.
         with concurrent.futures.ThreadPoolExecutor() as finders:
             searches = {finder: finders.submit(search_with, finder, numbers) for finder in ("tests", *RULES)}
             found = {finder: finds.result() for finder, finds in searches.items()}
