@@ -83,9 +83,16 @@ void check_groups(node_session& node) {
   };
   const auto all = results_of(upload(node, groups, "&deadline_ms=2000"));
   node.expect_equal(static_cast<double>(all.size()), groups, "the number of groups in the answer");
+  bool has_rejections = may_reject_groups;
   for (std::size_t index = 0; index < all.size(); ++index) {
-    // Groups that are rejected at once make room at once.
-    if (may_reject_groups && (index >= parallel_groups || !all[index].contains("result"))) continue;
+    // Admission rejects a part of such a burst if earlier requests were slow. That makes room at once.
+    if (!all[index].contains("result")) {
+      node.expect(all[index].at("error").at("code") == "overloaded",
+                  "only overload keeps a group from its result");
+      has_rejections = true;
+      continue;
+    }
+    if (has_rejections && index >= parallel_groups) continue;
     const double budget_ms = all[index].at("result").at("budget_ms");
     node.expect(index < parallel_groups ? budget_ms == deadline_ms : budget_ms < deadline_ms,
                 "all groups share the deadline of their request");
