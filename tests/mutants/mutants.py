@@ -104,7 +104,7 @@ def write(work, texts, chosen, previous):
 
 
 def test_folders(only):
-    """The tests that can notice a mutant. The others do not execute the code of these folders."""
+    """The folders of the tests that take part. Tests that start whole programs, such as real clusters, are too slow."""
     return tuple(f"tests/{part}/" for part in [*FOLDERS, "runtime/http", "runtime/cluster", "chaos"] if part.startswith(only))
 
 
@@ -136,8 +136,8 @@ def build(work, jobs, texts, chosen, previous, finders, only):
     targets = [target for target in known if "tests" in finders and target.startswith(test_folders(only))]
     if finders != ["tests"]:
         targets.append("troupe-chaos")
-    # A mutant that is taken back from a header lets nearly everything be built again. So the mutated files are only
-    # checked at first.
+    # A mutant that is taken back from a header lets nearly everything be built again. So the syntax of the libraries
+    # is checked before the first build.
     run(["ninja", "-C", str(folder), *re.findall(r"^(generated/\S+\.h):", all_targets, re.MULTILINE)])
     has_headers = any(file.endswith(".hpp") for file, change in chosen.values())
     unchecked = library_commands(folder, only) if has_headers else []
