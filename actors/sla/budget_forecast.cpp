@@ -108,7 +108,7 @@ class mixture_forecast {
     double p = 0;
     for (std::size_t i = 0; i < estimates_.size(); ++i)
       p += estimates_[i].weight * probability_above(i, free_budget, h);
-    return p;
+    return std::min(p, 1.0);  // The weights add up to 1 only within rounding errors.
   }
 
  private:

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <optional>
 
 #include "actors/sla/error_rate_estimator.hpp"
@@ -14,8 +15,11 @@ struct budget_state {
   /// Returns whether more is spent than allowed. The tolerance makes 0.1 of 60 equal to 6 despite
   /// rounding errors of double.
   [[nodiscard]] bool exhausted() const noexcept { return spent > allowed * (1 + 1e-9); }
-  /// Returns the spent fraction of the budget, which can exceed 1.
-  [[nodiscard]] double spent_ratio() const noexcept { return allowed > 0 ? spent / allowed : 0; }
+  /// Returns the spent fraction of the budget, which exceeds 1 only if it is exhausted.
+  [[nodiscard]] double spent_ratio() const noexcept {
+    if (allowed <= 0) return 0;
+    return exhausted() ? spent / allowed : std::min(spent / allowed, 1.0);
+  }
 };
 
 /// Calculates the budget. While the window is not full, its traffic is assumed to continue. The

@@ -12,12 +12,13 @@ error_budget::error_budget(const objective& objective)
 void error_budget::add_unfinished(const indicator::slice& slice) {
   window_.add(slice.number, slice.counts,
               slice.value ? static_cast<float>(*slice.value) : slice_window::no_value);
+  if (state().exhausted()) forecast_ = sla::forecast(window_, error_rate_, target_);
 }
 
 void error_budget::add(const indicator::slice& slice, time_point now) {
   add_unfinished(slice);
   error_rate_.add(slice.counts);
-  if (!forecast_time_ || now - *forecast_time_ >= forecast_period || state().exhausted()) {
+  if (!forecast_time_ || now - *forecast_time_ >= forecast_period) {
     forecast_ = sla::forecast(window_, error_rate_, target_);
     forecast_time_ = now;
   }

@@ -13,14 +13,14 @@ namespace troupe::sla {
 /// burns, and when it will be exhausted. Pure: the caller passes the time.
 class error_budget {
  public:
-  /// The forecast is the expensive part, so it is renewed only after this time. When the budget is
-  /// exhausted, it is renewed with every slice.
+  /// The forecast is the expensive part, so it is renewed only after this time. An exhausted budget
+  /// shows in it at once.
   static constexpr duration forecast_period = std::chrono::seconds(30);
 
   explicit error_budget(const objective& objective);
 
   /// Counts the events of a slice that has not ended, until `add` replaces them. The forecast waits for
-  /// that.
+  /// that, unless they exhaust the budget.
   void add_unfinished(const indicator::slice& slice);
   /// Adds a finished slice.
   void add(const indicator::slice& slice, time_point now);

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <random>
+
 namespace troupe::sla {
 namespace {
 
@@ -39,6 +41,34 @@ TEST_F(error_budget_test, is_exhausted_by_one_bad_slice_more_than_allowed) {
   EXPECT_FALSE(budget_.state().exhausted());
   add(1, false);
   EXPECT_TRUE(budget_.state().exhausted());
+}
+
+TEST_F(error_budget_test, a_budget_that_is_spent_exactly_reports_no_more_than_all_of_it) {
+  add(60, true);
+  add(6, false);
+  EXPECT_EQ(budget_.state().spent_ratio(), 1);
+}
+
+TEST_F(error_budget_test, an_unfinished_slice_that_exhausts_the_budget_ends_the_forecast) {
+  add(60, true);
+  budget_.add_unfinished({.number = ++last_slice_, .counts = {0, 100}, .value = 0});
+  ASSERT_TRUE(budget_.state().exhausted());
+  EXPECT_EQ(budget_.forecast().probability, 1);
+}
+
+TEST(error_budget, rounding_never_lifts_the_probability_of_exhaustion_above_one) {
+  objective definition;
+  definition.window = 3h;
+  definition.target = 0.93;
+  std::mt19937 random(1);
+  for (int history = 0; history < 30; ++history) {
+    error_budget budget(definition);
+    for (int slice = 1; slice <= 200 && !budget.state().exhausted(); ++slice) {
+      const auto bad = static_cast<std::uint32_t>(1 + random() % 10);
+      budget.add({.number = slice, .counts = {10 - bad, bad}, .value = 0}, start + slice * 10s);
+      ASSERT_LE(budget.forecast().probability, 1) << "history " << history << ", slice " << slice;
+    }
+  }
 }
 
 TEST_F(error_budget_test, a_burn_rate_above_its_factor_is_a_risk) {
