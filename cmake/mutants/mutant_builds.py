@@ -45,13 +45,11 @@ def ranked(seed, file, changes):
         yield hashlib.sha256(f"{text} {seen[text]}".encode()).digest(), file, change
 
 
-def draw(texts, seed, count, chosen):
-    """Adds `count` mutants to `chosen`, numbered from 1. None of them overlaps with another."""
+def draw(texts, seed, count):
+    """Returns `count` mutants, numbered from 1. None of them overlaps with another."""
     places = [place for file, text in texts.items() for place in ranked(seed, file, mutation.changes_of(text))]
     places.sort(key=lambda place: place[0])
     taken = collections.defaultdict(list)
-    for file, change in chosen.values():
-        taken[file].append((change.start, change.end))
     drawn = {}
     for _, file, change in places:
         if len(drawn) == count:
@@ -60,7 +58,7 @@ def draw(texts, seed, count, chosen):
             continue
         taken[file].append((change.start, change.end))
         drawn[len(drawn) + 1] = (file, change)
-    return chosen | drawn
+    return drawn
 
 
 def broken(output, texts, chosen):

@@ -55,7 +55,7 @@ def main():
     copy, folder = work / "source", work / "build"
     copy_project(arguments.source, copy)
     texts = {str(file.relative_to(arguments.source)): file.read_text(encoding="utf-8") for file in arguments.files}
-    chosen = draw(texts, 1, arguments.count, {})
+    chosen = draw(texts, 1, arguments.count)
     process = run(["cmake", "-S", str(copy), "-B", str(folder), "-G", arguments.generator,
                    *(f"-D{each}" for each in arguments.define)])
     if process.returncode != 0:

@@ -16,6 +16,7 @@ tests/mutants/equivalent.txt with the reason. The exit code is 1 if fewer were f
 import argparse
 import collections
 import concurrent.futures
+import hashlib
 import json
 import os
 import pathlib
@@ -44,9 +45,9 @@ SIMULATIONS = {"scenarios": "the rules in shipped scenarios", "table": f"{TABLE}
 RULES = [finder for finder in SIMULATIONS if finder != "table"]  # the table notices changes, not errors
 FINDERS = ("tests", *SIMULATIONS)
 FIRST_PLANTED = 10_001  # the number of the first bug that a person has written
-LONGEST_PLAY = 4.0  # seconds; longer ones are left out
+LONGEST_PLAY = 8.0  # seconds; longer ones are left out
 LONGEST_SUITE = 0.3  # seconds; the tests of a longer one are played one by one
-SURPLUS = 1.15  # so many more mutants are drawn, because some do not compile
+SURPLUS = 1.2  # so many more mutants are drawn, because some do not compile
 HANG_FACTOR = 4.0  # a run that takes so many times as long as without a mutant hangs
 HANGS = " (hangs)"
 INCONCLUSIVE = 3  # the exit code of a scenario that breaks no rule
@@ -87,7 +88,10 @@ def choose(work, seed, count, only, planted, endings):
         chosen[number] = (bug["file"], mutation.Change("planted", start, start + len(bug["before"]),
                                                        bug["after"].replace("PLANTED", mutation.ON),
                                                        text.count("\n", 0, start) + 1, bug["before"], bug["name"]))
-    return texts, draw({file: text for file, text in texts.items() if file.endswith(endings)}, seed, count, chosen)
+    # A mutant gives way to a planted bug, and no other is drawn for it. So the rest of the sample stays the same.
+    drawn = draw({file: text for file, text in texts.items() if file.endswith(endings)}, seed, count)
+    return texts, chosen | {number: (file, change) for number, (file, change) in drawn.items() if not any(
+        file == bug_file and change.start < bug.end and bug.start < change.end for bug_file, bug in chosen.values())}
 
 
 def write(work, texts, chosen, previous):
@@ -141,6 +145,13 @@ def build(work, jobs, texts, chosen, previous, finders, only):
     run(["ninja", "-C", str(folder), *re.findall(r"^(generated/\S+\.h):", all_targets, re.MULTILINE)])
     has_headers = any(file.endswith(".hpp") for file, change in chosen.values())
     unchecked = library_commands(folder, only) if has_headers else []
+    # The mutants that did not compile the last time are not tried again, unless their file has changed.
+    memory = work / "build" / "uncompilable.txt"
+    keys = {number: hashlib.sha256(f"{texts[file]} {change}".encode()).hexdigest() for number, (file, change) in chosen.items()}
+    if memory.exists():
+        uncompilable = set(memory.read_text(encoding="utf-8").split())
+        for number in [number for number in chosen if keys[number] in uncompilable]:
+            del chosen[number]
     while True:
         write(work, texts, chosen, previous)
         errors = check_syntax(folder, jobs, unchecked)
@@ -162,6 +173,8 @@ def build(work, jobs, texts, chosen, previous, finders, only):
         for number in wrong:
             if number < FIRST_PLANTED:  # otherwise a neighbour in the same line is to blame
                 del chosen[number]
+                with memory.open("a", encoding="utf-8") as file:
+                    print(keys[number], file=file)
 
 
 class Play:
