@@ -58,14 +58,16 @@ TEST_F(error_budget_test, an_unfinished_slice_that_exhausts_the_budget_ends_the_
 
 TEST(error_budget, rounding_never_lifts_the_probability_of_exhaustion_above_one) {
   objective definition;
-  definition.window = 3h;
+  definition.window = 3min;
   definition.target = 0.93;
   std::mt19937 random(1);
-  for (int history = 0; history < 30; ++history) {
+  for (int history = 0; history < 100; ++history) {
     error_budget budget(definition);
-    for (int slice = 1; slice <= 200 && !budget.state().exhausted(); ++slice) {
-      const auto bad = static_cast<std::uint32_t>(1 + random() % 10);
-      budget.add({.number = slice, .counts = {10 - bad, bad}, .value = 0}, start + slice * 10s);
+    for (int slice = 1; slice <= 25; ++slice) {
+      // When the events end, good ones leave the window before the bad ones, so exhaustion is certain.
+      const std::uint32_t events = slice < 19 ? 10 : 0;
+      const auto bad = static_cast<std::uint32_t>(slice > 12 ? random() % 5 * events / 10 : 0);
+      budget.add({.number = slice, .counts = {events - bad, bad}, .value = 0}, start + slice * 30s);
       ASSERT_LE(budget.forecast().probability, 1) << "history " << history << ", slice " << slice;
     }
   }
