@@ -3,11 +3,12 @@
 #include <troupe/support/hex.hpp>
 #include <troupe/support/text.hpp>
 
+// Messages are short, so calls into the shared library would cost more than the hashing.
+#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #include <array>
 #include <cmath>
-#include <memory>
 
 namespace troupe {
 
@@ -101,11 +102,10 @@ error check(const traffic_group& group) {
 }
 
 content_hash hash_of(const traffic_group& group) {
-  const std::unique_ptr<XXH3_state_t, XXH_errorcode (*)(XXH3_state_t*)> state(XXH3_createState(),
-                                                                              &XXH3_freeState);
-  XXH3_128bits_reset(state.get());
+  XXH3_state_t state{};
+  XXH3_128bits_reset(&state);
   const auto add = [&](const void* data, std::size_t size) {
-    XXH3_128bits_update(state.get(), data, size);
+    XXH3_128bits_update(&state, data, size);
   };
   const auto number = [&](std::uint64_t value) { add(&value, sizeof value); };
   number(static_cast<std::uint64_t>(group.l4));
@@ -136,7 +136,7 @@ content_hash hash_of(const traffic_group& group) {
     add_all(hint.offset, hint.width, hint.kind, hint.order, hint.number.written,
             hint.number.is_signed, hint.number.factor, hint.number.bias, hint.keeps_notation);
   }
-  const auto digest = XXH3_128bits_digest(state.get());
+  const auto digest = XXH3_128bits_digest(&state);
   return {digest.high64, digest.low64};
 }
 
