@@ -41,11 +41,11 @@ error ingress_state::check_rate(const coordinator_job& job, time_point now) {
   return {};
 }
 
-// Sets a timer unless there is nothing to do: no open request, no count to send and no overload
-// that may end.
+// Sets a timer unless there is nothing to do: no open request, no count to send, no rejection to
+// review and no overload that may end.
 void ingress_state::arm(time_point now) {
-  const bool idle =
-      open_.empty() && counts_ == sla_counts{} && (!deps_.load || overloaded_ == false);
+  const bool is_load_settled = !deps_.load || (overloaded_ == false && rejected_ == 0);
+  const bool idle = open_.empty() && counts_ == sla_counts{} && is_load_settled;
   if (!idle) wake(now);
 }
 
