@@ -6,6 +6,9 @@
 
 #include <deque>
 
+#include "messages/discovery.pb.h"
+#include "runtime/discovery/discovery_routes.hpp"
+#include "tests/runtime/discovery/recorded_exchange.hpp"
 #include "tests/support/contains.hpp"
 #include "tests/support/packet_builder.hpp"
 
@@ -14,35 +17,34 @@ namespace {
 
 using namespace std::chrono_literals;
 
-struct recorded_exchange : http_exchange {
-  void respond(http_response response) override { responses.push_back(std::move(response)); }
-  void resume(std::function<void()> work) override { work(); }
-  void expire_at(time_point time) override { deadline = time; }
+struct manual_clock : thread_clock {
+  [[nodiscard]] time_point now() const override { return time; }
 
-  std::vector<http_response> responses;
-  time_point deadline;
+  time_point time = time_point{} + 24h;
 };
+
+test::bytes datagram(std::uint16_t port, const std::string& payload) {
+  const auto client_port = static_cast<std::uint16_t>(40'000 + port);
+  return test::ethernet(0x0800, test::ipv4("192.0.2.1", "192.0.2.2", 17,
+                                           test::udp(client_port, port, test::text(payload))));
+}
 
 /// The test plays the server and the actors.
 class discover_over_http : public testing::Test {
  protected:
-  void post(std::uint16_t groups, http_fields parameters = {}) {
-    test::pcap_builder capture;
-    for (std::uint16_t port = 1; port <= groups; ++port) {
-      capture.add(
-          test::ethernet(0x0800, test::ipv4("192.0.2.1", "192.0.2.2", 17,
-                                            test::udp(static_cast<std::uint16_t>(40'000 + port),
-                                                      port, test::text("ping")))));
-    }
-    discovery_backend node;
-    node.settings = [] { return std::make_shared<options>(); };
-    node.discover = [this](auto request, auto done) { open_.emplace_back(request, done); };
-    node.count_rejection = [this] { ++rejections_; };
-    parameters.emplace_back("deadline_ms", "60000");
-    handle_discover(std::make_shared<discovery_backend>(node),
-                    {.parameters = parameters,
-                     .headers = {{"Content-Type", "application/octet-stream"}},
-                     .body = std::string(as_text(capture.done())),
+  discover_over_http() {
+    node_.settings = [this] { return std::make_shared<options>(settings_); };
+    node_.discover = [this](auto request, auto done) { open_.emplace_back(request, done); };
+    node_.count_rejection = [this] { ++rejections_; };
+    node_.clock = clock_;
+  }
+
+  void post_body(const std::string& type, std::string_view body, http_fields parameters = {}) {
+    exchange_ = std::make_shared<recorded_exchange>();
+    handle_discover(std::make_shared<discovery_backend>(node_),
+                    {.parameters = std::move(parameters),
+                     .headers = {{"Content-Type", type}, {"Accept", accept_}},
+                     .body = std::string(body),
                      .id = {5},
                      .trace = {6, 7},
                      .client = {8},
@@ -50,14 +52,41 @@ class discover_over_http : public testing::Test {
                      .stop = client_.get_token()},
                     http_responder(exchange_));
   }
+  void post_capture(const test::bytes& capture, http_fields parameters = {}) {
+    post_body("application/octet-stream", as_text(capture), std::move(parameters));
+  }
+  void post_message(http_fields parameters = {}) {
+    post_body("application/json", R"({"messages":[{"hex":"0102"}]})", std::move(parameters));
+  }
+  /// Posts a capture with a deadline of one minute.
+  void post(std::uint16_t groups, http_fields parameters = {}) {
+    test::pcap_builder capture;
+    for (std::uint16_t port = 1; port <= groups; ++port) capture.add(datagram(port, "ping"));
+    parameters.emplace_back("deadline_ms", "60000");
+    post_capture(capture.done(), std::move(parameters));
+  }
   void answer_first(discovery_outcome outcome = std::make_shared<const discovery_result>()) {
     open_.at(0).second(std::move(outcome));
     open_.pop_front();
   }
 
-  time_point received_ = std::chrono::steady_clock::now();
+  [[nodiscard]] const http_response& response() const { return exchange_->responses.at(0); }
+  /// Returns 0 while there is no response, and -1 if there are several.
+  [[nodiscard]] int status() const {
+    if (exchange_->responses.empty()) return 0;
+    return exchange_->responses.size() == 1 ? response().status : -1;
+  }
+  [[nodiscard]] const discovery_request& last_request() const {
+    return open_.at(open_.size() - 1).first;
+  }
+
+  options settings_;
+  discovery_backend node_;
+  std::shared_ptr<manual_clock> clock_ = std::make_shared<manual_clock>();
+  time_point received_ = clock_->now();
+  std::string accept_ = "*/*";
   std::stop_source client_;
-  std::shared_ptr<recorded_exchange> exchange_ = std::make_shared<recorded_exchange>();
+  std::shared_ptr<recorded_exchange> exchange_;
   std::deque<std::pair<discovery_request, std::function<void(discovery_outcome)>>> open_;
   int rejections_ = 0;
 };
@@ -101,7 +130,7 @@ TEST_F(discover_over_http, a_group_gets_the_parameters_the_ids_and_the_time_that
                  false));
   EXPECT_EQ(std::tie(request.id, request.trace, request.client),
             std::tuple(request_id{5}, trace_id{6, 7}, client_id{8}));
-  EXPECT_LE(request.budget, 50s);
+  EXPECT_EQ(request.budget, 50s);
   EXPECT_EQ(exchange_->deadline, received_ + 62s);
   answer_first(error{errc::rate_limited, "slow down", 3s});
   EXPECT_EQ(exchange_->responses.at(0).status, 429);
@@ -109,7 +138,7 @@ TEST_F(discover_over_http, a_group_gets_the_parameters_the_ids_and_the_time_that
 }
 
 TEST_F(discover_over_http, a_request_that_has_waited_for_half_of_its_time_is_rejected_and_counted) {
-  received_ -= 30s;
+  received_ -= 30s + 1ns;
   post(1);
   EXPECT_EQ(exchange_->responses.at(0).status, 503);
   EXPECT_EQ(rejections_, 1);
@@ -120,6 +149,345 @@ TEST_F(discover_over_http, a_name_that_no_group_has_is_an_error) {
   post(1, {{"group", "UDP/2"}});
   EXPECT_EQ(exchange_->responses.at(0).status, 400);
   EXPECT_TRUE(contains(exchange_->responses.at(0).body, "one of these names"));
+}
+
+TEST_F(discover_over_http, a_client_that_has_left_still_gets_its_first_32_groups_started) {
+  client_.request_stop();
+  post(40);
+  EXPECT_EQ(open_.size(), 32U);
+}
+
+TEST_F(discover_over_http,
+       only_further_groups_and_the_response_go_back_to_the_threads_of_the_route) {
+  post(33);
+  while (!open_.empty()) answer_first();
+  EXPECT_EQ(exchange_->resumptions, 2);
+  EXPECT_EQ(status(), 200);
+}
+
+TEST_F(discover_over_http, a_group_that_begins_later_has_less_time) {
+  post(33);
+  clock_->time += 7s;
+  answer_first();
+  EXPECT_EQ(last_request().budget, 53s);
+}
+
+TEST_F(discover_over_http, the_configuration_decides_what_the_request_leaves_open) {
+  settings_.discovery = {.mode = "accurate", .level = "basic", .deadline = 7s};
+  settings_.node.seed = 11;
+  post_message();
+  const auto& request = last_request();
+  EXPECT_EQ(std::tie(request.mode, request.level, request.budget, request.seed, request.use_cache),
+            std::tuple(quality_mode::accurate, validation_level::basic, 7s, 11U, true));
+  EXPECT_EQ(request.fallbacks, discovery_request{}.fallbacks);
+  post_message({{"fallback", "partial"}});
+  EXPECT_EQ(last_request().fallbacks, fallback_order{fallback::partial});
+}
+
+TEST_F(discover_over_http, a_deadline_may_be_as_long_as_the_limit) {
+  settings_.discovery.deadline_limit = 700ms;
+  post_message({{"deadline_ms", "700"}});
+  EXPECT_EQ(status(), 0);
+  post_message({{"deadline_ms", "700.001"}});
+  EXPECT_EQ(status(), 400);
+  EXPECT_TRUE(contains(response().body, "at most 700 ms"));
+  EXPECT_EQ(open_.size(), 1U);
+  EXPECT_EQ(rejections_, 0);
+}
+
+TEST_F(discover_over_http, a_request_may_wait_for_half_of_its_time_or_for_the_admission_target) {
+  settings_.admission.target = 30ms;
+  for (const auto& [deadline_ms, max_wait] : {std::pair("100", 50ms), std::pair("40", 30ms)}) {
+    clock_->time = received_ + max_wait;
+    post_message({{"deadline_ms", deadline_ms}});
+    EXPECT_EQ(status(), 0);
+    clock_->time += 1ns;
+    post_message({{"deadline_ms", deadline_ms}});
+    EXPECT_EQ(status(), 503);
+  }
+}
+
+TEST_F(discover_over_http, the_actors_get_two_seconds_to_reject_a_request_that_has_expired) {
+  clock_->time += 10ms;
+  post_message({{"deadline_ms", "1"}});
+  EXPECT_EQ(last_request().budget, -9ms);
+  EXPECT_EQ(exchange_->deadline, clock_->time + 2s);
+}
+
+TEST_F(discover_over_http, an_invalid_request_gets_the_status_that_says_what_to_change) {
+  post_body("text/plain", "hello");
+  EXPECT_EQ(status(), 415);
+  post_body("application/json", "hello");
+  EXPECT_EQ(status(), 400);
+  post_message({{"mode", "hasty"}});
+  EXPECT_EQ(status(), 400);
+  post_capture({0, 1, 2});
+  EXPECT_EQ(status(), 400);
+  EXPECT_TRUE(response().body.starts_with(R"({"error":{"code":"bad_input")")) << response().body;
+  post_capture(test::pcap_builder().add(datagram(1, "")).done());
+  EXPECT_EQ(status(), 400);
+  EXPECT_TRUE(contains(response().body, "the input has no message with payload"))
+      << response().body;
+  EXPECT_TRUE(open_.empty());
+}
+
+TEST_F(discover_over_http, a_body_is_limited_in_bytes_in_messages_and_in_the_size_of_each) {
+  settings_.http.body_limit_bytes = 100;
+  settings_.ingest = {.group_budget_messages = 2, .message_limit_bytes = 3};
+  const auto status_of = [&](const std::string& messages, std::size_t bytes) {
+    auto body = concat({R"({"messages":[)", messages, "]}"});
+    body.resize(bytes, ' ');
+    post_body("application/json", body);
+    return status();
+  };
+  EXPECT_EQ(status_of(R"({"hex":"010203"},{"hex":"01"})", 100), 0);
+  EXPECT_EQ(status_of(R"({"hex":"010203"},{"hex":"01"})", 101), 413);
+  EXPECT_EQ(status_of(R"({"hex":"01020304"})", 100), 413);
+  EXPECT_EQ(status_of(R"({"hex":"01"},{"hex":"01"},{"hex":"01"})", 100), 413);
+}
+
+TEST_F(discover_over_http, a_compressed_capture_may_expand_to_four_times_the_limit_of_a_body) {
+  test::pcap_builder capture;
+  capture.add(datagram(1, std::string(4000 - 82, 'a')));
+  ASSERT_EQ(capture.done().size(), 4000U);
+  settings_.http.body_limit_bytes = 1000;
+  post_capture(test::gzip(capture.done()));
+  EXPECT_EQ(status(), 0);
+  settings_.http.body_limit_bytes = 999;
+  post_capture(test::gzip(capture.done()));
+  EXPECT_GE(status(), 400);
+}
+
+TEST_F(discover_over_http, a_capture_is_read_with_the_limits_and_the_seed_of_the_node) {
+  test::pcap_builder capture;
+  for (int number = 100; number < 200; ++number)
+    capture.add(datagram(1, std::to_string(number) + std::string(77, '-')));
+  const auto group_with = [&](const ingest_section& limits) {
+    settings_.ingest = limits;
+    post_capture(capture.done());
+    return *last_request().input;
+  };
+  EXPECT_EQ(group_with({}).bytes.size(), 8000U);
+  EXPECT_EQ(group_with({.message_limit_bytes = 70}).bytes.size(), 7000U);
+  EXPECT_LE(group_with({.group_budget_bytes = 4000}).bytes.size(), 4000U);
+  const auto sample = group_with({.group_budget_messages = 20});
+  EXPECT_LE(sample.messages.size(), 20U);
+  ++settings_.node.seed;
+  EXPECT_NE(group_with({.group_budget_messages = 20}).bytes, sample.bytes);
+}
+
+TEST_F(discover_over_http, a_stream_waits_for_a_missing_segment_only_within_its_budget) {
+  test::pcap_builder capture;
+  for (const std::uint32_t sequence : {0U, 20U, 30U, 10U}) {
+    const auto segment = test::tcp(40'000, 80, {.sequence = sequence}, test::text("0123456789"));
+    capture.add(test::ethernet(0x0800, test::ipv4("192.0.2.1", "192.0.2.2", 6, segment)));
+  }
+  post_capture(capture.done());
+  const auto complete = last_request().input;
+  EXPECT_EQ(complete->bytes.size(), 40U);
+  settings_.ingest.stream_budget_bytes = 5;
+  post_capture(capture.done());
+  EXPECT_NE(last_request().input->messages, complete->messages);
+}
+
+TEST_F(discover_over_http, the_response_is_json_unless_the_client_accepts_protobuf) {
+  post_message();
+  answer_first();
+  EXPECT_EQ(response().content_type, "application/json");
+  EXPECT_TRUE(response().body.starts_with(R"({"input":"request",)")) << response().body;
+  EXPECT_EQ(response().headers, http_fields{});
+  accept_ = "application/x-protobuf";
+  post_message({{"name", "meter"}});
+  answer_first();
+  EXPECT_EQ(response().content_type, "application/x-protobuf");
+  wire::DiscoverResponse decoded;
+  ASSERT_TRUE(decoded.ParseFromString(response().body));
+  EXPECT_EQ(decoded.input(), "meter");
+  EXPECT_FALSE(decoded.has_error());
+}
+
+TEST_F(discover_over_http, the_response_has_details_only_on_request) {
+  auto found = std::make_shared<discovery_result>();
+  format definition;
+  definition.types.emplace_back().name = "only";
+  found->found.grammar = std::make_shared<const format>(definition);
+  const auto has_details = [&](http_fields parameters) {
+    post_message(std::move(parameters));
+    answer_first(discovery_result_ptr(found));
+    return contains(response().body, R"("details")");
+  };
+  EXPECT_TRUE(has_details({{"details", "true"}}));
+  EXPECT_FALSE(has_details({{"details", "false"}}));
+  EXPECT_FALSE(has_details({}));
+}
+
+TEST_F(discover_over_http, each_group_keeps_its_error_and_the_last_one_decides_the_status) {
+  accept_ = "application/protobuf";
+  post(2);
+  std::swap(open_.at(0), open_.at(1));
+  answer_first(error{errc::poisoned, "second"});
+  answer_first(error{errc::overloaded, "first", 3s});
+  EXPECT_EQ(status(), 422);
+  wire::DiscoverResponse decoded;
+  ASSERT_TRUE(decoded.ParseFromString(response().body));
+  EXPECT_EQ(decoded.results(0).error().what(), "first");
+  EXPECT_EQ(decoded.results(1).error().what(), "second");
+  EXPECT_EQ(decoded.error().what(), "second");
+}
+
+TEST_F(discover_over_http, a_capture_that_breaks_off_is_analysed_and_the_response_says_so) {
+  test::pcap_builder capture;
+  capture.add(datagram(1, "ping")).add({1, 2, 3}).add(datagram(1, "pong"));
+  auto damaged = capture.done();
+  damaged.pop_back();
+  accept_ = "application/protobuf";
+  post_capture(damaged);
+  answer_first();
+  EXPECT_EQ(status(), 200);
+  wire::DiscoverResponse decoded;
+  ASSERT_TRUE(decoded.ParseFromString(response().body));
+  EXPECT_EQ(decoded.error().code(), "bad_input");
+  EXPECT_GT(decoded.unused_size(), 0);
+
+  post_capture(damaged, {{"group", "UDP/2"}});
+  EXPECT_EQ(status(), 400);
+  EXPECT_TRUE(contains(response().body, decoded.error().what())) << "the damage is the first cause";
+}
+
+TEST_F(discover_over_http, the_response_says_how_a_log_was_read) {
+  post_capture(test::text("Tx 01 02 03 04\nRx 05 06 07 08\n"));
+  answer_first();
+  EXPECT_TRUE(contains(response().body, R"("read_as":"hex log)")) << response().body;
+}
+
+// ---- in a cluster ----
+
+class discover_in_a_cluster : public discover_over_http {
+ protected:
+  discover_in_a_cluster() {
+    auto others = std::make_shared<discovery_cluster>();
+    others->forward = [this](const auto& request, const auto& body, auto deadline, auto done) {
+      forwarded_ = {request.id, body.mode, deadline};
+      finish_forwarding_ = done;
+    };
+    others->headers = [] { return http_fields{{"Troupe-Node", "alpha"}, {"Troupe-Cluster", "x"}}; };
+    node_.cluster = [others] { return others; };
+  }
+
+  std::tuple<request_id, std::optional<quality_mode>, time_point> forwarded_;
+  std::function<void(std::optional<http_response>)> finish_forwarding_;
+};
+
+TEST_F(discover_in_a_cluster, the_response_of_another_node_gets_only_the_headers_that_it_lacks) {
+  post(1, {{"mode", "fast"}});
+  EXPECT_EQ(forwarded_, std::tuple(request_id{5}, quality_mode::fast, received_ + 60s));
+  EXPECT_EQ(exchange_->deadline, received_ + 62s);
+  finish_forwarding_(http_response{.status = 422, .headers = {{"Troupe-Node", "beta"}}});
+  EXPECT_EQ(status(), 422);
+  EXPECT_EQ(response().headers, (http_fields{{"Troupe-Node", "beta"}, {"Troupe-Cluster", "x"}}));
+  EXPECT_TRUE(open_.empty());
+}
+
+TEST_F(discover_in_a_cluster, a_request_that_no_other_node_takes_runs_here_in_the_time_left) {
+  post(1);
+  EXPECT_TRUE(open_.empty());
+  clock_->time += 40s;
+  finish_forwarding_(std::nullopt);
+  EXPECT_EQ(exchange_->resumptions, 1) << "the thread of the links must not read captures";
+  EXPECT_EQ(last_request().budget, 20s);
+  answer_first();
+  EXPECT_EQ(response().headers, (http_fields{{"Troupe-Node", "alpha"}, {"Troupe-Cluster", "x"}}));
+}
+
+TEST_F(discover_in_a_cluster, an_invalid_request_is_not_forwarded) {
+  post_message({{"deadline_ms", "60001"}});
+  EXPECT_EQ(status(), 400);
+  EXPECT_FALSE(finish_forwarding_);
+}
+
+// ---- the routes ----
+
+class routes_of_discovery : public discover_over_http {
+ protected:
+  using versions = std::vector<std::optional<std::uint64_t>>;
+
+  routes_of_discovery() {
+    node_.invalidate = [this](auto version) { invalidated_.push_back(version); };
+    node_.cache_page = [](std::uint64_t from) -> result<std::string> {
+      if (from == 9) return error{errc::unavailable, "later"};
+      return "page " + std::to_string(from);
+    };
+  }
+
+  /// Returns the status and the body of the response.
+  std::string call(const std::string& path, http_fields parameters = {}) {
+    exchange_ = std::make_shared<recorded_exchange>();
+    for (const auto& route : discovery_routes(node_)) {
+      if (route.path == path) route.handler({.parameters = parameters}, http_responder(exchange_));
+    }
+    return concat({std::to_string(status()), " ", response().body});
+  }
+
+  versions invalidated_;
+};
+
+TEST_F(routes_of_discovery, name_their_method_their_role_and_their_threads) {
+  using row = std::tuple<std::string, http_access, http_executor>;
+  std::vector<row> rows;
+  const auto routes = discovery_routes(node_);
+  for (const auto& route : routes)
+    rows.emplace_back(concat({route.method, " ", route.path}), route.access, route.executor);
+  EXPECT_EQ(rows, (std::vector<row>{
+                      {"POST /v1/discover", http_access::local, http_executor::work},
+                      {"POST /v1/cache/invalidate", http_access::operator_, http_executor::control},
+                      {"GET /v1/cache/entries", http_access::admin, http_executor::control}}));
+  EXPECT_TRUE(routes[0].schemas.contains(routes[0].request_body.at(1).schema));
+  EXPECT_TRUE(routes[0].schemas.contains(routes[0].response_body.at(0).schema));
+  routes[0].on_overload();
+  EXPECT_EQ(rejections_, 1);
+}
+
+TEST_F(routes_of_discovery, accept_every_choice_and_example_that_they_document) {
+  const auto routes = discovery_routes(node_);
+  for (const auto& parameter : routes[0].parameters) {
+    auto values = parameter.choices;
+    if (!parameter.example.empty()) values.push_back(parameter.example);
+    for (const auto& value : values) {
+      post_message({{parameter.name, value}});
+      EXPECT_EQ(status(), 0) << parameter.name << '=' << value;
+    }
+  }
+}
+
+TEST_F(routes_of_discovery, invalidate_all_models_or_the_one_that_is_named) {
+  EXPECT_EQ(call("/v1/cache/invalidate"), "200 {\"invalidated\":true}\n");
+  EXPECT_EQ(call("/v1/cache/invalidate", {{"model", "0"}}), "200 {\"invalidated\":true}\n");
+  EXPECT_TRUE(call("/v1/cache/invalidate", {{"model", "new"}}).starts_with("400"));
+  EXPECT_TRUE(call("/v1/cache/invalidate", {{"model", ""}}).starts_with("400"));
+  EXPECT_EQ(invalidated_, (versions{std::nullopt, 0}));
+}
+
+TEST_F(routes_of_discovery, invalidate_the_other_nodes_too_and_report_their_outcome) {
+  versions elsewhere;
+  auto others = std::make_shared<discovery_cluster>();
+  others->invalidate_others = [&](auto version, auto done) {
+    elsewhere.push_back(version);
+    done(version ? error{errc::unavailable, "not beta"} : error{});
+  };
+  node_.cluster = [others] { return others; };
+  EXPECT_TRUE(call("/v1/cache/invalidate").starts_with("200"));
+  EXPECT_EQ(call("/v1/cache/invalidate", {{"model", "7"}}),
+            "503 " + error_response({errc::unavailable, "not beta"}).body);
+  EXPECT_EQ(invalidated_, (versions{std::nullopt, 7}));
+  EXPECT_EQ(elsewhere, invalidated_);
+}
+
+TEST_F(routes_of_discovery, return_the_first_page_of_the_cache_or_the_one_that_is_named) {
+  EXPECT_EQ(call("/v1/cache/entries"), "200 page 0");
+  EXPECT_EQ(call("/v1/cache/entries", {{"from", "7"}}), "200 page 7");
+  EXPECT_EQ(response().content_type, "application/octet-stream");
+  EXPECT_TRUE(call("/v1/cache/entries", {{"from", "9"}}).starts_with("503"));
+  EXPECT_TRUE(call("/v1/cache/entries", {{"from", "-1"}}).starts_with("400"));
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include <troupe/discovery.hpp>
 
 #include <gtest/gtest.h>
+#include <sys/resource.h>
 
 #include <atomic>
 #include <fstream>
@@ -121,6 +122,24 @@ TEST(node, a_complete_answer_is_served_from_the_cache_with_the_new_request_id) {
   EXPECT_EQ(result_in(second).found.grammar, result_in(first).found.grammar);
   again.use_cache = false;
   EXPECT_FALSE(result_in(discover(runtime, again)).from_cache);
+}
+
+TEST(node, only_workers_with_a_thread_of_their_own_get_the_configured_priority) {
+  const auto nice_level_with = [](duration pool_cost) {
+    std::atomic<int> level = 0;
+    const auto record_level = [&](const worker::stage_input&, findings&, bool&) -> error {
+      level = getpriority(PRIO_PROCESS, 0);  // On Linux, this is the level of the calling thread.
+      return {errc::statistics_failed, "no later stage is needed"};
+    };
+    auto settings = quiet();
+    settings.compute.priority = "nice";
+    settings.compute.pool_cost = pool_cost;
+    detail::discovery_core runtime(settings, parts_with(stage_id::statistics, record_level));
+    std::ignore = discover(runtime, request_for(bench::dns_like(5, 7)));
+    return level.load();
+  };
+  EXPECT_EQ(nice_level_with(0s), 19);
+  EXPECT_EQ(nice_level_with(1h), getpriority(PRIO_PROCESS, 0));
 }
 
 TEST(node, a_hanging_stage_costs_only_its_own_result) {

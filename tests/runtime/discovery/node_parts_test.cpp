@@ -1,0 +1,100 @@
+#include "runtime/discovery/node_parts.hpp"
+
+#include <gtest/gtest.h>
+
+#include <fstream>
+
+#include "actors/discovery/pipeline/classifier/own_names.hpp"
+#include "runtime/discovery/models.hpp"
+#include "tests/support/contains.hpp"
+#include "tests/support/temporary_folder.hpp"
+
+namespace troupe::detail {
+namespace {
+
+class configured_parts : public testing::Test {
+ protected:
+  configured_parts() {
+    settings.config_folder = TROUPE_SOURCE_DIR "/config";
+    settings.models.classifier.clear();
+  }
+
+  /// Returns an empty text if the node can start.
+  [[nodiscard]] std::string start_error() const try {
+    std::ignore = configured_node_parts(settings);
+    return {};
+  } catch (const std::runtime_error& problem) {
+    return problem.what();
+  }
+  [[nodiscard]] error first_warming_error() const {
+    error problem;
+    connect_warm_source(settings.cache)(
+        [&](const warm_batch& batch) { problem = batch.first_error; });
+    return problem;
+  }
+
+  test::temporary_folder folder;
+  options settings;
+};
+
+TEST_F(configured_parts, have_a_store_and_a_warm_source_only_for_a_cache_that_names_them) {
+  const auto connections = [&] {
+    const auto parts = configured_node_parts(settings);
+    return std::pair(parts.connect_store != nullptr, parts.warm_from != nullptr);
+  };
+  EXPECT_EQ(connections(), std::pair(false, false));
+  settings.cache.tier = "hybrid";
+  settings.cache.warm_from = "http://127.0.0.1:1";
+  EXPECT_EQ(connections(), std::pair(true, true));
+  settings.cache.enabled = false;
+  EXPECT_EQ(connections(), std::pair(false, false));
+}
+
+TEST_F(configured_parts, a_secret_that_cannot_be_read_prevents_the_start_and_names_its_key) {
+  settings.cache.redis_password_file = settings.cache.warm_token_file = folder / "missing";
+  settings.cache.warm_from = folder / "answers";
+  EXPECT_EQ(start_error(), "") << "neither is needed";
+  for (const auto* address : {"http://127.0.0.1:1", "https://127.0.0.1:1"}) {
+    settings.cache.warm_from = address;
+    EXPECT_TRUE(contains(start_error(), "cache.warm_token_file")) << address;
+  }
+  settings.cache.tier = "redis";
+  EXPECT_TRUE(contains(start_error(), "cache.redis_password_file"));
+}
+
+TEST_F(configured_parts, the_file_for_warming_may_be_missing_only_if_the_node_writes_it_itself) {
+  settings.cache.warm_from = folder / "answers";
+  EXPECT_EQ(first_warming_error().code, errc::bad_input);
+  settings.cache.save_to = settings.cache.warm_from;
+  EXPECT_EQ(first_warming_error(), error{});
+}
+
+TEST_F(configured_parts, a_classifier_is_optional_but_one_that_is_named_must_exist) {
+  EXPECT_TRUE(configured_node_parts(settings).model_note.starts_with("no classifier model"));
+  settings.models.classifier = "missing.model";
+  EXPECT_TRUE(contains(start_error(), "/config/models/missing.model"));
+}
+
+TEST_F(configured_parts, without_a_configuration_folder_only_absolute_paths_name_a_model) {
+  settings.models.grammar = settings.config_folder + "/models/grammar.model";
+  settings.models.classifier = "classifier.model";
+  settings.config_folder.clear();
+  EXPECT_TRUE(configured_grammar_model(settings).has_value());
+  EXPECT_EQ(*configured_classifier_model(settings), nullptr);
+}
+
+TEST_F(configured_parts, the_classifier_and_its_own_names_are_part_of_the_model_version) {
+  const auto without_classifier = configured_node_parts(settings).model_version;
+  settings.models.classifier = "classifier.model";
+  const auto plain = configured_node_parts(settings);
+  EXPECT_EQ(plain.model_note, "");
+  EXPECT_NE(plain.model_version, without_classifier);
+  settings.models.names = folder / "names";
+  EXPECT_TRUE(start_error().starts_with(settings.models.names));
+  std::ofstream(settings.models.names)
+      << classifier::encode_own_names(std::vector<classifier::own_name>{{"meter", {}}});
+  EXPECT_NE(configured_node_parts(settings).model_version, plain.model_version);
+}
+
+}  // namespace
+}  // namespace troupe::detail
