@@ -305,6 +305,7 @@ class redis_io final : public store_io {
     if (reply->type == REDIS_REPLY_STATUS && text_of(reply) == "PONG") {
       ready_ = true;
       connect_attempts_ = 0;
+      disconnect_reason_.clear();  // a server that needs no password rejects AUTH and serves anyway
       return report({.call = 0, .type = kind::up});
     }
     if (disconnect_reason_.empty()) {

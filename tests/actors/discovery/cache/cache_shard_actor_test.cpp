@@ -1,120 +1,14 @@
-#include "actors/discovery/cache/cache_shard_actor.hpp"
-
-#include <troupe/module/actor_base.hpp>
-
-#include "tests/support/make_metrics.hpp"
-#include "tests/support/virtual_time.hpp"
+#include "tests/actors/discovery/cache/cache_shard_fixture.hpp"
 
 namespace troupe::test {
 namespace {
 
-using namespace std::chrono_literals;
+/// A clock that a test can set back.
+struct shifted_clock final : simulated_clock {
+  [[nodiscard]] time_point at(time_point system_time) const override { return system_time + shift; }
+  [[nodiscard]] duration common_delay(duration delay) const override { return delay; }
 
-/// Script of a shared store that returns the same value for every key. One that hangs responds when
-/// it gets a `store_reply`.
-struct store_script {
-  std::shared_ptr<const std::string> holds;
-  duration left{0};
-  bool fails = false;
-  bool hangs = false;
-  std::vector<store_get> gets;
-  std::vector<store_put> puts;
-};
-
-class scripted_store {
- public:
-  using handle = cache_store_actor;
-  static constexpr const char* name = "scripted_store";
-
-  scripted_store(handle::pointer self, std::shared_ptr<store_script> script)
-      : self_(self), script_(std::move(script)) {}
-
-  handle::behavior_type make_behavior() {
-    return {
-        [this](const store_get& asked) -> caf::result<store_value> {
-          script_->gets.push_back(asked);
-          if (script_->fails) return make_error(errc::unavailable, "down");
-          if (script_->hangs) {
-            held_.push_back(self_->make_response_promise<store_value>());
-            return held_.back();
-          }
-          return store_value{script_->holds, script_->left};
-        },
-        [this](const store_put& request) { script_->puts.push_back(request); },
-        [](const store_forget&) {},
-        [this](const store_reply&) {
-          for (auto& promise : held_) promise.deliver(store_value{script_->holds, script_->left});
-          held_.clear();
-        },
-        [](breaker_query) { return breaker_status{}; },
-        [](breaker_order) { return breaker_status{}; },
-        [](tick_atom) {},
-    };
-  }
-
- private:
-  handle::pointer self_;
-  std::shared_ptr<store_script> script_;
-  std::vector<caf::typed_response_promise<store_value>> held_;
-};
-
-class cache_shard_test : public virtual_time {
- protected:
-  cache_shard_actor start() {
-    cache::cache_shard_state::dependencies deps{.cache = entries_, .metrics = metrics_, .time = {}};
-    deps.store_first = store_first_;
-    return owned(system().spawn<actor_base<cache::cache_shard_state>>(deps));
-  }
-
-  cache_shard_actor start_with_store() {
-    const auto shard = start();
-    store_actor_ = owned(system().spawn<actor_base<scripted_store>>(store_));
-    caf::anon_send(shard, store_route{store_actor_});
-    settle();
-    return shard;
-  }
-
-  static std::shared_ptr<const std::string> stored_under(content_hash key) {
-    return std::make_shared<const std::string>(cache::encode({}, {key, 0, 60s}));
-  }
-
-  // Returns null if the shard has no result.
-  discovery_result_ptr look_up(const cache_shard_actor& shard, content_hash key) {
-    return request_now<cache_response>(shard, cache_lookup{key})->value->result;
-  }
-
-  std::shared_ptr<cache::cache_metrics> metrics_ = make_metrics<cache::cache_metrics>();
-  std::shared_ptr<cache::result_cache> entries_ =
-      std::make_shared<cache::result_cache>(cache::result_cache::options{
-          .capacity_bytes = 1U << 20U, .time_to_live = 1min, .jitter = 0, .stale_for = 1min});
-  reply_ptr<cache_response> want(const cache_shard_actor& shard, content_hash key,
-                                 duration wait = 50ms, duration deadline = 100ms) {
-    return request_now<cache_response>(shard, cache_lookup{.key = key,
-                                                           .accept_stale_up_to = 0s,
-                                                           .wait_until = now() + wait,
-                                                           .deadline = now() + deadline,
-                                                           .model_version = 0});
-  }
-
-  cache_insert kept(content_hash key, std::uint64_t model_version = 0) {
-    cache_insert out;
-    out.key = key;
-    out.result = result_;
-    out.model_version = model_version;
-    out.begun = now();
-    return out;
-  }
-  cache_insert unanswerable(content_hash key) {
-    auto out = kept(key);
-    out.result = nullptr;
-    out.error = {errc::bad_input, "no"};
-    return out;
-  }
-
-  bool store_first_ = false;
-  std::shared_ptr<store_script> store_ = std::make_shared<store_script>();
-  cache_store_actor store_actor_;
-  discovery_result_ptr result_ = std::make_shared<const discovery_result>();
+  duration shift{0};
 };
 
 TEST_F(cache_shard_test, finds_a_result_only_under_its_own_key) {
@@ -254,117 +148,6 @@ TEST_F(cache_shard_test, an_invalidation_removes_the_results_of_the_model_versio
   EXPECT_EQ(look_up(shard, {2, 2}), result_);
 }
 
-TEST_F(cache_shard_test, a_result_from_the_store_is_a_hit_and_stays_in_memory) {
-  const auto shard = start_with_store();
-  store_->holds = stored_under({1, 1});
-  store_->left = 45s;
-  const auto reply = want(shard, {1, 1});
-  ASSERT_TRUE(reply->value);
-  EXPECT_TRUE(reply->value->result);
-  EXPECT_EQ(reply->value->age, 15s);
-  want(shard, {1, 1});
-  EXPECT_EQ(store_->gets.size(), 1U);
-}
-
-TEST_F(cache_shard_test, equal_requests_ask_the_store_once) {
-  store_->hangs = true;
-  const auto shard = start_with_store();
-  want(shard, {1, 1});
-  const auto second = want(shard, {1, 1});
-  EXPECT_EQ(store_->gets.size(), 1U);
-  EXPECT_TRUE(second->open());
-}
-
-TEST_F(cache_shard_test, the_leader_computes_if_the_store_does_not_answer_in_time) {
-  store_->hangs = true;
-  const auto shard = start_with_store();
-  const auto first = want(shard, {1, 1}, 50ms, 100ms);
-  advance(9ms);
-  EXPECT_TRUE(first->open());
-  advance(2ms);
-  ASSERT_TRUE(first->value);
-  EXPECT_NE(first->value->ticket, 0U);
-}
-
-TEST_F(cache_shard_test, a_leader_waits_for_the_store_only_until_its_waiting_time) {
-  store_->hangs = true;
-  const auto shard = start_with_store();
-  const auto first = want(shard, {1, 1}, 5ms, 100ms);
-  advance(4ms);
-  EXPECT_TRUE(first->open());
-  advance(2ms);
-  ASSERT_TRUE(first->value);
-  EXPECT_NE(first->value->ticket, 0U);
-}
-
-TEST_F(cache_shard_test, a_late_result_from_the_store_still_answers_the_followers) {
-  store_->hangs = true;
-  const auto shard = start_with_store();
-  const auto first = want(shard, {1, 1}, 50ms, 100ms);
-  const auto second = want(shard, {1, 1}, 50ms, 100ms);
-  advance(11ms);
-  ASSERT_TRUE(first->value);
-  EXPECT_TRUE(second->open());
-  store_->holds = stored_under({1, 1});
-  store_->left = 60s;
-  caf::anon_send(store_actor_, store_reply{});
-  settle();
-  ASSERT_TRUE(second->value);
-  EXPECT_TRUE(second->value->result);
-  EXPECT_EQ(first->answer_count, 1);
-}
-
-TEST_F(cache_shard_test, a_damaged_value_or_one_of_another_key_is_a_miss) {
-  const auto shard = start_with_store();
-  for (const auto& bytes : {stored_under({9, 9}), std::make_shared<const std::string>("garbage"),
-                            std::make_shared<const std::string>(stored_under({1, 1})->substr(9))}) {
-    store_->holds = bytes;
-    const auto reply = want(shard, {1, 1});
-    ASSERT_TRUE(reply->value);
-    EXPECT_FALSE(reply->value->known());
-    caf::anon_send(shard, cache_abandon{{1, 1}, reply->value->ticket});
-  }
-}
-
-TEST_F(cache_shard_test, a_computed_result_is_put_into_the_store) {
-  const auto shard = start_with_store();
-  caf::anon_send(shard, kept({1, 1}, 7));
-  caf::anon_send(shard, unanswerable({2, 2}));
-  settle();
-  ASSERT_EQ(store_->puts.size(), 1U);
-  EXPECT_TRUE(std::holds_alternative<cache::stored_result>(
-      cache::decode(*store_->puts[0].bytes, {1, 1}, 7)));
-  EXPECT_EQ(store_->puts[0].ttl, 1min);
-}
-
-TEST_F(cache_shard_test, a_stored_result_of_an_invalidated_model_is_a_miss) {
-  const auto shard = start_with_store();
-  advance(30s);
-  store_->holds = stored_under({1, 1});
-  store_->left = 50s;
-  caf::anon_send(shard, cache_invalidate{});
-  settle();
-  EXPECT_FALSE(want(shard, {1, 1})->value->known());
-}
-
-TEST_F(cache_shard_test, a_stored_result_older_than_the_time_to_live_is_a_miss) {
-  const auto shard = start_with_store();
-  store_->holds = stored_under({1, 1});
-  store_->left = 0s;  // so the result is 60 s old, which is the shard's time to live
-  EXPECT_FALSE(want(shard, {1, 1})->value->known());
-}
-
-TEST_F(cache_shard_test, with_store_first_memory_answers_only_while_the_store_fails) {
-  store_first_ = true;
-  const auto shard = start_with_store();
-  caf::anon_send(shard, kept({1, 1}, 0));
-  const auto reply = want(shard, {1, 1});
-  EXPECT_FALSE(reply->value->known()) << "the store has forgotten it";
-  caf::anon_send(shard, cache_abandon{{1, 1}, reply->value->ticket});
-  store_->fails = true;
-  EXPECT_EQ(want(shard, {1, 1})->value->result, result_);
-}
-
 TEST_F(cache_shard_test, a_leader_also_gets_an_expired_result_if_it_accepts_its_age) {
   const auto shard = start();
   caf::anon_send(shard, kept({1, 1}));
@@ -386,6 +169,298 @@ TEST_F(cache_shard_test, a_leader_also_gets_an_expired_result_if_it_accepts_its_
   caf::anon_send(shard, cache_abandon{{1, 1}, answer.ticket});
   settle();
   EXPECT_EQ(ask_for(30s).last_resort, nullptr);
+}
+
+TEST_F(cache_shard_test, a_fresh_hit_has_its_age_and_begins_no_flight) {
+  const auto shard = start();
+  send_now(shard, kept({1, 1}));
+  advance(7s);
+  const auto response = want(shard, {1, 1})->value.value();
+  EXPECT_EQ(response.result, result_);
+  EXPECT_EQ(response.age, 7s);
+  EXPECT_FALSE(response.stale);
+  EXPECT_EQ(response.ticket, 0U);
+  EXPECT_EQ(held_counts(shard), resource_counts{});
+}
+
+TEST_F(cache_shard_test, a_lookup_whose_waiting_time_ends_now_does_not_lead) {
+  const auto shard = start();
+  EXPECT_EQ(want(shard, {1, 1}, 0ns)->value.value().ticket, 0U);
+  EXPECT_NE(want(shard, {1, 1}, 1ns)->value.value().ticket, 0U);
+}
+
+TEST_F(cache_shard_test, each_follower_leaves_exactly_at_its_waiting_time_or_its_deadline) {
+  advance(1h);
+  const auto shard = start();
+  want(shard, {1, 1}, 1s, 1s);
+  const auto by_deadline = want(shard, {1, 1}, 1s, 31ms);
+  const auto by_waiting_time = want(shard, {1, 1}, 30ms, 1s);
+  const auto simultaneous = want(shard, {1, 1}, 30ms, 1s);
+  advance(30ms - 1ns);
+  EXPECT_TRUE(by_waiting_time->open());
+  advance(1ns);
+  EXPECT_FALSE(by_waiting_time->open());
+  EXPECT_FALSE(simultaneous->open());
+  EXPECT_EQ(held_counts(shard),
+            (resource_counts{{"flights", 1}, {"followers", 1}, {"lookups", 1}}));
+  advance(1ms - 1ns);
+  EXPECT_TRUE(by_deadline->open());
+  advance(1ns);
+  EXPECT_EQ(by_deadline->value.value().ticket, 0U);
+  EXPECT_EQ(held_counts(shard), (resource_counts{{"flights", 1}}));
+}
+
+TEST_F(cache_shard_test, a_follower_that_has_left_does_not_become_the_leader) {
+  const auto shard = start();
+  const auto leader = want(shard, {1, 1}, 1s, 1s);
+  const auto impatient = want(shard, {1, 1}, 10ms, 1s);
+  const auto patient = want(shard, {1, 1}, 1s, 1s);
+  advance(10ms);
+  send_now(shard, cache_abandon{{1, 1}, leader->value.value().ticket});
+  EXPECT_EQ(impatient->value.value().ticket, 0U);
+  EXPECT_NE(patient->value.value().ticket, 0U);
+}
+
+TEST_F(cache_shard_test, a_flight_without_followers_ends_exactly_at_the_deadline_of_its_leader) {
+  const auto shard = start();
+  want(shard, {1, 1}, 10ms, 20ms);
+  advance(20ms - 1ns);
+  EXPECT_EQ(held_counts(shard), (resource_counts{{"flights", 1}}));
+  advance(1ns);
+  EXPECT_EQ(held_counts(shard), resource_counts{});
+}
+
+TEST_F(cache_shard_test, a_revalidation_is_counted_and_ends_exactly_at_its_deadline) {
+  const auto shard = start();
+  send_now(shard, kept({1, 1}));
+  advance(61s);
+  const cache_lookup lookup{.key = {1, 1}, .accept_stale_up_to = 30s, .deadline = now() + 20ms};
+  request_now<cache_response>(shard, lookup);
+  request_now<cache_response>(shard, lookup);
+  advance(20ms - 1ns);
+  EXPECT_EQ(held_counts(shard), (resource_counts{{"flights", 1}}));
+  advance(1ns);
+  EXPECT_EQ(held_counts(shard), resource_counts{});
+  EXPECT_EQ(published("troupe_cache_flights_total"), (metric_values{{"{event=revalidated}", 1}}));
+}
+
+TEST_F(cache_shard_test, a_replaced_leader_cannot_abandon_the_flight_of_its_successor) {
+  const auto shard = start();
+  const auto replaced = want(shard, {1, 1}, 10ms, 10ms);
+  const auto successor = want(shard, {1, 1}, 1s, 1s);
+  const auto follower = want(shard, {1, 1}, 1s, 1s);
+  advance(10ms);
+  EXPECT_NE(successor->value.value().ticket, 0U);
+  send_now(shard, cache_abandon{{1, 1}, replaced->value.value().ticket});
+  EXPECT_TRUE(follower->open());
+  EXPECT_EQ(published("troupe_cache_flights_total"),
+            (metric_values{{"{event=followed}", 2}, {"{event=took_over}", 1}}));
+}
+
+TEST_F(cache_shard_test, above_the_waiting_limit_a_lookup_gets_a_miss_without_a_ticket_at_once) {
+  settings_.flight.waiting_limit = 1;
+  const auto shard = start();
+  want(shard, {1, 1});
+  EXPECT_TRUE(want(shard, {1, 1})->open());
+  EXPECT_EQ(want(shard, {1, 1})->value.value().ticket, 0U);
+  EXPECT_EQ(published("troupe_cache_flights_total"), (metric_values{{"{event=followed}", 1}}));
+}
+
+TEST_F(cache_shard_test, an_insert_without_result_and_error_changes_nothing) {
+  const auto shard = start();
+  want(shard, {1, 1});
+  const auto follower = want(shard, {1, 1});
+  auto empty = kept({1, 1});
+  empty.result = nullptr;
+  send_now(shard, empty);
+  EXPECT_TRUE(follower->open());
+  EXPECT_EQ(entries_->count().entries, 0U);
+}
+
+TEST_F(cache_shard_test, a_result_too_large_for_the_cache_still_answers_the_followers) {
+  entries_ =
+      std::make_shared<cache::result_cache>(cache::result_cache::options{.capacity_bytes = 1});
+  const auto shard = start();
+  want(shard, {1, 1});
+  const auto follower = want(shard, {1, 1});
+  send_now(shard, kept({1, 1}));
+  EXPECT_EQ(follower->value.value().result, result_);
+  EXPECT_EQ(look_up(shard, {1, 1}), nullptr);
+}
+
+TEST_F(cache_shard_test, followers_keep_their_last_resort_when_they_leave_or_take_over) {
+  const auto shard = start();
+  send_now(shard, kept({1, 1}));
+  advance(90s);
+  want(shard, {1, 1}, 70ms, 70ms);
+  auto lookup = waiting_lookup({1, 1});
+  lookup.last_resort_up_to = 1min;
+  const auto leaving = request_now<cache_response>(shard, lookup);
+  lookup.wait_until = lookup.deadline;
+  const auto successor = request_now<cache_response>(shard, lookup);
+  advance(70ms);
+  for (const auto& follower : {leaving, successor}) {
+    EXPECT_EQ(follower->value.value().last_resort, result_);
+    EXPECT_EQ(follower->value.value().last_resort_age, 90s);
+  }
+}
+
+TEST_F(cache_shard_test, with_store_first_memory_answers_until_a_store_is_known) {
+  settings_.store_first = true;
+  const auto shard = start();
+  send_now(shard, kept({1, 1}));
+  EXPECT_EQ(want(shard, {1, 1})->value.value().result, result_);
+}
+
+TEST_F(cache_shard_test, a_sample_says_whether_entries_follow_it) {
+  const auto shard = start();
+  for (std::uint64_t key = 0; key < 3; ++key) send_now(shard, kept({key, 0}));
+  struct example {
+    cache_sample_request request;
+    std::vector<std::uint64_t> keys;
+    bool more = false;
+  };
+  for (const auto& [request, keys, more] : std::vector<example>{{{0, 2}, {2, 1}, true},
+                                                                {{0, 3}, {2, 1, 0}, false},
+                                                                {{1, 1}, {1}, true},
+                                                                {{1, 2}, {1, 0}, false},
+                                                                {{3, 0}, {}, false},
+                                                                {{4, 1}, {}, false}}) {
+    const auto response = request_now<cache_sample_response>(shard, request)->value.value();
+    std::vector<std::uint64_t> sampled;
+    for (const auto& [rank, entry] : response.entries) sampled.push_back(entry.key.high);
+    EXPECT_EQ(sampled, keys) << request.first << ", " << request.count;
+    EXPECT_EQ(response.more, more) << request.first << ", " << request.count;
+  }
+}
+
+TEST_F(cache_shard_test, warming_counts_each_outcome_and_keeps_age_weight_and_model_version) {
+  const auto shard = start();
+  send_now(shard, cache_invalidate{7});
+  advance(1s);
+  const auto entry = [&](std::uint64_t key, duration age, std::uint64_t bytes = 100) {
+    return cached_entry{
+        .key = {key, 0}, .result = result_, .model_version = 7, .age = age, .bytes = bytes};
+  };
+  const cache_warm batch{
+      {entry(1, 1s - 1ns), entry(1, 0s), entry(2, 1s), entry(3, 1min), entry(4, 0s, 1U << 20U)}};
+  EXPECT_EQ(request_now<warm_counts>(shard, batch)->value, (warm_counts{{1, 1, 1, 1, 1}}));
+  const auto warmed = entries_->sample(0, 9, now());
+  ASSERT_EQ(warmed.size(), 1U);
+  EXPECT_EQ(warmed[0].second.result, result_);
+  EXPECT_EQ(warmed[0].second.age, 1s - 1ns);
+  EXPECT_EQ(warmed[0].second.bytes, 100U);
+  EXPECT_EQ(warmed[0].second.model_version, 7U);
+}
+
+TEST_F(cache_shard_test, an_idle_shard_publishes_its_metrics_every_100_ms_with_one_timer) {
+  advance(1h);
+  const auto shard = start();
+  for (double misses = 0; misses < 3; ++misses) {
+    look_up(shard, {1, 1});
+    advance(100ms - 1ns);
+    EXPECT_EQ(all_values(*registry_).at("troupe_cache_lookups_total{outcome=miss}"), misses);
+    advance(1ns);
+    EXPECT_EQ(all_values(*registry_).at("troupe_cache_lookups_total{outcome=miss}"), misses + 1);
+    EXPECT_EQ(scheduler().clock().schedule().size(), 1U);
+  }
+}
+
+TEST_F(cache_shard_test, a_timeout_between_two_publications_does_not_publish) {
+  const auto shard = start();
+  want(shard, {1, 1}, 10ms, 10ms);
+  advance(99ms);
+  EXPECT_EQ(nonzero_values(*registry_, ""), metric_values{});
+}
+
+TEST_F(cache_shard_test, metrics_are_still_published_after_the_clock_was_set_back) {
+  advance(2h);
+  const auto clock = std::make_shared<shifted_clock>();
+  settings_.time.clock = clock;
+  const auto shard = start();
+  look_up(shard, {1, 1});
+  clock->shift = -1h;
+  EXPECT_EQ(published(), (metric_values{{"lookups_total{outcome=miss}", 1}}));
+}
+
+TEST_F(cache_shard_test, the_gauges_show_the_entries_their_weight_and_the_followers) {
+  const auto shard = start();
+  const auto negative = unanswerable({2, 2});
+  send_now(shard, kept({1, 1}));
+  send_now(shard, negative);
+  for (int lookups = 0; lookups < 4; ++lookups) want(shard, {3, 3}, 1s, 1s);
+  const auto bytes = cache::weight_of(*result_) + cache::weight_of(negative.error);
+  EXPECT_EQ(published(), (metric_values{{"bytes", static_cast<double>(bytes)},
+                                        {"entries", 2},
+                                        {"flights_total{event=followed}", 3},
+                                        {"lookups_total{outcome=miss}", 4},
+                                        {"waiting", 3}}));
+}
+
+TEST_F(cache_shard_test,
+       a_dying_shard_publishes_its_last_counts_and_the_next_does_not_repeat_them) {
+  const auto shard = start();
+  want(shard, {1, 1}, 1s, 1s);
+  want(shard, {1, 1}, 1s, 1s);
+  advance(100ms);
+  look_up(shard, {2, 2});
+  caf::anon_send_exit(shard, caf::exit_reason::kill);
+  const metric_values expected{{"flights_total{event=followed}", 1},
+                               {"lookups_total{outcome=miss}", 3}};
+  EXPECT_EQ(published(), expected);
+  start();
+  EXPECT_EQ(published(), expected);
+}
+
+TEST(cache_metrics, each_total_is_published_under_its_own_series_and_only_once) {
+  prometheus::Registry registry;
+  cache::cache_metrics metrics(registry);
+  metrics.followed();
+  for (int times = 0; times < 2; ++times) metrics.took_over();
+  for (int times = 0; times < 3; ++times) metrics.revalidated();
+  const cache::result_cache::totals totals{.hits = 11,
+                                           .stale_hits = 12,
+                                           .negative_hits = 13,
+                                           .misses = 14,
+                                           .evictions = 15,
+                                           .expirations = 16,
+                                           .invalidations = 17,
+                                           .rejected = 18,
+                                           .entries = 19,
+                                           .bytes = 20};
+  for (int updates = 0; updates < 2; ++updates) {
+    metrics.update(totals, 21);
+    EXPECT_EQ(all_values(registry),
+              (metric_values{{"troupe_cache_flights_total{event=followed}", 1},
+                             {"troupe_cache_flights_total{event=took_over}", 2},
+                             {"troupe_cache_flights_total{event=revalidated}", 3},
+                             {"troupe_cache_lookups_total{outcome=hit}", 11},
+                             {"troupe_cache_lookups_total{outcome=stale}", 12},
+                             {"troupe_cache_lookups_total{outcome=negative}", 13},
+                             {"troupe_cache_lookups_total{outcome=miss}", 14},
+                             {"troupe_cache_removals_total{reason=space}", 15},
+                             {"troupe_cache_removals_total{reason=age}", 16},
+                             {"troupe_cache_removals_total{reason=invalidated}", 17},
+                             {"troupe_cache_removals_total{reason=refused}", 18},
+                             {"troupe_cache_misread_total{reason=foreign_format}", 0},
+                             {"troupe_cache_misread_total{reason=damaged}", 0},
+                             {"troupe_cache_misread_total{reason=another_key}", 0},
+                             {"troupe_cache_misread_total{reason=another_model}", 0},
+                             {"troupe_cache_entries", 19},
+                             {"troupe_cache_bytes", 20},
+                             {"troupe_cache_waiting", 21}}));
+  }
+}
+
+TEST(cache_metrics, the_gauges_are_the_sum_of_all_shards) {
+  prometheus::Registry registry;
+  cache::cache_metrics first(registry);
+  cache::cache_metrics second(registry);
+  first.update({.entries = 5, .bytes = 500}, 4);
+  second.update({.entries = 2, .bytes = 30}, 2);
+  first.update({.entries = 1, .bytes = 100}, 3);
+  EXPECT_EQ(nonzero_values(registry, "troupe_cache_"),
+            (metric_values{{"entries", 3}, {"bytes", 130}, {"waiting", 5}}));
 }
 
 }  // namespace

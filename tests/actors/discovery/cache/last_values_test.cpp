@@ -30,7 +30,7 @@ using stored_enumerations =
     testing::Types<quality_mode, stage_id, stage_report::outcome, content_kind, validation_level,
                    byte_order, field_kind, size_rule::method, length_relation::covers,
                    checksum_relation::algorithm, checksum_relation::encoding, number_format::digits,
-                   text_lines::style, keyword::source>;
+                   text_lines::style, keyword::source, verdict::source>;
 TYPED_TEST_SUITE(last_values, stored_enumerations);
 
 TYPED_TEST(last_values, no_value_follows_the_last_that_stored_results_may_contain) {

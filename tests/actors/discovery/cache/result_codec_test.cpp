@@ -177,5 +177,89 @@ TEST(result_codec, forged_bytes_with_a_valid_checksum_are_decoded_or_rejected) {
   EXPECT_GT(rejected, 1'000);
 }
 
+// Gives changed bytes a valid checksum, and returns whether they are then decoded.
+bool decodes_with_new_checksum(std::string bytes) {
+  auto checksum = XXH3_64bits(bytes.data() + 16, bytes.size() - 16);
+  for (std::size_t i = 8; i < 16; ++i, checksum >>= 8U) bytes[i] = static_cast<char>(checksum);
+  const auto decoded = decode(bytes, key, 5);
+  if (const auto* reason = std::get_if<decode_error>(&decoded)) {
+    EXPECT_EQ(*reason, decode_error::damaged);
+  }
+  return std::holds_alternative<stored_result>(decoded);
+}
+
+std::string encode_elements(body elements) {
+  auto grammar = std::make_shared<format>();
+  grammar->types.emplace_back().elements = std::move(elements);
+  discovery_result result;
+  result.found.grammar = grammar;
+  return encode(result, {key, 5, 1s});
+}
+
+// Returns the offset of the first byte after the checksum in which two encodings differ.
+std::size_t first_difference(const std::string& left, const std::string& right) {
+  std::size_t offset = 16;
+  while (left.at(offset) == right.at(offset)) ++offset;
+  return offset;
+}
+
+TEST(result_codec, the_bytes_of_a_result_change_only_together_with_the_number_of_the_format) {
+  const auto bytes = stored();
+  EXPECT_EQ(stored_format, 5U);
+  EXPECT_EQ(XXH3_64bits(bytes.data(), bytes.size()), 3322749282955426531U)
+      << "unless only a value in full() has changed, raise stored_format: other nodes and saved "
+         "files hold the old bytes";
+}
+
+TEST(result_codec, elements_may_be_nested_64_deep_and_be_any_number_side_by_side) {
+  body nested(1);
+  for (int depth = 2; depth <= 65; ++depth) {
+    list outer;
+    outer.item = std::move(nested);
+    nested = {{std::move(outer)}};
+    if (depth < 64) continue;
+    EXPECT_EQ(decodes_with_new_checksum(encode_elements(nested)), depth == 64);
+  }
+  EXPECT_TRUE(decodes_with_new_checksum(encode_elements(body(100))));
+}
+
+TEST(result_codec, missing_or_surplus_bytes_are_damage_even_with_a_valid_checksum) {
+  const auto bytes = encode_elements(body(1));
+  EXPECT_FALSE(decodes_with_new_checksum(bytes + '\0'));
+  for (std::size_t size = 16; size < bytes.size(); ++size) {
+    ASSERT_FALSE(decodes_with_new_checksum(bytes.substr(0, size))) << size;
+  }
+}
+
+TEST(result_codec, a_number_beyond_the_last_value_of_its_type_is_damage) {
+  const auto expect_last_value = [](const element& ordinary, const element& last) {
+    auto bytes = encode_elements({last});
+    EXPECT_TRUE(decodes_with_new_checksum(bytes));
+    ++bytes[first_difference(encode_elements({ordinary}), bytes)];
+    EXPECT_FALSE(decodes_with_new_checksum(bytes));
+  };
+  field last_enumerator;
+  last_enumerator.kind = field_kind::padding;
+  expect_last_value({field{}}, {last_enumerator});
+  field last_bool;
+  last_bool.number.is_signed = true;
+  expect_last_value({field{}}, {last_bool});
+  expect_last_value({field{}}, {name_chain{}});
+}
+
+TEST(result_codec, escapes_and_the_notation_of_numbers_are_read_back) {
+  auto grammar = std::make_shared<format>();
+  grammar->escapes = escaping{0x7d, {{0x5e, 0x7e}, {0x5d, 0x7d}}};
+  field temperature;
+  temperature.number = {
+      .written = number_format::digits::bcd, .is_signed = true, .factor = 0.1, .bias = -40};
+  temperature.meaning = "degrees";
+  grammar->types.emplace_back().elements = {{temperature}};
+  discovery_result result;
+  result.found.grammar = grammar;
+  const auto decoded = std::get<stored_result>(decode_any(encode(result, {key, 5, 1s})));
+  EXPECT_EQ(*decoded.result->found.grammar, *grammar);
+}
+
 }  // namespace
 }  // namespace troupe::cache

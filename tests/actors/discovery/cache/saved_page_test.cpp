@@ -1,6 +1,7 @@
 #include "actors/discovery/cache/saved_page.hpp"
 
 #include <gtest/gtest.h>
+#include <xxhash.h>
 
 #include <random>
 
@@ -34,6 +35,21 @@ page_header head_of(const std::string& page) {
 warm_batch read(const std::string& page, std::optional<duration> elapsed = 0s) {
   return read_page_body(head_of(page), std::string_view(page).substr(page_header_bytes), elapsed,
                         {"answers", 1000, 40});
+}
+
+std::string little_endian(std::uint64_t value, std::size_t bytes) {
+  std::string out;
+  for (; out.size() < bytes; value >>= 8U) out.push_back(static_cast<char>(value & 0xffU));
+  return out;
+}
+
+// Returns the header of a page that was written at `noon`, as the format describes it.
+std::string header_with(std::uint64_t body_bytes, std::uint64_t entries, std::uint64_t next) {
+  const auto fields = "TRPC" + little_endian(1, 4) + little_endian(body_bytes, 4) +
+                      little_endian(entries, 4) + little_endian(next, 8) + little_endian(1, 8) +
+                      little_endian(2, 8) + little_endian(100'000'000'000, 8) +
+                      little_endian(1'000'000'000'000, 8);
+  return fields + little_endian(XXH3_64bits(fields.data(), fields.size()), 8);
 }
 
 TEST(saved_page, entries_are_read_back_and_are_older_by_the_elapsed_time) {
@@ -150,6 +166,82 @@ TEST(saved_page, a_flipped_bit_never_changes_an_answer) {
     EXPECT_LT(batch.entries.size(), 3U) << offset;
     for (const auto& one : batch.entries) EXPECT_EQ(one.result->group, "g") << offset;
   }
+}
+
+TEST(saved_page, a_page_has_the_documented_layout) {
+  const auto encoded = encode(*entry(0).result, {{0, 0}, 7, 5s});
+  EXPECT_EQ(page_of(1, 9),
+            header_with(4 + encoded.size(), 1, 9) + little_endian(encoded.size(), 4) + encoded);
+}
+
+TEST(saved_page, every_field_of_a_header_is_read) {
+  const auto header = head_of(header_with(300, 4, 1ULL << 40U));
+  EXPECT_EQ(header.body_bytes, 300U);
+  EXPECT_EQ(header.entries, 4U);
+  EXPECT_EQ(header.next, 1ULL << 40U);
+  EXPECT_EQ(header.written.boot, noon.boot);
+  EXPECT_EQ(header.written.monotonic, noon.monotonic);
+  EXPECT_EQ(header.written.unix_time, noon.unix_time);
+}
+
+TEST(saved_page, a_header_that_announces_more_than_4_mib_is_damaged) {
+  EXPECT_EQ(head_of(header_with(4U << 20U, 1, 0)).body_bytes, 4U << 20U);
+  EXPECT_EQ(std::get<decode_error>(read_page_header(header_with((4U << 20U) + 1, 1, 0))),
+            decode_error::damaged);
+}
+
+TEST(saved_page, an_entry_that_fills_a_whole_page_is_added) {
+  const auto bytes = page_of(1).size() - page_header_bytes;
+  for (const auto& [limit, entries] : {std::pair{bytes, 1U}, std::pair{bytes - 1, 0U}}) {
+    page_writer writer(limit);
+    EXPECT_TRUE(writer.add(entry(0)));
+    EXPECT_EQ(writer.entries(), entries);
+  }
+}
+
+TEST(saved_page, a_size_that_is_cut_off_or_0_or_too_large_loses_all_remaining_entries) {
+  for (const auto& body : {std::string(), std::string("x"), std::string("xyz"), little_endian(1, 4),
+                           little_endian(0, 4) + "x", little_endian(2, 4) + "x"}) {
+    const auto batch = read(header_with(body.size(), 3, 0) + body);
+    EXPECT_EQ(batch.rejected.of(warm_outcome::damaged), 3U);
+    EXPECT_EQ(batch.first_error,
+              (error{errc::bad_input, "answers: entry 40 at offset 1064 breaks off"}));
+  }
+}
+
+TEST(saved_page, only_the_first_problem_of_a_page_is_described) {
+  const auto foreign = little_endian(1, 4) + "x";
+  const auto damaged = little_endian(4, 4) + "TRPE";
+  const auto batch = read(header_with(14, 2, 0) + foreign + damaged + "x");
+  EXPECT_EQ(batch.rejected.of(warm_outcome::foreign_format), 1U);
+  EXPECT_EQ(batch.rejected.of(warm_outcome::damaged), 1U);
+  EXPECT_EQ(batch.first_error.text,
+            "answers: entry 40 at offset 1064 is not of this version of the format");
+}
+
+TEST(saved_page, surplus_bytes_are_reported_with_their_offset) {
+  const auto page = page_of(1);
+  EXPECT_EQ(
+      read(page + "x").first_error.text,
+      "answers: entry 41 at offset " + std::to_string(1000 + page.size()) + " is one too many");
+}
+
+TEST(saved_page, an_entry_with_a_negative_age_is_expired) {
+  page_writer writer;
+  ASSERT_TRUE(writer.add(entry(1, -1ns)));
+  ASSERT_TRUE(writer.add(entry(2, 0ns)));
+  const auto batch = read(writer.finish(0, noon));
+  ASSERT_EQ(batch.entries.size(), 1U);
+  EXPECT_EQ(batch.entries[0].key, (content_hash{2, 2}));
+  EXPECT_EQ(batch.rejected.of(warm_outcome::expired), 1U);
+  EXPECT_EQ(batch.first_error.text,
+            "answers: entry 40 at offset 1064 is of a time that this machine's clock has not "
+            "reached");
+}
+
+TEST(saved_page, a_stamp_is_valid_from_the_start_of_its_clock) {
+  EXPECT_EQ(elapsed_since({{1, 2}, 0ns, 5s}, noon), 100s);
+  EXPECT_EQ(elapsed_since({{1, 2}, -1ns, 5s}, noon), std::nullopt);
 }
 
 }  // namespace

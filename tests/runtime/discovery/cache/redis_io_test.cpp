@@ -3,54 +3,16 @@
 #include <gtest/gtest.h>
 #include <hiredis/hiredis.h>
 
-#include <condition_variable>
-#include <deque>
-#include <mutex>
 #include <thread>
 
 #include "tests/runtime/discovery/cache/real_redis.hpp"
+#include "tests/runtime/discovery/cache/reply_queue.hpp"
 
 namespace troupe::test {
 namespace {
 
 using namespace std::chrono_literals;
 using kind = store_reply::kind;
-
-constexpr auto patience = 20s;  // for an immediate reply, on a machine under load
-
-/// Collects the replies of the store, in their order.
-class reply_queue {
- public:
-  void add(store_reply reply) {
-    const std::lock_guard lock(mutex_);
-    replies_.push_back(std::move(reply));
-    changed_.notify_all();
-  }
-  /// Returns the next reply of one of these kinds and discards others before it. The `call` of the
-  /// result is 0 if none arrives in time.
-  store_reply next(std::initializer_list<kind> kinds) {
-    std::unique_lock lock(mutex_);
-    const auto deadline = std::chrono::steady_clock::now() + patience;
-    for (;;) {
-      while (!replies_.empty()) {
-        auto reply = std::move(replies_.front());
-        replies_.pop_front();
-        for (const auto expected : kinds) {
-          if (reply.type == expected) return reply;
-        }
-      }
-      if (changed_.wait_until(lock, deadline) == std::cv_status::timeout) {
-        ADD_FAILURE() << "nothing was told";
-        return {};
-      }
-    }
-  }
-
- private:
-  std::mutex mutex_;
-  std::condition_variable changed_;
-  std::deque<store_reply> replies_;
-};
 
 class redis_io_test : public ::testing::Test {
  protected:

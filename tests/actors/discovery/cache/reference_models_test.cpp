@@ -1,0 +1,488 @@
+// The decision classes of the cache are compared with slow, obvious models under random operations.
+// Times and sizes come from small ranges, so that the operations often meet an exact edge.
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <map>
+#include <random>
+#include <tuple>
+#include <vector>
+
+#include "actors/discovery/cache/result_cache.hpp"
+#include "actors/discovery/cache/single_flight.hpp"
+#include "actors/discovery/cache/store_pipeline.hpp"
+
+namespace troupe::cache {
+namespace {
+
+using namespace std::chrono_literals;
+
+/// The parameter is the seed.
+class random_operations : public ::testing::TestWithParam<unsigned> {
+ protected:
+  std::uint64_t below(std::uint64_t limit) { return rng_() % limit; }
+  duration time_below(std::uint64_t limit) {
+    return duration{static_cast<duration::rep>(below(limit))};
+  }
+
+  time_point now_{1h};
+
+ private:
+  std::mt19937_64 rng_{GetParam()};
+};
+
+class result_cache_model : public random_operations {
+ protected:
+  static constexpr result_cache::options limits{.capacity_bytes = 12,
+                                                .time_to_live = 16ns,
+                                                .jitter = 0.5,
+                                                .stale_for = 8ns,
+                                                .negative_time = 5ns};
+
+  struct entry {
+    content_hash key;
+    result_cache::cached_value value;
+    time_point computed;
+    time_point expires;
+
+    [[nodiscard]] time_point dropped() const { return expires + (value.result ? 8ns : 0ns); }
+  };
+
+  // The random number is `quarters` / 4, which gives a time to live from 8 ns to 24 ns.
+  entry random_entry(bool has_result, std::uint64_t quarters) {
+    entry out;
+    out.key = {below(6), 0};
+    out.value = {.result = has_result ? std::make_shared<const discovery_result>() : nullptr,
+                 .error = has_result ? error{} : error{errc::bad_input, "no"},
+                 .bytes = below(8) == 0 ? 12 + below(2) : 1 + below(4),
+                 .model_version = below(3),
+                 .begun = now_ - time_below(8),
+                 .age = below(2) == 0 ? 0ns : time_below(20)};
+    out.computed = now_ - out.value.age;
+    out.expires = out.computed + (has_result ? 8ns + 4ns * static_cast<int>(quarters) : 5ns);
+    return out;
+  }
+  auto position_of(const content_hash& key) {
+    return std::ranges::find(entries_, key, &entry::key);
+  }
+  void remove(const content_hash& key) {
+    std::erase_if(entries_, [&](const entry& held) { return held.key == key; });
+  }
+  [[nodiscard]] std::uint64_t bytes() const {
+    std::uint64_t sum = 0;
+    for (const auto& held : entries_) sum += held.value.bytes;
+    return sum;
+  }
+  bool is_invalidated(const entry& candidate) {
+    return candidate.value.begun <= invalidated_at_[candidate.value.model_version];
+  }
+  void expect_hit(const std::optional<result_cache::hit>& hit, const entry& expected, bool stale) {
+    ASSERT_TRUE(hit);
+    EXPECT_EQ(hit->result, expected.value.result);
+    EXPECT_EQ(hit->error, expected.value.error);
+    EXPECT_EQ(hit->age, std::max(now_ - expected.computed, 0ns));
+    EXPECT_EQ(hit->stale, stale);
+  }
+
+  void insert() {
+    const auto quarters = below(5);
+    const auto added = random_entry(below(4) != 0, quarters);
+    EXPECT_EQ(cache_.insert(added.key, added.value, now_, static_cast<double>(quarters) / 4),
+              !is_invalidated(added));
+    if (!is_invalidated(added)) remove(added.key);
+    if (is_invalidated(added) || added.value.bytes > limits.capacity_bytes) {
+      ++totals_.rejected;
+      return;
+    }
+    entries_.insert(entries_.begin(), added);
+    for (; bytes() > limits.capacity_bytes; ++totals_.evictions) entries_.pop_back();
+  }
+
+  warm_outcome warm_model(const entry& added) {
+    if (added.expires <= now_) return warm_outcome::expired;
+    if (is_invalidated(added)) return warm_outcome::invalidated;
+    const auto old = position_of(added.key);
+    if (old != entries_.end() && now_ < old->expires) return warm_outcome::held;
+    const auto before = entries_;
+    remove(added.key);
+    entries_.push_back(added);
+    if (bytes() <= limits.capacity_bytes) return warm_outcome::kept;
+    entries_ = before;
+    return warm_outcome::no_room;
+  }
+  void warm() {
+    const auto quarters = below(5);
+    const auto added = random_entry(true, quarters);
+    EXPECT_EQ(cache_.warm(added.key, added.value, now_, static_cast<double>(quarters) / 4),
+              warm_model(added));
+  }
+
+  void find() {
+    const content_hash key{below(6), 0};
+    const auto max_staleness = time_below(10);
+    const auto hit = cache_.find(key, now_, max_staleness);
+    if (const auto old = position_of(key); old != entries_.end() && now_ >= old->dropped()) {
+      entries_.erase(old);
+      ++totals_.expirations;
+    }
+    const auto found = position_of(key);
+    if (found == entries_.end() || now_ >= found->expires + max_staleness) {
+      ++totals_.misses;
+      EXPECT_FALSE(hit);
+      return;
+    }
+    const bool stale = now_ >= found->expires;
+    expect_hit(hit, *found, stale);
+    ++(!found->value.result ? totals_.negative_hits : stale ? totals_.stale_hits : totals_.hits);
+    std::rotate(entries_.begin(), found, found + 1);
+  }
+
+  void find_stale() {
+    const content_hash key{below(6), 0};
+    const auto max_staleness = time_below(12);
+    const auto hit = cache_.find_stale(key, now_, max_staleness);
+    const auto found = position_of(key);
+    if (found != entries_.end() && found->value.result &&
+        now_ < std::min(found->dropped(), found->expires + max_staleness)) {
+      return expect_hit(hit, *found, true);
+    }
+    EXPECT_FALSE(hit);
+  }
+
+  void invalidate() {
+    const auto version = below(4) == 0 ? std::nullopt : std::optional{below(3)};
+    cache_.invalidate(version, now_);
+    for (std::uint64_t affected = 0; affected < 3; ++affected) {
+      if (version.value_or(affected) != affected) continue;
+      invalidated_at_[affected] = now_;
+      totals_.invalidations += std::erase_if(
+          entries_, [&](const entry& held) { return held.value.model_version == affected; });
+    }
+  }
+
+  void compare_sample() {
+    const auto first = below(4);
+    const auto count = below(7);
+    using row = std::tuple<std::uint64_t, std::uint64_t, discovery_result_ptr, std::uint64_t,
+                           duration, std::uint64_t>;
+    std::vector<row> expected;
+    for (auto rank = first; rank < first + count && rank < entries_.size(); ++rank) {
+      const auto& [key, value, computed, expires] = entries_[rank];
+      if (!value.result || now_ >= expires) continue;
+      expected.emplace_back(rank, key.high, value.result, value.model_version,
+                            std::max(now_ - computed, 0ns), value.bytes);
+    }
+    std::vector<row> actual;
+    for (const auto& [rank, sampled] : cache_.sample(first, count, now_)) {
+      actual.emplace_back(rank, sampled.key.high, sampled.result, sampled.model_version,
+                          sampled.age, sampled.bytes);
+    }
+    EXPECT_EQ(actual, expected);
+  }
+
+  result_cache cache_{limits};
+  std::vector<entry> entries_;  // the most recently used first
+  std::map<std::uint64_t, time_point> invalidated_at_;
+  result_cache::totals totals_;
+};
+
+TEST_P(result_cache_model, the_cache_agrees_with_a_list_in_the_order_of_use) {
+  for (int step = 0; step < 4000 && !HasFailure(); ++step) {
+    now_ += time_below(3);
+    const auto operation = below(25);
+    if (operation < 7) {
+      insert();
+    } else if (operation < 11) {
+      warm();
+    } else if (operation < 20) {
+      find();
+    } else if (operation < 24) {
+      find_stale();
+    } else {
+      invalidate();
+    }
+    compare_sample();
+    totals_.entries = entries_.size();
+    totals_.bytes = bytes();
+    EXPECT_EQ(cache_.count(), totals_) << "step " << step;
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(seeds, result_cache_model, ::testing::Values(1U, 2U, 3U));
+
+result_cache::cached_value value_of(std::uint64_t model_version, time_point begun) {
+  return make_cached_value(std::make_shared<const discovery_result>(), model_version, begun);
+}
+
+TEST(result_cache, an_invalidation_also_removes_stale_entries) {
+  for (const auto version : {std::optional<std::uint64_t>{7}, std::optional<std::uint64_t>{}}) {
+    result_cache cache({.time_to_live = 1min, .stale_for = 1min});
+    cache.insert({1, 1}, value_of(7, {}), {});
+    const time_point now{90s};
+    ASSERT_TRUE(cache.find_stale({1, 1}, now, 1h));
+    cache.invalidate(version, now);
+    EXPECT_FALSE(cache.find_stale({1, 1}, now, 1h));
+  }
+}
+
+TEST(result_cache, the_invalidations_of_the_64_highest_model_versions_are_remembered) {
+  result_cache cache({});
+  const time_point now{1s};
+  for (std::uint64_t version = 1; version <= 64; ++version) cache.invalidate(version, now);
+  cache.invalidate(64, now);
+  EXPECT_FALSE(cache.insert({1, 1}, value_of(1, now), now));
+  cache.invalidate(65, now);
+  for (std::uint64_t version = 1; version <= 65; ++version) {
+    EXPECT_EQ(cache.insert({1, 1}, value_of(version, now), now), version == 1) << version;
+  }
+}
+
+TEST(result_cache, an_invalidation_of_all_versions_makes_room_to_remember_single_ones) {
+  result_cache cache({});
+  for (std::uint64_t version = 10; version < 74; ++version) cache.invalidate(version, {});
+  cache.invalidate(std::nullopt, time_point{1s});
+  const time_point now{2s};
+  cache.invalidate(1, now);
+  cache.invalidate(2, now);
+  EXPECT_FALSE(cache.insert({1, 1}, value_of(1, now), now));
+}
+
+TEST(result_cache, the_age_of_an_entry_is_0_after_the_clock_was_set_back) {
+  result_cache cache({});
+  cache.insert({1, 1}, value_of(7, {}), time_point{2s});
+  const time_point now{1s};
+  EXPECT_EQ(cache.find({1, 1}, now).value().age, 0s);
+  EXPECT_EQ(cache.find_stale({1, 1}, now, 1s).value().age, 0s);
+  EXPECT_EQ(cache.sample(0, 1, now).at(0).second.age, 0s);
+}
+
+class single_flight_model : public random_operations {
+ protected:
+  struct follower {
+    std::uint64_t requester = 0;
+    time_point deadline;
+  };
+  struct flight {
+    std::uint64_t ticket = 0;
+    time_point deadline;
+    std::vector<follower> followers;
+  };
+  using successors = std::vector<std::pair<std::uint64_t, std::uint64_t>>;  // requester and ticket
+
+  [[nodiscard]] std::size_t waiting() const {
+    std::size_t sum = 0;
+    for (const auto& [key, held] : flights_) sum += held.followers.size();
+    return sum;
+  }
+  // Returns the key of the flight whose leader is due first.
+  [[nodiscard]] std::uint64_t first_due() const {
+    const auto order = [](const auto& entry) {
+      return std::pair{entry.second.deadline, entry.second.ticket};
+    };
+    return std::ranges::min_element(flights_, {}, order)->first;
+  }
+  void replace_leader(std::uint64_t key, successors& out) {
+    auto& [ticket, deadline, followers] = flights_.at(key);
+    const auto next = std::ranges::find_if(
+        followers, [&](const follower& candidate) { return candidate.deadline > now_; });
+    if (next == followers.end()) {
+      flights_.erase(key);
+      return;
+    }
+    ticket = ++last_ticket_;
+    deadline = next->deadline;
+    out.emplace_back(next->requester, ticket);
+    followers.erase(followers.begin(), next + 1);
+  }
+
+  void lead(std::uint64_t key) {
+    const auto deadline = now_ + time_below(20);
+    std::optional<std::uint64_t> expected;
+    if (deadline > now_ && !flights_.contains(key)) {
+      expected = ++last_ticket_;
+      flights_[key] = {last_ticket_, deadline, {}};
+    }
+    EXPECT_EQ(subject_.lead({key, 0}, deadline, now_), expected);
+  }
+  void follow(std::uint64_t key) {
+    const follower added{++last_requester_, now_ + time_below(20)};
+    const bool is_admitted = flights_.contains(key) && waiting() < 4;
+    if (is_admitted) flights_[key].followers.push_back(added);
+    EXPECT_EQ(subject_.follow({key, 0}, added.requester, added.deadline), is_admitted);
+  }
+  void finish(std::uint64_t key) {
+    std::vector<std::uint64_t> expected;
+    for (const auto& waiter : flights_[key].followers) expected.push_back(waiter.requester);
+    flights_.erase(key);
+    EXPECT_EQ(subject_.finish({key, 0}), expected);
+  }
+  void abandon(std::uint64_t key) {
+    const auto ticket = last_ticket_ - below(2);
+    successors expected;
+    if (flights_.contains(key) && flights_[key].ticket == ticket) replace_leader(key, expected);
+    successors actual;
+    if (const auto next = subject_.abandon({key, 0}, ticket, now_)) {
+      actual.emplace_back(next->requester, next->ticket);
+    }
+    EXPECT_EQ(actual, expected);
+  }
+  void leave(std::uint64_t key) {
+    const auto requester = last_requester_ - below(4);
+    subject_.leave({key, 0}, requester);
+    if (!flights_.contains(key)) return;
+    std::erase_if(flights_[key].followers,
+                  [&](const follower& waiter) { return waiter.requester == requester; });
+  }
+  void replace_overdue() {
+    successors expected;
+    while (!flights_.empty() && flights_[first_due()].deadline <= now_) {
+      replace_leader(first_due(), expected);
+    }
+    successors actual;
+    for (const auto& next : subject_.replace_overdue(now_)) {
+      actual.emplace_back(next.requester, next.ticket);
+    }
+    EXPECT_EQ(actual, expected);
+  }
+
+  single_flight subject_{{.waiting_limit = 4}};
+  std::map<std::uint64_t, flight> flights_;
+  std::uint64_t last_ticket_ = 0;
+  std::uint64_t last_requester_ = 0;
+};
+
+TEST_P(single_flight_model, leaders_followers_and_deadlines_agree_with_a_table_of_flights) {
+  for (int step = 0; step < 4000 && !HasFailure(); ++step) {
+    now_ += time_below(2);
+    const auto key = below(3);
+    switch (below(10)) {
+      case 0:
+      case 1: lead(key); break;
+      case 2: finish(key); break;
+      case 3: abandon(key); break;
+      case 4: leave(key); break;
+      case 5: replace_overdue(); break;
+      default: follow(key);
+    }
+    EXPECT_EQ(subject_.flights(), flights_.size()) << "step " << step;
+    EXPECT_EQ(subject_.waiting(), waiting());
+    EXPECT_EQ(subject_.next_due().value_or(time_point::max()),
+              flights_.empty() ? time_point::max() : flights_[first_due()].deadline);
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(seeds, single_flight_model, ::testing::Values(1U, 2U, 3U));
+
+class store_pipeline_model : public random_operations {
+ protected:
+  using rejection = store_pipeline::rejection;
+  using call_list = std::vector<std::uint64_t>;
+
+  struct open_call {
+    std::uint64_t bytes = 0;
+    time_point begun;
+    bool timed_out = false;
+  };
+
+  [[nodiscard]] std::uint64_t bytes() const {
+    std::uint64_t sum = 0;
+    for (const auto& [number, call] : calls_) sum += call.bytes;
+    return sum;
+  }
+  [[nodiscard]] time_point next_due() const {
+    for (const auto& [number, call] : calls_) {
+      if (!call.timed_out) return call.begun + 5ns;
+    }
+    return time_point::max();
+  }
+  void record(const open_call& call, bool succeeded) {
+    ++recorded_.calls;
+    if (!succeeded) ++recorded_.failed;
+    if (now_ - call.begun > 2ns) ++recorded_.slow;
+  }
+  // Fails the calls that still wait and began at `latest` or earlier.
+  call_list fail_calls(time_point latest) {
+    call_list out;
+    for (auto& [number, call] : calls_) {
+      if (call.timed_out || call.begun > latest) continue;
+      call.timed_out = true;
+      record(call, false);
+      out.push_back(number);
+    }
+    return out;
+  }
+
+  void begin() {
+    const auto size = below(5);
+    const bool is_full = calls_.size() == 4 || bytes() + size > 10;
+    const auto expected = !is_connected_ ? rejection::not_connected
+                          : is_full      ? rejection::full
+                                         : rejection::none;
+    if (expected == rejection::none) calls_[++last_call_] = {size, now_};
+    const auto begun = subject_.begin(size, now_);
+    EXPECT_EQ(begun.reason, expected);
+    EXPECT_EQ(begun.call, expected == rejection::none ? last_call_ : 0);
+  }
+  void end() {
+    const auto number = last_call_ - below(5);
+    const bool succeeded = below(2) == 0;
+    const auto call = calls_.extract(number);
+    const bool is_waiting = !call.empty() && !call.mapped().timed_out;
+    if (!call.empty()) stuck_reported_ = false;
+    if (is_waiting) record(call.mapped(), succeeded);
+    EXPECT_EQ(subject_.end(number, succeeded, now_), is_waiting);
+  }
+  void detect_stuck() {
+    const bool is_stuck = !calls_.empty() && now_ - calls_.begin()->second.begun >= 9ns;
+    EXPECT_EQ(subject_.detect_stuck(now_), is_stuck && !stuck_reported_);
+    stuck_reported_ = is_stuck;
+  }
+  void connect_or_disconnect() {
+    is_connected_ = below(3) != 0;
+    if (is_connected_) return subject_.connected();
+    EXPECT_EQ(subject_.disconnected(now_), fail_calls(now_));
+    calls_.clear();
+    stuck_reported_ = false;
+  }
+
+  // The breaker remembers all calls of the test and never has enough of them to open.
+  store_pipeline subject_{
+      {.timeout = 5ns,
+       .calls = 4,
+       .bytes = 10,
+       .stuck_after = 9ns,
+       .breaker = {.window = {.calls = 4000}, .minimum_calls = 4000, .slow_call = 2ns}}};
+  std::map<std::uint64_t, open_call> calls_;
+  resilience::call_window::tally recorded_;
+  std::uint64_t last_call_ = 0;
+  bool is_connected_ = false;
+  bool stuck_reported_ = false;
+};
+
+TEST_P(store_pipeline_model, bounds_timeouts_and_the_breaker_agree_with_a_table_of_calls) {
+  for (int step = 0; step < 4000 && !HasFailure(); ++step) {
+    now_ += time_below(3);
+    switch (below(8)) {
+      case 0:
+      case 1: end(); break;
+      case 2: EXPECT_EQ(subject_.overdue(now_), fail_calls(now_ - 5ns)); break;
+      case 3: detect_stuck(); break;
+      case 4: connect_or_disconnect(); break;
+      default: begin();
+    }
+    EXPECT_EQ(subject_.in_flight(), calls_.size()) << "step " << step;
+    EXPECT_EQ(subject_.bytes(), bytes());
+    EXPECT_EQ(subject_.next_due().value_or(time_point::max()), next_due());
+    const auto status = subject_.status(now_);
+    EXPECT_EQ(status.connected, is_connected_);
+    EXPECT_EQ(status.calls, recorded_.calls);
+    EXPECT_EQ(status.failure_rate, recorded_.failure_rate());
+    EXPECT_EQ(status.slow_rate, recorded_.slow_rate());
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(seeds, store_pipeline_model, ::testing::Values(1U, 2U, 3U));
+
+}  // namespace
+}  // namespace troupe::cache
