@@ -14,7 +14,9 @@ std::size_t index_of(admission::priority rank) noexcept { return static_cast<std
 admission::admission(options settings)
     : settings_(settings),
       limit_(settings.limit),
-      jobs_(static_cast<std::uint32_t>(std::max(settings.limit.max, 1.0)) + settings.waiting) {}
+      // The limit is never below its minimum, even if its maximum is.
+      jobs_(static_cast<std::uint32_t>(std::max({settings.limit.max, settings.limit.min, 1.0})) +
+            settings.waiting) {}
 
 admission::decision admission::offer(priority rank, time_point deadline, duration cost,
                                      time_point reading) {

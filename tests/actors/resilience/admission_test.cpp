@@ -319,5 +319,125 @@ TEST_F(admission_test, a_clock_that_jumps_back_does_not_prolong_waits) {
   EXPECT_EQ(gate.tick(now).reject.at(0).ticket, third);
 }
 
+TEST_F(admission_test, a_new_deadline_is_read_on_the_clock_that_has_jumped_back) {
+  (void)gate.tick(now);
+  now -= 30min;
+  EXPECT_TRUE(offer(priority::normal, 10ms, 10ms).ticket);
+  EXPECT_FALSE(offer(priority::normal, 9ms, 10ms).ticket);
+}
+
+TEST_F(admission_test, overload_needs_a_wait_that_stays_above_the_target_and_near_its_peak) {
+  // One request waits from 0 to 100 ms, and a second one arrives meanwhile.
+  const auto overloaded = [this](duration first_tick, duration arrival, duration last_tick) {
+    set_queue_limit(10);
+    now = start;
+    (void)offer_running();
+    (void)offer_running();
+    const auto first = offer_waiting();
+    (void)gate.tick(start + first_tick);
+    now = start + arrival;
+    (void)offer_waiting();
+    (void)gate.tick(start + 100ms);
+    (void)gate.finish(first, start + 100ms);
+    return !gate.tick(start + last_tick).reject.empty();
+  };
+  EXPECT_TRUE(overloaded(20ms + 1ns, 47ms, 122ms));
+  EXPECT_FALSE(overloaded(20ms, 47ms, 122ms)) << "the first wait was not above the target";
+  EXPECT_FALSE(overloaded(21ms, 47ms + 1ns, 122ms)) << "less than three quarters of 100 ms";
+  EXPECT_TRUE(overloaded(21ms, 80ms - 1ns, 160ms));
+  EXPECT_FALSE(overloaded(21ms, 80ms, 160ms)) << "the wait was down to the target in between";
+}
+
+TEST_F(admission_test, retry_after_counts_the_rejections_of_this_interval_or_of_the_one_before) {
+  const auto retry_after = [this](duration pause) {
+    set_queue_limit(0);
+    (void)offer_running();
+    (void)offer_running();
+    for (int i = 0; i < 9; ++i) (void)offer();
+    (void)offer(priority::normal, 0ms);  // its deadline has passed, so it does not count
+    now += pause;
+    return offer(priority::normal, 1h, 100ms).todo.reject.at(0).retry_after;
+  };
+  EXPECT_EQ(retry_after(100ms - 1ns), (1 + 10) * 50ms);
+  EXPECT_EQ(retry_after(100ms), (1 + 9) * 50ms);
+  EXPECT_EQ(retry_after(200ms - 1ns), (1 + 9) * 50ms);
+  EXPECT_EQ(retry_after(200ms), (1 + 1) * 50ms);
+}
+
+TEST_F(admission_test, only_requests_of_the_same_or_a_higher_priority_lengthen_the_predicted_wait) {
+  (void)offer_running();
+  (void)offer_running();
+  (void)offer_waiting(priority::background);
+  (void)offer_waiting(priority::urgent);
+  EXPECT_FALSE(offer(priority::normal, 20ms - 1ns, 10ms).ticket);
+  EXPECT_TRUE(offer(priority::normal, 20ms, 10ms).ticket);
+}
+
+TEST_F(admission_test, the_wait_is_predicted_from_how_long_requests_ran_without_their_own_wait) {
+  gate = admission({.limit = {.initial = 1, .min = 1, .max = 1, .window = 0s, .window_calls = 1}});
+  const auto first = offer_running();
+  const auto second = offer_waiting();
+  (void)gate.finish(first, now += 15ms);
+  (void)gate.finish(second, now += 30ms);
+  (void)gate.finish(offer_running(), now + 1ms, false);
+  now += 1ms;
+  (void)offer_running();
+  EXPECT_FALSE(offer(priority::normal, 31ms - 1ns, 1ms).ticket);
+  EXPECT_TRUE(offer(priority::normal, 31ms, 1ms).ticket);
+}
+
+TEST_F(admission_test, a_finished_request_counts_among_those_in_flight) {
+  gate = admission(
+      {.limit = {.initial = 2, .min = 2, .smoothing = 1, .window = 0s, .window_calls = 1}});
+  (void)gate.finish(offer_running(), now);
+  EXPECT_EQ(gate.limit(), 6U) << "half of the limit was in use";
+}
+
+TEST_F(admission_test, a_request_that_misses_its_deadline_in_the_queue_is_shedding) {
+  const auto running_ticket = offer_running();
+  (void)offer_running();
+  const auto first = offer_waiting(priority::normal, 10ms, 0ms);
+  const auto second = offer_waiting(priority::normal, 20ms, 0ms);
+  EXPECT_EQ(gate.tick(now += 10ms), (orders{{}, {{first, errc::deadline_exceeded}}}));
+  EXPECT_TRUE(gate.is_shedding(now));
+  EXPECT_EQ(gate.finish(running_ticket, now += 10ms),
+            (orders{{}, {{second, errc::deadline_exceeded}}}));
+}
+
+TEST_F(admission_test, a_waiting_request_starts_if_exactly_its_cost_is_left) {
+  const auto running_ticket = offer_running();
+  (void)offer_running();
+  const auto waiting = offer_waiting(priority::normal, 50ms, 10ms);
+  EXPECT_EQ(gate.finish(running_ticket, now + 40ms).start, tickets{waiting});
+}
+
+TEST_F(admission_test, a_new_request_takes_the_place_of_one_that_has_waited_too_long) {
+  set_queue_limit(1);
+  (void)offer_running();
+  (void)offer_running();
+  const auto stale = offer_waiting();
+  now += 101ms;
+  const auto decision = offer();
+  EXPECT_TRUE(decision.ticket);
+  EXPECT_EQ(decision.todo, (orders{{}, {{stale, errc::overloaded, 20ms}}}));
+}
+
+TEST_F(admission_test, the_slot_of_a_forgotten_request_goes_to_a_waiting_one) {
+  const auto forgotten = offer_running();
+  now += 20s;
+  (void)offer_running();
+  const auto waiting = offer_waiting();
+  EXPECT_EQ(gate.tick(now).start, tickets{waiting});
+  (void)gate.finish(forgotten, now);
+  EXPECT_EQ(gate.running(), 2U);
+}
+
+TEST_F(admission_test, a_minimum_limit_above_the_maximum_has_room_for_all_its_requests) {
+  gate = admission({.limit = {.min = 3, .max = 1}, .waiting = 1});
+  for (int i = 0; i < 3; ++i) (void)offer_running();
+  (void)offer_waiting();
+  EXPECT_FALSE(offer().ticket);
+}
+
 }  // namespace
 }  // namespace troupe::resilience

@@ -311,5 +311,120 @@ TEST_F(circuit_breaker_test, impossible_settings_are_replaced_by_the_nearest_pos
   EXPECT_EQ(breaker.record(acquire(), outcome::succeeded, 1ms, now)->to, state::closed);
 }
 
+TEST_F(circuit_breaker_test, a_minimum_of_calls_is_not_limited_by_a_time_based_window) {
+  breaker =
+      circuit_breaker({.window = {.by = call_window::kind::time, .calls = 2}, .minimum_calls = 4});
+  for (int i = 0; i < 3; ++i) EXPECT_FALSE(call(outcome::failed));
+  EXPECT_TRUE(call(outcome::failed));
+}
+
+TEST_F(circuit_breaker_test,
+       without_a_free_probe_it_names_the_shorter_of_open_time_and_the_rest_of_half_open_time) {
+  breaker = circuit_breaker({.minimum_calls = 4, .probes = 1, .probe_time = 1h});
+  (void)half_open();
+  EXPECT_EQ(breaker.try_acquire(now).retry_after, 10s);
+  EXPECT_EQ(breaker.try_acquire(now + 27s).retry_after, 3s);
+}
+
+TEST_F(circuit_breaker_test, a_call_whose_deadline_has_passed_does_not_make_it_half_open) {
+  fail_until_open();
+  now += 11s;
+  EXPECT_EQ(breaker.try_acquire(now, now).retry_after, 0s);
+  EXPECT_EQ(breaker.current_state(), state::open);
+  EXPECT_EQ(breaker.next_due(), std::nullopt);
+  (void)acquire();
+  EXPECT_EQ(breaker.try_acquire(now, now).retry_after, 0s);
+}
+
+TEST_F(circuit_breaker_test,
+       a_call_that_finds_the_last_probe_lost_reports_the_change_and_may_pass) {
+  (void)half_open();
+  (void)call(outcome::succeeded);
+  (void)call(outcome::succeeded);
+  const auto decision = breaker.try_acquire(now + 2s);
+  EXPECT_EQ(decision.changed.value().to, state::closed);
+  EXPECT_EQ(decision.granted, (permit{breaker.generation(), {}}));
+}
+
+TEST_F(circuit_breaker_test,
+       a_result_after_half_open_time_reports_the_change_with_the_earlier_probes) {
+  const auto late = half_open();
+  (void)call(outcome::failed);
+  EXPECT_EQ(breaker.record(late, outcome::succeeded, 1ms, now + 5s),
+            (change{.from = state::half_open,
+                    .to = state::open,
+                    .reason = cause::half_open_timed_out,
+                    .failure_rate = 1}));
+}
+
+TEST_F(circuit_breaker_test, expects_a_probe_until_its_result_has_come) {
+  const auto probe = half_open();
+  EXPECT_TRUE(breaker.expects(probe.probe.value));
+  (void)breaker.record(probe, outcome::succeeded, 1ms, now);
+  EXPECT_FALSE(breaker.expects(probe.probe.value));
+}
+
+TEST_F(circuit_breaker_test, each_order_leads_to_its_state_and_a_new_generation) {
+  (void)breaker.apply(breaker_order::force_open, now);
+  EXPECT_EQ(breaker.view(), (breaker_view{state::forced_open, 2, {}}));
+  EXPECT_EQ(breaker.try_acquire(now).retry_after, 10s);
+  (void)breaker.apply(breaker_order::force_closed, now);
+  EXPECT_EQ(breaker.view(), (breaker_view{state::forced_closed, 3, {}}));
+  (void)breaker.apply(breaker_order::reset, now);
+  EXPECT_EQ(breaker.view(), (breaker_view{state::closed, 4, {}}));
+}
+
+TEST_F(circuit_breaker_test, retry_times_and_deadlines_are_readings_of_a_clock_that_has_jumped) {
+  (void)breaker.tick(now);
+  now -= 30min;
+  fail_until_open();
+  EXPECT_EQ(breaker.view().retry_at, now + 10s);
+  now += 10s;
+  EXPECT_TRUE(breaker.try_acquire(now, now + 200ms).granted);
+  EXPECT_EQ(breaker.next_due(), now + 300ms);
+  EXPECT_EQ(breaker.view().retry_at, time_point{});
+}
+
+TEST_F(circuit_breaker_test, the_status_shows_the_window_and_the_thresholds) {
+  (void)call(outcome::failed, 1s);
+  (void)call(outcome::succeeded, 1s);
+  (void)call(outcome::succeeded);
+  const auto status = breaker.status(now);
+  EXPECT_EQ(status.view, breaker.view());
+  EXPECT_EQ(status.calls, 3U);
+  EXPECT_EQ((std::vector{status.failure_rate, status.slow_rate, status.failure_threshold,
+                         status.slow_threshold}),
+            (std::vector{1.0 / 3, 2.0 / 3, 0.5, 0.75}));
+}
+
+TEST_F(circuit_breaker_test,
+       failures_and_slow_calls_have_baselines_of_their_own_from_one_closed_state) {
+  breaker = circuit_breaker({.adaptive = true, .baseline = {.batch_calls = 4, .batches = 1}});
+  EXPECT_EQ(breaker.slow_threshold(), 0.8);
+  for (int i = 0; i < 3; ++i) (void)call(outcome::failed, 2s);
+  (void)breaker.reset(now);
+  (void)call(outcome::failed);
+  (void)call(outcome::succeeded, 2s);
+  (void)call(outcome::succeeded, 2s);
+  (void)call(outcome::succeeded);
+  EXPECT_EQ(breaker.failure_threshold(), 0.25);
+  EXPECT_EQ(breaker.slow_threshold(), 0.5);
+}
+
+TEST_F(circuit_breaker_test, the_call_that_opens_it_is_not_learned_as_normal) {
+  breaker = circuit_breaker(
+      {.minimum_calls = 1, .adaptive = true, .baseline = {.batch_calls = 1, .batches = 1}});
+  EXPECT_TRUE(call(outcome::failed));
+  EXPECT_EQ(breaker.failure_threshold(), 0.5);
+}
+
+TEST_F(circuit_breaker_test, unresponsive_calls_of_an_earlier_state_do_not_count) {
+  breaker = circuit_breaker({.silent_calls = 2});
+  EXPECT_FALSE(call(outcome::silent));
+  (void)breaker.reset(now);
+  EXPECT_FALSE(call(outcome::silent));
+  EXPECT_TRUE(call(outcome::silent));
+}
+
 }  // namespace
 }  // namespace troupe::resilience

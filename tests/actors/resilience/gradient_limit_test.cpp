@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <vector>
 
 #include "tests/actors/resilience/seeded_rng.hpp"
 
@@ -110,6 +111,48 @@ TEST(gradient_limit, any_calls_leave_it_within_its_bounds) {
     ASSERT_GE(limit.limit(), 3U);
     ASSERT_LE(limit.limit(), 50U);
   }
+}
+
+/// The long-term average in ms after windows with these durations. The last duration must be above
+/// the average, so that the limit falls by their ratio.
+double long_term_average(const std::vector<int>& milliseconds) {
+  constexpr double initial = 1e6;
+  gradient_limit limit({.initial = initial,
+                        .max = initial,
+                        .tolerance = 1,
+                        .smoothing = 1,
+                        .headroom = 0,
+                        .long_windows = 3});
+  auto now = start;
+  for (const int& elapsed : milliseconds) {
+    record_window(limit, elapsed * 1ms, &elapsed == &milliseconds.back() ? 1'000'000 : 0, now);
+  }
+  return limit.limit() / initial * milliseconds.back();
+}
+
+TEST(gradient_limit, the_long_term_average_is_a_plain_mean_of_ten_windows_and_then_exponential) {
+  EXPECT_NEAR(long_term_average({10, 20}), 15, 1e-3);
+  EXPECT_NEAR(long_term_average({10, 10, 10, 10, 10, 10, 10, 10, 10, 20}), 11, 1e-3);
+  EXPECT_NEAR(long_term_average({10, 10, 10, 10, 10, 10, 10, 10, 10, 10, 20}), 15, 1e-3);
+}
+
+TEST(gradient_limit, the_long_term_average_loses_a_twentieth_while_it_is_above_twice_the_latest) {
+  EXPECT_NEAR(long_term_average({30, 10, 40}), (2 * 20 + 40) / 3.0, 1e-3);
+  EXPECT_NEAR(long_term_average({32, 10, 40}), (2 * 21 * 0.95 + 40) / 3, 1e-3);
+}
+
+TEST(gradient_limit, each_window_has_its_own_mean_duration_and_peak_of_calls_in_flight) {
+  gradient_limit limit({.initial = 100, .smoothing = 1, .window = 0s, .window_calls = 2});
+  limit.record(10ms, 50, start);
+  limit.record(30ms, 1, start);
+  EXPECT_EQ(limit.typical_duration(), 20ms);
+  EXPECT_EQ(limit.limit(), 104U);
+  limit.record(0ms, 104, start);
+  limit.record(0ms, 1, start);
+  EXPECT_EQ(limit.typical_duration(), 1ns) << "the gradient divides by it";
+  limit.record(1ms, 1, start);
+  limit.record(1ms, 1, start);
+  EXPECT_EQ(limit.limit(), 108U) << "the last window has left it alone";
 }
 
 }  // namespace

@@ -83,5 +83,39 @@ TEST(overload_gate, a_clock_that_jumps_back_does_not_prolong_overload) {
   EXPECT_FALSE(gate.overloaded(start - 300s + 5s));
 }
 
+TEST(overload_gate, exactly_a_tenth_of_rejections_within_the_last_two_seconds_is_overload) {
+  overload_gate gate({});
+  gate.record(90, 20, start);
+  gate.record(90, 0, start + 2s - 1ns);
+  EXPECT_TRUE(gate.overloaded(start + 2s - 1ns));
+}
+
+TEST(overload_gate, overload_lasts_five_seconds_however_many_requests_are_served) {
+  overload_gate gate({});
+  gate.record(0, 20, start);
+  ASSERT_TRUE(gate.overloaded(start));
+  gate.record(1'000'000, 0, start + 1s);
+  EXPECT_TRUE(gate.overloaded(start + 5s - 1ns));
+  EXPECT_FALSE(gate.overloaded(start + 5s));
+}
+
+TEST(overload_gate, overload_ends_five_seconds_after_the_quarter_second_of_the_last_rejection) {
+  overload_gate gate({});
+  gate.record(0, 20, start);
+  ASSERT_TRUE(gate.overloaded(start));
+  gate.record(0, 1, start + 499ms);
+  EXPECT_TRUE(gate.overloaded(start + 5'250ms - 1ns));
+  EXPECT_FALSE(gate.overloaded(start + 5'250ms));
+}
+
+TEST(overload_gate, remembers_sixteen_seconds_and_nothing_before_them) {
+  overload_gate gate({.fall_after = 16s});
+  gate.record(1'000, 0, start);
+  gate.record(0, 20, start + 16s - 1ns);
+  EXPECT_FALSE(gate.overloaded(start + 16s - 1ns));
+  gate.record(0, 0, start + 16s);
+  EXPECT_TRUE(gate.overloaded(start + 16s));
+}
+
 }  // namespace
 }  // namespace troupe::resilience

@@ -123,5 +123,12 @@ TEST(rate_limiter, no_client_exceeds_burst_and_rate_and_every_retry_after_is_cor
   }
 }
 
+TEST(rate_limiter, a_limit_of_zero_clients_remembers_one) {
+  rate_limiter limiter({.per_client = {1, 1h, 1}, .total = plenty, .max_clients = 0});
+  EXPECT_EQ(limiter.take(anna, 1, start), decision{});
+  EXPECT_EQ(limiter.take(bert, 1, start), decision{});
+  EXPECT_EQ(limiter.clients(), 1U);
+}
+
 }  // namespace
 }  // namespace troupe::resilience
