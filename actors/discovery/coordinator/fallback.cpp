@@ -7,14 +7,15 @@ namespace troupe::discovery {
 
 namespace {
 
-// Describes the first planned stage that has no whole result.
+// Describes the first planned stage that has no whole result, or why grammar ran in mode FAST
+// if all have one.
 std::string missing_stage(const discovery_result& result) {
   for (const auto& report : result.stages) {
     if (report.state == stage_report::outcome::done || !report.wanted) continue;
     return std::string(to_string(report.stage)) + " " + std::string(to_string(report.state)) +
            ": " + report.reason;
   }
-  return "no stage had a result";
+  return result.fallback_used == fallback::fast ? result.fallback_why : "no stage had a result";
 }
 
 discovery_result_ptr labelled(discovery_result result, fallback kind, std::string reason) {
@@ -49,7 +50,7 @@ result<discovery_result_ptr> select_answer(discovery_result result, const error&
       case fallback::partial:
         if (nothing) break;
         auto reason = missing;
-        if (in_fast) reason += "; " + result.fallback_why;
+        if (in_fast && result.partial) reason += "; " + result.fallback_why;
         return labelled(std::move(result), candidate, std::move(reason));
     }
   }

@@ -4,7 +4,7 @@
 
 #include <random>
 
-#include "tests/support/make_metrics.hpp"
+#include "tests/support/observed_metrics.hpp"
 #include "tests/support/virtual_time.hpp"
 
 namespace troupe::test {
@@ -19,7 +19,10 @@ struct listener_state {
   listener_state(handle::pointer, std::shared_ptr<std::vector<breaker_view>> views)
       : views_(std::move(views)) {}
   handle::behavior_type make_behavior() {
-    return {[this](const breaker_update& news) { views_->push_back(news.view); }};
+    return {[this](const breaker_update& news) {
+      EXPECT_EQ(news.stage, stage_id::parser);
+      views_->push_back(news.view);
+    }};
   }
 
  private:
@@ -69,8 +72,8 @@ class circuit_breaker_actor_test : public virtual_time {
     deps.stage = stage_id::parser;
     deps.breaker = breaker_;
     deps.permit_holders = permit_holders_;
-    deps.metrics = metrics_ =
-        make_metrics<resilience::circuit_breaker_metrics>(std::string("parser"));
+    deps.metrics = metrics_.get();
+    deps.on_change = [changes = changes_](const auto& change) { changes->push_back(change.to); };
     return owned(system().spawn<actor_base<resilience::circuit_breaker_state>>(deps));
   }
 
@@ -87,7 +90,9 @@ class circuit_breaker_actor_test : public virtual_time {
   }
 
   std::shared_ptr<resilience::circuit_breaker> breaker_;
-  std::shared_ptr<resilience::circuit_breaker_metrics> metrics_;
+  observed_metrics<resilience::circuit_breaker_metrics> metrics_{"parser"};
+  std::shared_ptr<std::vector<breaker_state>> changes_ =
+      std::make_shared<std::vector<breaker_state>>();
   std::shared_ptr<resilience::circuit_breaker_state::holders> permit_holders_ =
       std::make_shared<resilience::circuit_breaker_state::holders>();
 };
@@ -173,7 +178,7 @@ TEST_F(circuit_breaker_actor_test, does_not_hold_a_lost_permit) {
   advance(1s);
   ASSERT_TRUE(request_permit(breaker, now() + 200ms).granted);
   advance(301ms);
-  EXPECT_EQ(metrics_->lost_so_far(), 1);
+  EXPECT_EQ(metrics_.get()->lost_so_far(), 1);
   EXPECT_EQ(breaker_->current_state(), breaker_state::half_open);
   EXPECT_EQ(held_counts(breaker), resource_counts{});
 }
@@ -187,10 +192,10 @@ TEST_F(circuit_breaker_actor_test,
   ASSERT_TRUE(request_permit(breaker, now() + 200ms).granted);
   advance(299ms);
   EXPECT_EQ(breaker_->current_state(), breaker_state::half_open);
-  EXPECT_EQ(metrics_->lost_so_far(), 0);
+  EXPECT_EQ(metrics_.get()->lost_so_far(), 0);
   advance(2ms);
   EXPECT_EQ(breaker_->current_state(), breaker_state::open);
-  EXPECT_EQ(metrics_->lost_so_far(), 1);
+  EXPECT_EQ(metrics_.get()->lost_so_far(), 1);
 }
 
 TEST_F(circuit_breaker_actor_test, orders_are_executed_and_answered_with_the_new_state) {
@@ -202,6 +207,124 @@ TEST_F(circuit_breaker_actor_test, orders_are_executed_and_answered_with_the_new
   EXPECT_TRUE(request_permit(breaker).granted);
   EXPECT_EQ(request_now<breaker_status>(breaker, breaker_query{})->value->view.state,
             breaker_state::closed);
+}
+
+TEST_F(circuit_breaker_actor_test, reports_each_change_once_and_counts_calls_and_rejections) {
+  const auto breaker = start(1);
+  auto views = std::make_shared<std::vector<breaker_view>>();
+  caf::anon_send(breaker, watch_breaker{owned(system().spawn<actor_base<listener_state>>(views))});
+  fail(breaker, 4);
+  advance(300ms);
+  EXPECT_EQ(request_permit(breaker).retry_after, 700ms);
+  advance(700ms);
+  caf::anon_send(breaker, permit_return{request_permit(breaker).granted.value(), {}});
+  request_now<breaker_status>(breaker, breaker_order::force_closed);
+  using enum breaker_state;
+  EXPECT_EQ(*changes_, (std::vector{open, half_open, closed, forced_closed}));
+  EXPECT_EQ(views->size(), 1 + changes_->size());
+  const std::map<std::string, double> expected{
+      {"troupe_breaker_state dependency=parser", 4},
+      {"troupe_breaker_permits_refused_total dependency=parser", 1},
+      {"troupe_breaker_calls_total dependency=parser outcome=failed", 4},
+      {"troupe_breaker_calls_total dependency=parser outcome=succeeded", 1},
+      {"troupe_breaker_changes_total dependency=parser to=open", 1},
+      {"troupe_breaker_changes_total dependency=parser to=half_open", 1},
+      {"troupe_breaker_changes_total dependency=parser to=closed", 1},
+      {"troupe_breaker_changes_total dependency=parser to=forced_closed", 1}};
+  EXPECT_EQ(metrics_.samples(), expected);
+}
+
+TEST_F(circuit_breaker_actor_test, a_new_incarnation_shows_the_state_of_the_breaker_at_once) {
+  breaker_ = std::make_shared<resilience::circuit_breaker>(resilience::circuit_breaker::options{});
+  static_cast<void>(breaker_->force_open(now()));
+  spawn();
+  EXPECT_EQ(metrics_.value_of("troupe_breaker_state dependency=parser"), 3);
+}
+
+TEST_F(circuit_breaker_actor_test, a_long_call_is_slow_only_if_it_was_expected_to_be_short) {
+  const call_sample as_expected{call_outcome::succeeded, 2s, 2s};
+  const call_sample slow{call_outcome::succeeded, 2s, 1ms};
+  const auto breaker = start(1);
+  caf::anon_send(breaker, call_samples{breaker_->generation(), {as_expected, slow}});
+  EXPECT_EQ(request_now<breaker_status>(breaker, breaker_query{})->value->slow_rate, 0.5);
+  fail(breaker, 2);
+  for (const auto& probe : {slow, as_expected}) {
+    advance(1s);
+    caf::anon_send(breaker, permit_return{request_permit(breaker).granted.value(), probe});
+  }
+  settle();
+  using enum breaker_state;
+  EXPECT_EQ(*changes_, (std::vector{open, half_open, open, half_open, closed}));
+}
+
+TEST_F(circuit_breaker_actor_test, holds_no_permit_of_a_closed_breaker_or_of_an_earlier_state) {
+  const auto breaker = start();
+  ASSERT_TRUE(request_permit(breaker).granted);
+  EXPECT_EQ(held_counts(breaker), resource_counts{});
+  fail(breaker, 4);
+  advance(1s);
+  ASSERT_TRUE(request_permit(breaker).granted);
+  request_now<breaker_status>(breaker, breaker_order::reset);
+  EXPECT_EQ(held_counts(breaker), resource_counts{});
+}
+
+TEST_F(circuit_breaker_actor_test, has_one_timer_while_it_is_half_open_and_none_otherwise) {
+  const auto& timers = scheduler().clock().schedule();
+  const auto breaker = start(2);
+  fail(breaker, 4);
+  EXPECT_EQ(timers.size(), 0U);
+  advance(1s);
+  request_permit(breaker);
+  request_permit(breaker);
+  ASSERT_EQ(timers.size(), 1U);
+  EXPECT_EQ(timers.begin()->first, now() + 100ms);
+  advance(2s);
+  EXPECT_EQ(changes_->back(), breaker_state::open);
+  EXPECT_EQ(timers.size(), 0U);
+}
+
+TEST_F(circuit_breaker_actor_test, a_restarted_breaker_loses_an_open_permit_at_exactly_its_time) {
+  const auto first = start(1);
+  fail(first, 4);
+  advance(1s);
+  auto responses = std::make_shared<std::vector<permit_response>>();
+  caf::anon_send(owned(system().spawn<actor_base<caller_state>>(first, responses)),
+                 tick_atom::value);
+  advance(30ms);
+  caf::anon_send_exit(first, caf::exit_reason::kill);
+  settle();
+  spawn();
+  advance(1'970ms - 1ns);
+  EXPECT_EQ(breaker_->current_state(), breaker_state::half_open);
+  advance(1ns);
+  EXPECT_EQ(breaker_->current_state(), breaker_state::open);
+  EXPECT_EQ(metrics_.value_of("troupe_breaker_probes_lost_total dependency=parser"), 1);
+}
+
+TEST_F(circuit_breaker_actor_test,
+       a_restarted_breaker_takes_back_the_permit_of_a_caller_that_is_gone) {
+  const auto first = start(1);
+  fail(first, 4);
+  advance(1s);
+  ASSERT_TRUE(request_permit(first).granted);  // the actor that has asked ends with the response
+  caf::anon_send_exit(first, caf::exit_reason::kill);
+  settle();
+  EXPECT_TRUE(request_permit(spawn()).granted);
+}
+
+TEST_F(circuit_breaker_actor_test, forgets_a_watcher_that_has_ended_and_keeps_the_others) {
+  const auto breaker = start();
+  auto views = std::make_shared<std::vector<breaker_view>>();
+  auto ended = system().spawn<actor_base<listener_state>>(views);
+  caf::anon_send(breaker, watch_breaker{ended});
+  caf::anon_send(breaker, watch_breaker{owned(system().spawn<actor_base<listener_state>>(views))});
+  settle();
+  caf::anon_send_exit(ended, caf::exit_reason::kill);
+  const auto address = ended.address();
+  ended = nullptr;
+  fail(breaker, 4);
+  EXPECT_EQ(caf::actor_cast<caf::strong_actor_ptr>(address), nullptr);
+  EXPECT_EQ(views->back().state, breaker_state::open);
 }
 
 // Callers ask for permits, report success or failure, cancel, die, or never answer, in random

@@ -47,5 +47,29 @@ TEST(from_cache, gives_the_findings_under_the_new_requests_identity_and_times) {
   EXPECT_FALSE(from_cache(held, request, 100ms, 100ms + 1ns)->in_time);
 }
 
+TEST(from_cache, gives_the_trace_and_the_name_of_the_new_request) {
+  auto group = std::make_shared<traffic_group>();
+  group->name = "UDP/9";
+  discovery_request request;
+  request.trace = {8, 9};
+  request.input = group;
+  const auto result = from_cache({}, request, 100ms, 10us);
+  EXPECT_EQ(result->trace, request.trace);
+  EXPECT_EQ(result->group, "UDP/9");
+}
+
+TEST(cache_key, depends_on_the_whole_input_hash_and_on_the_set_of_wanted_stages) {
+  const auto key_of = [](std::vector<stage_id> stages, content_hash input = {1, 2}) {
+    discovery_request request;
+    request.only_stages = std::move(stages);
+    return cache_key_of(input, request, 7);
+  };
+  using enum stage_id;
+  EXPECT_NE(key_of({}), key_of({}, {2, 2}));
+  EXPECT_NE(key_of({}), key_of({statistics}));
+  EXPECT_NE(key_of({parser, classifier}), key_of({classifier}));
+  EXPECT_EQ(key_of({parser, classifier}), key_of({classifier, parser, parser}));
+}
+
 }  // namespace
 }  // namespace troupe::discovery

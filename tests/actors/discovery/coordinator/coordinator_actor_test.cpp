@@ -31,6 +31,7 @@ TEST_F(coordinator_test, a_request_without_cache_neither_reads_nor_writes_it) {
   auto fresh = job();
   fresh.request.use_cache = false;
   send(fresh);
+  EXPECT_TRUE(cache_->lookups.empty());
   EXPECT_FALSE(cache_->entry);
 }
 
@@ -215,6 +216,276 @@ TEST_F(coordinator_test, a_new_route_is_used_from_the_next_job_on) {
   EXPECT_TRUE(send(job())->value);
   EXPECT_TRUE(stages_->jobs.empty());
   EXPECT_FALSE(other->jobs.empty());
+}
+
+TEST_F(coordinator_test, a_job_carries_the_values_of_its_request_and_the_findings_so_far) {
+  start(0);
+  use_large_input();
+  auto request = job(7, 1s);
+  request.request.trace = {8, 9};
+  request.request.mode = quality_mode::accurate;
+  request.request.level = validation_level::strict;
+  request.request.seed = 11;
+  const auto result = send(request)->value.value();
+  const auto sent = jobs_of(stage_id::grammar).at(0);
+  EXPECT_EQ(std::tuple(sent.id, sent.trace, sent.deadline, sent.input),
+            std::tuple(request_id{7}, trace_id{8, 9}, request.deadline, input_));
+  EXPECT_EQ(std::tuple(sent.mode, sent.level, sent.seed),
+            std::tuple(quality_mode::accurate, validation_level::strict, std::uint64_t{11}));
+  EXPECT_EQ(sent.content, work_hash(request.input, sent.mode, sent.level, sent.stages));
+  EXPECT_EQ(sent.predicted_cost, 20'310us);
+  EXPECT_EQ(sent.so_far.stats, result->found.stats);
+  EXPECT_TRUE(sent.hedge);
+  EXPECT_EQ(jobs_of(stage_id::classifier).at(0).predicted_cost, 85us);
+}
+
+TEST_F(coordinator_test, answers_half_of_the_reserve_before_the_deadline) {
+  start(0);
+  stages_->hangs = {stage_id::grammar};
+  const auto reply = send(job(1, 100ms));
+  advance(97'500us - 1ns);
+  EXPECT_TRUE(reply->open());
+  advance(1ns);
+  EXPECT_EQ(reply->value.value()->elapsed, 97'500us);
+}
+
+TEST_F(coordinator_test, a_stage_is_stopped_in_time_for_the_next_ones_and_its_best_result_is_used) {
+  start(0);
+  stages_->hangs = {stage_id::grammar};
+  const auto reply = send(job(1, 100ms));
+  const auto stop = jobs_of(stage_id::grammar).at(0).stop;
+  advance(94'990us - 1ns);  // 5 ms are the reserve, 10 us are for parser and validator
+  EXPECT_FALSE(stop.stop_requested());
+  advance(1ns);
+  EXPECT_TRUE(stop.stop_requested());
+  stages_->edit_run = [](stage_run& run) { run.cut_short = run.stage == stage_id::grammar; };
+  resume_stages();
+  const auto result = reply->value.value();
+  EXPECT_EQ(report_of(result, stage_id::grammar).state, outcome::cut_short);
+  EXPECT_EQ(report_of(result, stage_id::grammar).elapsed, 1us);
+  EXPECT_EQ(report_of(result, stage_id::validator).state, outcome::done);
+}
+
+TEST_F(coordinator_test, a_stop_time_before_the_response_timeout_has_a_timer_of_its_own) {
+  start(0);
+  stages_->hangs = {stage_id::grammar};
+  send(job(1, 20ms));
+  advance(18'990us);
+  EXPECT_TRUE(jobs_of(stage_id::grammar).at(0).stop.stop_requested());
+}
+
+TEST_F(coordinator_test, a_coordinator_that_is_killed_stops_its_jobs) {
+  start(0);
+  stages_->hangs = {stage_id::grammar};
+  send(job());
+  caf::anon_send_exit(coordinator_, caf::exit_reason::kill);
+  settle();
+  EXPECT_TRUE(jobs_of(stage_id::grammar).at(0).stop.stop_requested());
+}
+
+TEST_F(coordinator_test, learns_costs_only_from_runs_that_were_completed) {
+  start(0);
+  use_large_input();
+  stages_->edit_run = [](stage_run& run) {
+    run.cut_short = run.stage == stage_id::grammar;
+    if (run.stage == stage_id::parser) run.error = {errc::parser_failed, "no format"};
+  };
+  const auto result = send(job())->value.value();
+  EXPECT_EQ(report_of(result, stage_id::parser).reason, "no format");
+  const discovery::work_size size{1000, 100, 2};
+  discovery::cost_model expected;
+  for (const auto stage : {stage_id::statistics, stage_id::classifier, stage_id::validator}) {
+    expected.observe(stage, quality_mode::balanced, size, 1us);
+  }
+  for (const auto stage : all_stages) {
+    EXPECT_EQ(costs_->predict(stage, quality_mode::balanced, size),
+              expected.predict(stage, quality_mode::balanced, size))
+        << to_string(stage);
+  }
+}
+
+TEST_F(coordinator_test, a_response_after_the_deadline_starts_nothing_but_its_cost_is_learned) {
+  start(0);
+  stages_->hangs = {stage_id::grammar};
+  send(job(1, 100ms));
+  advance(100ms);
+  resume_stages();
+  EXPECT_TRUE(jobs_of(stage_id::parser).empty());
+  EXPECT_LT(costs_->predict(stage_id::grammar, quality_mode::balanced, {}), 150us);
+  EXPECT_TRUE(send(job(2))->value);
+}
+
+TEST_F(coordinator_test, a_request_is_admitted_if_its_first_stage_fits_its_budget) {
+  start(0);
+  use_large_input();
+  EXPECT_EQ(
+      to_error(send(job(1, 305'799ns))->error.value()),
+      (error{errc::deadline_exceeded, "it could not have been answered before its deadline"}));
+  EXPECT_TRUE(send(job(2, 305'800ns))->value);
+}
+
+TEST_F(coordinator_test, waiting_requests_start_by_priority_and_work_for_the_cache_comes_last) {
+  max_running_ = 1;
+  start(0);
+  stages_->hangs = {stage_id::grammar};
+  send(job(1));
+  auto revalidation = job(2);
+  revalidation.request.priority = request_priority::urgent;
+  revalidation.cache_ticket = 9;
+  send(revalidation);
+  send(job(3));
+  auto urgent = job(4);
+  urgent.request.priority = request_priority::urgent;
+  send(urgent);
+  resume_stages();
+  std::vector<std::uint64_t> order;
+  for (const auto& sent : jobs_of(stage_id::statistics)) order.push_back(sent.id.value);
+  EXPECT_EQ(order, (std::vector<std::uint64_t>{1, 4, 3, 2}));
+}
+
+TEST_F(coordinator_test, a_request_is_rejected_within_a_millisecond_after_it_has_waited_too_long) {
+  max_running_ = 1;
+  rules_.admission_options.interval = 6ms;
+  start();
+  stages_->hangs = {stage_id::grammar};
+  send(job(1, 10s));
+  const auto waiting = send(job(2, 10s));
+  advance(7ms - 1ns);
+  EXPECT_TRUE(waiting->open());
+  advance(1ns);
+  EXPECT_EQ(waiting->code(), errc::overloaded);
+}
+
+TEST_F(coordinator_test, a_request_leaves_the_queue_at_its_deadline) {
+  max_running_ = 1;
+  start(0);
+  stages_->hangs = {stage_id::grammar};
+  const auto running = send(job(1, 1s));
+  const auto waiting = send(job(2, 20ms));
+  advance(19'500us);
+  EXPECT_EQ(to_error(waiting->error.value()),
+            (error{errc::deadline_exceeded, "no answer before the deadline"}));
+  EXPECT_EQ(held_counts(coordinator_)["admitted requests"], 1U);
+  resume_stages();
+  EXPECT_TRUE(running->value);
+  EXPECT_EQ(jobs_of(stage_id::statistics).size(), 1U);
+}
+
+TEST_F(coordinator_test, a_timer_runs_for_at_least_50_us) {
+  start();
+  cache_->hangs = true;
+  const auto reply = send(job(1, 1us));
+  advance(50us - 1ns);
+  EXPECT_TRUE(reply->open());
+  advance(1ns);
+  EXPECT_EQ(reply->code(), errc::deadline_exceeded);
+}
+
+TEST_F(coordinator_test, a_coordinator_without_requests_sets_no_timer) {
+  start(0);
+  send(job());
+  advance(1s);
+  EXPECT_TRUE(scheduler().clock().schedule().empty());
+}
+
+class coordinator_metrics_test : public coordinator_test {
+ protected:
+  double answered() const { return metrics_.value_of("troupe_request_seconds_count"); }
+  double open_count() const { return metrics_.value_of("troupe_requests_open coordinator=c"); }
+};
+
+TEST_F(coordinator_metrics_test, show_the_time_until_the_answer_and_the_wait_before_the_work) {
+  max_running_ = 1;
+  start(0);
+  stages_->hangs = {stage_id::grammar};
+  send(job(1, 1s));
+  advance(10ms);
+  send(job(2, 1s));
+  send(job(3, 20ms));  // fails after 19.5 ms in the queue
+  advance(30ms);
+  resume_stages();
+  advance(100ms);
+  EXPECT_EQ(answered(), 3);
+  EXPECT_DOUBLE_EQ(metrics_.value_of("troupe_request_seconds_sum"), 0.04 + 0.03 + 0.0195);
+  EXPECT_EQ(metrics_.value_of("troupe_queue_wait_seconds_count"), 2);
+  EXPECT_DOUBLE_EQ(metrics_.value_of("troupe_queue_wait_seconds_sum"), 0.03);
+}
+
+TEST_F(coordinator_metrics_test, are_published_every_100_ms_and_when_the_last_request_has_ended) {
+  start(0);
+  stages_->hangs = {stage_id::grammar};
+  send(job(1, 250ms));
+  advance(100ms);
+  EXPECT_EQ(open_count(), 1);
+  send(job(2, 150ms));
+  advance(100ms - 1ns);
+  EXPECT_EQ(open_count(), 1);
+  advance(1ns);
+  EXPECT_EQ(open_count(), 2);
+  advance(50ms);
+  EXPECT_EQ(open_count(), 0);
+  EXPECT_EQ(answered(), 2);
+}
+
+TEST_F(coordinator_metrics_test, are_published_while_requests_only_wait_for_the_cache) {
+  start();
+  cache_->hangs = true;
+  send(job(1, 10s));
+  advance(100ms);
+  EXPECT_EQ(open_count(), 1);
+}
+
+TEST_F(coordinator_metrics_test, count_a_request_that_was_rejected_at_once_100_ms_later) {
+  start(0);
+  ASSERT_EQ(send(job(1, 1us))->code(), errc::deadline_exceeded);
+  advance(100ms - 1ns);
+  EXPECT_EQ(answered(), 0);
+  advance(1ns);
+  EXPECT_EQ(answered(), 1);
+}
+
+TEST_F(coordinator_metrics_test, do_not_count_work_for_the_cache) {
+  start();
+  auto revalidation = job();
+  revalidation.cache_ticket = 9;
+  ASSERT_TRUE(send(revalidation)->value);
+  advance(100ms);
+  EXPECT_TRUE(metrics_.samples().empty());
+}
+
+TEST_F(coordinator_metrics_test, are_published_when_the_coordinator_is_killed) {
+  start(0);
+  stages_->hangs = {stage_id::grammar};
+  send(job(1, 10s));
+  advance(100ms);
+  stages_->hangs.clear();
+  send(job(2));
+  caf::anon_send_exit(coordinator_, caf::exit_reason::kill);
+  settle();
+  EXPECT_EQ(answered(), 1);
+  EXPECT_EQ(open_count(), 0);
+}
+
+TEST(discovery_metrics, each_duration_is_published_once_in_the_first_bucket_that_holds_it) {
+  prometheus::Registry registry;
+  discovery::discovery_metrics metrics(registry, "c");
+  for (const duration elapsed : std::initializer_list<duration>{5us, 5001ns, 60s, 61s}) {
+    metrics.answered(elapsed);
+    metrics.flush(0);
+  }
+  const auto families = registry.Collect();
+  const auto family = std::ranges::find(families, std::string("troupe_request_seconds"),
+                                        &prometheus::MetricFamily::name);
+  ASSERT_NE(family, families.end());
+  const auto& histogram = family->metric.at(0).histogram;
+  std::vector<std::uint64_t> counts;
+  for (const auto& bucket : histogram.bucket) counts.push_back(bucket.cumulative_count);
+  std::vector<std::uint64_t> expected(25, 2);
+  expected[0] = 1;
+  expected[23] = 3;
+  expected[24] = 4;
+  EXPECT_EQ(counts, expected);
+  EXPECT_DOUBLE_EQ(histogram.sample_sum, 121.000'010'001);
 }
 
 }  // namespace

@@ -8,6 +8,7 @@ struct breaker_script {
   std::vector<call_sample> samples;
   std::vector<permit_return> returned;
   std::uint32_t permits = 0;
+  bool hangs = false;  // holds the latest permit request until it gets a tick
   int permit_requests = 0;
   time_point deadline;  // of the latest permit request
 };
@@ -22,11 +23,12 @@ struct scripted_breaker {
         [this](const watch_breaker& request) {
           self_->send(request.watcher, breaker_update{stage_id::grammar, first_});
         },
-        [this](const permit_request& request) -> permit_response {
+        [this](const permit_request& request) -> caf::result<permit_response> {
           ++script_->permit_requests;
           script_->deadline = request.deadline;
-          if (script_->permits == 0) return {{}, 70ms};
-          return {breaker_permit{first_.generation, script_->permits--}, {}};
+          if (!script_->hangs) return next_response();
+          held_ = self_->make_response_promise<permit_response>();
+          return held_;
         },
         [this](const call_samples& samples) {
           script_->samples.insert(script_->samples.end(), samples.calls.begin(),
@@ -35,28 +37,46 @@ struct scripted_breaker {
         [this](const permit_return& returned) { script_->returned.push_back(returned); },
         [](breaker_query) { return breaker_status{}; },
         [](breaker_order) { return breaker_status{}; },
-        [](tick_atom) {},
+        [this](tick_atom) { held_.deliver(next_response()); },
     };
   }
 
  private:
+  permit_response next_response() {
+    if (script_->permits == 0) return {{}, 70ms};
+    return {breaker_permit{first_.generation, script_->permits--}, {}};
+  }
+
   handle::pointer self_;
   std::shared_ptr<breaker_script> script_;
   breaker_view first_;
+  caf::typed_response_promise<permit_response> held_;
 };
 
 class coordinator_breaker_test : public coordinator_test {
  protected:
   void start_with(const breaker_view& view) {
     start(0);
-    const auto breaker = owned(system().spawn<actor_base<scripted_breaker>>(breaker_, view));
-    caf::anon_send(coordinator_, breaker_route{stage_id::grammar, breaker});
+    breaker_actor_ = owned(system().spawn<actor_base<scripted_breaker>>(breaker_, view));
+    caf::anon_send(coordinator_, breaker_route{stage_id::grammar, breaker_actor_});
     settle();
   }
   [[nodiscard]] bool grammar_was_called() const {
     return std::ranges::any_of(
         stages_->jobs, [](const auto& one) { return one.stages.front() == stage_id::grammar; });
   }
+  [[nodiscard]] std::ptrdiff_t unresponsive_calls() const {
+    return std::ranges::count(breaker_->samples, call_outcome::silent, &call_sample::outcome);
+  }
+  /// Starts with a closed breaker and a grammar stage that answers one call and then hangs.
+  reply_ptr<discovery_result_ptr> start_with_hanging_call() {
+    start_with({breaker_state::closed, 5, {}});
+    send(job(1));
+    stages_->hangs = {stage_id::grammar};
+    return send(job(2, 10s));
+  }
+
+  breaker_actor breaker_actor_;
   std::shared_ptr<breaker_script> breaker_ = std::make_shared<breaker_script>();
 };
 
@@ -125,9 +145,6 @@ TEST_F(coordinator_breaker_test, a_probe_that_is_not_answered_in_time_has_failed
 
 TEST_F(coordinator_breaker_test, an_unresponsive_stage_is_reported_long_before_the_deadlines) {
   start_with({breaker_state::closed, 5, {}});
-  const auto unresponsive_calls = [this] {
-    return std::ranges::count(breaker_->samples, call_outcome::silent, &call_sample::outcome);
-  };
   send(job(1));
   stages_->hangs = {stage_id::grammar};
   const auto first = send(job(2, 10s));
@@ -147,9 +164,6 @@ TEST_F(coordinator_breaker_test, during_overload_a_stage_is_reported_as_unrespon
   rules_.admission_options.interval = 20ms;
   rules_.admission_options.target = 5ms;
   start_with({breaker_state::closed, 5, {}});
-  const auto unresponsive_calls = [this] {
-    return std::ranges::count(breaker_->samples, call_outcome::silent, &call_sample::outcome);
-  };
   send(job(1));
   stages_->hangs = {stage_id::grammar};
   send(job(2, 10s));
@@ -218,6 +232,138 @@ TEST_F(coordinator_test, a_full_bulkhead_lets_jobs_wait_up_to_its_limit_and_reje
   EXPECT_EQ(inside->answer_count, 1);
   ASSERT_TRUE(waits->value) << "its turn came when the first was given up";
   EXPECT_FALSE((*waits->value)->partial);
+}
+
+TEST_F(coordinator_test, a_job_whose_turn_comes_after_its_deadline_is_not_sent) {
+  rules_.bulkhead_options.concurrent = 1;
+  start(0);
+  stages_->hangs = {stage_id::grammar};
+  send(job(1, 50ms));
+  auto second = job(2, 60ms);
+  second.request.fallbacks = {fallback::partial};
+  const auto reply = send(second);
+  pause_machine(60ms);
+  EXPECT_EQ(report_of(reply->value.value(), stage_id::grammar).reason,
+            "deadline_exceeded: its turn at the stage did not come");
+  EXPECT_EQ(jobs_of(stage_id::grammar).size(), 1U);
+  EXPECT_EQ(held_counts(coordinator_), resource_counts{});
+}
+
+TEST_F(coordinator_breaker_test,
+       a_sample_has_the_work_time_and_the_predicted_cost_of_the_whole_job) {
+  rules_.run.fuse_below = 1s;
+  start_with({breaker_state::closed, 5, {}});
+  caf::anon_send(coordinator_, breaker_route{stage_id::statistics, breaker_actor_});
+  send(job());
+  advance(100ms);
+  EXPECT_EQ(breaker_->samples, (std::vector<call_sample>{{call_outcome::succeeded, 5us, 170us}}));
+}
+
+TEST_F(coordinator_breaker_test, successes_are_reported_every_100_ms_while_requests_are_open) {
+  start_with({breaker_state::closed, 5, {}});
+  stages_->hangs = {stage_id::parser};
+  send(job(1, 10s));
+  advance(99ms);
+  EXPECT_TRUE(breaker_->samples.empty());
+  advance(1ms);
+  EXPECT_EQ(breaker_->samples.size(), 1U);
+}
+
+TEST_F(coordinator_breaker_test, a_failed_call_is_reported_at_once) {
+  start_with({breaker_state::closed, 5, {}});
+  stages_->hangs = {stage_id::grammar};
+  send(job());
+  advance(3ms);
+  stages_->answers_another_job = true;
+  resume_stages();
+  EXPECT_EQ(breaker_->samples, (std::vector<call_sample>{{call_outcome::failed, 3ms, 150us}}));
+}
+
+TEST_F(coordinator_breaker_test, a_probe_is_neither_fused_with_other_stages_nor_hedged) {
+  rules_.run.fuse_below = 1s;
+  start_with({breaker_state::half_open, 6, {}});
+  breaker_->permits = 1;
+  send(job());
+  const auto probe = jobs_of(stage_id::grammar).at(0);
+  EXPECT_EQ(probe.stages, stage_list{stage_id::grammar});
+  EXPECT_FALSE(probe.hedge);
+  EXPECT_EQ(jobs_of(stage_id::parser).at(0).stages,
+            (stage_list{stage_id::parser, stage_id::validator}));
+}
+
+TEST_F(coordinator_breaker_test, a_request_without_a_permit_gets_the_retry_time_of_the_breaker) {
+  start_with({breaker_state::half_open, 6, {}});
+  auto strict = job();
+  strict.request.fallbacks = {};
+  EXPECT_EQ(
+      to_error(send(strict)->error.value()),
+      (error{errc::unavailable, "the breaker of grammar lets a few calls try, and no more", 70ms}));
+  EXPECT_FALSE(grammar_was_called());
+}
+
+TEST_F(coordinator_breaker_test, a_permit_that_comes_after_the_deadline_is_returned_unused) {
+  start_with({breaker_state::half_open, 6, {}});
+  breaker_->permits = 1;
+  breaker_->hangs = true;
+  send(job());
+  advance(1s);
+  caf::anon_send(breaker_actor_, tick_atom::value);
+  settle();
+  EXPECT_EQ(breaker_->returned, (std::vector<permit_return>{{{6, 1}, {call_outcome::ignored}}}));
+  EXPECT_FALSE(grammar_was_called());
+}
+
+TEST_F(coordinator_breaker_test, a_permit_for_which_the_bulkhead_has_no_slot_is_returned_at_once) {
+  rules_.bulkhead_options = {.concurrent = 1, .waiting = 0};
+  start_with({breaker_state::half_open, 6, {}});
+  breaker_->permits = 2;
+  stages_->hangs = {stage_id::grammar};
+  send(job(1));
+  const auto result = send(job(2))->value.value();
+  EXPECT_TRUE(report_of(result, stage_id::grammar).reason.starts_with("overloaded"));
+  EXPECT_EQ(breaker_->returned, (std::vector<permit_return>{{{6, 1}, {call_outcome::ignored}}}));
+}
+
+TEST_F(coordinator_breaker_test, calls_go_on_while_the_actor_of_the_breaker_is_down) {
+  start_with({breaker_state::half_open, 6, {}});
+  caf::anon_send_exit(breaker_actor_, caf::exit_reason::kill);
+  settle();
+  EXPECT_FALSE(send(job(1))->value.value()->partial);
+  caf::anon_send(coordinator_, breaker_route{stage_id::grammar, {}});
+  EXPECT_FALSE(send(job(2))->value.value()->partial);
+}
+
+TEST_F(coordinator_breaker_test, a_stage_is_unresponsive_after_exactly_the_configured_timeout) {
+  rules_.response_timeout = 20ms;
+  start_with_hanging_call();
+  advance(20ms - 1ns);
+  EXPECT_EQ(unresponsive_calls(), 0);
+  advance(1ns);
+  EXPECT_EQ(unresponsive_calls(), 1);
+}
+
+TEST_F(coordinator_breaker_test, a_tick_that_is_10_ms_late_finds_an_unresponsive_stage) {
+  start_with_hanging_call();
+  pause_machine(60ms);
+  EXPECT_EQ(unresponsive_calls(), 1);
+}
+
+TEST_F(coordinator_breaker_test, a_longer_pause_of_the_coordinator_restarts_the_response_timeout) {
+  start_with_hanging_call();
+  pause_machine(60ms + 1ns);
+  advance(49ms);
+  EXPECT_EQ(unresponsive_calls(), 0);
+  advance(11ms);
+  EXPECT_EQ(unresponsive_calls(), 1);
+}
+
+TEST_F(coordinator_breaker_test, an_unresponsive_call_may_be_answered_while_its_breaker_is_closed) {
+  const auto reply = start_with_hanging_call();
+  advance(60ms);
+  caf::anon_send(coordinator_, breaker_update{stage_id::grammar, {breaker_state::closed, 6, {}}});
+  advance(60ms);
+  resume_stages();
+  EXPECT_FALSE(reply->value.value()->partial);
 }
 
 }  // namespace

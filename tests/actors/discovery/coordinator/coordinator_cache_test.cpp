@@ -1,3 +1,4 @@
+#include "actors/discovery/coordinator/cached_answer.hpp"
 #include "tests/actors/discovery/coordinator/coordinator_fixture.hpp"
 
 namespace troupe::test {
@@ -152,6 +153,146 @@ TEST_F(coordinator_test, a_caller_that_accepts_no_cached_answer_looks_up_no_expi
   EXPECT_EQ(cache_->lookups.front().last_resort_up_to, 0ns);
 }
 
+TEST_F(coordinator_test, lookups_and_inserts_carry_the_model_version_and_the_limits_of_age) {
+  rules_.model_version = 3;
+  rules_.stale_while_revalidate = 2min;
+  start();
+  const auto request = job();
+  send(request);
+  const auto key = discovery::cache_key_of(request.input, request.request, 3);
+  const auto lookup = cache_->lookups.at(0);
+  EXPECT_EQ(lookup.key, key);
+  EXPECT_EQ(lookup.model_version, 3U);
+  EXPECT_EQ(lookup.accept_stale_up_to, 2min);
+  EXPECT_EQ(lookup.last_resort_up_to, 1h);
+  EXPECT_EQ(lookup.deadline, now() + 97'500us);
+  EXPECT_EQ(cache_->inserts.at(0).key, key);
+  EXPECT_EQ(cache_->inserts.at(0).model_version, 3U);
+}
+
+TEST_F(coordinator_test, each_key_goes_to_the_latest_actor_of_its_shard) {
+  start(2);
+  const auto second = std::make_shared<shard_script>();
+  const auto second_shard = owned(system().spawn<actor_base<scripted_shard>>(second));
+  caf::anon_send(coordinator_, cache_route{1, second_shard});
+  caf::anon_send(coordinator_, cache_route{2, second_shard});  // there is no such shard
+  for (std::uint64_t seed = 0; seed < 8; ++seed) {
+    auto request = job();
+    request.request.seed = seed;
+    send(request);
+    const auto key = discovery::cache_key_of(request.input, request.request, 0);
+    const auto& shard = shard_of(key, 2) == 0 ? *cache_ : *second;
+    ASSERT_FALSE(shard.inserts.empty());
+    EXPECT_EQ(shard.lookups.back().key, key);
+    EXPECT_EQ(shard.inserts.back().key, key);
+  }
+  EXPECT_FALSE(second->lookups.empty());
+}
+
+TEST_F(coordinator_test, a_shard_whose_route_was_withdrawn_gets_no_more_messages) {
+  start();
+  cache_->answer.ticket = 4;
+  stages_->hangs = {stage_id::grammar};
+  const auto leader = send(job(1));
+  caf::anon_send(coordinator_, cache_route{0, {}});
+  resume_stages();
+  EXPECT_TRUE(leader->value);
+  EXPECT_TRUE(send(job(2))->value);
+  EXPECT_EQ(cache_->lookups.size(), 1U);
+  EXPECT_TRUE(cache_->inserts.empty());
+  EXPECT_TRUE(cache_->abandoned.empty());
+}
+
+TEST_F(coordinator_test, a_flight_that_is_granted_after_the_deadline_is_abandoned) {
+  start();
+  cache_->hangs = true;
+  cache_->answer.ticket = 4;
+  send(job(1, 100ms));
+  advance(100ms);
+  caf::anon_send(shard_, tick_atom::value);
+  settle();
+  ASSERT_EQ(cache_->abandoned.size(), 1U);
+  EXPECT_EQ(cache_->abandoned[0].key, cache_->lookups.at(0).key);
+  EXPECT_EQ(cache_->abandoned[0].ticket, 4U);
+  EXPECT_TRUE(stages_->jobs.empty());
+}
+
+TEST_F(coordinator_test, a_revalidation_that_is_rejected_abandons_its_flight) {
+  start();
+  auto expired = job(1, 0ns);
+  send(expired);
+  EXPECT_TRUE(cache_->lookups.empty());
+  EXPECT_TRUE(cache_->abandoned.empty()) << "this request leads no flight";
+  expired.cache_ticket = 9;
+  send(expired);
+  ASSERT_EQ(cache_->abandoned.size(), 1U);
+  EXPECT_EQ(cache_->abandoned[0].ticket, 9U);
+}
+
+TEST_F(coordinator_test,
+       a_revalidation_has_the_whole_budget_and_abandons_its_flight_if_it_is_late) {
+  start();
+  send(job(1));
+  cache_->answer.ticket = 9;
+  stages_->hangs = {stage_id::grammar};
+  const auto delayed = job(2, 100ms);
+  advance(30ms);
+  const auto stale = send(delayed)->value.value();
+  EXPECT_EQ(stale->budget, 100ms);
+  EXPECT_EQ(stale->elapsed, 30ms);
+  EXPECT_EQ(jobs_of(stage_id::grammar).at(1).deadline, now() + 100ms);
+  advance(100ms);
+  ASSERT_EQ(cache_->abandoned.size(), 1U);
+  EXPECT_EQ(cache_->abandoned[0].key, cache_->entry->first);
+  EXPECT_EQ(cache_->abandoned[0].ticket, 9U);
+}
+
+TEST_F(coordinator_test, an_expired_answer_ages_while_its_request_runs_and_is_not_cached_again) {
+  start();
+  cache_->answer.last_resort = send(job(1))->value.value();
+  cache_->answer.last_resort_age = 20min;
+  cache_->entry.reset();
+  stages_->hangs = {stage_id::grammar};
+  const auto delayed = job(2, 100ms);
+  advance(30ms);
+  const auto reply = send(delayed);
+  advance(70ms);
+  const auto result = reply->value.value();
+  EXPECT_EQ(result->age, 20min + 67'500us);
+  EXPECT_EQ(result->elapsed, 97'500us);
+  EXPECT_EQ(result->budget, 100ms);
+  EXPECT_FALSE(cache_->entry);
+}
+
+TEST_F(coordinator_test, an_entry_of_another_mode_is_neither_an_answer_nor_a_fallback) {
+  start();
+  cache_->answer.result = cache_->answer.last_resort = send(job(1))->value.value();
+  stages_->rejection = error{errc::unavailable, "nobody is there"};
+  auto accurate = job(2);
+  accurate.request.mode = quality_mode::accurate;
+  EXPECT_EQ(send(accurate)->code(), errc::unavailable);
+}
+
+TEST_F(coordinator_test, an_error_of_the_input_is_not_cached_if_another_stage_has_a_result) {
+  start();
+  stages_->edit_run = [](stage_run& run) {
+    if (run.stage == stage_id::grammar) run.error = {errc::bad_input, "no such bytes"};
+  };
+  EXPECT_TRUE(send(job())->value.value()->partial);
+  EXPECT_TRUE(cache_->inserts.empty());
+}
+
+TEST_F(coordinator_test,
+       an_error_of_the_input_is_cached_although_the_caller_gets_an_expired_answer) {
+  start();
+  cache_->answer.last_resort = send(job(1))->value.value();
+  cache_->entry.reset();
+  stages_->rejection = error{errc::bad_input, "no such bytes"};
+  EXPECT_EQ(send(job(2))->value.value()->fallback_used, fallback::cached);
+  EXPECT_EQ(cache_->inserts.at(1).result, nullptr);
+  EXPECT_EQ(cache_->inserts.at(1).error, stages_->rejection);
+}
+
 class late_answers : public coordinator_test {
  protected:
   void partial_in_time(std::uint64_t id = 1) {
@@ -213,6 +354,72 @@ TEST_F(late_answers, are_not_completed_if_half_of_the_limit_is_in_use_or_a_stage
   send(job(3));
   advance(100ms);
   EXPECT_TRUE(cache_->inserts.empty());
+}
+
+TEST_F(late_answers, are_completed_again_after_their_entry_has_left_the_cache) {
+  rules_.background_completion_time = 1s;
+  start();
+  partial_in_time(1);
+  cache_->entry.reset();
+  partial_in_time(2);
+  EXPECT_EQ(cache_->inserts.size(), 2U);
+  EXPECT_EQ(cache_->lookups.size(), 2U) << "the completions look up nothing";
+}
+
+TEST_F(late_answers, are_not_completed_if_no_cache_would_keep_them) {
+  rules_.background_completion_time = 1s;
+  start();
+  stages_->hangs = {stage_id::grammar};
+  auto uncached = job(1);
+  uncached.request.use_cache = false;
+  send(uncached);
+  advance(100ms);
+  caf::anon_send(coordinator_, cache_route{0, {}});
+  partial_in_time(2);
+  EXPECT_EQ(jobs_of(stage_id::grammar).size(), 2U);
+}
+
+TEST_F(late_answers, of_a_revalidation_are_completed_without_its_flight) {
+  rules_.background_completion_time = 200ms;
+  start();
+  stages_->hangs = {stage_id::grammar};
+  auto revalidation = job();
+  revalidation.cache_ticket = 9;
+  send(revalidation);
+  advance(1s);
+  EXPECT_EQ(jobs_of(stage_id::grammar).size(), 2U);
+  EXPECT_EQ(cache_->abandoned.size(), 1U);
+}
+
+TEST_F(late_answers, in_mode_fast_are_not_cached_but_completed_in_the_requested_mode) {
+  rules_.background_completion_time = 10ms;  // a request with fallbacks would choose FAST again
+  start();
+  use_large_input();
+  auto accurate = job(1, 15ms);
+  accurate.request.mode = quality_mode::accurate;
+  EXPECT_EQ(send(accurate)->value.value()->fallback_used, fallback::fast);
+  EXPECT_EQ(jobs_of(stage_id::grammar).at(0).mode, quality_mode::fast);
+  EXPECT_EQ(jobs_of(stage_id::grammar).at(1).mode, quality_mode::accurate);
+  ASSERT_EQ(cache_->inserts.size(), 1U);
+  EXPECT_EQ(cache_->inserts[0].result->budget, 10ms);
+}
+
+TEST_F(late_answers, are_still_completed_after_a_completion_was_rejected) {
+  rules_.background_completion_time = 1s;
+  start(1, 1);
+  stages_->hangs = {stage_id::grammar};
+  send(job(1));
+  advance(97ms);
+  // The second request arrives between the deadline of the first and its completion.
+  scheduler().clock().trigger_timeout();
+  auto second = job(2);
+  second.request.seed = 1;
+  caf::anon_send(coordinator_, second);
+  settle();
+  stages_->hangs.clear();
+  advance(100ms);
+  ASSERT_EQ(cache_->inserts.size(), 1U);
+  EXPECT_EQ(cache_->inserts[0].result->id, request_id{2});
 }
 
 }  // namespace

@@ -3,13 +3,14 @@
 #include <troupe/module/actor_base.hpp>
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "actors/discovery/coordinator/coordinator_actor.hpp"
-#include "tests/support/make_metrics.hpp"
+#include "tests/support/observed_metrics.hpp"
 #include "tests/support/virtual_time.hpp"
 
 namespace troupe::test {
@@ -17,18 +18,19 @@ namespace troupe::test {
 using namespace std::chrono_literals;
 using outcome = stage_report::outcome;
 
-/// Script of a stage: it answers its jobs, rejects them, or never responds.
+/// Script of a stage: it answers its jobs, rejects them, or holds them until it gets a tick.
 struct stage_script {
   std::vector<stage_job> jobs;
   std::vector<stage_id> hangs;
   std::optional<error> rejection;
   bool reports_nonsense = false;
   bool answers_another_job = false;
+  std::function<void(stage_run&)> edit_run = [](stage_run&) {};
 };
 
 class scripted_stage {
  public:
-  using handle = stage_actor;
+  using handle = stage_actor::extend<caf::reacts_to<tick_atom>>;
   static constexpr const char* name = "scripted_stage";
 
   scripted_stage(handle::pointer self, std::shared_ptr<stage_script> script)
@@ -36,18 +38,21 @@ class scripted_stage {
 
   handle::behavior_type make_behavior() {
     return {[this](const stage_job& job) -> caf::result<stage_response> {
-      script_->jobs.push_back(job);
-      const auto hangs = [&](stage_id stage) {
-        return std::find(script_->hangs.begin(), script_->hangs.end(), stage) !=
-               script_->hangs.end();
-      };
-      if (std::any_of(job.stages.begin(), job.stages.end(), hangs)) {
-        held_.push_back(self_->make_response_promise<stage_response>());
-        return held_.back();
-      }
-      if (script_->rejection) return make_error(*script_->rejection);
-      return answer_to(job);
-    }};
+              script_->jobs.push_back(job);
+              const auto hangs = [&](stage_id stage) {
+                return std::find(script_->hangs.begin(), script_->hangs.end(), stage) !=
+                       script_->hangs.end();
+              };
+              if (std::any_of(job.stages.begin(), job.stages.end(), hangs)) {
+                held_.emplace_back(job, self_->make_response_promise<stage_response>());
+                return held_.back().second;
+              }
+              if (script_->rejection) return make_error(*script_->rejection);
+              return answer_to(job);
+            },
+            [this](tick_atom) {
+              for (auto& [job, promise] : std::exchange(held_, {})) promise.deliver(answer_to(job));
+            }};
   }
 
  private:
@@ -64,19 +69,20 @@ class scripted_stage {
       }
       const auto reported = script_->reports_nonsense ? static_cast<stage_id>(99) : stage;
       out.runs.push_back({.stage = reported, .elapsed = 1us, .cut_short = false, .error = {}});
+      script_->edit_run(out.runs.back());
     }
     return out;
   }
 
   handle::pointer self_;
   std::shared_ptr<stage_script> script_;
-  std::vector<caf::typed_response_promise<stage_response>> held_;
+  std::vector<std::pair<stage_job, caf::typed_response_promise<stage_response>>> held_;
 };
 
 /// Script of a cache shard that holds at most one entry.
 struct shard_script {
   std::optional<std::pair<content_hash, discovery_result_ptr>> entry;
-  bool hangs = false;
+  bool hangs = false;     // holds the latest lookup until it gets a tick
   cache_response answer;  // the response to each lookup; a matching entry adds its result
   std::vector<cache_lookup> lookups;
   std::vector<cache_insert> inserts;
@@ -113,7 +119,7 @@ class scripted_shard {
         [this](const cache_abandon& request) { script_->abandoned.push_back(request); },
         [](const cache_invalidate&) {},
         [](const store_route&) {},
-        [](tick_atom) {},
+        [this](tick_atom) { held_.deliver(script_->answer); },
     };
   }
 
@@ -125,19 +131,23 @@ class scripted_shard {
 
 class coordinator_test : public virtual_time {
  protected:
+  coordinator_test() {
+    rules_.stale_if_error = 1h;
+    rules_.run.fuse_below = 0ns;  // each stage gets a job of its own
+  }
+
   void start(std::size_t shards = 1, std::uint32_t waiting_limit = 100) {
     auto& rules = rules_;
     rules.waiting_limit = waiting_limit;
-    rules.stale_if_error = 1h;
-    rules.run.fuse_below = 0ns;  // each stage gets a job of its own
     rules.admission_options.limit.initial = rules.admission_options.limit.min = max_running_;
     rules.admission_options.limit.max = max_running_;
     discovery::coordinator_state::dependencies deps;
-    deps.routes.stages.fill(owned(system().spawn<actor_base<scripted_stage>>(stages_)));
+    router_ = owned(system().spawn<actor_base<scripted_stage>>(stages_));
+    deps.routes.stages.fill(router_);
     shard_ = owned(system().spawn<actor_base<scripted_shard>>(cache_));
     deps.routes.shards.assign(shards, shard_);
-    deps.costs = std::make_shared<discovery::cost_model>();
-    deps.metrics = make_metrics<discovery::discovery_metrics>(std::string("c"));
+    deps.costs = costs_;
+    deps.metrics = metrics_.get();
     coordinator_ = owned(system().spawn<actor_base<discovery::coordinator_state>>(rules, deps));
   }
 
@@ -155,6 +165,36 @@ class coordinator_test : public virtual_time {
     return request_now<discovery_result_ptr>(coordinator_, job);
   }
 
+  /// Lets the stages answer the jobs that they hold, and all later ones.
+  void resume_stages() {
+    stages_->hangs.clear();
+    caf::anon_send(router_, tick_atom::value);
+    settle();
+  }
+
+  /// Lets time pass in one step, as if the machine stood still. Timers fire late.
+  void pause_machine(duration pause) {
+    scheduler().clock().advance_time(pause);
+    settle();
+  }
+
+  /// The jobs that began with this stage, in the order of their arrival.
+  [[nodiscard]] std::vector<stage_job> jobs_of(stage_id stage) const {
+    auto jobs = stages_->jobs;
+    std::erase_if(jobs, [stage](const stage_job& sent) { return sent.stages.front() != stage; });
+    return jobs;
+  }
+
+  /// Later requests have 1000 messages, 100 bytes and 2 flows. Statistics are predicted to take
+  /// 305.8 us, and grammar 20.31 ms in mode ACCURATE.
+  void use_large_input() {
+    auto group = std::make_shared<traffic_group>();
+    group->messages.resize(1000);
+    group->bytes.resize(100);
+    group->flows.resize(2);
+    input_ = group;
+  }
+
   static const stage_report& report_of(const discovery_result_ptr& result, stage_id stage) {
     return result->stages.at(static_cast<std::size_t>(stage));
   }
@@ -164,6 +204,9 @@ class coordinator_test : public virtual_time {
   traffic_group_ptr input_ = std::make_shared<traffic_group>();
   std::shared_ptr<stage_script> stages_ = std::make_shared<stage_script>();
   std::shared_ptr<shard_script> cache_ = std::make_shared<shard_script>();
+  std::shared_ptr<discovery::cost_model> costs_ = std::make_shared<discovery::cost_model>();
+  observed_metrics<discovery::discovery_metrics> metrics_{"c"};
+  scripted_stage::handle router_;
   cache_shard_actor shard_;
   coordinator_actor coordinator_;
 };

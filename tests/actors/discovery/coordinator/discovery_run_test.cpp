@@ -350,5 +350,213 @@ TEST(discovery_run, reports_at_the_start_which_stages_it_expects_to_skip) {
   for (const auto& one : roomy.stages) EXPECT_TRUE(one.expected);
 }
 
+// The predicted costs of traffic(1000, 200), which the following tests use.
+constexpr duration statistics_cost = 1'905us;
+constexpr duration grammar_cost = 20'150us;
+constexpr duration parser_cost = 2'005us;
+constexpr duration classifier_cost = 45us;
+constexpr duration validator_cost = 3'505us;
+// The deadline of a budget of 100 ms, without the reserve for answering.
+constexpr time_point end_of_work = start + 95ms;
+
+using planned_jobs = std::vector<discovery_run::planned_job>;
+
+discovery_run run_with(discovery_run::options settings, const cost_model& costs = {},
+                       discovery_request request = {}) {
+  request.input = traffic(1000, 200);
+  return {request, {3, 4}, start, start + 100ms, costs, settings};
+}
+
+/// Each job returns only its own findings.
+void complete(discovery_run& run, const planned_jobs& jobs) {
+  for (const auto& job : jobs) run.answered(job, finished(job, {}), reports(job, 1ms));
+}
+
+/// A run whose statistics and classifier are done.
+discovery_run run_before_grammar(discovery_run::options settings = {}) {
+  auto run = run_with(settings);
+  complete(run, run.next(start, discovery_run::stage_set().set()));
+  return run;
+}
+
+TEST(answer_reserve, is_a_twentieth_of_the_budget_between_200_us_and_20_ms) {
+  EXPECT_EQ(answer_reserve(1ms), 200us);
+  EXPECT_EQ(answer_reserve(100ms), 5ms);
+  EXPECT_EQ(answer_reserve(1s), 20ms);
+}
+
+TEST(discovery_run,
+     a_stage_starts_until_exactly_its_cost_is_left_and_an_anytime_stage_until_the_end) {
+  EXPECT_EQ(run_with({}).next(end_of_work - statistics_cost).size(), 2U);
+  const planned_jobs classifier{{{stage_id::classifier}, classifier_cost}};
+  EXPECT_EQ(run_with({}).next(end_of_work - statistics_cost + 1ns), classifier);
+  EXPECT_EQ(run_with({}).next(end_of_work - 1ns), classifier);
+  EXPECT_EQ(run_with({}).next(end_of_work), planned_jobs{});
+}
+
+TEST(discovery_run, a_skipped_stage_reports_its_cost_and_the_time_that_was_left) {
+  const auto reason_at = [](time_point now) {
+    auto run = run_with({});
+    static_cast<void>(run.next(now));
+    return report_of(run.conclude(now), stage_id::statistics).reason;
+  };
+  EXPECT_EQ(reason_at(end_of_work - 1'200us), "predicted 1.9 ms, 1.2 ms left");
+  EXPECT_EQ(reason_at(end_of_work + 1ms), "predicted 1.9 ms, 0.0 ms left");
+}
+
+TEST(discovery_run,
+     grammar_runs_in_fast_exactly_while_only_that_fits_and_then_in_a_job_of_its_own) {
+  const auto jobs_with = [](duration left) {
+    return run_before_grammar({.fuse_below = 1s}).next(end_of_work - left);
+  };
+  const planned_jobs balanced{{{stage_id::grammar, stage_id::parser, stage_id::validator},
+                               grammar_cost + parser_cost + validator_cost}};
+  const planned_jobs fast{{{stage_id::grammar}, grammar_cost / 2, quality_mode::fast}};
+  EXPECT_EQ(jobs_with(grammar_cost), balanced);
+  EXPECT_EQ(jobs_with(grammar_cost - 1ns), fast);
+  EXPECT_EQ(jobs_with(grammar_cost / 2), fast);
+  EXPECT_EQ(jobs_with(grammar_cost / 2 - 1ns), balanced);
+}
+
+TEST(discovery_run, a_result_is_labelled_as_fast_only_if_grammar_has_answered) {
+  auto run = run_before_grammar();
+  const auto jobs = run.next(end_of_work - 15ms);
+  EXPECT_EQ(run.conclude(end_of_work).fallback_used, fallback::none);
+  complete(run, jobs);
+  EXPECT_EQ(run.conclude(end_of_work).fallback_why,
+            "grammar in mode fast: predicted 20.1 ms, 15.0 ms left");
+}
+
+TEST(discovery_run, stages_are_fused_up_to_exactly_the_limit) {
+  constexpr auto both = statistics_cost + classifier_cost;
+  EXPECT_EQ(run_with({both}).next(start),
+            (planned_jobs{{{stage_id::statistics, stage_id::classifier}, both}}));
+  EXPECT_EQ(run_with({both - 1ns}).next(start).size(), 2U);
+}
+
+TEST(discovery_run, the_stop_time_leaves_room_for_the_waiting_stages_up_to_a_third_of_the_budget) {
+  const auto first_stop = [](duration budget, std::vector<stage_id> only = {}) {
+    auto run = run_of(traffic(1000, 200), budget, std::move(only));
+    static_cast<void>(run.next(start));
+    return run.stop_time();
+  };
+  EXPECT_EQ(first_stop(100ms), end_of_work - parser_cost - validator_cost);
+  EXPECT_EQ(first_stop(100ms, {stage_id::parser}), end_of_work - parser_cost);
+  EXPECT_EQ(first_stop(12ms), start + 12ms - 600us - 4ms);
+  auto run = run_before_grammar();
+  complete(run, run.next(start));
+  static_cast<void>(run.next(start));
+  EXPECT_EQ(run.stop_time(), end_of_work) << "parser and validator run side by side";
+}
+
+TEST(discovery_run, plans_with_the_95th_percentile_and_gives_jobs_the_typical_cost) {
+  const work_size size{1000, 200'000, 1};
+  cost_model costs;
+  for (const auto stage : all_stages) costs.observe(stage, quality_mode::balanced, size, 5ms);
+  const auto p95 = [&](stage_id stage) {
+    return costs.predict_p95(stage, quality_mode::balanced, size);
+  };
+  auto run = run_with({}, costs);
+  EXPECT_EQ(run.next(start).at(0).predicted_cost,
+            costs.predict(stage_id::statistics, quality_mode::balanced, size));
+  EXPECT_EQ(run.stop_time(), end_of_work - p95(stage_id::parser) - p95(stage_id::validator));
+  EXPECT_EQ(report_of(run.conclude(start), stage_id::parser).predicted, p95(stage_id::parser));
+  EXPECT_EQ(run_with({}, costs).next(end_of_work - p95(stage_id::statistics) + 1ns).size(), 1U);
+}
+
+TEST(discovery_run, a_stage_is_expected_if_it_fits_after_the_expected_ones_before_it) {
+  using stages = std::vector<stage_id>;
+  const auto unexpected = [](duration budget, stages only = {}) {
+    const auto result = run_of(traffic(1000, 200), budget, std::move(only)).conclude(start);
+    stages out;
+    for (const auto& report : result.stages) {
+      if (!report.expected) out.push_back(report.stage);
+    }
+    return out;
+  };
+  using enum stage_id;
+  EXPECT_EQ(unexpected(statistics_cost + 200us), (stages{grammar, parser, validator}));
+  EXPECT_EQ(unexpected(statistics_cost + 199us), (stages{statistics, parser, validator}));
+  EXPECT_EQ(unexpected(29'016us), stages{}) << "95 % of it are the cost of the four";
+  EXPECT_EQ(unexpected(29'015us), stages{validator});
+  EXPECT_EQ(unexpected(27ms, {validator}), stages{}) << "the parser does not run";
+}
+
+TEST(discovery_run, the_result_names_its_request_and_says_what_happened_to_each_stage) {
+  discovery_request request;
+  request.id = {7};
+  request.trace = {8, 9};
+  request.only_stages = {stage_id::parser, stage_id::classifier};
+  auto run = run_with({.fuse_below = 2ms}, {}, request);
+  const auto fused = run.next(start + 2ms).at(0);
+  run.answered(fused, finished(fused, {}),
+               {{stage_id::statistics, 3ms, false, {}}, {stage_id::classifier, 1ms, true, {}}});
+  static_cast<void>(run.next(start + 7ms));
+  const auto result = run.conclude(start + 90ms);
+  EXPECT_EQ(result.id, request.id);
+  EXPECT_EQ(result.trace, request.trace);
+  EXPECT_EQ(result.input, (content_hash{3, 4}));
+  EXPECT_EQ(result.group, "UDP/9");
+  EXPECT_EQ(result.budget, 100ms);
+  EXPECT_EQ(result.elapsed, 90ms);
+  using enum stage_id;
+  const std::vector<stage_report> expected{
+      {statistics, outcome::done, "", 2ms, 3ms, statistics_cost},
+      {grammar, outcome::late, "still running when the deadline came", 7ms, 83ms, grammar_cost},
+      {parser, outcome::skipped, "not started when the deadline came", 0ms, 0ms, parser_cost},
+      {classifier, outcome::cut_short, "stopped to keep the deadline: the best so far", 5ms, 1ms,
+       classifier_cost},
+      {validator, outcome::skipped, "not asked for", 0ms, 0ms, validator_cost, true, false}};
+  EXPECT_EQ(result.stages, expected);
+}
+
+TEST(discovery_run, a_job_does_not_clear_the_findings_of_jobs_that_ran_beside_it) {
+  auto run = run_with({});
+  const auto job = run.next(start).at(0);
+  const auto all = finished({{stage_id::statistics, stage_id::grammar, stage_id::parser,
+                              stage_id::classifier, stage_id::validator}},
+                            {});
+  run.answered(job, all, reports(job, 1ms));
+  run.answered(job, {}, reports(job, 1ms));
+  EXPECT_EQ(run.found(), all);
+}
+
+TEST(discovery_run, a_stage_on_which_its_worker_does_not_report_has_failed) {
+  auto run = run_with({});
+  run.answered(run.next(start).at(0), {}, {});
+  const auto report = report_of(run.conclude(start), stage_id::statistics);
+  EXPECT_EQ(report.state, outcome::failed);
+  EXPECT_EQ(report.reason, "its worker did not report on it");
+}
+
+TEST(discovery_run, an_error_in_a_report_is_an_error_of_the_run) {
+  auto run = run_with({});
+  const auto job = run.next(start).at(1);
+  const error no_model{errc::classifier_failed, "no model"};
+  run.answered(job, {}, reports(job, 1ms, false, no_model));
+  EXPECT_EQ(run.first_error(), no_model);
+}
+
+TEST(discovery_run, grammar_is_tried_in_fast_only_once_and_its_first_error_stays) {
+  for (const auto code : {errc::crashed, errc::poisoned, errc::deadline_exceeded}) {
+    SCOPED_TRACE(to_string(code));
+    auto run = run_before_grammar();
+    run.failed(run.next(start).at(0), {code, "first"});
+    run.failed(run.next(start).at(0), {errc::crashed, "second"});
+    EXPECT_EQ(run.next(start), planned_jobs{});
+    EXPECT_EQ(run.first_error(), (error{code, "first"}));
+    EXPECT_EQ(report_of(run.conclude(start), stage_id::grammar).reason, "crashed: second");
+  }
+}
+
+TEST(discovery_run, a_failure_without_a_second_attempt_does_not_end_fusing) {
+  auto run = run_with({.fuse_below = 1s});
+  const auto jobs = run.next(start, discovery_run::stage_set().set());
+  complete(run, {jobs.at(0)});
+  run.failed(jobs.at(1), {errc::crashed, "classifier"});
+  EXPECT_EQ(run.next(start).at(0).stages,
+            (stage_list{stage_id::grammar, stage_id::parser, stage_id::validator}));
+}
+
 }  // namespace
 }  // namespace troupe::discovery

@@ -82,5 +82,48 @@ TEST(fallback, without_a_fallback_the_answer_is_the_first_error_or_deadline_exce
             fallback::cached);
 }
 
+TEST(fallback, an_error_says_whether_nothing_or_only_a_part_was_found) {
+  EXPECT_EQ(select_answer({}, {}, nullptr, everything).error().text,
+            "no stage had a result in time");
+  EXPECT_EQ(select_answer(partial(), {}, nullptr, {}).error().text,
+            "not whole in time: grammar late: still running");
+}
+
+TEST(fallback, the_reason_is_the_first_error_only_if_nothing_was_found) {
+  const error crash{errc::crashed, "worker died"};
+  const auto reason = [](discovery_result computed, const error& first_error) {
+    return result_of(select_answer(std::move(computed), first_error, stale(), everything))
+        .fallback_why;
+  };
+  EXPECT_EQ(reason({}, crash), "crashed: worker died");
+  EXPECT_EQ(reason({}, {}), "no stage had a result");
+  EXPECT_EQ(reason(partial(), crash), "grammar late: still running");
+}
+
+TEST(fallback, a_stage_that_was_not_requested_is_no_reason) {
+  auto computed = partial();
+  computed.stages[0].state = outcome::skipped;
+  computed.stages[0].wanted = false;
+  EXPECT_EQ(result_of(select_answer(computed, {}, nullptr, everything)).fallback_why,
+            "grammar late: still running");
+}
+
+TEST(fallback, a_partial_result_of_mode_fast_is_labelled_as_partial_with_both_reasons) {
+  auto computed = partial();
+  computed.fallback_used = fallback::fast;
+  computed.fallback_why = "predicted too much";
+  const auto answer = select_answer(computed, {}, nullptr, everything);
+  EXPECT_EQ(result_of(answer).fallback_used, fallback::partial);
+  EXPECT_EQ(result_of(answer).fallback_why, "grammar late: still running; predicted too much");
+}
+
+TEST(fallback, the_reason_for_replacing_a_whole_result_of_mode_fast_is_why_it_ran_in_that_mode) {
+  const auto cached = select_answer(in_fast(), {}, stale(), everything);
+  EXPECT_EQ(result_of(cached).fallback_used, fallback::cached);
+  EXPECT_EQ(result_of(cached).fallback_why, "predicted too much");
+  EXPECT_EQ(result_of(select_answer(in_fast(), {}, nullptr, {fallback::partial})).fallback_why,
+            "predicted too much");
+}
+
 }  // namespace
 }  // namespace troupe::discovery

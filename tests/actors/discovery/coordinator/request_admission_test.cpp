@@ -109,5 +109,35 @@ TEST(request_admission, has_spare_capacity_while_at_most_half_of_the_limit_is_in
   EXPECT_FALSE(admission.has_spare_capacity());
 }
 
+TEST(request_admission, a_client_that_meets_the_limit_of_open_requests_may_retry_after_a_second) {
+  EXPECT_EQ(admission_for(1, 2).check_limit(2, start).retry_after, 1s);
+}
+
+TEST(request_admission, a_full_queue_is_shedding_and_names_a_pause_of_at_least_a_millisecond) {
+  request_admission admission(
+      {.admission_options = {.limit = {1, 1, 1}, .waiting = 0, .target = 1us}});
+  auto cheap = candidate(1);
+  cheap.cost = 1us;
+  static_cast<void>(admission.offer(cheap, start));
+  EXPECT_EQ(admission.offer(cheap, start).next.reject.at(0).error,
+            (error{errc::overloaded, "too much is asked for: try again in 1 ms", 2us}));
+  EXPECT_TRUE(admission.is_shedding(start));
+}
+
+TEST(request_admission, learns_from_a_finished_request_but_not_from_a_withdrawn_one) {
+  const request_admission::options settings{
+      .admission_options = {
+          .limit = {.initial = 1, .min = 1, .smoothing = 1, .window = 0s, .window_calls = 1}}};
+  for (const bool withdrawn : {false, true}) {
+    request_admission admission(settings);
+    const auto first = admission.offer(candidate(1), start).ticket;
+    static_cast<void>(admission.offer(candidate(2), start));
+    static_cast<void>(admission.offer(candidate(3), start));
+    const auto next =
+        withdrawn ? admission.withdraw(first, start + 1ms) : admission.finish(first, start + 1ms);
+    EXPECT_EQ(next.start, (withdrawn ? keys{2} : keys{2, 3}));
+  }
+}
+
 }  // namespace
 }  // namespace troupe::discovery

@@ -184,5 +184,30 @@ TEST(stage_calls, a_trial_call_returns_its_permit_once) {
   EXPECT_TRUE(calls.gate().take_returned_permits().empty());
 }
 
+TEST(stage_calls, a_job_of_several_stages_counts_for_the_first_unless_it_crashed) {
+  auto calls = calls_with(1);
+  begin_call(calls, 1, start, job_of({stage_id::grammar, stage_id::parser}));
+  EXPECT_TRUE(calls.end(1, errc::unavailable, start));
+  EXPECT_EQ(reported(calls), outcomes{call_outcome::failed});
+}
+
+TEST(stage_calls, a_timeout_counts_only_if_the_stage_has_answered_no_other_call_meanwhile) {
+  auto calls = calls_with(4);
+  for (const request_key request : {1U, 2U, 3U}) begin_call(calls, request);
+  EXPECT_TRUE(calls.end(1, errc::deadline_exceeded, start + 2ms));
+  EXPECT_TRUE(calls.end(2, errc::none, start + 3ms));
+  EXPECT_TRUE(calls.end(3, errc::deadline_exceeded, deadline));
+  EXPECT_EQ(reported(calls), (outcomes{call_outcome::failed, call_outcome::succeeded}));
+}
+
+TEST(stage_calls, a_call_that_was_stopped_needs_no_timer_when_its_stop_time_moves) {
+  auto calls = calls_with(1);
+  begin_call(calls, 1);
+  calls.set_stop_time(1, start);
+  calls.stop_due_calls(start);
+  calls.set_stop_time(1, deadline);
+  EXPECT_EQ(calls.stop_due_calls(start), time_point::max());
+}
+
 }  // namespace
 }  // namespace troupe::discovery

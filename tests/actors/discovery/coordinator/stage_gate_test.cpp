@@ -201,5 +201,84 @@ TEST(stage_gate, an_unresponsive_call_is_reported_at_once) {
   EXPECT_EQ(samples->calls, (std::vector<call_sample>{{call_outcome::silent, 60ms}}));
 }
 
+TEST(stage_gate, a_rejection_names_its_cause_and_when_to_retry) {
+  auto gate = gate_for(1, 0);
+  EXPECT_EQ(gate.enter(start, start).error,
+            (error{errc::deadline_exceeded, "the deadline had passed"}));
+  static_cast<void>(gate.enter(later, start));
+  EXPECT_EQ(
+      gate.enter(later, start).error,
+      (error{errc::overloaded,
+             "as many jobs of grammar are under way as may (bulkhead.concurrent, bulkhead.waiting)",
+             100ms}));
+  EXPECT_TRUE(gate.take_returned_permits().empty()) << "these calls had no permit";
+  gate.update_breaker({breaker_state::forced_open, 2, later});
+  EXPECT_EQ(gate.enter(later, start).error,
+            (error{errc::unavailable, "the breaker of grammar is forced open"}));
+}
+
+TEST(stage_gate, a_breaker_that_is_forced_closed_counts_as_closed) {
+  auto gate = gate_for(1);
+  using enum breaker_state;
+  for (const auto state : {closed, open, half_open, forced_open, forced_closed}) {
+    gate.update_breaker({state, 1, {}});
+    EXPECT_EQ(gate.is_closed(), state == closed || state == forced_closed) << to_string(state);
+  }
+}
+
+TEST(stage_gate, running_and_waiting_calls_are_open) {
+  auto gate = gate_for(2);
+  for (int i = 0; i < 4; ++i) static_cast<void>(gate.enter(later, start));
+  EXPECT_EQ(gate.open_calls(), 3U);
+}
+
+TEST(stage_gate, a_failure_is_urgent_until_it_is_taken_and_later_successes_wait_again) {
+  auto gate = gate_that_answered();
+  const auto call = [&gate](call_outcome outcome) {
+    static_cast<void>(gate.leave(gate.enter(later, start).permit, outcome, start));
+  };
+  call(call_outcome::failed);
+  call(call_outcome::succeeded);
+  EXPECT_EQ(gate.take_samples(false).value().calls.size(), 3U);
+  call(call_outcome::succeeded);
+  EXPECT_FALSE(gate.take_samples(false));
+  EXPECT_EQ(gate.take_samples(true).value().generation, 1U);
+}
+
+TEST(stage_gate, an_answer_at_the_start_of_a_call_excuses_its_timeout) {
+  auto gate = gate_that_answered();
+  EXPECT_EQ(gate.outcome_of_timeout(gate.enter(later, start).permit, 1ms, later),
+            call_outcome::ignored);
+  const auto call = gate.enter(later, start + 1ns).permit;
+  EXPECT_EQ(gate.outcome_of_timeout(call, 1ms, later), call_outcome::failed);
+  EXPECT_EQ(gate.outcome_of_timeout(call, 500ms, later), call_outcome::ignored)
+      << "it had too little time";
+}
+
+TEST(stage_gate, during_overload_a_new_call_does_not_restart_the_timeout_but_an_answer_does) {
+  auto gate = gate_that_answered();
+  const auto first = gate.enter(later, start + 100ms).permit;
+  const auto second = gate.enter(later, start + 400ms).permit;
+  EXPECT_TRUE(gate.is_unresponsive(second, 1ms, true, start + 600ms));
+  static_cast<void>(gate.leave(first, call_outcome::succeeded, start + 600ms));
+  EXPECT_FALSE(gate.is_unresponsive(second, 1ms, true, start + 1100ms - 1ns));
+  EXPECT_TRUE(gate.is_unresponsive(second, 1ms, true, start + 1100ms));
+}
+
+TEST(stage_gate, only_errors_of_the_stage_itself_count_as_failures) {
+  using enum errc;
+  for (const auto code : {crashed, unavailable, internal}) {
+    EXPECT_EQ(outcome_of(code, 1s, 1ms), call_outcome::failed) << to_string(code);
+  }
+  for (const auto code : {poisoned, overloaded, rate_limited, stopping, cancelled, bad_input,
+                          too_large, fenced, bad_config}) {
+    EXPECT_EQ(outcome_of(code, 1s, 1ms), call_outcome::ignored) << to_string(code);
+  }
+  for (const auto code :
+       {statistics_failed, grammar_failed, parser_failed, classifier_failed, validator_failed}) {
+    EXPECT_EQ(outcome_of(code, 1s, 1ms), call_outcome::succeeded) << to_string(code);
+  }
+}
+
 }  // namespace
 }  // namespace troupe::discovery

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <cmath>
 #include <deque>
 #include <random>
 
@@ -54,6 +55,27 @@ TEST(compliance_window, counts_the_same_as_a_list_of_all_samples) {
     ASSERT_EQ(reading.answers, samples.size());
     ASSERT_EQ(reading.in_time, in_time);
   }
+}
+
+TEST(compliance_window, an_objective_of_one_burns_nothing_until_the_first_miss) {
+  compliance_window window({.objective = 1});
+  window.record(3, 0, start);
+  EXPECT_EQ(window.read(start), (compliance_window::reading{.answers = 3, .in_time = 3}));
+  window.record(0, 1, start);
+  EXPECT_TRUE(std::isinf(window.read(start).burn_rate));
+}
+
+TEST(compliance_window, answers_of_a_later_slice_do_not_count_after_the_clock_went_back) {
+  compliance_window window({.window = 60s, .slices = 60});
+  window.record(0, 1, start + 10s);
+  EXPECT_EQ(window.read(start + 10s - 1ns).answers, 0U);
+}
+
+TEST(compliance_window, has_at_least_one_slice_of_at_least_one_nanosecond) {
+  compliance_window window({.window = 0s, .slices = 0});
+  window.record(1, 0, start);
+  EXPECT_EQ(window.read(start).answers, 1U);
+  EXPECT_EQ(window.read(start + 1ns).answers, 0U);
 }
 
 }  // namespace
