@@ -99,8 +99,10 @@ void indicator::add_increase(const metric_sample& sample, double seconds) {
 }
 
 void indicator::add_observations(const metric_sample& sample) {
-  if (sample.cumulative.size() != previous_sample_->cumulative.size())
-    return;  // other buckets: start again
+  if (sample.cumulative.size() != previous_sample_->cumulative.size()) {
+    open_->cumulative.clear();  // These sums belong to other buckets, so the slice starts again.
+    return;
+  }
   open_->cumulative.resize(sample.cumulative.size(), 0);
   const bool was_reset = sample.cumulative.back() < previous_sample_->cumulative.back();
   for (std::size_t i = 0; i < sample.cumulative.size(); ++i) {

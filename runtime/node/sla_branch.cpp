@@ -4,6 +4,7 @@
 #include <troupe/module/blocking_query.hpp>
 #include <troupe/module/configured_children.hpp>
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -29,6 +30,14 @@ supervised_child sampler_child(const tree_parts& parts) {
 }
 
 std::string child_id_of(const objective& watched) { return "objective-" + watched.name; }
+
+// A request that gets no response in time may still be executed. This entry then stands for its
+// objective. It equals no valid one, so the next reload removes whatever monitor there is.
+objective placeholder_for(const objective& watched) {
+  objective out;
+  out.name = watched.name;
+  return out;
+}
 
 void log_change(const logger& log, const objective_status& status) {
   const std::array<log_field, 4> fields{
@@ -95,7 +104,10 @@ error replace_objectives(const tree_parts& parts, const running_actors& actors,
   };
   for (const auto& old : std::vector(running)) {
     if (std::ranges::find(wanted, old) != wanted.end()) continue;
-    if (auto problem = remove(old)) return problem;
+    if (auto problem = remove(old)) {
+      std::ranges::replace(running, old, placeholder_for(old));
+      return problem;
+    }
     parts.objectives->remove(old.name);
     sla::objective_metrics(parts.node_metrics->registry(), old.name).clear();
     std::erase(running, old);
@@ -106,8 +118,8 @@ error replace_objectives(const tree_parts& parts, const running_actors& actors,
     const auto path = query<std::string>(
         actors, supervisor, timeout,
         supervision::start_child{objective_child(parts, child_id_of(added), added)});
+    running.push_back(path ? added : placeholder_for(added));
     if (!path) return path.error();
-    running.push_back(added);
   }
   return {};
 }

@@ -10,6 +10,18 @@
 #include "tests/support/virtual_time.hpp"
 
 namespace troupe::test {
+
+struct wrapped_job {
+  struct {
+    request_id id;
+  } request;
+};
+
+}  // namespace troupe::test
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::test::wrapped_job)
+
+namespace troupe::test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -149,6 +161,98 @@ TEST(crash_in, returns_nothing_for_errors_that_are_no_crashes) {
 TEST(text_of, returns_a_text_for_a_null_pointer_and_for_an_exception) {
   EXPECT_EQ(text_of(nullptr), "no exception");
   EXPECT_EQ(text_of(std::make_exception_ptr(std::logic_error("why"))), "why");
+}
+
+/// Holds nothing. It throws at each job and at each tick, and postpones all other messages.
+struct fragile_state {
+  using handle = caf::typed_actor<caf::reacts_to<wrapped_job>, caf::reacts_to<tick_atom>>;
+  static constexpr const char* name = "fragile";
+
+  explicit fragile_state(handle::pointer self, bool starts = true) : starts_(starts) {
+    self->set_default_handler(caf::skip);
+  }
+
+  handle::behavior_type make_behavior() const {
+    if (!starts_) throw std::runtime_error("no start");
+    return {[](const wrapped_job&) { throw std::runtime_error("no job"); },
+            [](tick_atom) { throw std::runtime_error("no tick"); }};
+  }
+
+ private:
+  bool starts_;
+};
+
+class fragile_actor : public virtual_time {
+ protected:
+  caf::actor spawn(bool starts = true) {
+    auto actor =
+        owned(caf::actor_cast<caf::actor>(system().spawn<actor_base<fragile_state>>(starts)));
+    actor->attach_functor([reason = exit_reason_](const caf::error& error) { *reason = error; });
+    return actor;
+  }
+
+  crash_report crash() {
+    settle();
+    return crash_in(*exit_reason_).value();
+  }
+
+  std::shared_ptr<caf::error> exit_reason_ = std::make_shared<caf::error>();
+};
+
+TEST_F(fragile_actor, a_crash_names_the_request_that_a_message_carries) {
+  caf::anon_send(spawn(), wrapped_job{.request = {.id = {7}}});
+  EXPECT_EQ(crash().killer, request_id{7});
+}
+
+TEST_F(fragile_actor, a_crash_names_no_request_if_its_message_has_none) {
+  caf::anon_send(spawn(), tick_atom::value);
+  EXPECT_FALSE(crash().killer);
+}
+
+TEST_F(fragile_actor, a_crash_during_the_start_belongs_to_no_request) {
+  spawn(false);
+  EXPECT_FALSE(crash().killer);
+  EXPECT_FALSE(crash().was_request);
+  EXPECT_EQ(to_error(*exit_reason_).text, "no start");
+}
+
+TEST_F(fragile_actor, postponed_messages_still_count_as_part_of_the_mailbox) {
+  const auto actor = spawn();
+  caf::anon_send(actor, 1);
+  settle();
+  EXPECT_EQ(mailbox_length_of(actor), 1u);
+}
+
+TEST_F(fragile_actor, has_the_name_of_its_state_and_reports_nothing_as_held) {
+  const auto actor = spawn();
+  const auto& base =
+      dynamic_cast<actor_base<fragile_state>&>(*caf::actor_cast<caf::abstract_actor*>(actor));
+  EXPECT_STREQ(base.name(), "fragile");
+  EXPECT_FALSE(base.reports_held());
+}
+
+TEST_F(shell_test, a_running_actor_responds_with_what_it_holds_to_that_request_only) {
+  const auto handle = caf::actor_cast<caf::actor>(actor_);
+  send(1);
+  settle();
+  EXPECT_EQ(request_now<held_resources>(handle, held_atom::value)->value.value().entries(),
+            (std::vector<held_resources::entry>{{"requests", 1}}));
+  EXPECT_EQ(request_now<held_resources>(handle, tick_atom::value)->error.value(),
+            caf::sec::unexpected_message);
+}
+
+TEST_F(shell_test, an_actor_of_another_kind_has_no_mailbox_length_and_holds_nothing) {
+  const auto plain = system().spawn([] {});
+  caf::anon_send(plain, 1);
+  EXPECT_EQ(mailbox_length_of(plain), 0u);
+  EXPECT_EQ(held_counts(plain), resource_counts{});
+}
+
+TEST(crash_in, the_details_of_a_crash_do_not_make_another_error_a_crash) {
+  const auto details = caf::make_message(std::string("text"), std::uint64_t{7}, true);
+  EXPECT_FALSE(crash_in({static_cast<std::uint8_t>(errc::bad_input), errc_category, details}));
+  EXPECT_FALSE(
+      crash_in({static_cast<std::uint8_t>(caf::sec::runtime_error), caf::atom("system"), details}));
 }
 
 }  // namespace

@@ -75,5 +75,11 @@ TEST(alarm, after_the_last_timer_a_new_one_can_start_whatever_the_clock_shows) {
   EXPECT_EQ(wakeup.set(start + 4ms, start + 1ms, 1ms), 3ms);
 }
 
+TEST(alarm, a_timer_that_it_has_not_started_is_not_late) {
+  alarm wakeup;
+  EXPECT_EQ(wakeup.rang(start), 0ms);
+  EXPECT_EQ(wakeup.set(start + 4ms, start, 1ms), 4ms);
+}
+
 }  // namespace
 }  // namespace troupe

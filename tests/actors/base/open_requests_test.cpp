@@ -89,5 +89,20 @@ TEST_F(open_requests_test, keys_are_never_reused) {
   EXPECT_NE(open->add({log}, now), first);
 }
 
+TEST_F(open_requests_test, knows_the_deadlines_of_open_requests_only) {
+  const auto late = open->add({log}, now + 30ms);
+  const auto early = open->add({log}, now + 10ms);
+  EXPECT_EQ(open->size(), 2u);
+  EXPECT_FALSE(open->empty());
+  EXPECT_EQ(open->next_due(), now + 10ms);
+  EXPECT_EQ(open->first_due(now + 1h), early);
+  EXPECT_EQ(open->deadline_of(late), now + 30ms);
+  open->answer(early, 1);
+  EXPECT_EQ(open->next_due(), now + 30ms);
+  EXPECT_EQ(open->deadline_of(early), std::nullopt);
+  open->answer(late, 2);
+  EXPECT_EQ(open->next_due(), std::nullopt);
+}
+
 }  // namespace
 }  // namespace troupe

@@ -3,6 +3,8 @@
 #include <gtest/gtest.h>
 
 #include <random>
+#include <set>
+#include <sstream>
 
 namespace troupe::sla {
 namespace {
@@ -143,6 +145,123 @@ TEST(error_level, events_that_come_in_bursts_are_more_dispersed_than_poisson) {
   }
   EXPECT_LT(steady.error_rate.dispersion(), 2);
   EXPECT_GT(bursty.error_rate.dispersion(), 5);
+}
+
+TEST(error_level, each_model_begins_with_half_a_bad_event_at_the_expected_rate) {
+  const error_rate_estimator error_rate(0.02);
+  std::vector<double> memories;
+  for (const auto& estimate : error_rate.estimates()) {
+    memories.push_back(estimate.memory_slices);
+    EXPECT_DOUBLE_EQ(estimate.weight, 0.2);
+    EXPECT_DOUBLE_EQ(estimate.shape, 0.5);
+    EXPECT_DOUBLE_EQ(estimate.mean, 0.02);
+  }
+  EXPECT_EQ(memories, (std::vector<double>{6, 30, 180, 1080, 8640}));
+  EXPECT_EQ(error_rate.dispersion(), 1);
+}
+
+TEST(error_level, an_empty_slice_only_makes_each_model_forget_one_part_of_its_memory) {
+  error_rate_estimator error_rate(0.01);
+  error_rate.add({990, 10});
+  error_rate.add({});
+  for (const auto& estimate : error_rate.estimates()) {
+    EXPECT_NEAR(estimate.shape, 0.5 + 10 * (1 - 1 / estimate.memory_slices), 1e-9);
+    EXPECT_NEAR(estimate.mean, 0.01, 1e-9);
+    EXPECT_DOUBLE_EQ(estimate.weight, 0.2);
+  }
+}
+
+TEST(error_level, one_outlier_counts_as_a_dispersion_of_100_at_most) {
+  error_rate_estimator error_rate(0.01);
+  error_rate.add({0, 1'000});
+  EXPECT_DOUBLE_EQ(error_rate.dispersion(), 1 + 99.0 / 360);
+}
+
+/// The accuracy that docs/sla.md reports was measured with the formulas and constants that give
+/// these numbers. Whoever changes them has to run bench_budget_forecast again.
+class calibrated_forecast : public ::testing::Test {
+ protected:
+  /// Returns the probability, followed by the three quantiles in seconds if there are any.
+  static std::string summary(const traffic_history& history) {
+    const auto prediction = history.forecast_now();
+    std::ostringstream text;
+    text << prediction.probability;
+    for (const auto& time : {prediction.p10, prediction.p50, prediction.p90}) {
+      if (time) text << ' ' << std::chrono::duration<double>(*time).count();
+    }
+    return text.str();
+  }
+};
+
+TEST_F(calibrated_forecast, for_a_steady_rate_in_a_window_that_is_not_full) {
+  traffic_history history(6h);
+  history.add(200, {985, 15});
+  EXPECT_EQ(summary(history), "0.89907 10750.1 12373.8 13648.1");
+}
+
+TEST_F(calibrated_forecast, for_a_rising_rate_and_more_traffic_than_leaves_the_window) {
+  traffic_history history(2h);
+  history.add(700, {499, 1});
+  for (std::uint32_t bad = 1; bad <= 40; ++bad) history.add(1, {1'000, bad});
+  EXPECT_EQ(summary(history), "0.307905 650.295 1193.12 2911.78");
+}
+
+TEST_F(calibrated_forecast, for_a_rate_that_has_fallen_after_an_incident) {
+  traffic_history history(2h);
+  history.add(600, {997, 3});
+  history.add(60, {940, 60});
+  history.add(25, {990, 10});
+  EXPECT_EQ(summary(history), "0.165565 415.601 765.075 3660.4");
+}
+
+TEST_F(calibrated_forecast, for_bursts_with_pauses_in_the_traffic) {
+  traffic_history history(1h);
+  for (int burst = 0; burst < 20; ++burst) {
+    history.add(17, {100, 0});
+    history.add(5, {});
+    history.add(1, {85, 15});
+  }
+  EXPECT_EQ(summary(history), "0.267297 59.4111 256.546 1476.62");
+  std::ostringstream models;
+  models << history.error_rate.dispersion();
+  for (const auto& estimate : history.error_rate.estimates())
+    models << ", " << estimate.weight << ' ' << estimate.shape << ' ' << estimate.mean;
+  EXPECT_EQ(models.str(),
+            "4.46708, 0.334061 4.12675 0.0315994, 0.152314 7.2522 0.012519, 0.170425 36.8726 "
+            "0.00907537, 0.171632 98.3975 0.00854994, 0.171568 121.877 0.00846864");
+}
+
+TEST_F(calibrated_forecast, for_a_budget_that_the_next_slice_may_exhaust) {
+  traffic_history history(10min);
+  history.add(58, {993, 7});
+  history.add(2, {905, 95});
+  EXPECT_EQ(summary(history), "0.999763 1.20373 6.01867 20.4628");
+}
+
+TEST_F(calibrated_forecast, for_a_single_bad_slice_in_a_window_that_is_not_full) {
+  traffic_history history(20min);
+  history.add(30, {1, 0});
+  history.add(1, {0, 1});
+  EXPECT_EQ(summary(history), "0.535089 46.2799 188.2 625.378");
+}
+
+TEST(forecast, has_times_only_from_a_probability_of_five_percent_on) {
+  std::set<bool> outcomes;
+  for (std::uint32_t bad = 20; bad < 100; ++bad) {
+    traffic_history history(10min);
+    history.add(20, {10'000 - bad, bad});
+    const auto prediction = history.forecast_now();
+    EXPECT_EQ(prediction.p50.has_value(), prediction.probability >= 0.05) << bad;
+    outcomes.insert(prediction.p50.has_value());
+  }
+  EXPECT_EQ(outcomes.size(), 2U);
+}
+
+TEST(budget_state, the_spent_ratio_exceeds_one_only_if_the_budget_is_exhausted) {
+  EXPECT_EQ((budget_state{.allowed = 0.5, .spent = 0.125}.spent_ratio()), 0.25);
+  EXPECT_EQ((budget_state{.allowed = 1 - 1e-12, .spent = 1}.spent_ratio()), 1);
+  EXPECT_GT((budget_state{.allowed = 1 - 1e-8, .spent = 1}.spent_ratio()), 1);
+  EXPECT_EQ((budget_state{.allowed = 0.5, .spent = 1}.spent_ratio()), 2);
 }
 
 }  // namespace

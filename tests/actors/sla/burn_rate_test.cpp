@@ -75,5 +75,33 @@ TEST(read_burn, empty_windows_have_a_burn_rate_of_zero) {
   EXPECT_EQ(read_burn(history, {1min, 10s, 2}, 0.99), burn_reading{});
 }
 
+TEST(read_burn, a_rate_that_equals_the_factor_does_not_fire_in_either_window) {
+  const auto read = [](slice_counts older, slice_counts newer) {
+    slice_window history(1h);
+    history.add(0, {0, 100});  // It is older than both windows.
+    history.add(1, older);
+    history.add(2, newer);
+    return read_burn(history, {20s, 10s, 2}, 0.75);
+  };
+  EXPECT_EQ(read({3, 1}, {1, 3}), (burn_reading{2, 3, false}));
+  EXPECT_EQ(read({0, 4}, {2, 2}), (burn_reading{3, 2, false}));
+  EXPECT_EQ(read({2, 2}, {1, 3}), (burn_reading{2.5, 3, true}));
+}
+
+TEST(burn_windows, get_another_slice_as_soon_as_the_scaled_window_is_longer) {
+  EXPECT_EQ(page_windows(make_objective(24h + 1ms, 0.999)), (burn_windows{130s, 20s, 14.4}));
+  EXPECT_EQ(ticket_windows(make_objective(24h + 1ms, 0.999)), (burn_windows{730s, 70s, 6}));
+}
+
+TEST(why_never, numbers_have_four_digits) {
+  const auto objective = make_objective(7min, 0.912345);
+  EXPECT_EQ(unreachable_reason({1min, 10s, 12.3412}, objective),
+            "a burn rate above 12.34 never comes: with target 0.9123 it is at most 11.41, when "
+            "every event is bad; set a smaller factor");
+  EXPECT_EQ(unreachable_reason({3min, 10s, 3.14159}, objective),
+            "the budget is gone before 3.142 fires: its long window is 42.86 % of the objective's; "
+            "set a factor of at most 2.333, or a longer window");
+}
+
 }  // namespace
 }  // namespace troupe::sla

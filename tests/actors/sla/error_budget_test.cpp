@@ -2,7 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <cmath>
 #include <random>
+#include <set>
 
 namespace troupe::sla {
 namespace {
@@ -99,6 +101,47 @@ TEST_F(error_budget_test, the_forecast_is_renewed_at_once_when_the_budget_is_exh
   add(1, false);
   EXPECT_EQ(budget_.forecast().probability, 1);
   EXPECT_EQ(budget_.forecast().p50, duration{0});
+}
+
+TEST_F(error_budget_test, each_renewal_of_the_forecast_begins_a_new_period) {
+  add(60, true);
+  add(1, false, start + 30s);
+  const auto renewed = budget_.forecast().probability;
+  add(1, false, start + 60s - 1ns);
+  EXPECT_EQ(budget_.forecast().probability, renewed);
+  add(1, false, start + 60s);
+  EXPECT_GT(budget_.forecast().probability, renewed);
+}
+
+TEST(error_budget, the_forecast_learns_from_finished_slices_only_and_is_a_risk_from_one_half_on) {
+  objective definition;  // The factors of its alerts are far above the burn rates of this test.
+  definition.window = 1h;
+  std::set<bool> outcomes;
+  for (std::uint32_t bad = 80; bad < 130; ++bad) {
+    error_budget budget(definition);
+    error_rate_estimator error_rate(1 - definition.target);
+    const indicator::slice slice{.number = 1, .counts = {10'000 - bad, bad}, .value = {}};
+    budget.add_unfinished(slice);
+    EXPECT_EQ(budget.forecast().probability, 0);
+    budget.add(slice, start);
+    error_rate.add(slice.counts);
+    const auto expected = forecast(budget.window(), error_rate, definition.target).probability;
+    EXPECT_EQ(budget.forecast().probability, expected);
+    EXPECT_EQ(budget.is_at_risk(), expected >= 0.5) << bad;
+    EXPECT_TRUE(std::isnan(budget.window().value_at(0)));
+    outcomes.insert(budget.is_at_risk());
+  }
+  EXPECT_EQ(outcomes.size(), 2U);
+}
+
+TEST(error_budget, a_page_is_a_risk_without_a_ticket) {
+  objective definition;
+  definition.page_factor = 2;
+  error_budget budget(definition);
+  budget.add_unfinished({.number = 1, .counts = {97, 3}, .value = 0.97});
+  EXPECT_TRUE(budget.page_burn().fires);
+  EXPECT_FALSE(budget.ticket_burn().fires);
+  EXPECT_TRUE(budget.is_at_risk());
 }
 
 }  // namespace

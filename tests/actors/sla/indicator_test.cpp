@@ -212,5 +212,130 @@ TEST(indicator, samples_with_infinity_nan_or_missing_buckets_are_not_usable) {
       indicator::is_usable({.value = 0, .of = 0, .bounds = {1, 2}, .cumulative = {1, 2, 3}}));
 }
 
+objective good_events() {
+  return make_objective(metric_kind::counter, aggregation::share, comparison::at_least, 0);
+}
+
+TEST(indicator, a_share_is_the_fraction_of_good_events_since_the_first_sample) {
+  const auto finished = slice_of(good_events(), {total_sample(10, 50), total_sample(13, 54)});
+  EXPECT_EQ(finished.counts, (slice_counts{3, 1}));
+  EXPECT_EQ(finished.value, 0.75);
+  EXPECT_EQ(slice_of(good_events(), {total_sample(10, 50), total_sample(11, 51)}).value, 1);
+  EXPECT_FALSE(slice_of(good_events(), {total_sample(10, 50), total_sample(10, 50)}).value);
+}
+
+TEST(indicator, a_reset_is_noticed_if_only_one_of_the_two_totals_is_lower) {
+  EXPECT_EQ(slice_of(good_events(), {total_sample(1, 10), total_sample(3, 5)}).counts,
+            (slice_counts{3, 2}));
+  EXPECT_EQ(slice_of(good_events(), {total_sample(9, 10), total_sample(8, 15)}).counts,
+            (slice_counts{0, 5}))
+      << "no more events are bad than there were";
+}
+
+TEST(indicator, totals_that_stand_still_are_no_reset) {
+  EXPECT_EQ(slice_of(good_events(), {total_sample(5, 9), total_sample(5, 9), total_sample(15, 19)})
+                .counts,
+            (slice_counts{10, 0}));
+}
+
+TEST(indicator, counts_are_rounded_and_limited_to_32_bits) {
+  EXPECT_EQ(slice_of(good_events(), {total_sample(0, 0), total_sample(2.75, 4)}).counts,
+            (slice_counts{3, 1}));
+  EXPECT_EQ(slice_of(good_events(), {total_sample(0, 0), total_sample(1e10, 1e10)}).counts,
+            (slice_counts{4'294'967'295, 0}));
+}
+
+TEST(indicator, the_open_slice_shows_only_if_events_are_counted_and_one_was_bad) {
+  auto by_ratio = good_events();
+  by_ratio.by = aggregation::ratio;
+  indicator events(good_events());
+  indicator ratio(by_ratio);
+  const auto add = [&](double good, double all, duration time) {
+    for (auto* sli : {&events, &ratio})
+      EXPECT_FALSE(sli->add_sample(total_sample(good, all), start + time));
+  };
+  EXPECT_FALSE(events.bad_open_slice());
+  add(0, 0, 0s);
+  add(3, 3, 1s);
+  EXPECT_FALSE(events.bad_open_slice());
+  add(3, 4, 2s);
+  EXPECT_EQ(events.bad_open_slice().value().counts, (slice_counts{3, 1}));
+  EXPECT_FALSE(ratio.bad_open_slice());
+  EXPECT_TRUE(events.advance(start + 10s));
+  EXPECT_FALSE(events.bad_open_slice());
+  EXPECT_FALSE(events.advance(start + 20s)) << "a slice ends only once";
+}
+
+TEST(indicator, a_second_sample_at_the_same_time_waits_for_the_next_one) {
+  indicator rate(make_objective(metric_kind::counter, aggregation::rate, comparison::at_least, 1));
+  EXPECT_FALSE(rate.add_sample(total_sample(0), start + 9s));
+  EXPECT_FALSE(rate.add_sample(total_sample(5), start + 9s));
+  EXPECT_TRUE(rate.add_sample(total_sample(6), start + 11s));
+  EXPECT_EQ(rate.advance(start + 20s)->value, 3);
+}
+
+TEST(indicator, the_increase_during_a_gap_is_part_of_a_ratio_but_not_of_the_next_rate) {
+  const auto value_after_gap = [](aggregation by) {
+    indicator sli(make_objective(metric_kind::counter, by, comparison::at_least, 1));
+    EXPECT_FALSE(sli.add_sample(total_sample(0, 0), start));
+    EXPECT_TRUE(sli.add_sample(total_sample(99, 100), start + 60s + 1ns));
+    EXPECT_FALSE(sli.add_sample(total_sample(100, 400), start + 60s + 500ms + 1ns));
+    return sli.advance(start + 70s)->value;
+  };
+  EXPECT_EQ(value_after_gap(aggregation::rate), 2);
+  EXPECT_EQ(value_after_gap(aggregation::ratio), 0.25);
+}
+
+TEST(indicator, a_ratio_needs_only_one_event) {
+  const auto objective =
+      make_objective(metric_kind::counter, aggregation::ratio, comparison::at_least, 0.5);
+  EXPECT_EQ(slice_of(objective, {total_sample(0, 0), total_sample(3, 1)}).value, 3);
+}
+
+TEST(indicator, a_quantile_covers_the_observations_of_all_samples_of_its_slice) {
+  auto objective =
+      make_objective(metric_kind::histogram, aggregation::quantile, comparison::at_most, 0.5);
+  objective.quantile = 0.75;
+  EXPECT_DOUBLE_EQ(slice_of(objective, {histogram_sample(7, 7, 7), histogram_sample(11, 7, 7),
+                                        histogram_sample(11, 11, 7)})
+                       .value.value(),
+                   0.55);
+  EXPECT_DOUBLE_EQ(
+      slice_of(objective, {histogram_sample(0, 0, 0), histogram_sample(1, 0, 0)}).value.value(),
+      0.075);
+}
+
+TEST(indicator, a_histogram_has_no_value_after_its_first_sample_and_no_quantile_without_bounds) {
+  auto objective =
+      make_objective(metric_kind::histogram, aggregation::quantile, comparison::at_most, 0.5);
+  EXPECT_FALSE(slice_of(objective, {histogram_sample(1, 2, 3)}).value);
+  EXPECT_FALSE(slice_of(objective, {{.cumulative = {1}}, {.cumulative = {5}}}).value);
+  objective.by = aggregation::share;
+  EXPECT_FALSE(slice_of(objective, {histogram_sample(1, 2, 3)}).value);
+}
+
+TEST(indicator, a_bound_that_exceeds_the_threshold_by_a_rounding_error_is_within_it) {
+  const auto objective =
+      make_objective(metric_kind::histogram, aggregation::share, comparison::at_most, 1 - 1e-12);
+  EXPECT_EQ(slice_of(objective, {histogram_sample(0, 0, 0), histogram_sample(6, 3, 1)}).counts,
+            (slice_counts{9, 1}));
+}
+
+TEST(indicator, a_histogram_whose_buckets_change_starts_again) {
+  const auto objective =
+      make_objective(metric_kind::histogram, aggregation::share, comparison::at_most, 1);
+  const metric_sample finer{.bounds = {0.1, 0.5, 1, 2}, .cumulative = {10, 10, 10, 10, 10}};
+  auto later = finer;
+  later.cumulative = {11, 11, 11, 12, 13};
+  EXPECT_EQ(
+      slice_of(objective, {histogram_sample(0, 0, 0), histogram_sample(6, 3, 1), finer, later})
+          .counts,
+      (slice_counts{1, 2}));
+}
+
+TEST(indicator, a_bound_that_is_not_finite_makes_a_sample_unusable) {
+  EXPECT_FALSE(indicator::is_usable({.bounds = {HUGE_VAL}, .cumulative = {1, 2}}));
+}
+
 }  // namespace
 }  // namespace troupe::sla

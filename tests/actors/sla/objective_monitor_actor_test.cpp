@@ -107,5 +107,93 @@ TEST_F(objective_monitor_test, a_missing_metric_is_published_as_silent) {
   EXPECT_GE(published_->missing, 90U);
 }
 
+TEST_F(objective_monitor_test, publishes_every_sixtieth_update_while_no_slice_ends) {
+  const auto monitor = start_monitor();
+  for (std::uint64_t updates = 1; updates <= 121; ++updates) {
+    caf::anon_send(monitor, metric_update{});
+    settle();
+    ASSERT_EQ(published_->missing, updates / 60 * 60);
+  }
+}
+
+TEST_F(objective_monitor_test, the_next_incarnation_does_not_report_the_inherited_state_again) {
+  sample_->value = 9;
+  caf::anon_send(start_sampler(), objective_route{memory_objective(), start_monitor()});
+  advance(5min);
+  ASSERT_EQ(published_->state, objective_state::violated);
+  changes_.clear();
+  start_monitor();
+  EXPECT_TRUE(changes_.empty());
+}
+
+TEST_F(objective_monitor_test, measures_without_anybody_to_notify) {
+  sample_->value = 9;
+  const auto monitor = owned(system().spawn<actor_base<sla::objective_monitor_state>>(
+      sla::objective_monitor_state::dependencies{
+          .monitor = monitor_, .metrics = metrics_, .publish = {}, .on_change = {}, .time = {}}));
+  caf::anon_send(start_sampler(), objective_route{memory_objective(), monitor});
+  advance(2min);
+  EXPECT_EQ(monitor_->state(), objective_state::violated);
+}
+
+/// The metric of an objective has the value of its threshold.
+class metric_sampler_test : public virtual_time {
+ protected:
+  using updates = std::vector<std::string>;
+
+  /// An empty `monitor` removes the route.
+  void route(const std::string& name, int threshold, const std::string& monitor) {
+    objective_route message;
+    message.definition.name = name;
+    message.definition.threshold = threshold;
+    if (!monitor.empty()) {
+      message.monitor = system().spawn([this, monitor]() -> objective_monitor_actor::behavior_type {
+        return {[this, monitor](const metric_update& update) {
+          received_.push_back(monitor + std::to_string(static_cast<int>(update.sample->value)));
+        }};
+      });
+    }
+    caf::anon_send(sampler_, message);
+  }
+
+  /// Returns the name of the monitor with the value, for each update since the previous call.
+  updates received_after(duration time) {
+    advance(time);
+    std::ranges::sort(received_);
+    return std::exchange(received_, {});
+  }
+
+  updates received_;
+  int reads_ = 0;
+  metric_sampler_actor sampler_ = owned(system().spawn<actor_base<sla::metric_sampler_state>>(
+      [this](const objective& watched) {
+        ++reads_;
+        return metric_sample{.value = watched.threshold};
+      },
+      actor_clock{}));
+};
+
+TEST_F(metric_sampler_test, samples_a_new_route_at_once_and_all_routes_twice_a_second) {
+  route("memory", 1, "a");
+  route("latency", 2, "b");
+  EXPECT_EQ(received_after(0s), (updates{"a1", "b2"}));
+  for (int period = 0; period < 2; ++period) {
+    EXPECT_EQ(received_after(500ms - 1ns), updates{});
+    EXPECT_EQ(received_after(1ns), (updates{"a1", "b2"}));
+  }
+}
+
+TEST_F(metric_sampler_test, a_route_replaces_or_removes_only_that_of_the_same_name) {
+  route("memory", 1, "a");
+  route("latency", 2, "b");
+  route("errors", 3, "c");
+  route("latency", 4, "d");
+  route("errors", 3, "");
+  route("unknown", 5, "");
+  EXPECT_EQ(received_after(0s), (updates{"a1", "b2", "c3", "d4"}));
+  EXPECT_EQ(received_after(500ms), (updates{"a1", "d4"}));
+  EXPECT_EQ(reads_, 6);
+}
+
 }  // namespace
 }  // namespace troupe::test

@@ -2,9 +2,11 @@
 
 #include <gtest/gtest.h>
 
+#include <array>
 #include <cmath>
 #include <limits>
 #include <random>
+#include <sstream>
 
 namespace troupe::sla {
 namespace {
@@ -205,6 +207,91 @@ TEST(objective_monitor, its_history_has_the_same_events_as_the_window) {
   }
   EXPECT_EQ(good, status.good);
   EXPECT_EQ(bad, status.bad);
+}
+
+TEST(objective_monitor, is_ok_again_exactly_a_minute_after_the_last_risk) {
+  auto definition = gauge_at_most(5, 1h, 0.5);
+  definition.page_factor = 0.1;  // It fires only while the newest slice is bad.
+  monitor_driver driver(definition);
+  driver.run(1h, 1);
+  driver.run(10s, 9);
+  EXPECT_EQ(driver.monitor.state(), objective_state::ok);
+  driver.run(60s, 1);
+  EXPECT_EQ(driver.monitor.state(), objective_state::at_risk);
+  driver.run(1s, 1);
+  EXPECT_EQ(driver.monitor.state(), objective_state::ok);
+}
+
+TEST(objective_monitor, is_not_at_risk_in_the_first_minute_of_its_clock) {
+  monitor_driver driver(gauge_at_most(5));
+  driver.now = {};
+  driver.run(11s, 1);
+  EXPECT_EQ(driver.monitor.state(), objective_state::ok);
+}
+
+TEST(objective_monitor, its_status_has_the_burn_rates_and_the_forecast_of_its_budget) {
+  auto definition = gauge_at_most(5, 24h, 0.75);
+  definition.page_factor = 3;
+  definition.ticket_factor = 0.25;
+  monitor_driver driver(definition);
+  error_budget budget(definition);
+  for (int slice = 0; slice < 80; ++slice) {
+    const std::uint32_t bad = slice >= 76 || slice < 20 ? 1 : 0;
+    driver.run(10s, 9 * bad);
+    budget.add({.number = slice, .counts = {1 - bad, bad}, .value = {}}, driver.now);
+  }
+  driver.run_without(1s);
+  const auto status = driver.monitor.status();
+  EXPECT_EQ(status.definition, definition);
+  EXPECT_EQ(status.time, start + 800s);
+  EXPECT_EQ((std::array{status.samples, status.missing, status.unusable}),
+            (std::array<std::uint64_t, 3>{800, 1, 0}));
+  EXPECT_EQ(status.budget_spent, 24.0 / 2160);
+  EXPECT_EQ((burn_reading{status.page_long, status.page_short, status.pages}),
+            (burn_reading{16.0 / 12, 4, false}));
+  EXPECT_EQ((burn_reading{status.ticket_long, status.ticket_short, status.tickets}),
+            (burn_reading{64.0 / 72, 16.0 / 6, true}));
+  const auto& expected = budget.forecast();
+  ASSERT_TRUE(expected.p10);
+  EXPECT_EQ(status.exhaustion_probability, expected.probability);
+  EXPECT_EQ((std::array{status.exhausted_p10, status.exhausted_p50, status.exhausted_p90}),
+            (std::array{expected.p10, expected.p50, expected.p90}));
+}
+
+TEST(objective_monitor, its_value_is_that_of_the_newest_slice_that_had_one) {
+  auto definition = gauge_at_most(0);
+  definition.kind = metric_kind::counter;
+  definition.by = aggregation::share;
+  objective_monitor monitor(definition);
+  EXPECT_FALSE(monitor.status().silent);
+  monitor.add_sample(metric_sample{}, start);
+  for (const auto time : {1s, 10s, 20s}) {
+    EXPECT_TRUE(monitor.add_sample(metric_sample{.value = 3, .of = 4}, start + time));
+    EXPECT_EQ(monitor.status().value, 0.75);
+  }
+}
+
+TEST(objective_monitor, is_no_longer_silent_after_one_usable_sample) {
+  monitor_driver driver(gauge_at_most(5));
+  driver.run_without(2min);
+  driver.run(1s, 1);
+  driver.run_without(59s);
+  EXPECT_FALSE(driver.monitor.status().silent);
+}
+
+TEST(objective_monitor, its_history_joins_slices_from_the_newest_on_if_there_are_more_than_144) {
+  const auto history_for = [](duration window) {
+    monitor_driver driver(gauge_at_most(5, window));
+    for (const double value : {1, 7, 2}) driver.run(10s, value);
+    driver.run_without(10s);
+    driver.run(11s, 3);
+    std::ostringstream text;
+    for (const auto& [age, good, bad, worst] : driver.monitor.status().history)
+      text << age / 1s << "s:" << good << '/' << bad << ':' << worst.value_or(-1) << ' ';
+    return text.str();
+  };
+  EXPECT_EQ(history_for(1440s), "40s:1/0:1 30s:0/1:7 20s:1/0:2 10s:0/0:-1 0s:1/0:3 ");
+  EXPECT_EQ(history_for(1450s), "40s:1/0:1 20s:1/1:7 0s:1/0:3 ");
 }
 
 }  // namespace

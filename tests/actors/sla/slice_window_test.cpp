@@ -88,5 +88,17 @@ TEST(slice_window, counts_the_same_as_a_list_of_all_slices) {
   }
 }
 
+TEST(slice_window, replacing_the_newest_slice_of_a_full_window_keeps_all_others) {
+  slice_window window(30s);
+  for (std::uint32_t slice = 1; slice <= 7; ++slice) {
+    window.add(slice, {100, 100});
+    window.add(slice, {slice, 1});
+    if (slice < 3) continue;
+    EXPECT_EQ(window.total(), (window_counts{3 * slice - 3, 3}));
+    EXPECT_EQ(window.last(4), window.total());
+    EXPECT_EQ(window.at(2).good, slice - 2);
+  }
+}
+
 }  // namespace
 }  // namespace troupe::sla

@@ -64,5 +64,31 @@ TEST_F(violation_history_test, keeps_the_newest_violations_and_counts_all) {
   EXPECT_EQ(history_.total(), 33U);
 }
 
+TEST_F(violation_history_test, one_that_begins_in_an_empty_slice_has_the_worst_value_of_a_bad_one) {
+  add(8, false);
+  add(7, false);
+  window_.add(++last_slice_, {0, 1});
+  add(slice_window::no_value, true);
+  EXPECT_EQ(history_.newest().back().worst, 8);
+}
+
+TEST_F(violation_history_test, values_of_slices_without_bad_events_do_not_begin_a_violation) {
+  window_.add(++last_slice_, {1, 0}, 99);
+  add(7, true);
+  EXPECT_EQ(history_.newest().back().worst, 7);
+}
+
+TEST(violation_history, the_worst_value_of_a_lower_limit_is_the_lowest) {
+  slice_window window(1min);
+  violation_history history(comparison::at_least, 5);
+  window.add(1, {0, 1}, 2);
+  window.add(2, {0, 1}, 3);
+  history.update(true, window, start);
+  EXPECT_EQ(history.newest().back().worst, 2);
+  window.add(3, {0, 1}, 1);
+  history.update(true, window, start);
+  EXPECT_EQ(history.newest().back().worst, 1);
+}
+
 }  // namespace
 }  // namespace troupe::sla

@@ -1,5 +1,7 @@
 #include "runtime/node/health.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -124,6 +126,39 @@ TEST(evaluate_node, a_tree_that_gave_up_hides_the_components_of_the_tree) {
   EXPECT_EQ(report.at(0).name, "node");
   EXPECT_EQ(report.at(0).state, health::unhealthy);
   EXPECT_EQ(report.at(0).reason, "its tree of actors has given up");
+}
+
+std::vector<std::string> lines_of(const std::vector<component_health>& report) {
+  std::vector<std::string> out;
+  for (const auto& [name, state, reason] : report)
+    out.push_back(concat({name, ", ", to_string(state), ", ", reason}));
+  return out;
+}
+
+TEST(evaluate_health, names_the_first_actor_that_is_down_and_did_not_end_normally) {
+  const tree_snapshot tree{{entry("", false), entry("orphan/first", false), entry("tasks", true),
+                            entry("tasks/once", false, "normal"), entry("cache", true),
+                            entry("cache/a", true, "boom"), entry("cache/b/c", false),
+                            entry("cache/d", false, "boom"), entry("store", true),
+                            entry("orphan/second", false)}};
+  EXPECT_EQ(lines_of(evaluate_health(tree, true)),
+            (std::vector<std::string>{"tasks, healthy, ", "cache, degraded, cache/b/c is down",
+                                      "store, healthy, "}));
+}
+
+TEST(evaluate_objective, the_reason_tells_a_burn_rate_from_the_forecast_and_from_a_violation) {
+  auto status = status_with(objective_state::at_risk, true);
+  const auto reason = [&] {
+    const auto text = evaluate_objective(status).reason;
+    return text.substr(0, text.find(':'));
+  };
+  EXPECT_EQ(reason(), "the error budget is likely to be exhausted");
+  status.pages = true;
+  EXPECT_EQ(reason(), "the error budget burns too fast");
+  std::swap(status.pages, status.tickets);
+  EXPECT_EQ(reason(), "the error budget burns too fast");
+  status.state = objective_state::violated;
+  EXPECT_EQ(reason(), "the error budget is exhausted");
 }
 
 }  // namespace

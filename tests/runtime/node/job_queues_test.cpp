@@ -111,5 +111,51 @@ TEST(scheduler, executes_actors_that_get_messages_from_a_blocking_actor_of_a_poo
   EXPECT_EQ(responses, requests);
 }
 
+TEST(job_queues, alternate_between_shared_and_own_jobs) {
+  job_queues<job> queues(1);
+  std::array<job, 6> jobs;
+  for (const std::size_t index : {0U, 2U, 4U, 5U}) queues.add(&jobs[index]);
+  for (const std::size_t index : {1U, 3U}) queues.add_own(0, &jobs[index]);
+  for (auto& each : jobs) EXPECT_EQ(queues.next(0), &each);
+}
+
+TEST(job_queues, let_a_busy_thread_take_the_older_half_of_a_queue_at_its_second_check) {
+  job_queues<job> queues(2);
+  std::array<job, 5> waiting;
+  job own;
+  for (auto& each : waiting) queues.add_own(0, &each);
+  queues.add_own(1, &own);
+  for (int turn = 1; turn < 128; ++turn) {  // It checks at every 64th turn.
+    ASSERT_EQ(queues.next(1), &own);
+    queues.add_own(1, &own);
+  }
+  EXPECT_EQ(queues.next(1), &own);
+  for (const std::size_t index : {3U, 4U, 0U, 1U, 2U})  // Those of thread 0 come first.
+    EXPECT_EQ(queues.remove_any(), &waiting[index]);
+}
+
+TEST(job_queues, leave_a_thread_the_jobs_that_it_has_added_since_the_last_check) {
+  job_queues<job> queues(2);
+  std::array<job, 2> jobs;
+  queues.add_own(0, &jobs[0]);
+  for (int turn = 0; turn < 300; ++turn) {
+    ASSERT_EQ(queues.next(0), &jobs[0]);
+    queues.add_own(0, &jobs[0]);
+    queues.add_own(1, &jobs[1]);
+    ASSERT_EQ(queues.next(1), &jobs[1]);
+  }
+}
+
+TEST(job_queues, hand_back_own_and_shared_jobs_that_were_never_executed) {
+  job_queues<job> queues(2);
+  job own;
+  job shared;
+  queues.add(&shared);
+  queues.add_own(1, &own);
+  EXPECT_EQ(queues.remove_any(), &own);
+  EXPECT_EQ(queues.remove_any(), &shared);
+  EXPECT_EQ(queues.remove_any(), nullptr);
+}
+
 }  // namespace
 }  // namespace troupe::detail

@@ -1,5 +1,7 @@
 #include <troupe/module/node_lifecycle.hpp>
 
+#include <troupe/support/awaited_value.hpp>
+
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -66,6 +68,34 @@ TEST(node_lifecycle, a_stop_waits_until_all_permits_are_released) {
   released = true;
   permit.reset();
   stopper.join();
+}
+
+TEST(node_lifecycle, gives_permits_for_nested_calls_until_it_is_closed_or_the_tree_gives_up) {
+  node_lifecycle stopped;
+  stopped.begin_stop();
+  EXPECT_TRUE(stopped.enter_nested());
+  stopped.close();
+  EXPECT_EQ(stopped.enter_nested().error().code, errc::stopping);
+  node_lifecycle dead;
+  ASSERT_TRUE(dead.give_up());
+  EXPECT_EQ(dead.enter_nested().error().code, errc::unavailable);
+}
+
+TEST(node_lifecycle, both_steps_of_a_stop_wait_for_a_permit_that_was_given_before_them) {
+  for (const bool closes : {false, true}) {
+    node_lifecycle lifecycle;
+    ASSERT_TRUE(lifecycle.finish_start());
+    std::optional permit = closes ? lifecycle.enter_nested() : lifecycle.enter();
+    EXPECT_TRUE((*permit)->owns_lock());
+    awaited_value<bool> has_returned;
+    const std::jthread stopper([&] {
+      closes ? lifecycle.close() : static_cast<void>(lifecycle.begin_stop());
+      has_returned.set(true);
+    });
+    EXPECT_FALSE(
+        has_returned.wait_until(std::chrono::steady_clock::now() + std::chrono::milliseconds(20)));
+    permit.reset();
+  }
 }
 
 }  // namespace

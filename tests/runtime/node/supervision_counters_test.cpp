@@ -48,5 +48,22 @@ TEST_F(supervision_counters_test, do_not_decrease_while_the_tree_does_not_respon
   EXPECT_EQ(queries, 2U);
 }
 
+TEST(supervision_counters, a_read_during_a_query_returns_the_latest_report_at_once) {
+  int queries = 0;
+  std::function<void()> meanwhile;
+  supervision_counters counters(
+      [&] {
+        if (++queries == 1) meanwhile();
+        supervision::supervision_report out;
+        out.starts = 7;
+        return out;
+      },
+      [] { return time_point{}; });
+  meanwhile = [&] { EXPECT_EQ(counters.read().starts, 0U); };
+  EXPECT_EQ(counters.read().starts, 7U);
+  EXPECT_EQ(counters.latest().starts, 7U);
+  EXPECT_EQ(queries, 1);
+}
+
 }  // namespace
 }  // namespace troupe::detail
