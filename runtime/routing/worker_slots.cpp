@@ -35,9 +35,9 @@ void worker_slots::release_overdue(std::uint64_t sequence) {
 }
 
 void worker_slots::release_overdue_until(std::uint64_t sequence) {
-  while (!overdue_.empty() && overdue_.front().sequence <= sequence) {
-    release_overdue(overdue_.front().sequence);
-  }
+  // Deadlines differ, so attempts do not become overdue in the order in which they were sent.
+  const auto was_passed = [sequence](const auto& overdue) { return overdue.sequence <= sequence; };
+  taken_ -= static_cast<std::uint32_t>(std::erase_if(overdue_, was_passed));
 }
 
 void worker_slots::reclaim_overdue(time_point now) {

@@ -13,7 +13,7 @@ resilience::circuit_breaker::options breaker_options(const service_breaker& rule
   out.minimum_calls = rules.minimum_calls;
   out.failure_threshold = rules.failure_threshold;
   out.slow_threshold = rules.slow_call > duration{0} ? rules.slow_threshold : 2;  // > 1: never
-  out.slow_call = rules.slow_call;
+  out.slow_call = rules.slow_call > duration{0} ? rules.slow_call : duration::max();
   out.open_time = rules.open_time;
   out.probes = rules.probes;
   return out;

@@ -185,5 +185,73 @@ TEST_F(second_attempts_test, hedges_stay_within_five_percent_of_the_jobs) {
   EXPECT_LE(table->counters().hedged, jobs / 20 + 10);
 }
 
+TEST_F(second_attempts_test, errors_and_jobs_that_are_never_hedged_do_not_change_the_estimate) {
+  for (int i = 0; i < 40; ++i) {
+    EXPECT_TRUE(table->answered(send(), routing_table::answer::error, now));
+    answer(send(false));
+  }
+  static_cast<void>(send());
+  EXPECT_FALSE(table->next_hedge(now + 500ms));
+}
+
+TEST_F(second_attempts_test, a_job_that_is_cheap_enough_for_the_pool_is_not_hedged) {
+  learn();
+  ASSERT_EQ(table->admit({.id = {1}, .deadline = now + 1s, .hedge = true}, now).verdict,
+            routing_table::admission::accepted);
+  ASSERT_TRUE(table->next(now));
+  EXPECT_FALSE(table->next_hedge(now + 500ms));
+}
+
+TEST_F(second_attempts_test, a_job_that_was_sent_again_is_slow_only_from_its_new_start) {
+  learn();
+  EXPECT_EQ(table->lost(send(), loss::dropped, "", now), fate::parked);
+  table->up("a", {2}, placement::detached);
+  now += 1ms;
+  ASSERT_TRUE(table->next(now));
+  EXPECT_FALSE(table->next_hedge(now + cost - 1ns));
+  EXPECT_TRUE(table->next_hedge(now + cost));
+}
+
+TEST_F(second_attempts_test, a_job_that_finds_no_idle_worker_is_no_hedge_and_hides_no_other) {
+  learn();
+  const auto answered = send();
+  const auto slow = send();
+  EXPECT_FALSE(table->next_hedge(now + cost));
+  answer(answered);
+  answer(slow);
+  answer(send());
+  now += 1ns;
+  const auto last = send();
+  EXPECT_EQ(table->next_hedge(now + cost).value().job, last.job);
+  EXPECT_EQ(table->counters().hedged, 1U);
+}
+
+TEST_F(second_attempts_test, a_hedge_that_loses_keeps_its_slot_until_it_answers) {
+  learn();
+  const auto sent = send();
+  const auto hedge = table->next_hedge(now + cost).value();
+  EXPECT_EQ(table->slots_in_use(), 2U);
+  answer(sent);
+  EXPECT_EQ(table->slots_in_use(), 0U);
+  EXPECT_EQ(table->counters().hedges_won, 0U);
+  static_cast<void>(send());
+  static_cast<void>(table->admit({.id = {1}, .cost = cost, .deadline = now + 1s}, now));
+  EXPECT_FALSE(table->next(now));
+  EXPECT_FALSE(table->answered(hedge, result, now));
+  EXPECT_TRUE(table->next(now));
+}
+
+TEST_F(second_attempts_test, a_job_waits_again_if_both_its_workers_had_already_ended) {
+  learn();
+  EXPECT_EQ(table->lost(send(false), loss::dropped, "", now), fate::parked);
+  EXPECT_EQ(table->lost(table->next(now).value(), loss::dropped, "", now), fate::parked);
+  now += 1s;
+  ASSERT_EQ(table->sweep(now).size(), 1U);
+  const auto sent = send();
+  const auto hedge = table->next_hedge(now + cost).value();
+  EXPECT_EQ(table->lost(sent, loss::dropped, "", now), fate::superseded);
+  EXPECT_EQ(table->lost(hedge, loss::dropped, "", now), fate::parked);
+}
+
 }  // namespace
 }  // namespace troupe::routing

@@ -105,5 +105,13 @@ TEST(worker_slots, overdue_attempts_lose_their_slots_also_while_nobody_asks) {
   EXPECT_EQ(slots.taken(), 1U);
 }
 
+TEST(worker_slots, an_answer_releases_earlier_attempts_in_whatever_order_they_became_overdue) {
+  auto slots = full_slots(4);
+  for (const std::uint64_t sequence : {4U, 1U, 2U}) slots.mark_overdue(sequence, begin);
+  slots.release_overdue_until(2);
+  EXPECT_EQ(slots.taken(), 2U);
+  EXPECT_EQ(slots.in_use(), 1U);
+}
+
 }  // namespace
 }  // namespace troupe::routing
