@@ -1,6 +1,7 @@
 // Hosts, origins and tokens.
 
 #include <gtest/gtest.h>
+#include <sys/stat.h>
 
 #include "runtime/http/http_rules.hpp"
 #include "tests/runtime/http/simulated_server.hpp"
@@ -116,6 +117,40 @@ TEST(http_tokens, an_invalid_line_of_hashes_is_named_but_not_repeated) {
     EXPECT_TRUE(text.starts_with("hashes:2: ")) << line;
     EXPECT_FALSE(contains(text, hash));
   }
+}
+
+TEST(http_tokens, the_first_issued_token_creates_both_files_and_everybody_can_read_the_hashes) {
+  const test::token_file existing;
+  const auto file = existing.folder + "/new";
+  const auto former_umask = umask(0077);
+  const auto first = issue_token(file, {http_access::viewer, "a"});
+  umask(former_umask);
+  const auto second = issue_token(file, {http_access::admin, "b"});
+  EXPECT_EQ(std::filesystem::status(hashes_file_of(file)).permissions(),
+            std::filesystem::perms(0644));
+  EXPECT_EQ(*read_small_file(hashes_file_of(file), ""),
+            "viewer " + sha256_hex(*first) + " a\nadmin " + sha256_hex(*second) + " b\n");
+  EXPECT_EQ(load_tokens(file)->size(), 3U);
+  EXPECT_EQ(issue_token(file, {http_access::viewer, " "}).error().code, errc::bad_input);
+}
+
+TEST(http_tokens, are_not_loaded_if_their_hashes_are_invalid_or_cannot_be_read) {
+  const test::token_file file;
+  const auto hashes = hashes_file_of(file.path);
+  std::ofstream(hashes) << "nonsense";
+  EXPECT_TRUE(load_tokens(file.path).error().text.starts_with(hashes + ":1: "));
+  std::filesystem::remove(hashes);
+  std::filesystem::create_directory(hashes);
+  EXPECT_TRUE(contains(load_tokens(file.path).error().text, "cannot be read"));
+  EXPECT_TRUE(
+      contains(issue_token(file.path, {http_access::viewer, "a"}).error().text, "cannot be read"));
+}
+
+TEST(http_tokens, a_hash_is_not_written_through_a_symbolic_link) {
+  const test::token_file file;
+  std::filesystem::create_symlink(file.path, hashes_file_of(file.path));
+  EXPECT_TRUE(contains(issue_token(file.path, {http_access::viewer, "a"}).error().text,
+                       "cannot be written"));
 }
 
 }  // namespace

@@ -144,6 +144,33 @@ TEST(http_responses, a_response_that_would_confuse_the_client_is_a_defect) {
   }
 }
 
+TEST(http_responses, a_head_has_the_headers_of_the_server_and_then_those_of_the_handler) {
+  const response_context context{.id = {42}, .trace = {1, 2}, .keep_alive = true};
+  const auto head =
+      response_head({.status = 201, .body = "abc", .headers = {{"Location", "/a"}}}, context);
+  EXPECT_TRUE(head.starts_with("HTTP/1.1 201 Created\r\nCache-Control: no-store\r\n")) << head;
+  EXPECT_EQ(head.substr(head.find("nosniff")),
+            "nosniff\r\nContent-Type: application/json\r\nContent-Length: 3\r\n"
+            "Connection: keep-alive\r\nX-Request-Id: 42\r\ntraceparent: " +
+                traceparent_of({1, 2}, {42}) + "\r\nLocation: /a\r\n\r\n");
+  for (const int status : {204, 304}) {
+    EXPECT_EQ(response_head({.status = status}, context).find("Content-Length"), std::string::npos);
+  }
+}
+
+TEST(http_address, of_ipv6_has_brackets_in_front_of_its_port) {
+  EXPECT_EQ(format_address("127.0.0.1", 80), "127.0.0.1:80");
+  EXPECT_EQ(format_address("::1", 80), "[::1]:80");
+}
+
+TEST(http_token, may_have_1024_characters_in_a_file_of_one_mebibyte) {
+  const std::string token(1024, 'x');
+  const std::string padding((1U << 20U) - token.size(), '\n');
+  EXPECT_EQ(*token_in(padding + token), token);
+  EXPECT_FALSE(token_in(token + "x"));
+  EXPECT_TRUE(token_in(padding + token + "\n").error().text.ends_with(" is larger than 1 MiB"));
+}
+
 TEST(http_address, loopback_is_distinguished_from_all_other_addresses) {
   EXPECT_EQ(kind_of_address("127.0.0.1"), address_kind::loopback);
   EXPECT_EQ(kind_of_address("127.8.8.8"), address_kind::loopback);

@@ -37,5 +37,28 @@ TEST(slowdown_estimator,
   EXPECT_EQ(estimator.slow_after(1us), 1ms) << "the floor";
 }
 
+TEST(slowdown_estimator, takes_the_95th_percentile_of_the_latest_128_jobs) {
+  slowdown_estimator estimator;
+  for (int factor = 32; factor >= 1; --factor) estimator.observe(1ms, factor * 1ms, begin);
+  EXPECT_EQ(estimator.slow_after(1ms), 31ms);
+  for (int factor = 200; factor > 1; --factor) estimator.observe(1ms, factor * 1ms, begin);
+  estimator.observe(1ms, 1ms, begin + 3s);
+  EXPECT_EQ(estimator.slow_after(1ms), 122ms);
+}
+
+TEST(slowdown_estimator, learns_only_from_jobs_with_a_predicted_cost) {
+  slowdown_estimator estimator;
+  for (int i = 0; i < 32; ++i) estimator.observe(0ns, 1ms, {});
+  EXPECT_FALSE(estimator.slow_after(1ms));
+  for (int i = 0; i < 32; ++i) estimator.observe(1ns, 2ns, {});
+  EXPECT_EQ(estimator.slow_after(1ms), 2ms);
+}
+
+TEST(slowdown_estimator, limits_an_estimate_that_would_overflow) {
+  slowdown_estimator estimator;
+  for (int i = 0; i < 32; ++i) estimator.observe(1ns, 1h, begin);
+  EXPECT_EQ(estimator.slow_after(1h), 1'000'000s);
+}
+
 }  // namespace
 }  // namespace troupe::routing

@@ -77,5 +77,54 @@ TEST_F(worker_set_test, a_worker_pauses_longer_after_each_loss_until_it_answers)
   EXPECT_TRUE(workers.least_loaded(placement::pool, begin + 1ms));
 }
 
+TEST_F(worker_set_test, the_pause_of_a_worker_grows_to_64_ms_and_also_keeps_hedges_away) {
+  const auto busy = workers.up("a", {1}, placement::pool);
+  const auto sent = workers.assign(workers.up("b", {1}, placement::pool));
+  workers.release(sent);
+  for (int loss = 0; loss < 9; ++loss) workers.record_loss(sent, begin);
+  EXPECT_FALSE(workers.idle_besides(busy, begin + 64ms - 1ns));
+  EXPECT_EQ(workers.idle_besides(busy, begin + 64ms), sent.worker);
+}
+
+TEST_F(worker_set_test, the_next_incarnation_inherits_neither_losses_nor_pause) {
+  const auto earlier = workers.assign(workers.up("w", {1}, placement::pool));
+  workers.record_loss(earlier, begin);
+  const auto later = workers.assign(workers.up("w", {2}, placement::pool));
+  EXPECT_FALSE(workers.record_loss(earlier, begin));
+  EXPECT_TRUE(workers.least_loaded(placement::pool, begin));
+  EXPECT_FALSE(workers.record_loss(later, begin));
+  workers.record_answer(earlier);
+  EXPECT_TRUE(workers.record_loss(later, begin));
+}
+
+TEST_F(worker_set_test, a_repeated_announcement_frees_no_slot) {
+  workers.assign(workers.up("w", {1}, placement::detached));
+  workers.up("w", {1}, placement::detached);
+  EXPECT_FALSE(workers.least_loaded(placement::detached, begin));
+}
+
+TEST_F(worker_set_test, an_incarnation_whose_end_was_announced_first_never_runs) {
+  workers.up("w", {1}, placement::pool);
+  workers.down("w", {2}, true);
+  workers.up("w", {2}, placement::pool);
+  EXPECT_EQ(workers.running(), 0U);
+}
+
+TEST_F(worker_set_test, slots_in_use_are_summed_over_the_workers_that_run) {
+  for (const auto* path : {"a", "b", "c"}) workers.assign(workers.up(path, {1}, placement::pool));
+  workers.down("b", {1}, true);
+  EXPECT_EQ(workers.slots_in_use(), 2U);
+}
+
+TEST_F(worker_set_test, a_supervisor_takes_only_the_workers_below_it_and_the_root_takes_all) {
+  for (const auto* path : {"one/a", "one/b/c", "one", "ones/a", "two/a"}) {
+    workers.up(path, {1}, placement::pool);
+  }
+  workers.supervisor_gone("one");
+  EXPECT_EQ(workers.running(), 3U);
+  workers.supervisor_gone("");
+  EXPECT_TRUE(workers.all_gone());
+}
+
 }  // namespace
 }  // namespace troupe::routing

@@ -77,5 +77,21 @@ TEST(child_lifecycle, impossible_transitions_throw) {
   EXPECT_THROW(child.start(), std::logic_error);
 }
 
+TEST(child_lifecycle, only_a_failed_start_has_a_minimum_pause_which_doubles_without_jitter) {
+  child_lifecycle child(
+      {.id = "a", .restart_backoff = {.base = 10ms, .max = 300ms, .after_failed_start = 100ms}});
+  const auto pause_after = [&](bool has_started) {
+    child.start();
+    if (has_started) child.started(begin);
+    const auto pause = child.next_pause(begin, 1);
+    child.wait_until({});
+    return pause;
+  };
+  for (const auto pause : {100ms, 200ms, 300ms}) EXPECT_EQ(pause_after(false), pause);
+  EXPECT_EQ(pause_after(true), 96ms);
+  EXPECT_EQ(pause_after(false), 300ms);
+  EXPECT_EQ(pause_after(false), 360ms) << "the usual pause is longer now";
+}
+
 }  // namespace
 }  // namespace troupe::supervision::test

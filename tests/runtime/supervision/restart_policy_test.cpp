@@ -287,6 +287,115 @@ TEST(restart_policy, a_child_stopped_with_its_group_will_restart_unless_it_is_te
   EXPECT_FALSE(tree.policy.may_restart({4}));
 }
 
+TEST(restart_policy, nothing_starts_before_the_begin_and_an_end_before_it_finishes_once) {
+  policy_driver tree({}, three_children());
+  tree.execute(tree.policy.add({.id = "d"}, tree.now));
+  tree.execute(tree.policy.wake(tree.now));
+  EXPECT_EQ(tree.take_events(), "");
+  tree.stop();
+  tree.stop();
+  EXPECT_EQ(tree.take_events(), "asked finished ");
+  EXPECT_FALSE(tree.policy.has_been_ready());
+}
+
+TEST(restart_policy, a_wake_is_ordered_only_if_it_is_earlier_than_the_pending_one) {
+  const auto pausing = [](const char* id, duration pause) {
+    return child_spec{.id = id, .restart_backoff = {.base = pause}};
+  };
+  policy_driver tree({}, {pausing("a", 2s), pausing("b", 2s), pausing("c", 3s), pausing("d", 1s)});
+  tree.launch().take_events();
+  for (std::uint64_t child = 1; child <= 4; ++child) tree.end_child(child);
+  EXPECT_EQ(tree.wakes, (std::multiset<time_point>{tree.now + 1s, tree.now + 2s}));
+  tree.wait(3s);
+  EXPECT_EQ(tree.take_events(), "+4 +1 +2 +3 ");
+}
+
+TEST(restart_policy, a_group_stops_at_once_and_starts_after_the_pause_of_the_child_that_ended) {
+  policy_driver tree({.restart_strategy = strategy::one_for_all},
+                     {{.id = "a"}, {.id = "b", .restart_backoff = {.base = 1s}}});
+  tree.launch().take_events();
+  tree.end_child(2);
+  tree.execute(tree.policy.add({.id = "c"}, tree.now));
+  tree.wait(1s - 1ns);
+  EXPECT_EQ(tree.take_events(), "-1 ");
+  tree.wait(1ns);
+  EXPECT_EQ(tree.take_events(), "+1 +2 +3 ");
+}
+
+TEST(restart_policy, a_child_that_pauses_is_removed_at_once_and_one_that_runs_is_stopped_once) {
+  policy_driver tree({}, {{.id = "a", .restart_backoff = {.base = 1s}}, {.id = "b"}});
+  tree.launch().take_events();
+  tree.ignores_stop = true;
+  tree.end_child(1);
+  for (const std::uint64_t child : {1U, 1U, 2U, 2U}) {
+    tree.execute(tree.policy.remove({child}, tree.now));
+  }
+  EXPECT_EQ(tree.take_events(), "f1 -2 ");
+  EXPECT_FALSE(tree.policy.may_restart({2}));
+  tree.wait(5s);
+  EXPECT_EQ(tree.take_events(), "x2 f2 ");
+  EXPECT_EQ(tree.policy.deaths(), 1u);
+}
+
+TEST(restart_policy, a_child_that_has_ended_for_good_does_not_restart_unless_all_do) {
+  policy_driver tree({}, {{.id = "a", .restart = restart_type::transient},
+                          {.id = "b", .restart = restart_type::temporary}});
+  tree.launch();
+  tree.end_child(1, exit_kind::normal);
+  EXPECT_FALSE(tree.policy.may_restart({1}));
+  tree.ignores_stop = true;
+  tree.stop();
+  EXPECT_TRUE(tree.policy.may_restart({2})) << "the parent may start the supervisor again";
+}
+
+TEST(restart_policy, the_first_reason_to_give_up_counts_and_later_ends_restart_nothing) {
+  policy_driver tree({.max_restarts = 0}, three_children());
+  tree.launch().take_events();
+  tree.ignores_stop = true;
+  tree.end_child(2);
+  tree.stop();
+  EXPECT_FALSE(tree.policy.may_restart({1}));
+  tree.end_child(1);
+  tree.end_child(3, exit_kind::shutdown);
+  EXPECT_EQ(tree.take_events(), "gives-up -3 finished ");
+  EXPECT_EQ(tree.policy.restarts(), 1u);
+  EXPECT_EQ(tree.policy.deaths(), 2u);
+}
+
+TEST(restart_policy, a_stop_cancels_the_pauses_of_children_and_of_groups) {
+  for (const auto restart_strategy : {strategy::one_for_one, strategy::rest_for_one}) {
+    restart_policy policy(
+        {.restart_strategy = restart_strategy},
+        {{.id = "a", .shutdown_time = std::nullopt}, {.id = "b", .restart_backoff = {.base = 1s}}});
+    const time_point now;
+    static_cast<void>(policy.begin(now));
+    static_cast<void>(policy.started({1}, {1}, now));
+    EXPECT_EQ(policy.start_failed({2}, {1}, now, 0.5), commands{wake_at{now + 1s}});
+    EXPECT_EQ(policy.end(now), (commands{give_up{}, stop{{1}}}));
+    EXPECT_EQ(policy.wake(now), commands{});
+  }
+}
+
+TEST(restart_policy, the_end_of_a_child_that_is_not_significant_does_not_end_the_supervisor) {
+  for (const auto shutdown_on : {auto_shutdown::any, auto_shutdown::all}) {
+    policy_driver tree({.shutdown_on = shutdown_on},
+                       {{.id = "a", .restart = restart_type::temporary}});
+    tree.launch().end_child(1);
+    EXPECT_EQ(tree.take_events(), "+1 ready ");
+  }
+}
+
+TEST(child_spec, the_edges_of_the_rules_are_valid_and_an_error_names_the_child) {
+  const child_spec edge{.id = "a",
+                        .restart = restart_type::temporary,
+                        .significant = true,
+                        .shutdown_time = 0ns,
+                        .restart_backoff = {.base = 0ns, .max = 0ns}};
+  EXPECT_EQ(check({.period = 1ns, .shutdown_on = auto_shutdown::all}, {edge}), error{});
+  EXPECT_EQ(check({}, {{.id = "a"}, {.id = "b", .restart_backoff = {.base = -1ns}}}),
+            (error{errc::bad_config, "child 'b': backoff needs 0 <= base <= max"}));
+}
+
 TEST(child_spec, invalid_rules_are_rejected) {
   const supervisor_spec never{};
   const supervisor_spec any{.shutdown_on = auto_shutdown::any};
@@ -309,7 +418,7 @@ TEST(child_spec, invalid_rules_are_rejected) {
 TEST(child_spec, seeds_differ_by_path_and_root_and_never_change) {
   EXPECT_NE(seed_for(1, "a"), seed_for(1, "b"));
   EXPECT_NE(seed_for(1, "a"), seed_for(2, "a"));
-  EXPECT_EQ(seed_for(1, "compute/worker-1"), seed_for(1, "compute/worker-1"));
+  EXPECT_EQ(seed_for(1, "compute/worker-1"), 0xae50c4e0d199e9a6U);
 }
 
 }  // namespace

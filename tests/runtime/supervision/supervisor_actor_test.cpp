@@ -1,41 +1,8 @@
-#include <troupe/module/actor_base.hpp>
-#include <troupe/module/supervision.hpp>
-
-#include <gtest/gtest.h>
-
-#include <stdexcept>
-
 #include "tests/runtime/supervision/scripted_worker.hpp"
-#include "tests/support/virtual_time.hpp"
+#include "tests/runtime/supervision/supervisor_fixture.hpp"
 
 namespace troupe::test {
 namespace {
-
-using namespace std::chrono_literals;
-using namespace supervision;
-
-using crash_atom = caf::atom_constant<caf::atom("crash")>;
-using leave_atom = caf::atom_constant<caf::atom("leave")>;
-
-/// A child that crashes or quits on request, and can ignore a stop.
-struct scripted_child_state {
-  using handle = caf::typed_actor<caf::reacts_to<crash_atom>, caf::reacts_to<leave_atom>>;
-  static constexpr const char* name = "obedient";
-
-  scripted_child_state(handle::pointer actor, bool ignore_exit)
-      : self(actor), ignores_exit(ignore_exit) {}
-
-  handle::behavior_type make_behavior() {
-    if (ignores_exit) self->set_exit_handler([](const caf::exit_msg&) {});
-    return {
-        [](crash_atom) { throw std::runtime_error("told to"); },
-        [this](leave_atom) { self->quit(); },
-    };
-  }
-
-  handle::pointer self;
-  bool ignores_exit;
-};
 
 struct listener_state {
   using handle = child_listener;
@@ -60,79 +27,6 @@ struct listener_state {
 
   std::shared_ptr<std::vector<std::string>> events;
 };
-
-class supervisor_actor_test : public virtual_time {
- protected:
-  supervised_child child(const std::string& id, bool ignores_exit = false) {
-    return actor_child(id, [this, id, ignores_exit](spawn_context& context) {
-      ++spawned_;
-      if (failing_ == id) throw std::runtime_error("no room");
-      handles_[context.path] =
-          spawn_worker<actor_base<scripted_child_state>>(context, placement::pool, ignores_exit);
-      return handles_[context.path];
-    });
-  }
-
-  void start(supervisor_plan plan, tree_environment environment = {}) {
-    environment.log = [this](const lifecycle_event& event) {
-      log_.push_back(std::string(to_string(event.type)) + " " + event.path);
-    };
-    top_ = owned(spawn_root(system(), std::move(plan), std::move(environment)));
-    settle();
-  }
-
-  void crash(const std::string& path) {
-    caf::anon_send(handles_.at(path), crash_atom::value);
-    settle();
-  }
-
-  /// Returns the exit reason of an actor. It is `unknown` until the actor has ended.
-  template <class Handle>
-  [[nodiscard]] std::shared_ptr<const caf::error> exit_reason_of(const Handle& actor) {
-    auto reason = std::make_shared<caf::error>(caf::exit_reason::unknown);
-    owned(system().spawn([actor, reason](caf::event_based_actor* self) -> caf::behavior {
-      self->monitor(actor);
-      self->set_down_handler([reason](const caf::down_msg& message) { *reason = message.reason; });
-      return {[](tick_atom) {}};
-    }));
-    settle();
-    return reason;
-  }
-
-  [[nodiscard]] tree_snapshot snapshot() {
-    return request_now<tree_snapshot>(top_, snapshot_atom::value)->value.value();
-  }
-
-  [[nodiscard]] supervision_report report() {
-    const auto answer = request_now<supervision_report>(top_, counters_atom::value);
-    return answer->value.value();
-  }
-
-  [[nodiscard]] tree_entry entry(const std::string& path) {
-    for (const auto& child_entry : snapshot().entries) {
-      if (child_entry.path == path) return child_entry;
-    }
-    return {};
-  }
-
-  [[nodiscard]] std::vector<std::string> paths() {
-    std::vector<std::string> out;
-    for (const auto& child_entry : snapshot().entries) out.push_back(child_entry.path);
-    return out;
-  }
-
-  supervisor top_;
-  std::map<std::string, caf::actor> handles_;
-  std::string failing_;
-  int spawned_ = 0;
-  std::vector<std::string> log_;
-};
-
-supervisor_plan plan_of(std::vector<supervised_child> children, supervisor_spec rules = {}) {
-  return {rules, std::move(children), {}};
-}
-
-using texts = std::vector<std::string>;
 
 TEST_F(supervisor_actor_test, the_tree_has_started_once_all_children_have) {
   start(plan_of({child("a"), supervisor_child("b", plan_of({child("c"), child("d")}))}));

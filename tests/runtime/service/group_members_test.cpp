@@ -1,0 +1,513 @@
+// How the members of groups are added, restarted and removed, in virtual time.
+
+#include <troupe/caf.hpp>
+
+#include "tests/runtime/service/virtual_node.hpp"
+
+namespace troupe::test {
+namespace {
+
+using namespace std::chrono_literals;
+using times = std::vector<duration>;
+
+const auto identity = [](const int& value) { return value; };
+
+/// Responds with the same number. It ends normally at 0 and throws at a negative one.
+caf::actor spawn_echo(actor_context& context) {
+  return context.system.spawn([](caf::event_based_actor* self) -> caf::behavior {
+    return {[self](int value) {
+      if (value < 0) throw std::runtime_error("negative");
+      if (value == 0) self->quit();
+      return value;
+    }};
+  });
+}
+
+/// Handles neither numbers nor the order to stop.
+caf::actor spawn_deaf(actor_context& context) {
+  return context.system.spawn([](caf::event_based_actor* self) -> caf::behavior {
+    self->set_exit_handler([](const caf::exit_msg&) {});
+    self->set_default_handler(caf::skip);
+    return {[](tick_atom) {}};
+  });
+}
+
+class group_members : public virtual_node {
+ protected:
+  /// Tries to add a member of each kind, and returns the texts of the exceptions.
+  template <class Exception>
+  static texts add_each_kind(group& parent, const std::string& name) {
+    return {thrown_by<Exception>([&] { parent.add_function(name, identity); }),
+            thrown_by<Exception>([&] { parent.every(1s, name, [] {}); }),
+            thrown_by<Exception>([&] { parent.add_group(name); }),
+            thrown_by<Exception>([&] { add_actor(parent, name, spawn_echo); })};
+  }
+  texts objective_names() {
+    texts names;
+    for (const auto& status : host_->node_parts.objectives->statuses()) {
+      names.push_back(status->definition.name);
+    }
+    return names;
+  }
+};
+
+TEST_F(group_members, a_name_has_at_most_100_letters_digits_hyphens_and_underscores) {
+  services_.add_group("aZ09-_");
+  services_.add_group(std::string(100, 'x'));
+  const std::string too_long(101, 'x');
+  EXPECT_EQ(add_each_kind<std::invalid_argument>(services_, too_long),
+            texts(4, "'" + too_long +
+                         "' cannot be a name in the supervision tree: use letters, digits, '-' and "
+                         "'_', at most 100"));
+}
+
+TEST_F(group_members, a_name_is_taken_for_all_kinds_of_members_but_only_in_its_group) {
+  auto shop = services_.add_group("shop");
+  const auto first = shop.add_function("a", identity);
+  EXPECT_EQ(add_each_kind<std::invalid_argument>(shop, "a"),
+            texts(4, "there is already a member 'a' in services/shop"));
+  EXPECT_EQ(*send(first, 1), "1");
+  EXPECT_EQ(*send(services_.add_function("a", identity), 2), "2");
+}
+
+TEST_F(group_members, a_period_must_be_above_zero) {
+  EXPECT_EQ(thrown_by<std::invalid_argument>([&] { services_.every(0s, "a", [] {}); }),
+            "the period of a task must be above 0");
+  EXPECT_EQ(thrown_by<std::invalid_argument>([&] { services_.add_group("a", {.period = 0s}); }),
+            "the period of a group must be above 0");
+  services_.add_group("a", {.period = 1ns});
+  services_.every(1ns, "b", [] {});
+  EXPECT_EQ(paths(), (texts{"a", "b"}));
+}
+
+TEST_F(group_members, nothing_is_added_or_removed_on_a_thread_that_must_not_block) {
+  services_.add_group("a");
+  host_->blocking_error = {errc::bad_input, "shared thread"};
+  EXPECT_EQ(add_each_kind<std::logic_error>(services_, "b"), texts(4, "shared thread"));
+  EXPECT_EQ(thrown_by<std::logic_error>([&] { services_.remove("a"); }), "shared thread");
+  EXPECT_EQ(paths(), texts{"a"});
+}
+
+TEST_F(group_members, nothing_is_added_or_removed_while_the_node_stops) {
+  services_.add_group("a");
+  host_->lifecycle.begin_stop();
+  EXPECT_EQ(add_each_kind<std::runtime_error>(services_, "b"), texts(4, "the node is stopping"));
+  EXPECT_EQ(thrown_by<std::runtime_error>([&] { services_.remove("a"); }), "the node is stopping");
+  EXPECT_EQ(paths(), texts{"a"});
+}
+
+TEST_F(group_members, a_name_stays_free_if_its_group_was_down_when_it_was_added) {
+  auto shop = services_.add_group("shop");
+  kill("shop");
+  EXPECT_EQ(add_each_kind<std::runtime_error>(shop, "a"),
+            texts(4, "services/shop/a did not start: its supervisor does not run"));
+  advance(120ms);
+  EXPECT_EQ(*send(shop.add_function("a", identity), 1), "1");
+}
+
+TEST_F(group_members, a_member_stays_if_its_group_was_down_when_it_was_removed) {
+  auto shop = services_.add_group("shop");
+  const auto echo = shop.add_function("a", identity);
+  kill("shop");
+  EXPECT_EQ(thrown_by<std::runtime_error>([&] { shop.remove("a"); }),
+            "its supervisor does not run");
+  advance(120ms);
+  EXPECT_EQ(*send(echo, 1), "1");
+  shop.remove("a");
+  EXPECT_EQ(paths(), texts{"shop"});
+}
+
+TEST_F(group_members, a_stuck_supervisor_gets_ten_seconds_for_the_start_and_for_the_removal) {
+  unresponsive_ = {"services/shop"};
+  auto shop = services_.add_group("shop");
+  const auto begin = now();
+  EXPECT_EQ(thrown_by<std::runtime_error>([&] { shop.add_group("a"); }),
+            "services/shop/a did not start: its supervisor is stuck");
+  EXPECT_EQ(now() - begin, 20s);
+}
+
+TEST_F(group_members, a_member_that_does_not_start_within_ten_seconds_is_taken_out_again) {
+  auto shop = services_.add_group("shop", {.strategy = group_strategy::one_for_all});
+  add_actor(shop, "first", spawn_echo, {.pause = 1min, .max_pause = 1min});
+  kill("shop/first");
+  const auto begin = now();
+  EXPECT_EQ(thrown_by<std::runtime_error>([&] { shop.add_group("a"); }),
+            "services/shop/a did not start: it takes too long");
+  EXPECT_EQ(now() - begin, 10s);
+  advance(2min);
+  EXPECT_EQ(paths(), (texts{"shop", "shop/first"}));
+}
+
+TEST_F(group_members, a_group_that_is_added_during_a_restart_can_be_used_at_once) {
+  auto shop = services_.add_group("shop", {.strategy = group_strategy::one_for_all});
+  add_actor(shop, "first", spawn_echo, {.pause = 1s});
+  kill("shop/first");
+  EXPECT_EQ(*send(shop.add_group("inner").add_function("a", identity), 1), "1");
+}
+
+TEST_F(group_members, a_service_is_not_added_if_only_its_last_worker_cannot_be_created) {
+  const auto make_worker = [](worker_context& context) {
+    if (context.path.ends_with("worker-3")) throw std::runtime_error("no connection left");
+    return identity;
+  };
+  EXPECT_EQ(thrown_by<std::runtime_error>(
+                [&] { services_.add_workers("a", make_worker, {.workers = 3}); }),
+            "services/a did not start: no connection left");
+  EXPECT_EQ(paths(), texts{});
+  EXPECT_EQ(*send(services_.add_workers("a", make_worker, {.workers = 2}), 1), "1");
+}
+
+TEST_F(group_members, a_removal_answers_the_open_requests) {
+  const auto holding = add_holding("a", {.concurrent = 1});
+  const auto running = send(holding, 1);
+  const auto waiting = send(holding, 2);
+  services_.remove("a");
+  settle();
+  EXPECT_EQ(*running, "stopping: the router was asked to stop");
+  EXPECT_EQ(*waiting, *running);
+  EXPECT_EQ(open_in_node(), 0U);
+  EXPECT_EQ(requests_total("a", "failed"), 0);
+}
+
+TEST_F(group_members, the_handles_of_a_removed_group_do_not_reach_its_successor) {
+  auto shop = services_.add_group("shop");
+  const auto former = shop.add_function("a", identity);
+  const auto former_router = actor_at("shop/a/router");  // keeps the ended actor in memory
+  const auto former_supervisor = actor_at("shop");
+  services_.remove("shop");
+  services_.add_group("shop").add_function("a", identity);
+  EXPECT_EQ(*send(former, 1), "unavailable: the service 'services/shop/a' does not run");
+  EXPECT_EQ(thrown_by<std::runtime_error>([&] { shop.add_group("b"); }),
+            "services/shop/b did not start: its supervisor does not run");
+}
+
+TEST_F(group_members, the_objective_of_a_service_is_the_fraction_of_its_good_requests) {
+  auto shop = services_.add_group("shop");
+  add_holding(shop, "a", {.objective = {.latency = 1ns, .target = 0.75}});
+  add_holding(shop, "without");
+  objective expected;
+  expected.name = "services.shop.a";
+  expected.metric = {"troupe_service_requests_total",
+                     {{"service", "services/shop/a"}, {"outcome", "good"}}};
+  expected.of = {"troupe_service_requests_total", {{"service", "services/shop/a"}}};
+  expected.kind = metric_kind::counter;
+  expected.by = aggregation::share;
+  expected.target = 0.75;
+  const auto statuses = host_->node_parts.objectives->statuses();
+  ASSERT_EQ(statuses.size(), 1U);
+  EXPECT_EQ(statuses[0]->definition, expected);
+}
+
+TEST_F(group_members, objectives_are_removed_with_their_service_or_with_a_group_above_it) {
+  const service_options promised{.objective = {.latency = 1ns}};
+  auto inner = services_.add_group("shop").add_group("inner");
+  add_holding(inner, "a", promised);
+  add_holding("b", promised);
+  add_holding("c", promised);
+  services_.remove("b");
+  EXPECT_EQ(objective_names(), (texts{"services.shop.inner.a", "services.c"}));
+  services_.remove("shop");
+  EXPECT_EQ(objective_names(), texts{"services.c"});
+}
+
+TEST_F(group_members, only_enabled_breakers_of_present_services_are_listed) {
+  auto shop = services_.add_group("shop");
+  add_holding(shop, "nested");
+  add_holding("disabled", {.breaker = {.enabled = false}});
+  add_holding("direct", {.direct = true});
+  add_holding("removed");
+  add_holding("top");
+  services_.remove("removed");
+  texts listed;
+  services_.implementation()->visit_breakers(
+      [&](const std::string& path, detail::breaker_gate&) { listed.push_back(path); });
+  EXPECT_EQ(listed, (texts{"services/shop/nested", "services/top"}));
+}
+
+TEST_F(group_members, the_observer_learns_of_added_services_and_removed_members) {
+  texts events;
+  auto& observer = *services_.implementation()->environment().observer;
+  observer.service_added = [&](const std::string& path, const auto& definition, const auto&) {
+    events.push_back(path + " has " + std::to_string(definition.options.workers));
+  };
+  observer.member_removed = [&](const std::string& path) { events.push_back(path + " is gone"); };
+  host_->node_parts.settings.services = {{"other", "workers", "9"}, {"a", "workers", "2"}};
+  auto shop = services_.add_group("shop");
+  add_holding(shop, "a");
+  shop.remove("a");
+  EXPECT_EQ(events, (texts{"services/shop/a has 2", "services/shop/a is gone"}));
+}
+
+class member_restarts : public virtual_node {};
+
+TEST_F(member_restarts, the_strategy_of_a_group_says_who_is_restarted_with_a_member) {
+  const auto starts_with = [this](const std::string& name, group_strategy strategy) {
+    auto parent = services_.add_group(name, {.strategy = strategy});
+    for (const auto* member : {"z", "m", "a"}) add_actor(parent, member, spawn_echo);
+    kill(name + "/m");
+    return std::vector{starts_of(name + "/z"), starts_of(name + "/m"), starts_of(name + "/a")};
+  };
+  using counts = std::vector<std::size_t>;
+  EXPECT_EQ(starts_with("one", group_strategy::one_for_one), (counts{1, 2, 1}));
+  EXPECT_EQ(starts_with("all", group_strategy::one_for_all), (counts{2, 2, 2}));
+  EXPECT_EQ(starts_with("rest", group_strategy::rest_for_one), (counts{1, 2, 2}));
+}
+
+TEST_F(member_restarts, a_group_is_restarted_after_more_than_its_restarts_within_its_period) {
+  auto shop = services_.add_group("shop", {.max_restarts = 1, .period = 3s});
+  add_actor(shop, "a", spawn_echo);
+  kill("shop/a");
+  advance(3s + 1ns);
+  kill("shop/a");
+  advance(3s - 1ns);
+  EXPECT_EQ(starts_of("shop"), 1U);
+  kill("shop/a");
+  advance(120ms);
+  EXPECT_EQ(starts_of("shop"), 2U);
+  EXPECT_EQ(paths(), (texts{"shop", "shop/a"}));
+}
+
+TEST_F(member_restarts, services_and_groups_pause_from_100_ms_up_to_10_s_and_are_never_given_up) {
+  add_holding("service");
+  services_.add_group("group");
+  for (const auto* path : {"service", "group"}) {
+    duration nominal = 100ms;
+    for (int restart = 0; restart < 12; ++restart) {
+      EXPECT_TRUE(is_pause_of(nominal, pause_after_kill(path))) << path << " " << restart;
+      nominal = std::min<duration>(2 * nominal, 10s);
+    }
+  }
+  EXPECT_EQ(starts_of("service"), 13U);
+}
+
+TEST_F(member_restarts, a_worker_restarts_at_once_by_default_and_alone) {
+  add_holding("a", {.workers = 2});
+  add_holding("direct", {.direct = true});
+  for (int restart = 0; restart < 20; ++restart) {
+    EXPECT_EQ(pause_after_kill("a/workers/worker-1"), 0s);
+    EXPECT_EQ(pause_after_kill("direct"), 0s);
+  }
+  EXPECT_EQ(starts_of("direct"), 21U);
+  EXPECT_EQ(starts_of("a/workers/worker-2"), 1U);
+}
+
+TEST_F(member_restarts, the_pause_of_a_worker_doubles_up_to_10_s_unless_it_is_longer_anyway) {
+  add_holding("a", {.restarts = {.pause = 3s}});
+  for (const auto nominal : {3s, 6s, 10s, 10s}) {
+    EXPECT_TRUE(is_pause_of(nominal, pause_after_kill("a/workers/worker-1")));
+  }
+  add_holding("b", {.restarts = {.pause = 20s}});
+  for (const auto nominal : {20s, 20s}) {
+    EXPECT_TRUE(is_pause_of(nominal, pause_after_kill("b/workers/worker-1")));
+  }
+}
+
+TEST_F(member_restarts, a_worker_that_cannot_be_created_again_is_tried_after_growing_pauses) {
+  const auto begin = now();
+  times attempts;
+  const auto echo = services_.add_workers("a", [&](worker_context& context) {
+    attempts.push_back(now() - begin);
+    if (context.incarnation > 1 && context.incarnation < 12) throw std::runtime_error("down");
+    return identity;
+  });
+  kill("a/workers/worker-1");
+  EXPECT_EQ(describe(echo.call(7, 1min)), "7");
+  EXPECT_EQ(attempts, (times{0ms, 0ms, 20ms, 60ms, 140ms, 300ms, 620ms, 1260ms, 2540ms, 5100ms,
+                             10'220ms, 20'220ms}));
+}
+
+TEST_F(member_restarts, all_workers_are_restarted_after_too_many_restarts_within_the_period) {
+  add_holding("a", {.workers = 2, .restarts = {.max_restarts = 1, .period = 3s}});
+  kill("a/workers/worker-1");
+  advance(3s + 1ns);
+  kill("a/workers/worker-1");
+  advance(3s - 1ns);
+  EXPECT_EQ(starts_of("a/workers/worker-2"), 1U);
+  kill("a/workers/worker-1");
+  EXPECT_EQ(starts_of("a/workers/worker-2"), 2U);
+  EXPECT_EQ(starts_of("a/router"), 1U);
+}
+
+TEST_F(member_restarts, a_new_router_gets_new_workers_and_keeps_the_objective) {
+  const auto echo = services_.add_function("a", identity, {.objective = {.latency = 1s}});
+  kill("a/router");
+  EXPECT_EQ(starts_of("a/objective"), 1U);
+  EXPECT_EQ(starts_of("a/workers/worker-1"), 2U);
+  EXPECT_EQ(*send(echo, 1), "1");
+}
+
+class periodic_tasks : public virtual_node {
+ protected:
+  /// Adds the task "a". Its runs take the given times, and later ones none.
+  void add_task(duration period, task_options options = {}, const times& costs = {}) {
+    const auto run = [this, costs] {
+      runs_.push_back(now() - begin_);
+      if (runs_.size() <= costs.size()) scheduler().clock().current_time += costs[runs_.size() - 1];
+    };
+    services_.every(period, "a", run, options);
+  }
+
+  void SetUp() override {
+    advance(1h);
+    begin_ = now();
+  }
+
+  time_point begin_;
+  times runs_;
+};
+
+TEST_F(periodic_tasks, a_task_runs_once_in_each_period_until_it_is_removed) {
+  add_task(10s);
+  advance(35s);
+  services_.remove("a");
+  advance(1min);
+  EXPECT_EQ(runs_, (times{10s, 20s, 30s}));
+}
+
+TEST_F(periodic_tasks, the_periods_count_from_the_first_run_also_after_a_restart) {
+  add_task(10s, {.first_after = 1ns});
+  advance(15s);
+  kill("a");
+  advance(15s);
+  EXPECT_EQ(runs_, (times{1ns, 10s + 1ns, 15s + 1ns, 25s + 1ns}));
+}
+
+TEST_F(periodic_tasks, the_time_that_a_run_takes_does_not_shift_the_next_ones) {
+  add_task(10s, {}, {3s, 10s, 1s});
+  advance(45s);
+  EXPECT_EQ(runs_, (times{10s, 20s, 30s, 40s}));
+}
+
+TEST_F(periodic_tasks, a_run_that_takes_longer_than_the_period_is_followed_by_a_whole_period) {
+  add_task(10s, {}, {10s + 1ns, 35s});
+  advance(90s);
+  EXPECT_EQ(runs_, (times{10s, 30s + 1ns, 75s + 1ns, 85s + 1ns}));
+}
+
+TEST_F(periodic_tasks, each_run_that_throws_is_logged_and_counted) {
+  services_.add_group("shop").every(1s, "a", [] { throw std::runtime_error("busy"); });
+  const std::string failures = "troupe_task_failures_total{task=\"services/shop/a\"}";
+  EXPECT_EQ(metric(failures), 0);
+  advance(2s);
+  EXPECT_EQ(metric(failures), 2);
+  EXPECT_EQ(log_->lines(), texts(2, "error task_failed path=services/shop/a reason=busy"));
+  EXPECT_EQ(starts_of("shop/a"), 1U);
+}
+
+class program_actors : public virtual_node {
+ protected:
+  std::string call(const caf::actor& target, int value) {
+    auto outcome = describe(call_actor<int>(services_, target, 1s, value));
+    settle();
+    return outcome;
+  }
+};
+
+TEST_F(program_actors, the_restart_rule_says_after_which_ends_an_actor_is_started_again) {
+  int number = 0;
+  const auto is_restarted = [&](restart_rule rule, int last_message) {
+    const auto name = std::to_string(++number);
+    call(add_actor(services_, name, spawn_echo, {.restart = rule}), last_message);
+    return starts_of(name) == 2;
+  };
+  EXPECT_TRUE(is_restarted(restart_rule::always, 0));
+  EXPECT_TRUE(is_restarted(restart_rule::always, -1));
+  EXPECT_FALSE(is_restarted(restart_rule::after_failure, 0));
+  EXPECT_TRUE(is_restarted(restart_rule::after_failure, -1));
+  EXPECT_FALSE(is_restarted(restart_rule::never, 0));
+  EXPECT_FALSE(is_restarted(restart_rule::never, -1));
+}
+
+TEST_F(program_actors, an_actor_that_has_ended_for_good_can_be_removed_and_added_again) {
+  const auto ended = add_actor(services_, "a", spawn_echo, {.restart = restart_rule::never});
+  call(ended, 0);
+  services_.remove("a");
+  EXPECT_EQ(call(add_actor(services_, "a", spawn_echo), 1), "1");
+  EXPECT_EQ(request_now<int>(ended, 1)->error, caf::make_error(caf::sec::request_receiver_down));
+}
+
+TEST_F(program_actors, each_incarnation_gets_its_context) {
+  texts incarnations;
+  std::stop_token stop;
+  add_actor(services_, "a", [&](actor_context& context) {
+    incarnations.push_back(context.path + " " + std::to_string(context.incarnation));
+    EXPECT_EQ(context.seed, supervision::seed_for(1, "services/a"));
+    stop = context.stop;
+    return spawn_echo(context);
+  });
+  kill("a");
+  EXPECT_EQ(incarnations, (texts{"services/a 1", "services/a 2"}));
+  EXPECT_FALSE(stop.stop_requested());
+  services_.remove("a");
+  EXPECT_TRUE(stop.stop_requested());
+}
+
+TEST_F(program_actors, the_pause_doubles_up_to_its_maximum) {
+  add_actor(services_, "a", spawn_echo, {.pause = 1s, .max_pause = 3s});
+  for (const auto nominal : {1s, 2s, 3s, 3s}) {
+    EXPECT_TRUE(is_pause_of(nominal, pause_after_kill("a")));
+  }
+}
+
+TEST_F(program_actors, a_failed_restart_is_followed_by_a_pause_although_none_is_configured) {
+  add_actor(services_, "a", [](actor_context& context) {
+    if (context.incarnation == 2) throw std::runtime_error("no port");
+    return spawn_echo(context);
+  });
+  EXPECT_EQ(pause_after_kill("a"), 200ms) << "100 ms, doubled for the second restart in a row";
+}
+
+TEST_F(program_actors, an_actor_that_ignores_its_removal_is_killed_after_its_shutdown_time) {
+  add_actor(services_, "a", spawn_deaf, {.shutdown_time = 700ms});
+  const auto begin = now();
+  services_.remove("a");
+  EXPECT_EQ(now() - begin, 700ms);
+  EXPECT_EQ(paths(), texts{});
+}
+
+TEST_F(program_actors, a_blocking_call_says_why_it_has_no_response) {
+  const auto echo = add_actor(services_, "echo", spawn_echo);
+  const auto begin = now();
+  EXPECT_EQ(call(add_actor(services_, "deaf", spawn_deaf), 1),
+            "deadline_exceeded: no response in time");
+  EXPECT_EQ(now() - begin, 1s);
+  EXPECT_EQ(call_actor<double>(services_, echo, 1s, 1).error().code, errc::internal);
+  host_->lifecycle.begin_stop();
+  EXPECT_EQ(call(echo, 1), "stopping: the node is stopping");
+  host_->blocking_error = {errc::bad_input, "shared thread"};
+  EXPECT_EQ(call(echo, 1), "bad_input: shared thread");
+}
+
+TEST_F(program_actors, requests_of_actors_have_the_deadline_of_the_service) {
+  const auto response = request_now<int>(actor_of(add_holding("a", {.deadline = 7s})), 1);
+  advance(7s - 1ns);
+  EXPECT_TRUE(response->open());
+  advance(1ms);
+  EXPECT_EQ(response->code(), errc::deadline_exceeded);
+}
+
+TEST_F(program_actors, a_message_that_is_no_request_is_handled_without_a_response) {
+  const auto target = actor_of(add_holding("a"));
+  int responses = 0;
+  owned(system().spawn([&](caf::event_based_actor* self) -> caf::behavior {
+    self->send(target, 1);
+    return {[&](int) { ++responses; }};
+  }));
+  settle();
+  caf::anon_send(target, 2);
+  settle();
+  respond(0, 1);
+  respond(1, 2);
+  EXPECT_EQ(responses, 0);
+  EXPECT_EQ(open_in_node(), 0U);
+}
+
+TEST_F(program_actors, a_service_gets_no_handle_while_the_node_stops) {
+  const auto holding = add_holding("a");
+  host_->lifecycle.begin_stop();
+  EXPECT_EQ(thrown_by<std::runtime_error>([&] { static_cast<void>(actor_of(holding)); }),
+            "the node is stopping");
+}
+
+}  // namespace
+}  // namespace troupe::test

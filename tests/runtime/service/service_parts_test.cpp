@@ -1,0 +1,251 @@
+// The parts of a service that need no actors.
+
+#include <gtest/gtest.h>
+
+#include <cmath>
+#include <thread>
+
+#include "runtime/service/service_branch.hpp"
+#include "runtime/telemetry/memory_log.hpp"
+#include "tests/support/contains.hpp"
+
+namespace troupe::detail {
+namespace {
+
+using namespace std::chrono_literals;
+using texts = std::vector<std::string>;
+
+TEST(service_options_check, accepts_the_edges_of_each_range) {
+  const std::vector<service_options> allowed{
+      {.workers = 10'000, .concurrent = 1, .waiting_limit = 0, .deadline = 1ns},
+      {.workers = 1, .direct = true},
+      {.objective = {.latency = 1ns, .target = 0.0001}},
+      {.objective = {.target = 0.9999}},
+      {.breaker = {.failure_threshold = 0, .slow_threshold = 1}},
+      {.breaker = {.failure_threshold = 1, .slow_threshold = 0}},
+      {.breaker = {.calls = 1, .minimum_calls = 1, .open_time = 1ns, .probes = 1}},
+      {.retries = {.attempts = 1, .ratio = 0, .reserve = 0, .hedge_ratio = 1}},
+      {.retries = {.ratio = 1}},
+      {.restarts = {.max_restarts = 0, .period = 1ns, .pause = 0ns}}};
+  for (std::size_t index = 0; index < allowed.size(); ++index) {
+    EXPECT_EQ(check(allowed[index]).text, "") << index;
+  }
+}
+
+TEST(service_options_check, names_the_option_that_is_beyond_its_range) {
+  const std::map<std::string, std::vector<service_options>> rejected{
+      {"workers: 1 to 10000", {{.workers = 0}, {.workers = 10'001}}},
+      {"direct: only for one worker without an objective",
+       {{.workers = 2, .direct = true}, {.objective = {.latency = 1ns}, .direct = true}}},
+      {"concurrent: at least 1", {{.concurrent = 0}}},
+      {"deadline: more than 0", {{.deadline = 0ns}, {.deadline = -1ns}}},
+      {"objective.latency: not negative", {{.objective = {.latency = -1ns}}}},
+      {"objective.target: between 0 and 1",
+       {{.objective = {.target = 0}},
+        {.objective = {.target = 1}},
+        {.objective = {.target = NAN}}}},
+      {"breaker.failure_threshold and breaker.slow_threshold: 0 to 1",
+       {{.breaker = {.failure_threshold = -0.01}},
+        {.breaker = {.failure_threshold = 1.01}},
+        {.breaker = {.slow_threshold = NAN}}}},
+      {"breaker: calls, probes and open_time are above 0, minimum_calls is at most calls",
+       {{.breaker = {.calls = 0, .minimum_calls = 0}},
+        {.breaker = {.calls = 5, .minimum_calls = 6}},
+        {.breaker = {.probes = 0}},
+        {.breaker = {.open_time = 0ns}},
+        {.breaker = {.slow_call = -1ns}}}},
+      {"retries: attempts is at least 1, ratio and hedge_ratio are 0 to 1",
+       {{.retries = {.attempts = 0}},
+        {.retries = {.ratio = 1.01}},
+        {.retries = {.hedge_ratio = -0.01}}}},
+      {"restarts: period is above 0, pause is not negative",
+       {{.restarts = {.period = 0ns}}, {.restarts = {.pause = -1ns}}}}};
+  for (const auto& [text, cases] : rejected) {
+    for (const auto& options : cases) EXPECT_EQ(check(options), (error{errc::bad_config, text}));
+  }
+}
+
+class service_gate : public testing::Test {
+ protected:
+  void create(const service_options& options) {
+    gate_.emplace("a", options, metrics_, logger(log_));
+  }
+  result<breaker_permit> enter() { return gate_->enter(now_ + 1min, now_); }
+  void call(errc outcome, duration elapsed = 1ms) {
+    gate_->leave(*enter(), outcome, elapsed, now_);
+  }
+  breaker_state state() { return gate_->status(now_).view.state; }
+
+  /// The totals of good, late and failed requests, and the number of measured times.
+  using totals = std::array<double, 4>;
+  totals read_totals() {
+    const auto page = metrics_.text();
+    const auto value = [&](const std::string& series) {
+      return std::stod(page.substr(page.find(series) + series.size()));
+    };
+    const auto requests = [&](const std::string& outcome) {
+      return value("troupe_service_requests_total{outcome=\"" + outcome + "\",service=\"a\"} ");
+    };
+    return {requests("good"), requests("late"), requests("failed"),
+            value("troupe_service_seconds_count{service=\"a\"} ")};
+  }
+
+  time_point now_{1h};
+  telemetry::metrics metrics_;
+  std::shared_ptr<telemetry::memory_log> log_ = std::make_shared<telemetry::memory_log>();
+  std::optional<breaker_gate> gate_;
+};
+
+TEST_F(service_gate, errors_that_the_caller_caused_count_nowhere) {
+  create({});
+  for (const auto code :
+       {errc::bad_input, errc::too_large, errc::cancelled, errc::rate_limited, errc::stopping}) {
+    call(code);
+  }
+  EXPECT_EQ(read_totals(), (totals{0, 0, 0, 0}));
+  EXPECT_EQ(gate_->status(now_).calls, 0U);
+}
+
+TEST_F(service_gate, errors_of_the_service_count_for_the_metrics_and_for_the_breaker) {
+  create({});
+  for (const auto code : {errc::crashed, errc::poisoned, errc::deadline_exceeded, errc::unavailable,
+                          errc::internal}) {
+    call(code);
+  }
+  EXPECT_EQ(read_totals(), (totals{0, 0, 5, 5}));
+  EXPECT_EQ(gate_->status(now_).calls, 5U);
+  EXPECT_EQ(gate_->status(now_).failure_rate, 1);
+}
+
+TEST_F(service_gate, overload_counts_as_failed_but_not_for_the_breaker) {
+  create({});
+  call(errc::overloaded);
+  gate_->count_failure();
+  EXPECT_EQ(read_totals(), (totals{0, 0, 2, 1}));
+  EXPECT_EQ(gate_->status(now_).calls, 0U);
+}
+
+TEST_F(service_gate, a_response_is_late_only_above_a_promised_latency) {
+  create({});
+  call(errc::none, 1h);
+  EXPECT_EQ(read_totals(), (totals{1, 0, 0, 1}));
+  create({.objective = {.latency = 1ns}});
+  call(errc::none, 1ns);
+  EXPECT_EQ(read_totals(), (totals{2, 0, 0, 2}));
+  call(errc::none, 2ns);
+  call(errc::internal, 2ns);
+  EXPECT_EQ(read_totals(), (totals{2, 1, 1, 4}));
+}
+
+TEST_F(service_gate, the_breaker_opens_at_the_threshold_within_its_window) {
+  create({.breaker = {.failure_threshold = 0.75, .calls = 4, .minimum_calls = 4}});
+  for (int count = 0; count < 10; ++count) call(errc::none);
+  call(errc::internal);
+  call(errc::internal);
+  EXPECT_EQ(state(), breaker_state::closed);
+  call(errc::internal);
+  EXPECT_EQ(log_->lines(), texts{"warn breaker_changed dependency=a from=closed to=open "
+                                 "failure_rate=0.750000 slow_rate=0.000000"});
+}
+
+TEST_F(service_gate, slow_responses_open_the_breaker_at_their_own_threshold) {
+  create({.breaker = {.slow_call = 1ns, .slow_threshold = 0.25, .calls = 4, .minimum_calls = 4}});
+  for (int count = 0; count < 4; ++count) call(errc::none, 1ns);
+  EXPECT_EQ(state(), breaker_state::closed);
+  call(errc::none, 2ns);
+  EXPECT_EQ(log_->lines(), texts{"warn breaker_changed dependency=a from=closed to=open "
+                                 "failure_rate=0.000000 slow_rate=0.250000"});
+}
+
+TEST_F(service_gate, without_slow_call_no_response_is_slow) {
+  create({.breaker = {.slow_threshold = 0.1, .minimum_calls = 1}});
+  call(errc::none, 1h);
+  EXPECT_EQ(state(), breaker_state::closed);
+  EXPECT_EQ(gate_->status(now_).slow_rate, 0);
+  EXPECT_GT(gate_->status(now_).slow_threshold, 1);
+}
+
+TEST_F(service_gate, an_open_breaker_rejects_until_its_open_time_has_passed) {
+  create({.breaker = {.minimum_calls = 1, .open_time = 7s}});
+  call(errc::internal);
+  now_ += 7s - 1ns;
+  EXPECT_EQ(enter().error(), (error{errc::unavailable,
+                                    "the circuit breaker of the service 'a' is open, because many "
+                                    "of its latest requests failed or were slow",
+                                    1ns}));
+  EXPECT_EQ(read_totals(), (totals{0, 0, 2, 1}));
+  now_ += 1ns;
+  EXPECT_TRUE(enter());
+  EXPECT_TRUE(contains(log_->lines().back(), "from=open to=half_open"));
+}
+
+TEST_F(service_gate, the_configured_probes_close_the_breaker_and_an_ignored_one_is_granted_again) {
+  create({.breaker = {.minimum_calls = 1, .probes = 2}});
+  call(errc::internal);
+  now_ += 1s;
+  const auto first = *enter();
+  const auto second = *enter();
+  EXPECT_FALSE(enter());
+  gate_->leave(second, errc::overloaded, 1ms, now_);
+  call(errc::none);
+  EXPECT_EQ(state(), breaker_state::half_open);
+  gate_->leave(first, errc::none, 1ms, now_);
+  EXPECT_TRUE(contains(log_->lines().back(), "from=half_open to=closed"));
+}
+
+TEST_F(service_gate, a_request_whose_deadline_has_passed_is_no_probe) {
+  create({.breaker = {.minimum_calls = 1, .probes = 1}});
+  call(errc::internal);
+  now_ += 2s;
+  EXPECT_FALSE(gate_->enter(now_ - 1ns, now_));
+  EXPECT_TRUE(enter());
+}
+
+TEST_F(service_gate, orders_are_applied_and_logged) {
+  create({});
+  gate_->apply(breaker_order::force_open, now_);
+  EXPECT_FALSE(enter());
+  gate_->apply(breaker_order::reset, now_);
+  EXPECT_TRUE(enter());
+  const auto lines = log_->lines();
+  ASSERT_EQ(lines.size(), 2U);
+  EXPECT_TRUE(contains(lines[0], "from=closed to=forced_open"));
+  EXPECT_TRUE(contains(lines[1], "from=forced_open to=closed"));
+}
+
+TEST_F(service_gate, without_a_breaker_requests_are_only_counted) {
+  create({.breaker = {.enabled = false, .minimum_calls = 1}});
+  for (int count = 0; count < 3; ++count) call(errc::internal);
+  EXPECT_EQ(read_totals(), (totals{0, 0, 3, 3}));
+  EXPECT_EQ(log_->lines(), texts{});
+}
+
+TEST(open_request_counts, a_wait_fails_while_requests_are_open) {
+  open_request_count count;
+  EXPECT_TRUE(count.wait_for_none({}));
+  count.add();
+  count.add();
+  count.remove();
+  EXPECT_EQ(count.value(), 1U);
+  EXPECT_FALSE(count.wait_for_none({}));
+  count.remove();
+  EXPECT_TRUE(count.wait_for_none({}));
+}
+
+// The rounds make it all but certain that the last response comes while the other thread waits.
+TEST(open_request_counts, the_last_response_wakes_whoever_waits) {
+  for (int round = 0; round < 20; ++round) {
+    open_request_count count;
+    count.add();
+    const std::jthread responder([&] {
+      std::this_thread::yield();
+      count.remove();
+    });
+    const auto until = std::chrono::steady_clock::now() + 30s;
+    ASSERT_TRUE(count.wait_for_none(until));
+    ASSERT_TRUE(std::chrono::steady_clock::now() < until) << "only the time limit ended the wait";
+  }
+}
+
+}  // namespace
+}  // namespace troupe::detail
