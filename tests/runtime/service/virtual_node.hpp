@@ -1,5 +1,6 @@
 #pragma once
 
+#include <troupe/caf.hpp>
 #include <troupe/group.hpp>
 #include <troupe/module/request_id_generator.hpp>
 
@@ -198,6 +199,17 @@ class virtual_node : public virtual_time {
 inline testing::AssertionResult is_pause_of(duration nominal, duration pause) {
   if (pause >= nominal * 4 / 5 && pause <= nominal * 6 / 5) return testing::AssertionSuccess();
   return testing::AssertionFailure() << "the pause was " << pause.count() << " ns";
+}
+
+/// Responds with the same number. It ends normally at 0 and throws at a negative one.
+inline caf::actor spawn_echo(actor_context& context) {
+  return context.system.spawn([](caf::event_based_actor* self) -> caf::behavior {
+    return {[self](int value) {
+      if (value < 0) throw std::runtime_error("negative");
+      if (value == 0) self->quit();
+      return value;
+    }};
+  });
 }
 
 }  // namespace troupe::test

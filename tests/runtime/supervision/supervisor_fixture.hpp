@@ -111,4 +111,70 @@ inline supervisor_plan plan_of(std::vector<supervised_child> children, superviso
 
 using texts = std::vector<std::string>;
 
+inline std::string describe(const std::string& path, incarnation_id incarnation,
+                            const error& reason) {
+  auto text = "'" + path + "' " + std::to_string(incarnation.value);
+  return reason ? text + " " + std::string(to_string(reason.code)) + ": " + reason.text : text;
+}
+
+template <class Response>
+error error_of(const reply_ptr<Response>& response) {
+  return response->error ? to_error(*response->error) : error{};
+}
+
+/// Adds children that misbehave, a supervisor below the root, and listeners.
+class supervisor_protocol : public supervisor_actor_test {
+ protected:
+  /// The supervisor "stage". `stage_` is its latest incarnation.
+  supervised_child stage(std::vector<supervised_child> children, supervisor_spec rules = {}) {
+    auto out = supervisor_child("stage", plan_of(std::move(children), rules));
+    out.publish = [this](const caf::actor& actor) { stage_ = caf::actor_cast<supervisor>(actor); };
+    return out;
+  }
+  void kill_stage() {
+    caf::anon_send_exit(stage_, caf::exit_reason::kill);
+    settle();
+  }
+  /// A child that ignores a stop, and is killed after 5 s.
+  supervised_child stubborn(const std::string& id) { return child(id, true); }
+  /// A child whose starts fail, with pauses of about a second, until `failing_` is cleared.
+  supervised_child failing(const std::string& id) {
+    failing_ = id;
+    auto out = child(id);
+    out.spec.restart_backoff.base = 1s;
+    return out;
+  }
+  reply_ptr<caf::ok_atom> remove(const supervisor& parent, const std::string& id) {
+    return request_now<caf::ok_atom>(parent, stop_atom::value, id);
+  }
+
+  texts take_events() {
+    texts out;
+    for (const auto& event : std::exchange(events_, {})) {
+      out.push_back(std::string(to_string(event.type)) + " " +
+                    describe(event.path, event.incarnation, event.reason));
+    }
+    return out;
+  }
+
+  /// Subscribes an actor to `top_` that writes to `notices_`.
+  caf::actor add_listener() {
+    auto listener = system().spawn([notices = notices_]() -> caf::behavior {
+      return {[notices](const child_up& up) {
+                notices->push_back("up " + describe(up.path, up.incarnation, {}));
+              },
+              [notices](const child_down& down) {
+                notices->push_back((down.will_restart ? "down " : "ended ") +
+                                   describe(down.path, down.incarnation, down.reason));
+              }};
+    });
+    caf::anon_send(top_, subscribe{caf::actor_cast<child_listener>(listener)});
+    settle();
+    return listener;
+  }
+
+  supervisor stage_;
+  std::shared_ptr<texts> notices_ = std::make_shared<texts>();
+};
+
 }  // namespace troupe::test
