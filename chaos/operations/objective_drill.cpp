@@ -7,37 +7,11 @@
 #include <utility>
 
 #include "chaos/operations/drills.hpp"
+#include "chaos/operations/objective_model.hpp"
 
 namespace troupe::chaos {
 
 namespace {
-
-constexpr duration slice_time = 10s;
-
-/// The good and bad events of each slice that has ended, and what follows from them.
-struct objective_model {
-  struct counts {
-    double good = 0;
-    double bad = 0;
-  };
-
-  [[nodiscard]] counts last(duration time) const {
-    counts out;
-    const auto size =
-        std::min(slices.size(), static_cast<std::size_t>((time + slice_time - 1ns) / slice_time));
-    for (const auto& slice : std::span(slices).last(size))
-      out = {out.good + slice.good, out.bad + slice.bad};
-    return out;
-  }
-  [[nodiscard]] double burn_rate(duration time) const {
-    const auto [good, bad] = last(time);
-    return bad == 0 ? 0 : bad / (good + bad) / (1 - definition.target);
-  }
-
-  objective definition;
-  std::vector<counts> slices = {};
-  double value = 0;  // of the indicator in the last slice
-};
 
 /// Sets the metrics of the drill. Each slice has ten events, of which some are bad.
 class metric_source {
@@ -184,6 +158,75 @@ void compare_state(const objective_status& status) {
   expect(!status.silent && status.samples > 0 && status.unusable == 0, "has usable samples");
 }
 
+/// The metrics and the health of an objective say the same as its status.
+void compare_pages(const objective_status& status, const metrics_page& metrics,
+                   const std::map<std::string, std::string>& health) {
+  const auto& name = status.definition.name;
+  const auto expect_metric = [&](const char* metric, std::string_view labels, double expected) {
+    const auto shown = metrics.sum(concat({"troupe_objective_", metric}), labels);
+    node_session::expect_equal(shown, expected, concat({"the metric ", metric, " with ", labels}));
+  };
+  const auto label = concat({"objective=\"", name, "\""});
+  expect_metric("state", label, static_cast<double>(status.state));
+  expect_metric("compliance", label, status.compliance());
+  expect_metric("budget_spent", label, status.budget_spent);
+  expect_metric("exhaustion_probability", label, status.exhaustion_probability);
+  for (const auto& [quantile, time] : {std::pair{"0.1", status.exhausted_p10},
+                                       {"0.5", status.exhausted_p50},
+                                       {"0.9", status.exhausted_p90}}) {
+    expect_metric("exhaustion_seconds", concat({quantile, "\",", label}),
+                  time ? std::chrono::duration<double>(*time).count() : HUGE_VAL);
+  }
+  // The counters continue those of an earlier objective of this name, but this drill is the first to use it.
+  expect_metric("violations_total", label, static_cast<double>(status.violations_total));
+  for (const auto& [outcome, count] : {std::pair{"used", status.samples},
+                                       {"missing", status.missing},
+                                       {"unusable", status.unusable}}) {
+    expect_metric("samples_total", concat({label, ",outcome=\"", outcome}),
+                  static_cast<double>(count));
+  }
+  const bool is_well = status.state == objective_state::ok && !status.silent;
+  node_session::expect_equal(health.at("objective " + name),
+                             status.state == objective_state::violated ? "unhealthy"
+                             : is_well                                 ? "healthy"
+                                                                       : "degraded",
+                             "the health of the objective " + name);
+}
+
+/// A window of 3 minutes has one stretch for each slice.
+void compare_history(const objective_model& model, const objective_status& status) {
+  if (model.definition.window != 3min) return;
+  const auto& name = model.definition.name;
+  node_session::expect(slice_time * static_cast<int>(status.history.size()) == model.covered(),
+                       name + " has a stretch for each slice");
+  auto index = model.slices.size() - status.history.size();
+  for (const auto& stretch : status.history) {
+    const auto age = slice_time * static_cast<int>(model.slices.size() - index - 1);
+    const auto& value = model.values[index];
+    node_session::expect(stretch.age == age &&
+                             static_cast<double>(stretch.bad) == model.slices[index].bad &&
+                             stretch.worst.has_value() == value.has_value(),
+                         name + " shows each slice in its history");
+    // The first slice has up to two samples less than the others, which changes a rate.
+    if (value && index > 0)
+      node_session::expect_equal(*stretch.worst, *value, "a value in the history of " + name);
+    ++index;
+  }
+}
+
+/// An objective stays at risk for a minute after the last sign of it. Called after each slice.
+void compare_risk(objective_model& model, const objective_status& status, int slice) {
+  // The state of a share also changes within a slice.
+  if (model.definition.by == aggregation::share) return;
+  if (model.is_violated || status.pages || status.tickets || status.exhaustion_probability >= 0.5)
+    model.last_risky_slice = slice;
+  const auto calm_time =
+      model.last_risky_slice ? (slice - *model.last_risky_slice) * slice_time : 1h;
+  if (calm_time == 1min) return;  // The samples need not be exactly a second apart.
+  node_session::expect((status.state == objective_state::ok) == (calm_time > 1min),
+                       model.definition.name + " is ok exactly if it had no risk for a minute");
+}
+
 void compare(const objective_model& model, const objective_status& status,
              const metrics_page& metrics) {
   const auto& rules = model.definition;
@@ -196,16 +239,27 @@ void compare(const objective_model& model, const objective_status& status,
   if (rules.by != aggregation::rate || model.slices.size() > 1)
     node_session::expect_equal(status.value.value_or(-1), model.value,
                                "the value of " + rules.name);
-  const auto covered =
-      std::min<duration>(rules.window, slice_time * static_cast<int>(model.slices.size()));
-  node_session::expect(status.covered == covered,
+  node_session::expect(status.covered == model.covered(),
                        rules.name + " says how much of its window it covers");
-  const auto allowed =
-      (1 - rules.target) * (good + bad) * (rules.window / std::chrono::duration<double>(covered));
-  node_session::expect_equal(status.budget_spent, bad == 0 ? 0 : bad / allowed,
+  node_session::expect_equal(status.budget_spent, model.budget_spent(),
                              "the spent budget of " + rules.name);
   compare_burn(model, status, metrics);
   compare_state(status);
+  compare_history(model, status);
+  // The bad events of a share count before their slice ends, so its violations can be shorter than a slice.
+  if (rules.by != aggregation::share) {
+    node_session::expect_equal(static_cast<double>(status.violations_total), model.violations,
+                               "the number of violations of " + rules.name);
+  }
+}
+
+/// The metric was bad, and has not been a number for more than a minute.
+void check_broken(const objective_status& status) {
+  node_session::expect(
+      status.silent && status.unusable > 0 && status.state == objective_state::violated,
+      "an objective stays violated when its metric is no longer a number");
+  node_session::expect(status.violations.size() == 1 && status.violations[0].worst == 9,
+                       "a violation has the worst value");
 }
 
 /// Each reload adds, keeps, changes or removes each of three objectives.
@@ -257,6 +311,10 @@ void drill_objectives(node_session& node) {
   auto wanted = node.settings;
   wanted.objectives = {{.name = "missing", .metric = {"drill_nothing", {}}, .of = {}}};
   for (const auto& model : models) wanted.objectives.push_back(model.definition);
+  const auto broken_gauge =
+      core.own_metrics().gauge("drill_broken", "Bad, and later no number.", {});
+  wanted.objectives.push_back(
+      {.name = "broken", .metric = {"drill_broken", {}}, .of = {}, .threshold = 2, .window = 3min});
   node.wait(slice_time - time_in_slice() + 1s);
   node.expect(static_cast<bool>(node.reload(wanted)), "a reload of the objectives succeeds");
   const auto error_rate = node.rng.uniform() * 0.6;
@@ -267,22 +325,31 @@ void drill_objectives(node_session& node) {
     node.wait(4s);  // A new metric is found within a few samples.
     const bool has_events = slice == 0 || (falls_idle ? slice < 5 : node.rng.chance(0.9));
     if (has_events) source.add_events(bad);
-    for (auto& model : models) add_slice(model, has_events ? std::optional(bad) : std::nullopt);
+    for (auto& model : models) {
+      add_slice(model, has_events ? std::optional(bad) : std::nullopt);
+      model.finish_slice();
+    }
+    broken_gauge(slice < 5 ? 9 : std::nan(""));
     node.wait(1s);
     source.reset_gauge();
     // Their heirs keep what they have counted.
     if (slice == 5)
       node.world().actors().kill({node.number(), "sla/objective-counted", actor_kind::monitor});
     node.wait(slice_time - time_in_slice() + 1s);
-    if (slice % 3 != 0) continue;
     const auto statuses = core.objectives();
     node.expect(statuses.size() == wanted.objectives.size(),
                 "a node watches the objectives of its last reload");
+    for (std::size_t index = 0; index < models.size(); ++index)
+      compare_risk(models[index], *statuses[index + 1], slice);
+    if (slice == 15) check_broken(*statuses.back());
+    if (slice % 3 != 0) continue;
     node.expect(statuses[0]->silent == (slice > 5) || slice == 6,
                 "an objective is silent after a minute without its metric");
     const auto metrics = node.metrics();
     for (std::size_t index = 0; index < models.size(); ++index)
       compare(models[index], *statuses[index + 1], metrics);
+    const auto health = node.health();
+    for (const auto& status : statuses) compare_pages(*status, metrics, health);
   }
   node.expect_equal(node.health()["objective missing"], "degraded",
                     "the health of an objective without its metric");
