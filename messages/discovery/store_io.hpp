@@ -9,8 +9,9 @@
 namespace troupe {
 
 /// The connection to a store outside the process, for the one actor that uses it. Every call gets
-/// exactly one reply, in the order of the calls. If the connection breaks, all open calls get
-/// `lost`. The connection is restored automatically; `up` and `down` report its state.
+/// at most one reply, and later calls may overtake a `store_forget`. The connection is restored
+/// automatically; `up` and `down` report its state. Calls that are open at `down` are lost, and
+/// need not get a reply.
 ///
 /// No function blocks. `on_reply` may be called on any thread, but not after `stop` has returned.
 class store_io {

@@ -66,6 +66,8 @@ error output_file::flush() {
 error output_file::commit() {
   if (auto error = flush()) return error;
   stream_.close();
+  // Network file systems report a failed write only when the file is closed.
+  if (!stream_) return write_error(path_, std::strerror(errno));
   if (temporary_path_.empty()) return {};
   std::error_code rename_error;
   fs::rename(temporary_path_, path_, rename_error);
