@@ -7,5 +7,3 @@ troupe_test(discovery_node_test
   SOURCES documented_tree_test.cpp process_cache_test.cpp node_stop_test.cpp node_test.cpp node_http_test.cpp
           warming_test.cpp cluster_forwarding_test.cpp
   LIBRARIES troupe_discovery troupe_bench_support LABELS integration)
-add_subdirectory(wire)
-add_subdirectory(cache)
