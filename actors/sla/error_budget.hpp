@@ -20,7 +20,7 @@ class error_budget {
   explicit error_budget(const objective& objective);
 
   /// Counts the events of a slice that has not ended, until `add` replaces them. The forecast waits for
-  /// that, unless they exhaust the budget.
+  /// that, unless they exhaust the budget or end its exhaustion.
   void add_unfinished(const indicator::slice& slice);
   /// Adds a finished slice.
   void add(const indicator::slice& slice, time_point now);

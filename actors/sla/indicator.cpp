@@ -99,7 +99,8 @@ void indicator::add_increase(const metric_sample& sample, double seconds) {
 }
 
 void indicator::add_observations(const metric_sample& sample) {
-  if (sample.cumulative.size() != previous_sample_->cumulative.size()) {
+  if (sample.bounds != previous_sample_->bounds ||
+      sample.cumulative.size() != previous_sample_->cumulative.size()) {
     open_->cumulative.clear();  // These sums belong to other buckets, so the slice starts again.
     return;
   }

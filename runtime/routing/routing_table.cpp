@@ -134,7 +134,8 @@ routing_table::fate routing_table::lost(const dispatch& sent, loss cause, std::s
   if (cause == loss::crashed) ++counters_.crashes;
   if (job == nullptr) return fate::superseded;
   // The worker had already ended when the job was sent, but this was not announced yet. The attempt
-  // does not count, because the job cannot have caused that. An attempt and its hedge count once.
+  // does not count, because the job cannot have caused that. An attempt and its hedge count once,
+  // and the one that is lost last decides.
   if (cause == loss::dropped && was_dead && !job->hedge) --job->attempts;
   jobs_.drop_attempt(*job, sent.attempt);
   if (cause == loss::crashed && ++job->kills >= settings_.kills_limit) {

@@ -58,6 +58,14 @@ TEST_F(error_budget_test, an_unfinished_slice_that_exhausts_the_budget_ends_the_
   EXPECT_EQ(budget_.forecast().probability, 1);
 }
 
+TEST_F(error_budget_test, a_budget_that_is_no_longer_exhausted_gets_a_new_forecast_at_once) {
+  add(60, true);
+  budget_.add_unfinished({.number = ++last_slice_, .counts = {0, 100}, .value = 0});
+  budget_.add_unfinished({.number = last_slice_, .counts = {100'000, 100}, .value = 1});
+  ASSERT_FALSE(budget_.state().exhausted());
+  EXPECT_LT(budget_.forecast().probability, 1);
+}
+
 TEST(error_budget, rounding_never_lifts_the_probability_of_exhaustion_above_one) {
   objective definition;
   definition.window = 3min;

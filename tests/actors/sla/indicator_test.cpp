@@ -333,6 +333,18 @@ TEST(indicator, a_histogram_whose_buckets_change_starts_again) {
       (slice_counts{1, 2}));
 }
 
+TEST(indicator, a_histogram_with_as_many_other_buckets_starts_again_too) {
+  const auto objective =
+      make_objective(metric_kind::histogram, aggregation::share, comparison::at_most, 1);
+  const metric_sample moved{.bounds = {1, 2}, .cumulative = {10, 10, 10}};
+  auto later = moved;
+  later.cumulative = {11, 12, 13};
+  EXPECT_EQ(
+      slice_of(objective, {histogram_sample(0, 0, 0), histogram_sample(6, 3, 1), moved, later})
+          .counts,
+      (slice_counts{1, 2}));
+}
+
 TEST(indicator, a_bound_that_is_not_finite_makes_a_sample_unusable) {
   EXPECT_FALSE(indicator::is_usable({.bounds = {HUGE_VAL}, .cumulative = {1, 2}}));
 }
