@@ -88,7 +88,8 @@ class table_router final : public detail::router_core {
     if (event.runs_on == placement::none) return;
     const auto index = table_.up(event.path, event.incarnation, event.runs_on);
     if (index >= workers_.size()) workers_.resize(index + 1);
-    workers_[index] = event.handle;
+    // A late announcement of an earlier incarnation has the handle of an actor that has ended.
+    if (event.incarnation > workers_[index].incarnation) workers_[index] = event;
     continue_sending(deps_.time.now(self_));
   }
 
@@ -169,7 +170,7 @@ class table_router final : public detail::router_core {
   }
 
   void send(const dispatch& sent) {
-    sender_.send(workers_[sent.attempt.worker], open_jobs_[sent.job.index].job, sent);
+    sender_.send(workers_[sent.attempt.worker].handle, open_jobs_[sent.job.index].job, sent);
   }
 
   void lost(const dispatch& sent, routing_table::loss cause, const std::string& reason,
@@ -249,7 +250,7 @@ class table_router final : public detail::router_core {
   router_setup deps_;
   std::uint64_t cached_answers_ = 0;
   std::vector<open_job> open_jobs_;  // by `job_key::index`
-  std::vector<caf::actor> workers_;  // by `worker_index`
+  std::vector<child_up> workers_;    // by `worker_index`
   alarm alarm_;
   std::mt19937_64 random_;
 };
