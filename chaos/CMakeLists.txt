@@ -31,6 +31,7 @@ add_library(troupe_operations OBJECT
   operations/operations.cpp operations/node_session.cpp operations/http_requests.cpp operations/visitors.cpp
   operations/inspection.cpp operations/cache_drills.cpp operations/stage_drills.cpp operations/node_drills.cpp
   operations/http_drills.cpp operations/objective_drill.cpp operations/store_drill.cpp operations/caller_drills.cpp
+  operations/route_drill.cpp operations/settings_drill.cpp
   operations/cache_history_drill.cpp)
 target_link_libraries(troupe_operations PRIVATE troupe_discovery nlohmann_json::nlohmann_json troupe_warnings)
 target_compile_options(troupe_operations PRIVATE $<$<NOT:$<CONFIG:Debug>>:-Og>)
@@ -43,7 +44,8 @@ troupe_actor_library(troupe_simulation
   SOURCES services/exploration.cpp services/random_faults.cpp services/random_service.cpp
           services/service_gate.cpp services/service_node.cpp services/service_world.cpp
           services/simulation_api.cpp cli/chaos_main.cpp cli/explain.cpp services/random_group.cpp
-          services/random_tree.cpp
+          services/random_tree.cpp services/random_router.cpp services/random_supervisor.cpp services/random_calls.cpp
+          services/random_node.cpp
   LIBRARIES troupe_chaos CLI11::CLI11)
 
 add_subdirectory(cluster)

@@ -13,6 +13,7 @@
 #include "chaos/runner/simulate.hpp"
 #include "chaos/scenario/scenario_writer.hpp"
 #include "chaos/services/random_group.hpp"
+#include "chaos/services/random_histories.hpp"
 #include "chaos/services/random_service.hpp"
 #include "chaos/services/random_tree.hpp"
 #include "chaos/swarm/coverage.hpp"
@@ -175,8 +176,13 @@ exit_status play_services(const swarm_request& request, terminal& terminal) {
   for (auto seed = request.first; seed < request.first + request.seeds; ++seed) {
     constexpr std::array kinds{play_random_group, play_random_service, play_random_tree,
                                play_random_service};
-    const auto report = kinds[seed % kinds.size()]({.seed = seed});
-    events += report.events;
+    simulation_report report;
+    for (const auto play : {kinds[seed % kinds.size()], play_random_router, play_random_supervisor,
+                            play_random_calls, play_random_node}) {
+      if (!report.passed()) break;
+      report = play({.seed = seed});
+      events += report.events;
+    }
     ++played;
     if (report.passed()) continue;
     ++failures;

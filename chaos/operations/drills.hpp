@@ -35,5 +35,7 @@ void drill_callers(node_session& node);
 
 void drill_http_requests(node_session& node);
 void drill_http_limits(node_session& node);
+void drill_http_routes(node_session& node);
+void drill_http_settings(node_session& node);
 
 }  // namespace troupe::chaos

@@ -20,7 +20,8 @@ constexpr std::array<drill_function, drill_names.size()> drill_functions{
     drill_failing_stage, drill_poison,          drill_kill,      drill_overload,
     drill_bulkhead,      drill_rate_limits,     drill_reload,    drill_objectives,
     drill_http_requests, drill_http_limits,     drill_stop,      drill_cache_history,
-    drill_store,         drill_breaker_history, drill_deadlines, drill_callers};
+    drill_store,         drill_breaker_history, drill_deadlines, drill_callers,
+    drill_http_routes,   drill_http_settings};
 
 void play(drill_function drill, node_session&& node) {
   try {
