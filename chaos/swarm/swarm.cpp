@@ -96,6 +96,9 @@ namespace {
 scenario with_worker_crashes(scenario out, seeded_rng& rng) {
   out.overrides.emplace_back("supervision.max_restarts", "100000");
   out.load.deadline = 100ms;
+  // Random crashes may hit one input so often that it is quarantined, and clients do notice that.
+  out.overrides.emplace_back("compute.quarantine_time", "0s");
+  std::erase(out.drills, "poison");
   out.good_during = 0.98;
   out.never = {"deadline", "unavailable", "overloaded"};
   for (const auto* cause : {"kill", "exception"}) {
