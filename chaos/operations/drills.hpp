@@ -16,6 +16,14 @@ void drill_expiry(node_session& node);
 void drill_late_work(node_session& node);
 void drill_cache_history(node_session& node);
 void drill_store(node_session& node);
+void drill_flights(node_session& node);
+void drill_cache_counts(node_session& node);
+void drill_warming(node_session& node);
+
+void drill_plans(node_session& node);
+void drill_breaker_window(node_session& node);
+void drill_queues(node_session& node);
+void drill_rate_history(node_session& node);
 
 void drill_breakers(node_session& node);
 void drill_breaker_history(node_session& node);

@@ -16,12 +16,14 @@ constexpr duration rest_time = std::chrono::seconds(11);
 using drill_function = void (*)(node_session&);
 
 constexpr std::array<drill_function, drill_names.size()> drill_functions{
-    drill_cache,         drill_expiry,          drill_late_work, drill_breakers,
-    drill_failing_stage, drill_poison,          drill_kill,      drill_overload,
-    drill_bulkhead,      drill_rate_limits,     drill_reload,    drill_objectives,
-    drill_http_requests, drill_http_limits,     drill_stop,      drill_cache_history,
-    drill_store,         drill_breaker_history, drill_deadlines, drill_callers,
-    drill_http_routes,   drill_http_settings};
+    drill_cache,          drill_expiry,          drill_late_work,    drill_breakers,
+    drill_failing_stage,  drill_poison,          drill_kill,         drill_overload,
+    drill_bulkhead,       drill_rate_limits,     drill_reload,       drill_objectives,
+    drill_http_requests,  drill_http_limits,     drill_stop,         drill_cache_history,
+    drill_store,          drill_breaker_history, drill_deadlines,    drill_callers,
+    drill_plans,          drill_flights,         drill_cache_counts, drill_warming,
+    drill_breaker_window, drill_queues,          drill_rate_history, drill_http_routes,
+    drill_http_settings};
 
 void play(drill_function drill, node_session&& node) {
   try {

@@ -1,6 +1,7 @@
 // What docs/cache.md promises about the shared store.
 
 #include "chaos/operations/drills.hpp"
+#include "chaos/operations/metric_ledger.hpp"
 
 namespace troupe::chaos {
 
@@ -93,6 +94,93 @@ void check_store_breaker(node_session& node) {
   node.order_breaker("store", "reset");
 }
 
+/// Another node computes the answers, so that this one finds them in the store only.
+void check_stored_values(node_session& node) {
+  const auto other_node = node.number() % node.world().nodes() + 1;
+  if (other_node == node.number()) return;
+  node_session other(node.world(), other_node, node.rng, node.invariant());
+  other.order_breaker("store", "reset");
+  metric_ledger ledger(node);
+  ledger.watch("troupe_store_calls_total", {"hit", "miss", "written", "timeout", "refused"});
+  ledger.watch("troupe_cache_misread_total",
+               {"foreign_format", "damaged", "another_key", "another_model"});
+  const auto ask_twice_at_once = [&](std::function<std::string(std::string)> transform) {
+    const auto request = node.new_cached_request();
+    const auto computed = other.ask(request);
+    node.wait(node.rng.between(1ms, 100ms));
+    node.world().store().corrupt(std::move(transform));
+    const std::vector both{node.send(request), node.send(request)};
+    auto kinds = node.count_answers(both);
+    node.world().store().corrupt({});
+    ledger.add("troupe_store_calls_total", "hit");
+    if (kinds["whole"] > 0) return kinds["whole"];
+    for (const auto& sent : both) {
+      expect_time(sent->result().age, sent->answered - computed.answered - 500us, 500us,
+                  "the age of an answer from the store");
+    }
+    if (node.settings.cache.tier == "hybrid")
+      node.expect_equal(node.ask(request).kind(), "cached", "the next answer, from memory,");
+    return 0.0;
+  };
+  std::string earlier_value;
+  node.expect_equal(ask_twice_at_once([&](std::string value) { return earlier_value = value; }), 0,
+                    "the number of computations of what the store has");
+  const std::map<std::string, std::function<std::string(std::string)>> damages{
+      {"foreign_format", [](const std::string& value) { return std::string(value.size(), 'x'); }},
+      {"another_key", [&](const std::string&) { return earlier_value; }},
+      {"damaged", [](std::string value) {
+         value[value.size() / 2] ^= 1;
+         return value;
+       }}};
+  for (const auto& [reason, damage] : damages) {
+    node.expect_equal(ask_twice_at_once(damage), 1,
+                      "the number of computations after a value that is " + reason);
+    ledger.add("troupe_cache_misread_total", reason);
+    ledger.add("troupe_store_calls_total", "written");
+  }
+  ledger.compare("with values of another node");
+}
+
+/// A reply after the timeout is no second outcome of its call, and leaves the connection in use.
+void check_late_replies(node_session& node) {
+  metric_ledger ledger(node);
+  ledger.watch("troupe_store_calls_total", {"hit", "miss", "written", "lost", "timeout"});
+  ledger.watch("troupe_store_connected");
+  node.order_breaker("store", "reset");
+  const auto timeout = node.settings.cache.redis_timeout;
+  node.world().store().stall([] {});
+  expect_time(measure_store_delay(node), timeout, 1ms, "the wait for a stalled store");
+  node.wait(node.rng.between(2 * timeout, 500ms));
+  node.world().store().stall({});
+  ledger.add("troupe_store_calls_total", "timeout", 2);
+  node.wait(1s);
+  measure_store_delay(node);
+  ledger.add("troupe_store_calls_total", "miss");
+  ledger.add("troupe_store_calls_total", "written");
+  ledger.compare("after late replies of the store");
+  const auto breaker = node.page("GET /v1/breakers").at("breakers").back();
+  node.expect(breaker.at("connected") == true && breaker.at("calls") == 4 &&
+                  breaker.at("failure_rate") == 0.5,
+              "the breaker of the store counts each call once");
+  node.order_breaker("store", "reset");
+}
+
+/// The shards go on without a link that dies, and use the next one.
+void check_dying_link(node_session& node) {
+  node.world().store().stall([] {});
+  const auto waiting = node.send(node.new_cached_request());
+  node.wait(1ms);
+  node.world().actors().kill({node.number(), "cache/store", kind_of("cache/store")});
+  node.world().store().stall({});
+  node.count_answers({waiting});
+  node.expect_equal(waiting->kind(), "whole", "the answer while the link to the store dies");
+  expect_time(waiting->answered - waiting->sent, 1ms + node.stage_cost, 0ns,
+              "the time of an answer while the link to the store dies");
+  node.wait(150ms);
+  check_store_counts(node);
+  node.wait(node.settings.supervision.period + 1s);
+}
+
 }  // namespace
 
 void drill_store(node_session& node) {
@@ -100,11 +188,14 @@ void drill_store(node_session& node) {
   node.order_breaker("store", "reset");
   check_store_counts(node);
   check_shared_invalidation(node);
+  check_stored_values(node);
+  check_late_replies(node);
   for (int round = 0; round < 2; ++round) {
     check_stall(node);
     if (node.rng.chance(0.3)) check_store_counts(node);
   }
   check_store_breaker(node);
+  check_dying_link(node);
 }
 
 }  // namespace troupe::chaos

@@ -7,4 +7,4 @@ config:
   cache.near_bytes: 0B
   cache.time_to_live: 20s
   cache.stale_while_revalidate: 5s
-drills: [store, cache, expiry, cache_history]
+drills: [store, cache, expiry, cache_history, flights, cache_counts]

@@ -190,7 +190,7 @@ scenario with_short_expiry_times(scenario out) {
     if (!is_set && std::ranges::count(out.drills, drill) > 0)
       out.overrides.emplace_back(key, value);
   };
-  for (const auto* drill : {"expiry", "cache_history"}) {
+  for (const auto* drill : {"expiry", "cache_history", "cache_counts"}) {
     shorten(drill, "cache.time_to_live", "20s");
     shorten(drill, "cache.stale_while_revalidate", "6s");
   }

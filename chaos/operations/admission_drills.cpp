@@ -1,0 +1,303 @@
+// What docs/resilience.md promises about who is admitted, who waits, and who is rejected.
+
+#include <algorithm>
+#include <deque>
+
+#include "chaos/operations/drills.hpp"
+#include "chaos/operations/metric_ledger.hpp"
+
+namespace troupe::chaos {
+
+namespace {
+
+duration wait_for_admission(const sent_request& answer) {
+  return answer.result().stages.front().started;
+}
+
+void expect_overload(const sent_request& answer, std::string_view text, std::string_view subject) {
+  node_session::expect_equal(answer.kind(), "overloaded", subject);
+  const auto& error = answer.outcome->error();
+  node_session::expect(error.text.find(text) != std::string::npos && error.retry_after > 0ns,
+                       concat({subject, " says '", text, "' and when to come back"}));
+}
+
+/// Fills the slots of a coordinator whose limit is fixed with requests to a stage that hangs, and lets others
+/// queue behind them.
+class admission_queue {
+ public:
+  explicit admission_queue(node_session& node) : node_(node), rules_(node.settings.admission) {
+    // Admission estimates waits from the calls of the last tenth of a second.
+    for (int calm = 0; calm < 25; ++calm) {
+      node.ask(node.new_strict_request());
+      node.wait(10ms);
+    }
+  }
+
+  /// A full queue rejects the latest request of the lowest priority, and the others start by priority.
+  void check_priorities() {
+    block();
+    std::vector<std::pair<request_priority, sent_request_ptr>> waiting;
+    for (auto left = node_.rng.between(2, 9); left > 0; --left) {
+      const auto priority = static_cast<request_priority>(node_.rng.below(3));
+      const auto behind = std::ranges::find_if(
+          waiting, [priority](const auto& other) { return other.first < priority; });
+      waiting.emplace(behind, priority, send(priority));
+      if (waiting.size() <= rules_.waiting) continue;
+      expect_overload(*waiting.back().second, "try again", "the answer at a full queue");
+      waiting.pop_back();
+    }
+    release();
+    time_point previous;
+    for (const auto& [priority, sent] : waiting) {
+      node_.count_answers({sent});
+      const auto admitted = sent->sent + wait_for_admission(*sent);
+      node_.expect(admitted >= previous && admitted > sent->sent,
+                   "requests that wait are admitted by priority, and then in their order");
+      previous = admitted;
+    }
+  }
+
+  /// A request leaves the queue when it can no longer be answered in time, and makes room for another.
+  void check_deadlines() {
+    block();
+    for (std::uint32_t round = 0; round <= std::min(rules_.waiting, 5U); ++round) {
+      auto request = node_.new_strict_request();
+      request.budget = node_.rng.between(5ms, 15ms);
+      const auto answer = node_.ask(request);
+      node_.expect_equal(answer.kind(), "deadline_exceeded", "the answer at the end of a wait");
+      expect_time(answer.answered - answer.sent, request.budget - 1ms, 1ms,
+                  "the wait of a request with little time");
+    }
+    release();
+  }
+
+  /// Requests wait for `interval`. If the queue does not get shorter, they wait for `target` only, and the
+  /// latest one is served first.
+  void check_standing_queue() {
+    block();
+    const auto first = send();
+    node_.wait(rules_.target + 5ms);
+    const auto second = send();
+    expect_dropped(first, rules_.interval, "the longest wait in the queue");
+    node_.count_answers({second});
+    expect_time(second->answered - first->sent, rules_.target + rules_.interval, 3ms,
+                "the time after which a standing queue is overload");
+    expect_dropped(send(), rules_.target, "the longest wait during overload");
+    const auto earlier = send();
+    const auto later = send();
+    const auto latest = send();
+    release();
+    node_.count_answers({earlier, later, latest});
+    node_.expect(
+        latest->sent + wait_for_admission(*latest) < earlier->sent + wait_for_admission(*earlier),
+        "the latest request is served first during overload");
+  }
+
+ private:
+  sent_request_ptr send(request_priority priority = request_priority::normal) {
+    auto request = node_.new_strict_request();
+    request.priority = priority;
+    auto sent = node_.send(request);
+    node_.wait(10us);
+    return sent;
+  }
+
+  void block() {
+    node_.hang_workers();
+    running_.resize(rules_.least);
+    for (auto& sent : running_) sent = send();
+  }
+
+  void release() {
+    node_.world().actors().end_hangs();
+    node_.count_answers(running_);
+    for (const auto& sent : running_)
+      node_.expect(wait_for_admission(*sent) == 0ns, "requests within the limit do not wait");
+  }
+
+  void expect_dropped(const sent_request_ptr& sent, duration wait, std::string_view subject) {
+    node_.count_answers({sent});
+    expect_overload(*sent, "try again", "the answer after a long wait");
+    expect_time(sent->answered - sent->sent, wait, 1ms, subject);
+    node_.expect(sent->outcome->error().retry_after >= rules_.target,
+                 "a request is not asked to come back before the queue can have changed");
+  }
+
+  node_session& node_;
+  const admission_section& rules_;
+  std::vector<sent_request_ptr> running_;
+};
+
+/// Jobs wait at a full bulkhead in their order, those that expire there make room, and further ones are
+/// rejected.
+void check_full_bulkhead(node_session& node) {
+  const auto& rules = node.settings.bulkhead;
+  const auto send = [&](duration budget) {
+    auto request = node.new_strict_request();
+    request.budget = budget;
+    auto sent = node.send(request);
+    node.wait(10us);
+    return sent;
+  };
+  const auto executions = node.stage(stage_id::statistics).executions;
+  node.hang_workers();
+  std::vector<sent_request_ptr> served(rules.concurrent);
+  for (auto& sent : served) sent = send(1s);
+  const auto hasty_index = node.rng.below(rules.waiting);
+  sent_request_ptr hasty;
+  for (std::size_t index = 0; index < rules.waiting; ++index)
+    index == hasty_index ? hasty = send(10ms) : served.emplace_back(send(1s));
+  expect_overload(*send(1s), "bulkhead", "the answer at a full bulkhead");
+  node.count_answers({hasty});
+  node.expect_equal(hasty->kind(), "deadline_exceeded", "the answer after a wait at a bulkhead");
+  served.push_back(send(1s));
+  expect_overload(*send(1s), "bulkhead", "the answer at a bulkhead that is full again");
+  node.expect(node.stage(stage_id::statistics).executions - executions <= 2 * rules.concurrent,
+              "jobs that wait at a bulkhead do not reach a worker");
+  node.world().actors().end_hangs();
+  node.expect_equal(node.count_answers(served)["whole"], static_cast<double>(served.size()),
+                    "the number of whole answers behind a bulkhead");
+  node.expect(std::ranges::is_sorted(served.begin() + rules.concurrent, served.end(), {},
+                                     [](const sent_request_ptr& sent) { return sent->answered; }),
+              "jobs pass a bulkhead in their order");
+}
+
+/// The requests that die with the ingress are answered and counted.
+void check_dying_ingress(node_session& node) {
+  metric_ledger ledger(node);
+  ledger.watch_answers();
+  ledger.add_answer(node.ask(node.new_strict_request()));  // It is not reported yet.
+  node.hang_workers();
+  std::vector<sent_request_ptr> open(1 + node.rng.below(3));
+  for (auto& sent : open) sent = node.send(node.new_strict_request());
+  node.wait(1ms);
+  node.world().actors().kill({node.number(), "gateway/entrance", actor_kind::ingress});
+  node.count_answers(open, 1ms);
+  node.world().actors().end_hangs();
+  for (const auto& sent : open) ledger.add_answer(*sent);
+  node.wait(10ms);
+  ledger.add_answer(node.ask(node.new_strict_request()));
+  ledger.compare("when the ingress dies");
+}
+
+/// A token bucket, as the time at which it is full again.
+struct bucket_model {
+  duration token_time;
+  int burst = 0;
+  time_point full = {};
+
+  [[nodiscard]] duration wait(time_point now) const {
+    return full <= now ? 0ns : std::max<duration>(full - now - (burst - 1) * token_time, 0ns);
+  }
+  void take(time_point now) { full = std::max(full, now) + token_time; }
+};
+
+void reload_limits(node_session& node, const rate_limit_section& limits) {
+  auto wanted = node.settings;
+  wanted.rate_limit = limits;
+  node.expect(static_cast<bool>(node.reload(wanted)), "a reload of the rate limits succeeds");
+  node.wait(0s);
+}
+
+/// Three clients share a total limit, and the node remembers only two of them.
+void check_token_buckets(node_session& node) {
+  const bucket_model new_bucket{100ms, node.rng.between(1, 3)};
+  bucket_model total{50ms, node.rng.between(2, 6)};
+  reload_limits(node, {.per_client = 10,
+                       .client_burst = static_cast<std::uint32_t>(new_bucket.burst),
+                       .total = 20,
+                       .total_burst = static_cast<std::uint32_t>(total.burst),
+                       .clients = 2});
+  metric_ledger ledger(node);
+  ledger.watch_answers();
+  std::deque<std::pair<std::uint64_t, bucket_model>> remembered;  // the latest first
+  auto request = node.new_cached_request();
+  for (int step = 0; step < 80; ++step) {
+    node.wait(node.rng.between(0ms, node.rng.chance(0.1) ? 300ms : 20ms));
+    if (node.rng.chance(0.5)) request.client = {1 + node.rng.below(3)};
+    std::pair client{request.client.value, new_bucket};
+    const auto found = std::ranges::find(remembered, client.first, &decltype(client)::first);
+    if (found != remembered.end()) {
+      client = *found;
+      remembered.erase(found);
+    }
+    const auto answer = node.ask(request);
+    ledger.add_answer(answer);
+    const auto own_wait = client.second.wait(answer.sent);
+    const auto wait = std::max(own_wait, total.wait(answer.sent));
+    node.expect_equal(*answer.outcome ? "served" : answer.kind(),
+                      wait == 0ns      ? "served"
+                      : own_wait > 0ns ? "rate_limited"
+                                       : "overloaded",
+                      "the answer in a random history of rate limits");
+    if (wait == 0ns) {
+      client.second.take(answer.sent);
+      total.take(answer.sent);
+    } else {
+      expect_time(answer.outcome->error().retry_after, wait, 0ns, "the time until the next token");
+    }
+    remembered.push_front(client);
+    if (remembered.size() > 2) remembered.pop_back();
+  }
+  ledger.compare("with rate limits");
+}
+
+/// A node is overloaded if it has rejected a tenth of at least 20 requests in two seconds. It stays so until
+/// it has rejected at most a hundredth for five seconds.
+void check_overload_thresholds(node_session& node) {
+  const auto request = node.new_cached_request();
+  const auto send_burst = [&](std::uint32_t served, std::uint32_t rejected) {
+    reload_limits(node, {});
+    reload_limits(node, {.total = 1, .total_burst = served});
+    for (auto left = served + rejected; left > 0; --left) node.ask(request);
+    node.wait(210ms);
+  };
+  const auto expect_load = [&](bool is_overloaded, std::string_view moment) {
+    node.expect_equal(node.call("GET /health/ready").status, is_overloaded ? 503 : 200,
+                      concat({"the status of readiness ", moment}));
+  };
+  node.wait(5500ms);
+  send_burst(10, 9);
+  expect_load(false, "after a few requests, of which many were rejected");
+  node.wait(2s);
+  send_burst(19, 2);
+  expect_load(false, "when less than a tenth was rejected");
+  node.wait(2s);
+  send_burst(18, 2);
+  expect_load(true, "when a tenth was rejected");
+  node.wait(4s);
+  expect_load(true, "soon after an overload");
+  const bool has_recovered = node.rng.chance(0.5);
+  send_burst(has_recovered ? 99 : 98, 1);
+  node.wait(1s);
+  expect_load(!has_recovered, "when about a hundredth was rejected");
+  node.wait(4500ms);
+  expect_load(false, "five seconds after the last rejection");
+}
+
+}  // namespace
+
+void drill_queues(node_session& node) {
+  const auto& settings = node.settings;
+  const auto slots = settings.admission.least;
+  const bool has_one_queue = settings.discovery.coordinators == 1;
+  order_stage_breakers(node, "force_closed");
+  if (has_one_queue && settings.bulkhead.concurrent + settings.bulkhead.waiting < slots) {
+    for (int round = 0; round < 3; ++round) check_full_bulkhead(node);
+  } else if (has_one_queue && settings.admission.most <= slots) {
+    for (int round = 0; round < 4; ++round) admission_queue(node).check_priorities();
+    admission_queue(node).check_deadlines();
+    for (int round = 0; round < 2; ++round) admission_queue(node).check_standing_queue();
+  }
+  check_dying_ingress(node);
+  order_stage_breakers(node, "reset");
+  node.wait(settings.supervision.period + 1s);
+}
+
+void drill_rate_history(node_session& node) {
+  check_token_buckets(node);
+  check_overload_thresholds(node);
+  reload_limits(node, node.settings.rate_limit);
+}
+
+}  // namespace troupe::chaos

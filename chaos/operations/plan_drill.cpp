@@ -1,0 +1,432 @@
+// What docs/resilience.md promises about the plan of one request: which stages run when, what is reported
+// about each, and which answer follows from that.
+
+#include <algorithm>
+#include <array>
+
+#include "chaos/operations/drills.hpp"
+#include "chaos/operations/metric_ledger.hpp"
+
+namespace troupe::chaos {
+
+namespace {
+
+using stage_outcome = stage_report::outcome;
+
+template <class Value>
+struct by_stage : std::array<Value, all_stages.size()> {
+  Value& of(stage_id stage) { return this->at(static_cast<std::size_t>(stage)); }
+  [[nodiscard]] const Value& of(stage_id stage) const {
+    return this->at(static_cast<std::size_t>(stage));
+  }
+};
+
+enum class stage_trouble : std::uint8_t { none, bad_input, timeout, open_breaker, slow, hangs };
+
+constexpr duration stop_reaction_time = 50us;  // of a simulated worker
+constexpr duration timer_precision = 50us;     // of a coordinator
+constexpr by_stage<errc> input_errors{{errc::statistics_failed, errc::grammar_failed,
+                                       errc::parser_failed, errc::classifier_failed,
+                                       errc::validator_failed}};
+
+std::optional<stage_id> needed_by(stage_id stage) {
+  if (stage == stage_id::grammar) return stage_id::statistics;
+  if (stage == stage_id::parser || stage == stage_id::validator) return stage_id::grammar;
+  return std::nullopt;
+}
+
+bool is_requested(stage_id stage, const discovery_request& request) {
+  return request.only_stages.empty() || std::ranges::count(request.only_stages, stage) > 0 ||
+         std::ranges::any_of(all_stages, [&](stage_id later) {
+           return needed_by(later) == stage && is_requested(later, request);
+         });
+}
+
+bool gave_findings(const stage_report& report) {
+  return report.state == stage_outcome::done || report.state == stage_outcome::cut_short;
+}
+
+bool prefers_fast(const discovery_request& request) {
+  return std::ranges::find(request.fallbacks, fallback::fast) <
+         std::ranges::find(request.fallbacks, fallback::partial);
+}
+
+/// One request, and what its stages do.
+struct plan_case {
+  discovery_request request;
+  by_stage<duration> costs = {};
+  by_stage<stage_trouble> troubles = {};
+  bool is_hasty = false;  // Its time suffices for the grammar in mode FAST only.
+
+  [[nodiscard]] duration reserve() const { return request.budget / 20; }
+  [[nodiscard]] bool is_downgraded() const { return is_hasty && prefers_fast(request); }
+};
+
+/// Predicts the reports of a case. The reason of a report is only its beginning.
+class plan_model {
+ public:
+  /// `predicted` are the costs with which the coordinator has planned.
+  plan_model(const plan_case& played, const by_stage<duration>& predicted)
+      : case_(played), predicted_(predicted) {
+    for (const auto stage : all_stages) plan(stage);
+  }
+
+  by_stage<stage_report> reports = {};
+  errc first_error = errc::none;
+  duration end{0};
+
+  [[nodiscard]] const stage_report* first_missing() const {
+    const auto found = std::ranges::find_if(reports, [](const stage_report& report) {
+      return report.wanted && report.state != stage_outcome::done;
+    });
+    return found == reports.end() ? nullptr : &*found;
+  }
+
+  [[nodiscard]] bool is_in_fast() const {
+    return case_.is_downgraded() && gave_findings(reports.of(stage_id::grammar));
+  }
+
+  [[nodiscard]] std::string kind() const {
+    if (first_missing() == nullptr) return "whole";
+    if (std::ranges::any_of(reports, gave_findings) &&
+        std::ranges::count(case_.request.fallbacks, fallback::partial) > 0)
+      return "partial";
+    return std::string(
+        to_string(first_error == errc::none ? errc::deadline_exceeded : first_error));
+  }
+
+ private:
+  void plan(stage_id stage) {
+    auto& report = reports.of(stage);
+    report.stage = stage;
+    report.wanted = is_requested(stage, case_.request);
+    if (!report.wanted) {
+      report.reason = "not asked for";
+      return;
+    }
+    if (const auto needed = needed_by(stage)) {
+      const auto& earlier = reports.of(*needed);
+      if (!gave_findings(earlier)) {
+        const bool still_waits = earlier.reason.starts_with("still running") ||
+                                 earlier.reason.starts_with("not started");
+        report.reason = still_waits ? "not started" : concat({"needs ", to_string(*needed)});
+        return;
+      }
+      report.started = earlier.started + earlier.elapsed;
+    }
+    const bool is_anytime = stage == stage_id::grammar || stage == stage_id::classifier;
+    if (!is_anytime &&
+        predicted_.of(stage) > case_.request.budget - case_.reserve() - report.started) {
+      report.started = {};
+      report.reason = "predicted";
+      return;
+    }
+    run(report);
+    end = std::max(end, report.started + report.elapsed);
+  }
+
+  void run(stage_report& report) {
+    const auto stage = report.stage;
+    const auto fail = [&](stage_outcome state, errc code, std::string reason) {
+      report.state = state;
+      report.reason = std::move(reason);
+      if (first_error == errc::none) first_error = code;
+    };
+    report.elapsed = case_.costs.of(stage);
+    switch (case_.troubles.of(stage)) {
+      case stage_trouble::bad_input:
+        return fail(stage_outcome::failed, input_errors.of(stage), "as drilled");
+      case stage_trouble::timeout:
+        return fail(stage_outcome::late, errc::deadline_exceeded, "as drilled");
+      case stage_trouble::open_breaker:
+        report.elapsed = {};
+        return fail(stage_outcome::failed, errc::unavailable,
+                    concat({"unavailable: the breaker of ", to_string(stage), " is forced open"}));
+      case stage_trouble::hangs:
+        report.elapsed = case_.request.budget - case_.reserve() / 2 - report.started;
+        return fail(stage_outcome::late, errc::none, "still running");
+      case stage_trouble::none:
+      case stage_trouble::slow: break;
+    }
+    report.state = stage_outcome::done;
+    if (report.started + report.elapsed <= stop_time(stage)) return;
+    report.elapsed = stop_time(stage) + stop_reaction_time - report.started;
+    fail(stage_outcome::cut_short, errc::none, "stopped");
+  }
+
+  /// The grammar leaves time for the stages after it, but at most a third.
+  [[nodiscard]] duration stop_time(stage_id stage) const {
+    duration reserved{0};
+    for (const auto later : {stage_id::parser, stage_id::validator}) {
+      if (stage == stage_id::grammar && is_requested(later, case_.request))
+        reserved += predicted_.of(later);
+    }
+    return case_.request.budget - case_.reserve() - std::min(reserved, case_.request.budget / 3);
+  }
+
+  const plan_case& case_;
+  const by_stage<duration> predicted_;
+};
+
+by_stage<duration> predictions_in(const discovery_result& result) {
+  by_stage<duration> out{};
+  for (const auto& report : result.stages) out.of(report.stage) = report.predicted;
+  return out;
+}
+
+/// Repeats the request until all coordinators predict what its stages cost, and returns the predictions.
+by_stage<duration> teach_costs(node_session& node, const discovery_request& request,
+                               const by_stage<duration>& costs, double max_factor) {
+  for (const auto stage : all_stages) node.stage(stage).fixed_cost = costs.of(stage);
+  const auto coordinators = node.settings.discovery.coordinators;
+  std::uint32_t good_in_a_row = 0;
+  for (std::uint32_t round = 0; round < 200 * coordinators; ++round) {
+    const auto predicted = predictions_in(node.ask(request).result());
+    const bool is_good = std::ranges::all_of(all_stages, [&](stage_id stage) {
+      return !is_requested(stage, request) || (predicted.of(stage) >= costs.of(stage) * 0.99 &&
+                                               predicted.of(stage) <= costs.of(stage) * max_factor);
+    });
+    good_in_a_row = is_good ? good_in_a_row + 1 : 0;
+    if (good_in_a_row == 4 * coordinators) return predicted;
+  }
+  throw std::runtime_error("the coordinators do not learn what the stages cost");
+}
+
+/// Follows the details that simulated stages add to their findings in a drill.
+void compare_findings(const plan_case& played, const plan_model& model,
+                      const discovery_result& result) {
+  const auto& found = result.found;
+  std::vector<double> parts;
+  if (found.grammar) parts.push_back((model.is_in_fast() ? 0.5 : 0.9) * (found.parse ? 0.75 : 1));
+  if (found.protocol) parts.push_back(0.7);
+  if (found.validity) parts.push_back(0.4);
+  double mean = 0;
+  for (const auto part : parts) mean += part / static_cast<double>(parts.size());
+  const auto done = std::ranges::count(model.reports, stage_outcome::done, &stage_report::state);
+  const auto wanted = std::ranges::count(model.reports, true, &stage_report::wanted);
+  node_session::expect_equal(result.confidence,
+                             mean * static_cast<double>(done) / static_cast<double>(wanted),
+                             "the confidence");
+  node_session::expect((!found.parse || found.parse->fields == played.request.seed) &&
+                           (!found.validity || found.validity->level == played.request.level),
+                       "stages get the seed and the level of their request");
+}
+
+void compare_reports(const plan_case& played, const plan_model& model,
+                     const discovery_result& result) {
+  auto left = played.request.budget - played.reserve();
+  for (const auto& report : result.stages) {
+    const auto& expected = model.reports.of(report.stage);
+    const auto subject = concat({" of ", to_string(report.stage)});
+    node_session::expect_equal(to_string(report.state), to_string(expected.state),
+                               "the outcome" + subject);
+    node_session::expect_equal(report.reason.substr(0, expected.reason.size()), expected.reason,
+                               "the reason" + subject);
+    expect_time(report.started, expected.started, timer_precision, "the start" + subject);
+    // A stage that is stopped may report the time of its hedge, which began later.
+    const auto min_time = report.state == stage_outcome::cut_short ? 1ns : expected.elapsed;
+    expect_time(report.elapsed, min_time, expected.elapsed - min_time + timer_precision,
+                "the time" + subject);
+    // As if the stages ran one after another, and the classifier beside them.
+    const bool counts = expected.wanted && report.stage != stage_id::classifier;
+    const bool fits = report.stage == stage_id::grammar ? left > 0ns : report.predicted <= left;
+    node_session::expect(report.expected == (fits || !counts),
+                         "a stage is expected exactly if its predicted cost fits");
+    if (counts && fits) left -= std::min(left, report.predicted);
+  }
+}
+
+void compare_fallback(const plan_model& model, const discovery_result& result) {
+  const auto* missing = model.first_missing();
+  node_session::expect_equal(to_string(result.fallback_used),
+                             missing != nullptr   ? "partial"
+                             : model.is_in_fast() ? "fast"
+                                                  : "none",
+                             "the fallback");
+  const auto& reason = result.fallback_why;
+  node_session::expect(
+      missing == nullptr ||
+          reason.starts_with(concat(
+              {to_string(missing->stage), " ", to_string(missing->state), ": ", missing->reason})),
+      "a partial answer names the first stage that is missing");
+  node_session::expect(
+      (reason.find("in mode fast: predicted") != reason.npos) == model.is_in_fast(),
+      "an answer says so exactly if its grammar ran in mode fast");
+}
+
+/// Sends random requests to stages that have random troubles, and compares each answer with the model.
+class plan_history {
+ public:
+  explicit plan_history(node_session& node) : node_(node) {
+    base_.request = node.new_request();
+    // The cost model can learn milliseconds for an input of this size.
+    base_.request.input = random_input(node.rng, 100);
+    base_.request.use_cache = false;
+    base_.request.mode = node.rng.chance(0.5) ? quality_mode::balanced : quality_mode::accurate;
+    for (auto& cost : base_.costs) cost = node.rng.between(600us, 1500us);
+    auto fast = base_.request;
+    fast.mode = quality_mode::fast;
+    fast.only_stages = {stage_id::grammar};
+    fast_grammar_cost_ = base_.costs.of(stage_id::grammar);
+    teach_costs(node, fast, base_.costs, 2);
+    base_.costs.of(stage_id::grammar) = 10ms;
+    predicted_ = teach_costs(node, base_.request, base_.costs, 1.5);
+  }
+
+  void play() {
+    metric_ledger ledger(node_);
+    ledger.watch_answers();
+    ledger.watch("troupe_request_seconds_count");
+    ledger.watch("troupe_request_seconds_sum");
+    ledger.watch("troupe_request_seconds_bucket", {"le=\"0.015\""});
+    ledger.watch("troupe_queue_wait_seconds_count");
+    for (int step = 0; step < 50; ++step) {
+      const auto played = random_case();
+      const auto answer = execute(played);
+      compare(played, answer);
+      const auto elapsed = answer.answered - answer.sent;
+      ledger.add_answer(answer);
+      ledger.add("troupe_request_seconds_count");
+      ledger.add("troupe_request_seconds_sum", "", std::chrono::duration<double>(elapsed).count());
+      if (elapsed <= 15ms) ledger.add("troupe_request_seconds_bucket", "le=\"0.015\"");
+      ledger.add("troupe_queue_wait_seconds_count");
+    }
+    ledger.compare("after random plans");
+  }
+
+ private:
+  plan_case random_case() {
+    auto& rng = node_.rng;
+    auto out = base_;
+    auto& request = out.request;
+    request.seed = rng.below(100);
+    request.level = static_cast<validation_level>(rng.below(4));
+    for (auto& accepted : request.fallbacks) accepted = static_cast<fallback>(rng.below(4));
+    if (rng.chance(0.5)) request.fallbacks.back() = fallback::partial;
+    if (rng.chance(0.4)) {
+      request.only_stages.resize(1 + rng.below(2));
+      for (auto& stage : request.only_stages) stage = all_stages[rng.below(all_stages.size())];
+    }
+    out.is_hasty = rng.chance(0.35);
+    // Both are too short for a stage to count as unresponsive.
+    request.budget = out.is_hasty ? rng.between(7ms, 9ms) : rng.between(35ms, 45ms);
+    if (out.is_downgraded()) out.costs.of(stage_id::grammar) = fast_grammar_cost_;
+    for (auto& trouble : out.troubles) {
+      if (rng.chance(0.12))
+        trouble =
+            static_cast<stage_trouble>(rng.between(1, node_.settings.breaker.enabled ? 3 : 2));
+    }
+    if (out.is_hasty) {
+      // A grammar that is stopped and fails would be two troubles at once.
+      if (!out.is_downgraded()) out.troubles.of(stage_id::grammar) = stage_trouble::none;
+    } else if (rng.chance(0.5)) {
+      const auto stage = all_stages[rng.below(all_stages.size())];
+      const bool is_slow = stage != stage_id::statistics && rng.chance(0.5);
+      out.troubles.of(stage) = is_slow ? stage_trouble::slow : stage_trouble::hangs;
+      if (is_slow) out.costs.of(stage) = 100ms;
+    }
+    return out;
+  }
+
+  sent_request execute(const plan_case& played) {
+    for (const auto stage : all_stages) {
+      auto& record = node_.stage(stage);
+      const auto trouble = played.troubles.of(stage);
+      record.fixed_cost = played.costs.of(stage);
+      if (trouble == stage_trouble::bad_input)
+        record.fixed_error = {input_errors.of(stage), "as drilled"};
+      if (trouble == stage_trouble::timeout)
+        record.fixed_error = {errc::deadline_exceeded, "as drilled"};
+      if (trouble == stage_trouble::open_breaker)
+        node_.order_breaker(to_string(stage), "force_open");
+      if (trouble == stage_trouble::hangs) hang(stage);
+    }
+    auto answer = node_.ask(played.request);
+    node_.world().actors().end_hangs();
+    node_.wait(1ms);
+    for (const auto stage : all_stages) {
+      node_.stage(stage).fixed_error = {};
+      if (played.troubles.of(stage) == stage_trouble::open_breaker)
+        node_.order_breaker(to_string(stage), "force_closed");
+    }
+    return answer;
+  }
+
+  void hang(stage_id stage) {
+    const auto workers = concat({"compute/", to_string(stage), "/workers/"});
+    for (const auto& target : node_.world().existing_targets()) {
+      if (target.node == node_.number() && target.path.starts_with(workers))
+        node_.world().actors().hang(target);
+    }
+  }
+
+  void compare(const plan_case& played, const sent_request& answer) {
+    if (*answer.outcome) predicted_ = predictions_in(answer.result());
+    const plan_model model(played, predicted_);
+    // An error does not show the predictions, on which it depends what follows a grammar that is stopped.
+    const auto& grammar = model.reports.of(stage_id::grammar);
+    if (!*answer.outcome && grammar.state == stage_outcome::cut_short) {
+      return node_.expect(model.kind() != "partial", "a request gets the fallback that it accepts");
+    }
+    node_.expect_equal(answer.kind(), model.kind(), "the answer to a random plan");
+    expect_time(answer.answered - answer.sent, model.end, timer_precision, "the time of a plan");
+    if (!*answer.outcome) return;
+    const auto& result = answer.result();
+    node_.expect(result.in_time && result.elapsed == answer.answered - answer.sent,
+                 "an answer says how long it took");
+    compare_reports(played, model, result);
+    compare_fallback(model, result);
+    compare_findings(played, model, result);
+    for (const auto stage : all_stages) {
+      const auto cost = base_.costs.of(stage);
+      node_.expect(predicted_.of(stage) >= cost * 0.98 && predicted_.of(stage) <= cost * 1.6,
+                   "stages that fail or are stopped do not change the predicted costs");
+    }
+  }
+
+  node_session& node_;
+  plan_case base_;
+  duration fast_grammar_cost_{0};
+  by_stage<duration> predicted_ = {};
+};
+
+/// Cheap stages share one job, in which they run one after another.
+void check_fused_stages(node_session& node) {
+  auto request = node.new_request();
+  request.input = random_input(node.rng, 2);
+  request.mode = quality_mode::fast;
+  request.use_cache = false;
+  // Four stages fit into one job, and the fifth does not.
+  const duration cost = node.settings.compute.pool_cost * 2 / 9;
+  by_stage<duration> costs{};
+  costs.fill(cost);
+  teach_costs(node, request, costs, 1.2);
+  const auto expect_starts = [&](const by_stage<int>& positions, std::string_view subject) {
+    const auto answer = node.ask(request);
+    for (const auto& report : answer.result().stages) {
+      expect_time(report.started, positions.of(report.stage) * cost, 0ns,
+                  concat({"the start of ", to_string(report.stage), " ", subject}));
+    }
+  };
+  expect_starts({{0, 1, 2, 3, 4}}, "in a shared job");
+  request.only_stages = {stage_id::validator, stage_id::classifier};
+  expect_starts({{0, 1, 0, 2, 3}}, "in a shared job without the parser");
+  if (!node.settings.breaker.enabled) return;
+  request.only_stages = {};
+  const auto executions = node.stage(stage_id::parser).executions;
+  node.order_breaker("parser", "force_open");
+  expect_starts({{0, 1, 4, 2, 3}}, "beside an open breaker");
+  node.expect(node.stage(stage_id::parser).executions == executions,
+              "a stage behind an open breaker is not a part of another job");
+}
+
+}  // namespace
+
+void drill_plans(node_session& node) {
+  order_stage_breakers(node, "force_closed");
+  plan_history(node).play();
+  check_fused_stages(node);
+  order_stage_breakers(node, "reset");
+}
+
+}  // namespace troupe::chaos
