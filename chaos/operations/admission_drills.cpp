@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <utility>
 
 #include "chaos/operations/drills.hpp"
 #include "chaos/operations/metric_ledger.hpp"
@@ -127,6 +128,76 @@ class admission_queue {
   const admission_section& rules_;
   std::vector<sent_request_ptr> running_;
 };
+
+/// The limit of requests that run at once, as resilience/gradient_limit.hpp describes it.
+class limit_model {
+ public:
+  explicit limit_model(const admission_section& rules) : rules_(rules), limit_(rules.least) {}
+
+  [[nodiscard]] double limit() const { return limit_; }
+
+  void record(const sent_request& answer, std::size_t running) {
+    if (window_.empty()) window_begin_ = answer.answered;
+    window_.push_back(answer.answered - answer.sent);
+    max_running_ = std::max(max_running_, running);
+    if (window_.size() < 10 || answer.answered - window_begin_ < 100ms) return;
+    double recent = 0;
+    for (const auto time : window_)
+      recent += static_cast<double>(time.count()) / static_cast<double>(window_.size());
+    window_.clear();
+    ++windows_;
+    usual_ += (recent - usual_) * (windows_ <= 10 ? 1.0 / windows_ : 2.0 / 601);
+    if (usual_ > 2 * recent) usual_ *= 0.95;
+    if (static_cast<double>(std::exchange(max_running_, 0)) < limit_ / 2) return;
+    const auto wanted = std::clamp(1.5 * usual_ / recent, 0.5, 1.0) * limit_ + 4;
+    limit_ = std::clamp<double>(0.8 * limit_ + 0.2 * wanted, rules_.least, rules_.most);
+  }
+
+ private:
+  const admission_section& rules_;
+  double limit_;
+  std::vector<duration> window_;
+  time_point window_begin_;
+  std::size_t max_running_ = 0;
+  int windows_ = 0;
+  double usual_ = 0;  // nanoseconds
+};
+
+/// A new coordinator admits more requests at once while they stay fast, and fewer when they slow down.
+void check_adaptive_limit(node_session& node) {
+  node.world().actors().kill(
+      {node.number(), "gateway/coordinators/coordinator-1", actor_kind::coordinator});
+  node.wait(100ms);
+  limit_model model(node.settings.admission);
+  for (int round = 0; round < 36; ++round) {
+    if (round == 12) {  // A limit that is hardly used stays as it is.
+      for (int single = 0; single < 25; ++single, node.wait(15ms))
+        model.record(node.ask(node.new_strict_request()), 1);
+    }
+    constexpr double rounding = 1e-6;
+    node.hang_workers();
+    std::vector<sent_request_ptr> admitted(static_cast<std::size_t>(model.limit() - rounding));
+    for (auto& sent : admitted) sent = node.send(node.new_strict_request());
+    if (admitted.size() == static_cast<std::size_t>(model.limit() + rounding)) {
+      auto surplus = node.new_strict_request();
+      surplus.budget = 5ms;
+      const auto answer = node.ask(surplus);
+      node.expect(!*answer.outcome && !answer.outcome->error().text.starts_with("no stage"),
+                  "a request beyond the limit of admission does not begin");
+    }
+    node.wait(round < 22 ? node.rng.between(0ms, 10ms) : node.rng.between(30ms, 150ms));
+    node.world().actors().end_hangs();
+    node.count_answers(admitted);
+    std::ranges::sort(admitted, {}, [](const sent_request_ptr& sent) { return sent->answered; });
+    auto running = admitted.size();
+    for (const auto& sent : admitted) {
+      node.expect(wait_for_admission(*sent) == 0ns,
+                  "requests within the adapted limit do not wait");
+      model.record(*sent, running--);
+    }
+    node.wait(100ms);
+  }
+}
 
 /// Jobs wait at a full bulkhead in their order, those that expire there make room, and further ones are
 /// rejected.
@@ -288,6 +359,8 @@ void drill_queues(node_session& node) {
     for (int round = 0; round < 4; ++round) admission_queue(node).check_priorities();
     admission_queue(node).check_deadlines();
     for (int round = 0; round < 2; ++round) admission_queue(node).check_standing_queue();
+  } else if (has_one_queue && settings.compute.waiting_limit > 100) {
+    check_adaptive_limit(node);
   }
   check_dying_ingress(node);
   order_stage_breakers(node, "reset");

@@ -31,9 +31,8 @@ class window_history {
       if (step % 15 == 0) failure_chance_ = 0.2 + 0.6 * node_.rng.uniform();
       if (step == kill_step) {
         node_.world().actors().kill({node_.number(), "resilience/statistics", actor_kind::breaker});
-      } else if (node_.rng.chance(0.01)) {
-        node_.order_breaker("statistics", "reset");
-        move_to("closed");
+      } else if (state_ != "open" && node_.rng.chance(step < 10 ? 0.3 : 0.02)) {
+        reset_during_calls();
       } else {
         call();
       }
@@ -89,16 +88,48 @@ class window_history {
     }
   }
 
+  // The breakers of the other stages are forced open.
+  void expect_readiness(int status) const {
+    node_.expect_equal(node_.call("GET /health/ready").status, status,
+                       "the status of readiness, which depends on the last breaker,");
+  }
+
+  // Calls from before a reset do not enter the new window, whether they have ended or not.
+  void reset_during_calls() {
+    const bool has_ended = state_ == "closed" && node_.rng.chance(0.5);
+    if (!has_ended) node_.hang_workers();
+    auto request = node_.new_strict_request();
+    request.budget = rules_.slow_call / 2;
+    const auto sent = node_.send(request);
+    node_.wait(2 * node_.stage_cost);
+    node_.order_breaker("statistics", "reset");
+    node_.count_answers({sent});
+    node_.world().actors().end_hangs();
+    // The breaker gets these reports all the same.
+    if (has_ended || state_ == "half_open")
+      ledger_.add("troupe_breaker_calls_total",
+                  labels("outcome", has_ended ? "succeeded" : "failed"));
+    move_to("closed");
+  }
+
   void call() {
     if (state_ == "open") {
       const auto rejected = node_.ask(node_.new_strict_request());
       node_.expect_equal(rejected.kind(), "unavailable", "the answer behind an open breaker");
+      expect_readiness(503);
       node_.wait(rejected.outcome->error().retry_after);
+      expect_readiness(200);
       move_to("half_open");
     }
-    if (!node_.rng.chance(failure_chance_)) return call_successfully();
+    const auto state_before = state_;
+    if (!node_.rng.chance(failure_chance_)) {
+      call_successfully();
+      const bool has_heard = node_.settings.discovery.coordinators == 1 && state_ == state_before;
+      if (has_heard && node_.rng.chance(0.3)) call_in_vain("ignored");
+      return;
+    }
     const auto choice = node_.rng.below(3);
-    choice == 0 ? call_in_vain() : call_patiently(choice == 1);
+    choice == 0 ? call_in_vain("failed") : call_patiently(choice == 1);
   }
 
   // An error about the input shows that the stage works.
@@ -123,15 +154,18 @@ class window_history {
     count({"succeeded"});
   }
 
-  // The deadline comes before the stage counts as unresponsive.
-  void call_in_vain() {
+  // The deadline comes before the stage counts as unresponsive. That is no failure of a stage that has
+  // just answered another call.
+  void call_in_vain(const std::string& outcome) {
     auto request = node_.new_strict_request();
     request.budget = rules_.slow_call / 2;
     node_.hang_workers();
     node_.expect_equal(node_.ask(request).kind(), "deadline_exceeded",
                        "the answer of a stage that hangs");
     node_.world().actors().end_hangs();
-    count({"failed"});
+    if (outcome != "ignored") return count({outcome});
+    if (state_ == "half_open")
+      ledger_.add("troupe_breaker_calls_total", labels("outcome", outcome));
   }
 
   // The stage counts as unresponsive, and then answers after all or never.
@@ -194,9 +228,10 @@ void drill_breaker_window(node_session& node) {
   std::vector<sent_request_ptr> first_calls(node.settings.discovery.coordinators);
   for (auto& sent : first_calls) sent = node.send(node.new_strict_request());
   node.count_answers(first_calls);
+  order_stage_breakers(node, "force_open");
   node.order_breaker("statistics", "reset");
   window_history(node).play();
-  node.order_breaker("statistics", "reset");
+  order_stage_breakers(node, "reset");
   node.wait(node.settings.supervision.period + 1s);
 }
 

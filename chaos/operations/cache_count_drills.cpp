@@ -242,6 +242,67 @@ void check_eviction(node_session& node) {
   ledger.compare("after evictions");
 }
 
+/// A request from the callback of a cached answer goes to the actors, so that chains do not fill the stack.
+void check_nested_request(node_session& node) {
+  if (node.settings.cache.near_bytes == 0) return;
+  const auto request = node.new_cached_request();
+  node.ask(request);
+  node.wait(1ms);
+  const auto nested = std::make_shared<sent_request_ptr>();
+  const auto lookups = [&] { return node.metrics().sum("troupe_cache_lookups_total"); };
+  node.wait(110ms);
+  const auto lookups_before = lookups();
+  node.node().actors().core().discover(request, [&node, request, nested](const discovery_outcome&) {
+    *nested = node.send(request);
+  });
+  const bool is_deferred = *nested && (*nested)->answers == 0;
+  node.wait(1ms);
+  node.expect(is_deferred && (*nested)->kind() == "cached",
+              "a request from the callback of a cached answer is answered afterwards");
+  node.expect(node.send(request)->answers == 1,
+              "the process cache answers the next request at once");
+  node.wait(110ms);
+  node.expect(lookups() == lookups_before, "the cache of the coordinator router spares the shards");
+}
+
+/// An expired answer competes with a partial one in the caller's order, and ages while the request waits.
+void check_last_resort(node_session& node) {
+  const auto& rules = node.settings.cache;
+  const auto life = std::chrono::duration_cast<duration>(rules.time_to_live * (1 + rules.jitter)) +
+                    rules.stale_while_revalidate;
+  if (life > 30s || life + 100ms > rules.time_to_live * (1 - rules.jitter) + rules.stale_if_error)
+    return;
+  auto request = node.new_request();
+  const auto computed = node.ask(request);
+  node.wait(life);
+  const auto expect_old = [&](const sent_request& answer, std::string_view reason) {
+    const auto& result = answer.result();
+    node.expect(result.fallback_used == fallback::cached && result.fallback_why.starts_with(reason),
+                concat({"an expired answer is the fallback, with the reason ", reason}));
+    node.expect(result.elapsed == answer.answered - answer.sent && result.budget == request.budget,
+                "an expired answer has the times of its own request");
+    // The age does not include the time for which the shard has waited for the store.
+    const duration store_time = node.has_store() ? 500us : 0us;
+    expect_time(result.age, answer.answered - computed.answered - store_time, store_time,
+                "the age of an expired answer");
+    expect_same_result(result, computed.result());
+  };
+  auto& validator = node.stage(stage_id::validator);
+  validator.fixed_error = {errc::validator_failed, "as drilled"};
+  request.fallbacks = {fallback::partial, fallback::cached};
+  node.expect_equal(node.ask(request).kind(), "partial",
+                    "the answer if a partial one is preferred");
+  request.fallbacks = {fallback::fast, fallback::cached, fallback::partial};
+  expect_old(node.ask(request), "validator failed");
+  validator.fixed_error = {};
+  node.hang_workers();
+  request.budget = 30ms;
+  const auto answer = node.ask(request);
+  node.world().actors().end_hangs();
+  expect_old(answer, "statistics late");
+  node.wait(100ms);
+}
+
 void restart_node(node_session& node) {
   node.node().restart();
   node.wait_until([&] { return node.node().is_up(); }, 10s, "a node starts again");
@@ -315,6 +376,8 @@ void drill_cache_counts(node_session& node) {
   empty_cache(node);
   layer_history(node).play();
   check_eviction(node);
+  check_nested_request(node);
+  check_last_resort(node);
 }
 
 void drill_warming(node_session& node) {

@@ -257,12 +257,12 @@ void compare_fallback(const plan_model& model, const discovery_result& result) {
 /// Sends random requests to stages that have random troubles, and compares each answer with the model.
 class plan_history {
  public:
-  explicit plan_history(node_session& node) : node_(node) {
+  plan_history(node_session& node, quality_mode mode) : node_(node) {
     base_.request = node.new_request();
     // The cost model can learn milliseconds for an input of this size.
     base_.request.input = random_input(node.rng, 100);
     base_.request.use_cache = false;
-    base_.request.mode = node.rng.chance(0.5) ? quality_mode::balanced : quality_mode::accurate;
+    base_.request.mode = mode;
     for (auto& cost : base_.costs) cost = node.rng.between(600us, 1500us);
     auto fast = base_.request;
     fast.mode = quality_mode::fast;
@@ -420,13 +420,37 @@ void check_fused_stages(node_session& node) {
               "a stage behind an open breaker is not a part of another job");
 }
 
+/// A grammar that kills its workers is tried once more in mode FAST, if the caller prefers that.
+void check_second_attempt(node_session& node, quality_mode mode) {
+  auto request = node.new_request();
+  request.use_cache = false;
+  request.only_stages = {stage_id::parser};
+  request.input =
+      random_input(node.rng, 100);  // Its stages are known to be too expensive to share a job.
+  request.mode = mode;
+  if (node.rng.chance(0.3)) request.fallbacks = {fallback::partial, fallback::fast};
+  for (const auto stage : all_stages) node.stage(stage).fixed_cost = node.stage_cost;
+  auto& grammar = node.stage(stage_id::grammar);
+  grammar.poisonous_input = request.input.get();
+  const auto executions = grammar.executions;
+  const auto answer = node.ask(request);
+  node.expect_equal(static_cast<double>(grammar.executions - executions),
+                    (prefers_fast(request) ? 2 : 1) * node.settings.compute.kills_limit,
+                    "the number of workers that a poisonous grammar kills");
+  node.expect(answer.result().fallback_why.starts_with("grammar failed: poisoned"),
+              "a partial answer names the stage that was poisoned");
+  node.wait(node.settings.supervision.period + 1s);
+}
+
 }  // namespace
 
 void drill_plans(node_session& node) {
   order_stage_breakers(node, "force_closed");
-  plan_history(node).play();
+  const auto mode = node.rng.chance(0.5) ? quality_mode::balanced : quality_mode::accurate;
+  plan_history(node, mode).play();
   check_fused_stages(node);
   order_stage_breakers(node, "reset");
+  check_second_attempt(node, mode);
 }
 
 }  // namespace troupe::chaos

@@ -8,4 +8,5 @@ config:
   compute.quarantine_time: 5s
   sla.window: 20s
 drills: [cache, expiry, late_work, breakers, failing_stage, poison, kill, overload, bulkhead, rate_limits, reload,
-         objectives, http_requests, http_limits, cache_history, breaker_history, deadlines, callers, stop]
+         objectives, http_requests, http_limits, cache_history, breaker_history, deadlines, callers, queues,
+         breaker_window, stop]
