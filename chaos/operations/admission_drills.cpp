@@ -26,12 +26,16 @@ void expect_overload(const sent_request& answer, std::string_view text, std::str
 /// queue behind them.
 class admission_queue {
  public:
-  explicit admission_queue(node_session& node) : node_(node), rules_(node.settings.admission) {
+  explicit admission_queue(node_session& node, duration cost = node_session::stage_cost)
+      : node_(node), rules_(node.settings.admission), cost_(cost) {
+    node.stage(stage_id::statistics).fixed_cost = cost;
     // Admission estimates waits from the calls of the last tenth of a second.
     for (int calm = 0; calm < 25; ++calm) {
       node.ask(node.new_strict_request());
       node.wait(10ms);
     }
+    node.stage(stage_id::statistics).fixed_cost = node.stage_cost;
+    node.wait(2 * rules_.interval);  // It forgets its rejections.
   }
 
   /// A full queue rejects the latest request of the lowest priority, and the others start by priority.
@@ -94,9 +98,30 @@ class admission_queue {
         "the latest request is served first during overload");
   }
 
+  /// A request whose turn would come too late is rejected at once. It shall come back when those that wait
+  /// and those that were rejected have been served.
+  void check_estimates() {
+    const duration turn = cost_ / rules_.least;
+    block();
+    std::vector waiting{send(), send()};
+    for (int rejections = 1; rejections <= 3; ++rejections) {
+      const auto hasty = send(request_priority::normal, 3 * turn - 1ms);
+      expect_overload(*hasty, "try again", "the answer to a request whose turn would be too late");
+      expect_time(hasty->outcome->error().retry_after, (3 + rejections) * turn, 0ns,
+                  "the time until the queue is served");
+    }
+    waiting.push_back(send(request_priority::normal, 3 * turn + 1ms));
+    waiting.push_back(send(request_priority::urgent, turn + 1ms));
+    release();
+    node_.expect_equal(node_.count_answers(waiting)["whole"], 4,
+                       "the number of whole answers to requests whose turn comes in time");
+  }
+
  private:
-  sent_request_ptr send(request_priority priority = request_priority::normal) {
+  sent_request_ptr send(request_priority priority = request_priority::normal,
+                        duration budget = 1s) {
     auto request = node_.new_strict_request();
+    request.budget = budget;
     request.priority = priority;
     auto sent = node_.send(request);
     node_.wait(10us);
@@ -126,6 +151,7 @@ class admission_queue {
 
   node_session& node_;
   const admission_section& rules_;
+  const duration cost_;  // of the calls from which admission has learned
   std::vector<sent_request_ptr> running_;
 };
 
@@ -358,6 +384,7 @@ void drill_queues(node_session& node) {
   } else if (has_one_queue && settings.admission.most <= slots) {
     for (int round = 0; round < 4; ++round) admission_queue(node).check_priorities();
     admission_queue(node).check_deadlines();
+    admission_queue(node, slots * 20ms).check_estimates();
     for (int round = 0; round < 2; ++round) admission_queue(node).check_standing_queue();
   } else if (has_one_queue && settings.compute.waiting_limit > 100) {
     check_adaptive_limit(node);

@@ -1,6 +1,7 @@
 // What docs/resilience.md promises about the calls that a breaker counts, and the states that follow.
 
 #include <algorithm>
+#include <cmath>
 #include <deque>
 
 #include "chaos/operations/drills.hpp"
@@ -218,11 +219,53 @@ class window_history {
   std::uint32_t silent_calls_ = 0;  // in a row
 };
 
+/// After ten batches of a hundred calls, the thresholds are those of resilience/failure_baseline.hpp.
+void check_adaptive_thresholds(node_session& node) {
+  node.node().restart();
+  node.wait_until([&] { return node.node().is_up(); }, 10s, "a node starts again");
+  node.stage(stage_id::statistics).fixed_cost = node.stage_cost;
+  const auto request = node.new_strict_request();
+  const auto call = [&](int successes, int failures) {
+    for (; successes > 0; --successes) node.ask(request);
+    auto hasty = request;
+    hasty.budget = node.settings.breaker.slow_call / 2;
+    node.wait(110ms);
+    for (; failures > 0; --failures) {
+      node.hang_workers();
+      node.ask(hasty);
+      node.world().actors().end_hangs();
+      node.wait(1ms);
+    }
+  };
+  const auto expect_thresholds = [&](double failure, double slow) {
+    const auto page = node.page("GET /v1/breakers").at("breakers").at(0);
+    node.expect_equal(page.at("failure_threshold").get<double>(), failure, "the failure threshold");
+    node.expect_equal(page.at("slow_threshold").get<double>(), slow, "the slow threshold");
+  };
+  call(5, 3);
+  node.order_breaker("statistics", "reset");  // It discards the batch that has begun.
+  double mean = 0;
+  double variance = 0;
+  for (int batch = 0; batch < 10; ++batch) {
+    const auto failures = node.rng.between(4, 16);
+    call(99 - failures, failures);
+    expect_thresholds(node.settings.breaker.failure_threshold,
+                      node.settings.breaker.slow_threshold);
+    call(1, 0);
+    const double weight = batch == 0 ? 1 : 0.1;
+    const auto difference = failures / 100.0 - mean;
+    mean += weight * difference;
+    variance = (1 - weight) * (variance + weight * difference * difference);
+  }
+  expect_thresholds(std::max(mean + 3 * std::sqrt(variance), 0.1), 0.1);
+}
+
 }  // namespace
 
 void drill_breaker_window(node_session& node) {
   const auto& rules = node.settings.breaker;
-  if (!rules.enabled || rules.adaptive) return;
+  if (!rules.enabled) return;
+  if (rules.adaptive) return check_adaptive_thresholds(node);
   // A stage can only count as unresponsive for a coordinator that it has answered once.
   node.order_breaker("statistics", "force_closed");
   std::vector<sent_request_ptr> first_calls(node.settings.discovery.coordinators);

@@ -1,9 +1,10 @@
-about: Nothing fails. An operator plays the drills of the cache on a node with all its layers and a narrow bulkhead.
+about: Nothing fails. An operator plays the drills of the cache on a node with all its layers, a narrow bulkhead and adaptive breakers.
 nodes: 2
 load: {rate: 20/s}
 time: {before: 2s, during: 2s, after: 2s}
 config:
   admission.least: 8
+  breaker.adaptive: true
   bulkhead.concurrent: 1
   bulkhead.waiting: 4
   cache.tier: hybrid
@@ -14,4 +15,4 @@ config:
   cache.stale_if_error: 4s
   cache.negative_time: 3s
   supervision.period: 1s
-drills: [queues, store, flights, cache_counts, warming]
+drills: [queues, store, flights, cache_counts, warming, breaker_window]
