@@ -161,12 +161,13 @@ class flight_history {
 
   void kill(const std::string& path, duration max_time) {
     join_all();
-    node_.wait(node_.rng.between(0ms, cost / 2));
+    // A lone leader dies only when it computes. While the store is asked, it could not abandon its flight.
+    node_.wait(node_.rng.between(followers_ == 0 ? store_time : 0ms, cost / 2));
     node_.world().actors().kill({node_.number(), path, kind_of(path)});
     node_.count_answers(flight_);
     for (std::size_t index = 0; index < flight_.size(); ++index) {
-      node_.expect(*flight_[index]->outcome && time_of(index) < max_time,
-                   "a flight goes on when " + path + " dies");
+      node_.expect(!flight_[index]->result().partial, "a flight goes on when " + path + " dies");
+      expect_time(time_of(index), 0ns, max_time, "the time of a flight in which " + path + " dies");
     }
     expect_next("cached", "the answer after a flight in which " + path + " has died");
   }
