@@ -281,9 +281,7 @@ void check_last_resort(node_session& node) {
                 concat({"an expired answer is the fallback, with the reason ", reason}));
     node.expect(result.elapsed == answer.answered - answer.sent && result.budget == request.budget,
                 "an expired answer has the times of its own request");
-    // The age does not include the time for which the shard has waited for the store.
-    const duration store_time = node.has_store() ? 500us : 0us;
-    expect_time(result.age, answer.answered - computed.answered - store_time, store_time,
+    expect_time(result.age, answer.answered - computed.answered, 0ns,
                 "the age of an expired answer");
     expect_same_result(result, computed.result());
   };

@@ -36,10 +36,8 @@ class flight_history {
     show_waiting();
     begin();
     kill("cache/shard-1", 100ms);
-    // A follower that has died with its coordinator may become the leader. Then the others wait for half of
-    // their time.
     begin();
-    kill("gateway/coordinators/coordinator-1", request_.budget / 2 + 100ms);
+    kill("gateway/coordinators/coordinator-1", 100ms);
     begin();
     followers_ = 0;
     kill("gateway/coordinators/coordinator-1", 100ms);
@@ -161,8 +159,7 @@ class flight_history {
 
   void kill(const std::string& path, duration max_time) {
     join_all();
-    // A lone leader dies only when it computes. While the store is asked, it could not abandon its flight.
-    node_.wait(node_.rng.between(followers_ == 0 ? store_time : 0ms, cost / 2));
+    node_.wait(node_.rng.between(0ms, cost / 2));
     node_.world().actors().kill({node_.number(), path, kind_of(path)});
     node_.count_answers(flight_);
     for (std::size_t index = 0; index < flight_.size(); ++index) {

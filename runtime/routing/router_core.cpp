@@ -89,7 +89,8 @@ class table_router final : public detail::router_core {
     const auto index = table_.up(event.path, event.incarnation, event.runs_on);
     if (index >= workers_.size()) workers_.resize(index + 1);
     // A late announcement of an earlier incarnation has the handle of an actor that has ended.
-    if (event.incarnation > workers_[index].incarnation) workers_[index] = event;
+    auto& worker = workers_[index];
+    if (!worker.handle || event.incarnation > worker.incarnation) worker = event;
     continue_sending(deps_.time.now(self_));
   }
 

@@ -22,7 +22,9 @@ cache_response to_response(result_cache::hit&& found) {
 }  // namespace
 
 cache_shard_state::cache_shard_state(handle::pointer self, dependencies deps)
-    : self_(self), deps_(std::move(deps)), rng_(deps_.seed), flights_(deps_.flight) {}
+    : self_(self), deps_(std::move(deps)), rng_(deps_.seed), flights_(deps_.flight) {
+  self_->set_down_handler([this](const caf::down_msg& message) { caller_gone(message); });
+}
 
 cache_shard_state::~cache_shard_state() { deps_.metrics->update(deps_.cache->count(), 0); }
 
@@ -35,7 +37,7 @@ caf::result<cache_response> cache_shard_state::look_up(const cache_lookup& looku
   // One of the requesters that get a stale result also gets a ticket and computes it anew. Nobody
   // waits for that.
   if (!response.stale) return response;
-  if (const auto ticket = flights_.lead(lookup.key, lookup.deadline, now)) {
+  if (const auto ticket = flights_.lead(lookup.key, lookup.deadline, now, watch_sender())) {
     response.ticket = *ticket;
     deps_.metrics->revalidated();
     arm(now);
@@ -53,7 +55,8 @@ caf::result<cache_response> cache_shard_state::handle_miss(const cache_lookup& l
       miss.last_resort_age = old->age;
     }
   }
-  const auto ticket = flights_.lead(lookup.key, lookup.deadline, now);
+  const auto caller = watch_sender();
+  const auto ticket = flights_.lead(lookup.key, lookup.deadline, now, caller);
   if (ticket && !store_) {
     arm(now);
     miss.ticket = *ticket;
@@ -62,11 +65,11 @@ caf::result<cache_response> cache_shard_state::handle_miss(const cache_lookup& l
   auto promise = self_->make_response_promise<cache_response>();
   const auto due = std::min(lookup.wait_until, lookup.deadline);
   if (ticket) {
-    fetch(lookup, lookups_.add({promise, fetching{*ticket}, std::move(miss)},
+    fetch(lookup, lookups_.add({promise, fetching{*ticket}, std::move(miss), now},
                                std::min(due, now + deps_.store_timeout)));
   } else {
-    const auto id = lookups_.add({promise, following{lookup.key}, std::move(miss)}, due);
-    if (flights_.follow(lookup.key, id, lookup.deadline)) {
+    const auto id = lookups_.add({promise, following{lookup.key}, std::move(miss), now}, due);
+    if (flights_.follow(lookup.key, id, lookup.deadline, caller)) {
       deps_.metrics->followed();
     } else {
       answer_miss(id, 0);
@@ -140,6 +143,7 @@ void cache_shard_state::answer_followers(const content_hash& key, const cache_re
 // With a ticket of 0 the requester computes for itself only: no followers wait for its result.
 void cache_shard_state::answer_miss(std::uint64_t id, std::uint64_t ticket) {
   auto miss = std::move(lookups_.at(id).miss);
+  if (miss.last_resort) miss.last_resort_age += deps_.time.now(self_) - lookups_.at(id).arrived;
   miss.ticket = ticket;
   lookups_.answer(id, std::move(miss));
 }
@@ -155,6 +159,21 @@ void cache_shard_state::stop_waiting(std::uint64_t id) {
 void cache_shard_state::promote(const single_flight::successor& leader) {
   deps_.metrics->took_over();
   answer_miss(leader.requester, leader.ticket);
+}
+
+single_flight::caller_id cache_shard_state::watch_sender() {
+  const auto& sender = self_->current_sender();
+  if (!sender) return 0;
+  if (watched_callers_.insert(sender->address()).second) self_->monitor(sender);
+  return sender->id();
+}
+
+// A dying caller abandons the flights that it knows of, but not those whose ticket is still on its way.
+void cache_shard_state::caller_gone(const caf::down_msg& message) {
+  watched_callers_.erase(message.source);
+  if (!message.reason) return;  // A caller that ends normally may have passed its tickets on.
+  for (const auto& leader : flights_.remove_caller(message.source.id(), deps_.time.now(self_)))
+    promote(leader);
 }
 
 double cache_shard_state::next_random() {

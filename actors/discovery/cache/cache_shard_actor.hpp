@@ -7,6 +7,7 @@
 
 #include <memory>
 #include <random>
+#include <set>
 #include <utility>
 #include <variant>
 
@@ -34,7 +35,7 @@ namespace troupe::cache {
 ///                   +---the leader gives up--> miss with a ticket for the first follower
 ///                   +---it has waited long enough--> miss: the caller computes for itself only
 ///
-/// Without a store, leaders get their ticket at once. If the shard dies, the waiting lookups get an
+/// Without a store, leaders get their ticket at once. Callers that die lose their place in all flights. If the shard dies, the waiting lookups get an
 /// error, and their callers compute the result themselves.
 class cache_shard_state {
  public:
@@ -79,6 +80,7 @@ class cache_shard_state {
     std::variant<fetching, following> phase;
     // The response if there is no result. It can hold an old one as the last resort.
     cache_response miss;
+    time_point arrived;
 
     template <class Response>
     void deliver(Response&& response) {
@@ -99,6 +101,9 @@ class cache_shard_state {
   void answer_followers(const content_hash& key, const cache_response& response);
   void answer_miss(std::uint64_t id, std::uint64_t ticket);
   void promote(const single_flight::successor& leader);
+  /// Monitors the sender of the current message, and returns its id; 0 if it has no sender.
+  single_flight::caller_id watch_sender();
+  void caller_gone(const caf::down_msg& message);
   void stop_waiting(std::uint64_t id);
   [[nodiscard]] double next_random();
   void tick();
@@ -109,6 +114,7 @@ class cache_shard_state {
   std::mt19937_64 rng_;
   single_flight flights_;
   open_requests<waiting_lookup> lookups_;
+  std::set<caf::actor_addr> watched_callers_;
   cache_store_actor store_;  // empty: there is no shared store
   alarm alarm_;
   time_point last_flush_;

@@ -3,17 +3,19 @@
 namespace troupe::cache {
 
 std::optional<std::uint64_t> single_flight::lead(const content_hash& key, time_point deadline,
-                                                 time_point now) {
+                                                 time_point now, caller_id caller) {
   if (deadline <= now) return std::nullopt;
   const auto [position, is_new] = flights_.try_emplace(key);
   if (!is_new) return std::nullopt;
+  position->second.caller = caller;
   return appoint_leader(position, deadline);
 }
 
-bool single_flight::follow(const content_hash& key, std::uint64_t requester, time_point deadline) {
+bool single_flight::follow(const content_hash& key, std::uint64_t requester, time_point deadline,
+                           caller_id caller) {
   const auto found = flights_.find(key);
   if (found == flights_.end() || waiting_ >= limits_.waiting_limit) return false;
-  found->second.followers.push_back({requester, deadline});
+  found->second.followers.push_back({requester, deadline, caller});
   ++waiting_;
   return true;
 }
@@ -47,6 +49,7 @@ std::optional<single_flight::successor> single_flight::replace_leader(table::ite
     const auto next = flight.followers.front();
     flight.followers.pop_front();
     --waiting_;
+    flight.caller = next.caller;
     if (next.deadline > now)
       return successor{next.requester, appoint_leader(position, next.deadline)};
   }
@@ -69,6 +72,21 @@ void single_flight::leave(const content_hash& key, std::uint64_t requester) {
   waiting_ -= static_cast<std::uint32_t>(
       std::erase_if(found->second.followers,
                     [requester](const follower& each) { return each.requester == requester; }));
+}
+
+std::vector<single_flight::successor> single_flight::remove_caller(caller_id caller,
+                                                                   time_point now) {
+  std::vector<successor> out;
+  // The order of the deadlines is the same in every run, unlike that of the table.
+  for (const auto& [deadline, ticket, key] : std::set(by_deadline_)) {
+    const auto position = flights_.find(key);
+    waiting_ -= static_cast<std::uint32_t>(
+        std::erase_if(position->second.followers,
+                      [caller](const follower& each) { return each.caller == caller; }));
+    if (position->second.caller != caller) continue;
+    if (const auto next = replace_leader(position, now)) out.push_back(*next);
+  }
+  return out;
 }
 
 std::vector<single_flight::successor> single_flight::replace_overdue(time_point now) {

@@ -33,6 +33,9 @@ class single_flight {
     std::uint32_t waiting_limit = 4096;  // followers, over all keys
   };
 
+  /// Identifies the caller on whose behalf requesters lead or follow. One caller can have many requesters.
+  using caller_id = std::uint64_t;
+
   /// A follower that has become the leader.
   struct successor {
     std::uint64_t requester = 0;
@@ -45,11 +48,12 @@ class single_flight {
   /// the leader, is never 0 and never reused. Returns `nullopt` if the key has a leader, or if the
   /// deadline has passed.
   [[nodiscard]] std::optional<std::uint64_t> lead(const content_hash& key, time_point deadline,
-                                                  time_point now);
+                                                  time_point now, caller_id caller = 0);
 
   /// `requester` waits for the leader of `key`, and can replace it until `deadline`. Returns false
   /// if there is no flight, or if `waiting_limit` followers wait already.
-  [[nodiscard]] bool follow(const content_hash& key, std::uint64_t requester, time_point deadline);
+  [[nodiscard]] bool follow(const content_hash& key, std::uint64_t requester, time_point deadline,
+                            caller_id caller = 0);
 
   /// The result is there, and the flight ends. Returns the followers in the order they joined.
   [[nodiscard]] std::vector<std::uint64_t> finish(const content_hash& key);
@@ -62,6 +66,9 @@ class single_flight {
   /// `requester` does not wait any longer.
   void leave(const content_hash& key, std::uint64_t requester);
 
+  /// The caller has died. Drops its followers, replaces its leaders, and returns the new ones.
+  [[nodiscard]] std::vector<successor> remove_caller(caller_id caller, time_point now);
+
   /// Replaces the leaders whose deadline has passed, and returns the new ones.
   [[nodiscard]] std::vector<successor> replace_overdue(time_point now);
 
@@ -73,10 +80,12 @@ class single_flight {
   struct follower {
     std::uint64_t requester = 0;
     time_point deadline;
+    caller_id caller = 0;
   };
   struct flight_state {
     std::uint64_t ticket = 0;
-    time_point deadline;  // of the leader
+    time_point deadline;   // of the leader
+    caller_id caller = 0;  // of the leader
     std::deque<follower> followers;
   };
   using table = std::unordered_map<content_hash, flight_state>;

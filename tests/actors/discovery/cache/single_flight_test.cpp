@@ -167,5 +167,25 @@ TEST(single_flight, every_follower_is_notified_exactly_once_in_any_order_of_even
   EXPECT_FALSE(flights.next_due());
 }
 
+TEST(single_flight_callers, a_caller_that_dies_neither_leads_nor_follows_any_more) {
+  const time_point now;
+  const auto deadline = now + std::chrono::seconds(1);
+  const content_hash first{1, 1};
+  const content_hash second{2, 2};
+  single_flight flights({});
+  ASSERT_TRUE(flights.lead(first, deadline, now, 7));
+  ASSERT_TRUE(flights.follow(first, 10, deadline, 7));
+  ASSERT_TRUE(flights.follow(first, 11, deadline, 8));
+  ASSERT_TRUE(flights.lead(second, deadline, now, 9));
+  ASSERT_TRUE(flights.follow(second, 12, deadline, 7));
+  const auto leaders = flights.remove_caller(7, now);
+  ASSERT_EQ(leaders.size(), 1U);
+  EXPECT_EQ(leaders[0].requester, 11U);
+  EXPECT_EQ(flights.waiting(), 0U);
+  EXPECT_EQ(flights.flights(), 2U);
+  EXPECT_TRUE(flights.remove_caller(8, now).empty());
+  EXPECT_EQ(flights.flights(), 1U);
+}
+
 }  // namespace
 }  // namespace troupe::cache
