@@ -37,7 +37,10 @@ class virtual_time : public ::testing::Test {
  protected:
   virtual_time() : system_(configured(config_)) {}
 
-  ~virtual_time() override {
+  ~virtual_time() override { kill_owned_actors(); }
+
+  /// A fixture whose actors use its members calls this in `TearDown`, while those still exist.
+  void kill_owned_actors() {
     scheduler().clock().cancel_all();
     for (const auto& actor : owned_actors_) caf::anon_send_exit(actor, caf::exit_reason::kill);
     settle();

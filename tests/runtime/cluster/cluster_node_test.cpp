@@ -301,14 +301,14 @@ TEST_F(two_nodes, a_callback_that_would_block_the_links_is_rejected) {
 }
 
 TEST_F(two_nodes, a_seed_that_never_responds_holds_up_no_other_and_a_seed_may_be_a_name) {
-  const cluster::listening_socket deaf({"127.0.0.1", 0});
+  const cluster::listening_socket unresponsive({"127.0.0.1", 0});
   alpha.add_function("echo", [](const word& request) { return request; });
   auto settings = settings_of(
-      "gamma", concat({deaf.address().text(), ",localhost:",
+      "gamma", concat({unresponsive.address().text(), ",localhost:",
                        std::to_string(cluster::parse_endpoint(alpha.view().address)->port)}));
   cluster_node gamma(settings);
   EXPECT_EQ(ask(gamma.service<word, word>("echo"), "hello"), "hello");
-  settings.cluster.listen = deaf.address().text();
+  settings.cluster.listen = unresponsive.address().text();
   EXPECT_THROW(cluster_node{settings}, std::runtime_error);
 }
 

@@ -46,11 +46,13 @@ options settings_of(const std::string& name, const test::temporary_folder& folde
   settings.admission.target = patience;  // A busy machine must not look like overload.
   settings.store.file = folder / name;
   settings.cluster = std::move(cluster);
+  // A member is suspect after five intervals, which is far longer than a test waits for anything.
+  settings.cluster.heartbeat_interval = 1min;
   return settings;
 }
 
 /// A member that records what it is asked to do. It responds to discoveries at once, with `outcome`.
-struct played_member {
+struct fake_member {
   struct record {
     std::optional<discovery_outcome> outcome = discovery_result_ptr(new discovery_result);
     std::vector<discovery_request> requests;
@@ -58,7 +60,7 @@ struct played_member {
     versions invalidated;
   };
 
-  explicit played_member(const options& settings) : node(settings) {
+  explicit fake_member(const options& settings) : node(settings) {
     discovery_backend backend;
     backend.settings = [settings] { return std::make_shared<options>(settings); };
     backend.count_rejection = [] {};
@@ -74,7 +76,7 @@ struct played_member {
     };
     others = share_discovery(node, backend);
   }
-  ~played_member() {
+  ~fake_member() {
     responds_with(error{errc::stopping, "the test is over"});
     for (const auto& done : seen().unanswered) done(error{errc::stopping, "the test is over"});
     node.stop();
@@ -114,14 +116,30 @@ class forwarding : public testing::Test {
       return member.name == "beta" && member.state == member_state::up &&
              (std::ranges::count(member.services, service) > 0) == is_offered;
     };
-    EXPECT_TRUE(alpha.node.wait_until(
-        [&](const cluster_view& view) { return std::ranges::any_of(view.members, matches); },
-        patience));
+    const auto shows_beta = [&](const cluster_view& view) {
+      return std::ranges::any_of(view.members, matches);
+    };
+    const auto deadline = now() + patience;
+    while (!alpha.node.wait_until(shows_beta, 5ms)) {
+      ASSERT_LT(now(), deadline) << "alpha does not learn about the service " << service;
+      refresh_view_of_alpha();
+    }
+  }
+  /// A node publishes its view only a few times in a heartbeat interval, but at once when its own
+  /// services change.
+  void refresh_view_of_alpha() {
+    has_extra_service = !has_extra_service;
+    if (has_extra_service) {
+      alpha.node.add_function("extra", [](const ForwardedDiscovery&) {});
+    } else {
+      alpha.node.remove("extra");
+    }
   }
 
-  std::optional<http_response> forward(const wire::discover_body& body, duration budget = 10s) {
+  std::optional<http_response> forward(const wire::discover_body& body,
+                                       time_point deadline = now() + patience) {
     return await<std::optional<http_response>>(
-        [&](auto done) { alpha.others.forward(request, body, now() + budget, done); });
+        [&](auto done) { alpha.others.forward(request, body, deadline, done); });
   }
   /// Returns a request that alpha leaves to beta.
   wire::discover_body body_for_beta() {
@@ -136,10 +154,12 @@ class forwarding : public testing::Test {
   }
 
   test::temporary_folder folder;
-  played_member alpha{
+  fake_member alpha{
       settings_of("alpha", folder, {.listen = "127.0.0.1:0", .message_limit_bytes = limit_bytes})};
-  played_member beta{settings_of("beta", folder, {.join = alpha.node.view().address})};
-  http_request request{.id = {5}, .trace = {6, 7}, .client = {8}, .received = now()};
+  fake_member beta{settings_of("beta", folder, {.join = alpha.node.view().address})};
+  // A hedge is due after half of the time from `received` to the deadline, so this request gets none.
+  http_request request{.id = {5}, .trace = {6, 7}, .client = {8}, .received = now() - 2 * patience};
+  bool has_extra_service = false;
 };
 
 TEST_F(forwarding, equal_input_goes_to_the_same_node_and_a_node_keeps_its_own_part) {
@@ -168,16 +188,16 @@ TEST_F(forwarding, the_other_node_gets_the_request_with_four_fifths_of_its_time)
   body.mode = quality_mode::fast;
   body.priority = request_priority::urgent;
   body.deadline = 1h;
-  const auto begin = now();
-  const auto response = forward(body, 40s).value();
-  const auto elapsed = now() - begin;
+  const auto deadline = now() + 50s;
+  const auto response = forward(body, deadline).value();
   const auto received = beta.seen().requests.at(1);
   EXPECT_EQ(
       std::tie(received.id, received.trace, received.client, received.mode, received.priority),
       std::tie(request.id, request.trace, request.client, *body.mode, body.priority));
   EXPECT_EQ(hash_of(*received.input), hash_of(*wire::group_of(body)));
-  EXPECT_LE(received.budget, 32s);
-  EXPECT_GE(received.budget, 32s - elapsed);
+  // Both bounds hold however long the call took: a delay lowers the second at least as much as the budget.
+  EXPECT_LE(received.budget, 40s);
+  EXPECT_GE(received.budget, deadline - 10s - now());
   EXPECT_EQ(std::tie(response.status, response.content_type, response.headers),
             std::tuple(200, "application/json", http_fields{{"Troupe-Node", "beta"}}));
 }
@@ -217,11 +237,10 @@ TEST_F(forwarding, a_rejection_reaches_the_client_unless_another_node_may_have_r
 TEST_F(forwarding, a_hedge_saves_a_request_from_a_node_that_hangs_and_else_the_deadline_ends_it) {
   const auto body = body_for_beta();
   beta.responds_with(std::nullopt);
-  // The hedge is due after half of the time from `received` to the deadline.
-  request.received = now() + 10s - 20ms;
-  EXPECT_EQ(forward(body, 10s).value().headers, (http_fields{{"Troupe-Node", "alpha"}}));
-  request.received = now() - 50ms;
-  EXPECT_EQ(forward(body, 50ms).value().status, 504);
+  EXPECT_EQ(forward(body, now() + 50ms).value().status, 504);
+  const auto deadline = now() + patience;
+  request.received = deadline - 20ms;  // The hedge is due after 10 ms, long before the deadline.
+  EXPECT_EQ(forward(body, deadline).value().headers, (http_fields{{"Troupe-Node", "alpha"}}));
   EXPECT_EQ(alpha.seen().requests.size(), 1U);
 }
 
@@ -254,7 +273,7 @@ TEST_F(forwarding, an_invalidation_reaches_the_other_members_and_names_those_tha
   EXPECT_EQ(invalidate(7), error{});
   EXPECT_EQ(beta.seen().invalidated, (versions{std::nullopt, 0, 7}));
   EXPECT_EQ(alpha.seen().invalidated, versions{});
-  EXPECT_EQ(invalidate(played_member::broken_version),
+  EXPECT_EQ(invalidate(fake_member::broken_version),
             (error{errc::unavailable, "all caches were invalidated but those of beta"}));
   beta.node.remove("discovery-cache");
   wait_for_beta("discovery-cache", false);

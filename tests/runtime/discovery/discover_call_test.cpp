@@ -1,95 +1,13 @@
 #include "runtime/discovery/discover_call.hpp"
 
-#include <troupe/support/text.hpp>
-
-#include <gtest/gtest.h>
-
-#include <deque>
-
 #include "messages/discovery.pb.h"
-#include "runtime/discovery/discovery_routes.hpp"
-#include "tests/runtime/discovery/recorded_exchange.hpp"
+#include "tests/runtime/discovery/discover_call_fixture.hpp"
 #include "tests/support/contains.hpp"
-#include "tests/support/packet_builder.hpp"
 
 namespace troupe::detail {
 namespace {
 
 using namespace std::chrono_literals;
-
-struct manual_clock : thread_clock {
-  [[nodiscard]] time_point now() const override { return time; }
-
-  time_point time = time_point{} + 24h;
-};
-
-test::bytes datagram(std::uint16_t port, const std::string& payload) {
-  const auto client_port = static_cast<std::uint16_t>(40'000 + port);
-  return test::ethernet(0x0800, test::ipv4("192.0.2.1", "192.0.2.2", 17,
-                                           test::udp(client_port, port, test::text(payload))));
-}
-
-/// The test plays the server and the actors.
-class discover_over_http : public testing::Test {
- protected:
-  discover_over_http() {
-    node_.settings = [this] { return std::make_shared<options>(settings_); };
-    node_.discover = [this](auto request, auto done) { open_.emplace_back(request, done); };
-    node_.count_rejection = [this] { ++rejections_; };
-    node_.clock = clock_;
-  }
-
-  void post_body(const std::string& type, std::string_view body, http_fields parameters = {}) {
-    exchange_ = std::make_shared<recorded_exchange>();
-    handle_discover(std::make_shared<discovery_backend>(node_),
-                    {.parameters = std::move(parameters),
-                     .headers = {{"Content-Type", type}, {"Accept", accept_}},
-                     .body = std::string(body),
-                     .id = {5},
-                     .trace = {6, 7},
-                     .client = {8},
-                     .received = received_,
-                     .stop = client_.get_token()},
-                    http_responder(exchange_));
-  }
-  void post_capture(const test::bytes& capture, http_fields parameters = {}) {
-    post_body("application/octet-stream", as_text(capture), std::move(parameters));
-  }
-  void post_message(http_fields parameters = {}) {
-    post_body("application/json", R"({"messages":[{"hex":"0102"}]})", std::move(parameters));
-  }
-  /// Posts a capture with a deadline of one minute.
-  void post(std::uint16_t groups, http_fields parameters = {}) {
-    test::pcap_builder capture;
-    for (std::uint16_t port = 1; port <= groups; ++port) capture.add(datagram(port, "ping"));
-    parameters.emplace_back("deadline_ms", "60000");
-    post_capture(capture.done(), std::move(parameters));
-  }
-  void answer_first(discovery_outcome outcome = std::make_shared<const discovery_result>()) {
-    open_.at(0).second(std::move(outcome));
-    open_.pop_front();
-  }
-
-  [[nodiscard]] const http_response& response() const { return exchange_->responses.at(0); }
-  /// Returns 0 while there is no response, and -1 if there are several.
-  [[nodiscard]] int status() const {
-    if (exchange_->responses.empty()) return 0;
-    return exchange_->responses.size() == 1 ? response().status : -1;
-  }
-  [[nodiscard]] const discovery_request& last_request() const {
-    return open_.at(open_.size() - 1).first;
-  }
-
-  options settings_;
-  discovery_backend node_;
-  std::shared_ptr<manual_clock> clock_ = std::make_shared<manual_clock>();
-  time_point received_ = clock_->now();
-  std::string accept_ = "*/*";
-  std::stop_source client_;
-  std::shared_ptr<recorded_exchange> exchange_;
-  std::deque<std::pair<discovery_request, std::function<void(discovery_outcome)>>> open_;
-  int rejections_ = 0;
-};
 
 TEST_F(discover_over_http,
        at_most_32_groups_run_at_once_and_one_result_makes_the_response_a_success) {
@@ -403,91 +321,6 @@ TEST_F(discover_in_a_cluster, an_invalid_request_is_not_forwarded) {
   post_message({{"deadline_ms", "60001"}});
   EXPECT_EQ(status(), 400);
   EXPECT_FALSE(finish_forwarding_);
-}
-
-// ---- the routes ----
-
-class routes_of_discovery : public discover_over_http {
- protected:
-  using versions = std::vector<std::optional<std::uint64_t>>;
-
-  routes_of_discovery() {
-    node_.invalidate = [this](auto version) { invalidated_.push_back(version); };
-    node_.cache_page = [](std::uint64_t from) -> result<std::string> {
-      if (from == 9) return error{errc::unavailable, "later"};
-      return "page " + std::to_string(from);
-    };
-  }
-
-  /// Returns the status and the body of the response.
-  std::string call(const std::string& path, http_fields parameters = {}) {
-    exchange_ = std::make_shared<recorded_exchange>();
-    for (const auto& route : discovery_routes(node_)) {
-      if (route.path == path) route.handler({.parameters = parameters}, http_responder(exchange_));
-    }
-    return concat({std::to_string(status()), " ", response().body});
-  }
-
-  versions invalidated_;
-};
-
-TEST_F(routes_of_discovery, name_their_method_their_role_and_their_threads) {
-  using row = std::tuple<std::string, http_access, http_executor>;
-  std::vector<row> rows;
-  const auto routes = discovery_routes(node_);
-  for (const auto& route : routes)
-    rows.emplace_back(concat({route.method, " ", route.path}), route.access, route.executor);
-  EXPECT_EQ(rows, (std::vector<row>{
-                      {"POST /v1/discover", http_access::local, http_executor::work},
-                      {"POST /v1/cache/invalidate", http_access::operator_, http_executor::control},
-                      {"GET /v1/cache/entries", http_access::admin, http_executor::control}}));
-  EXPECT_TRUE(routes[0].schemas.contains(routes[0].request_body.at(1).schema));
-  EXPECT_TRUE(routes[0].schemas.contains(routes[0].response_body.at(0).schema));
-  routes[0].on_overload();
-  EXPECT_EQ(rejections_, 1);
-}
-
-TEST_F(routes_of_discovery, accept_every_choice_and_example_that_they_document) {
-  const auto routes = discovery_routes(node_);
-  for (const auto& parameter : routes[0].parameters) {
-    auto values = parameter.choices;
-    if (!parameter.example.empty()) values.push_back(parameter.example);
-    for (const auto& value : values) {
-      post_message({{parameter.name, value}});
-      EXPECT_EQ(status(), 0) << parameter.name << '=' << value;
-    }
-  }
-}
-
-TEST_F(routes_of_discovery, invalidate_all_models_or_the_one_that_is_named) {
-  EXPECT_EQ(call("/v1/cache/invalidate"), "200 {\"invalidated\":true}\n");
-  EXPECT_EQ(call("/v1/cache/invalidate", {{"model", "0"}}), "200 {\"invalidated\":true}\n");
-  EXPECT_TRUE(call("/v1/cache/invalidate", {{"model", "new"}}).starts_with("400"));
-  EXPECT_TRUE(call("/v1/cache/invalidate", {{"model", ""}}).starts_with("400"));
-  EXPECT_EQ(invalidated_, (versions{std::nullopt, 0}));
-}
-
-TEST_F(routes_of_discovery, invalidate_the_other_nodes_too_and_report_their_outcome) {
-  versions elsewhere;
-  auto others = std::make_shared<discovery_cluster>();
-  others->invalidate_others = [&](auto version, auto done) {
-    elsewhere.push_back(version);
-    done(version ? error{errc::unavailable, "not beta"} : error{});
-  };
-  node_.cluster = [others] { return others; };
-  EXPECT_TRUE(call("/v1/cache/invalidate").starts_with("200"));
-  EXPECT_EQ(call("/v1/cache/invalidate", {{"model", "7"}}),
-            "503 " + error_response({errc::unavailable, "not beta"}).body);
-  EXPECT_EQ(invalidated_, (versions{std::nullopt, 7}));
-  EXPECT_EQ(elsewhere, invalidated_);
-}
-
-TEST_F(routes_of_discovery, return_the_first_page_of_the_cache_or_the_one_that_is_named) {
-  EXPECT_EQ(call("/v1/cache/entries"), "200 page 0");
-  EXPECT_EQ(call("/v1/cache/entries", {{"from", "7"}}), "200 page 7");
-  EXPECT_EQ(response().content_type, "application/octet-stream");
-  EXPECT_TRUE(call("/v1/cache/entries", {{"from", "9"}}).starts_with("503"));
-  EXPECT_TRUE(call("/v1/cache/entries", {{"from", "-1"}}).starts_with("400"));
 }
 
 }  // namespace

@@ -126,7 +126,7 @@ class virtual_module : public test::virtual_time {
     if (root_) caf::anon_send(root_, supervision::stop_atom::value);
     settle();
     if (module) module->release();
-    for (auto& [path, front] : interceptors_) *front = {};
+    for (auto& [path, interceptor] : interceptors_) *interceptor = {};
   }
 
   /// Starts the actors, but leaves the node in its starting phase.
@@ -234,8 +234,8 @@ class virtual_module : public test::virtual_time {
     mutable duration ahead{0};
   };
 
-  struct played_node final : running_actors {
-    played_node(caf::actor_system& actor_system, std::shared_ptr<const thread_clock> node_clock)
+  struct fake_node final : running_actors {
+    fake_node(caf::actor_system& actor_system, std::shared_ptr<const thread_clock> node_clock)
         : actors(actor_system), time(std::move(node_clock)) {}
 
     [[nodiscard]] const node_lifecycle& lifecycle() const noexcept override { return phase; }
@@ -260,7 +260,7 @@ class virtual_module : public test::virtual_time {
   std::shared_ptr<log_lines> log = std::make_shared<log_lines>();
   std::shared_ptr<telemetry::metrics> metrics = std::make_shared<telemetry::metrics>();
   std::shared_ptr<waiting_clock> clock = std::make_shared<waiting_clock>(*this);
-  played_node node{system(), clock};
+  fake_node node{system(), clock};
   std::unique_ptr<discovery_module> module;
 
  private:
@@ -273,15 +273,16 @@ class virtual_module : public test::virtual_time {
     started.push_back(path);
     actors_[path] = owned(spawned);
     if (!interceptors_.contains(path)) return spawned;
-    const auto front = interceptors_.at(path);
-    front->target = spawned;
-    return owned(system().spawn([front](caf::event_based_actor* self) -> caf::behavior {
-      self->set_default_handler([front](caf::scheduled_actor* receiver,
-                                        caf::message_view& view) -> caf::result<caf::message> {
-        const auto& element = *receiver->current_mailbox_element();
-        front->receive({element.sender, element.mid, view.move_content_to_message()});
-        return caf::delegated<caf::message>{};
-      });
+    const auto interceptor = interceptors_.at(path);
+    interceptor->target = spawned;
+    return owned(system().spawn([interceptor](caf::event_based_actor* self) -> caf::behavior {
+      self->set_default_handler(
+          [interceptor](caf::scheduled_actor* receiver,
+                        caf::message_view& view) -> caf::result<caf::message> {
+            const auto& element = *receiver->current_mailbox_element();
+            interceptor->receive({element.sender, element.mid, view.move_content_to_message()});
+            return caf::delegated<caf::message>{};
+          });
       return {[](caf::ok_atom) {}};  // An actor without any handler would end.
     }));
   }

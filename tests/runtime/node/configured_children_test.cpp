@@ -3,7 +3,7 @@
 #include <troupe/module/blocking_query.hpp>
 
 #include "runtime/routing/router_metrics.hpp"
-#include "tests/runtime/node/simulated_node.hpp"
+#include "tests/runtime/node/scripted_node.hpp"
 
 namespace troupe::test {
 
@@ -32,7 +32,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-class configured_children : public simulated_node {
+class configured_children : public scripted_node {
  protected:
   configured_children() {
     settings_.supervision = {.max_restarts = 7,

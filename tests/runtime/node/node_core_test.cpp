@@ -2,7 +2,7 @@
 
 #include <troupe/module/request_id_generator.hpp>
 
-#include "tests/runtime/node/simulated_node.hpp"
+#include "tests/runtime/node/scripted_node.hpp"
 #include "tests/support/temporary_folder.hpp"
 
 namespace troupe::test {
@@ -11,7 +11,7 @@ namespace {
 using namespace std::chrono_literals;
 using enum worker_job::action;
 
-using node_start = simulated_node;
+using node_start = scripted_node;
 
 TEST_F(node_start, the_server_listens_before_the_actors_start) {
   construct();
@@ -126,7 +126,7 @@ TEST_F(node_start, hooks_see_each_actor_and_each_event_of_the_tree) {
   node_.reset();
 }
 
-using running_node = simulated_node;
+using running_node = scripted_node;
 
 TEST_F(running_node, is_not_ready_for_the_reason_of_the_first_module_that_has_one) {
   start();
@@ -209,7 +209,7 @@ TEST_F(running_node, an_actor_that_has_ended_is_not_asked_what_it_holds) {
   EXPECT_TRUE(node_->tree().held()->contains("stock"));
 }
 
-using node_stop = simulated_node;
+using node_stop = scripted_node;
 
 TEST_F(node_stop, takes_the_modules_and_the_server_through_its_steps_once) {
   settings_.node.drain_time = 7s;

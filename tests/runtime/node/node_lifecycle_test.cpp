@@ -1,11 +1,9 @@
 #include <troupe/module/node_lifecycle.hpp>
 
-#include <troupe/support/awaited_value.hpp>
-
 #include <gtest/gtest.h>
 
 #include <atomic>
-#include <optional>
+#include <future>
 #include <thread>
 
 namespace troupe::detail {
@@ -14,6 +12,25 @@ namespace {
 errc error_of(const node_lifecycle& lifecycle) {
   const auto permit = lifecycle.enter();
   return permit ? errc::none : permit.error().code;
+}
+
+/// Runs `stop` on another thread, and releases the permit only after that stop has begun. Returns
+/// whether the stop ended after the release. A stop that waits always does; one that does not wait
+/// can do so by chance, so the tests repeat this.
+template <class Stop, class Predicate>
+bool waits_for_release(result<node_lifecycle::permit> permit, Stop stop, Predicate has_begun) {
+  std::atomic<bool> is_released = false;
+  auto has_waited = std::async(std::launch::async, [&] {
+    stop();
+    return is_released.load();
+  });
+  // The predicate may ask for a permit, and one thread must not hold two.
+  std::thread([&] {
+    while (!has_begun()) std::this_thread::yield();
+  }).join();
+  is_released = true;
+  permit->unlock();
+  return has_waited.get();
 }
 
 TEST(node_lifecycle, gives_permits_only_between_start_and_stop) {
@@ -57,17 +74,12 @@ TEST(node_lifecycle, a_tree_that_ends_because_of_a_stop_has_not_given_up) {
 }
 
 TEST(node_lifecycle, a_stop_waits_until_all_permits_are_released) {
-  node_lifecycle lifecycle;
-  ASSERT_TRUE(lifecycle.finish_start());
-  std::atomic<bool> released = false;
-  std::optional permit = lifecycle.enter();
-  std::thread stopper([&] {
-    lifecycle.begin_stop();
-    EXPECT_TRUE(released);
-  });
-  released = true;
-  permit.reset();
-  stopper.join();
+  for (int round = 0; round < 20; ++round) {
+    node_lifecycle lifecycle;
+    ASSERT_TRUE(lifecycle.finish_start());
+    ASSERT_TRUE(waits_for_release(
+        lifecycle.enter(), [&] { lifecycle.begin_stop(); }, [&] { return !lifecycle.ready(); }));
+  }
 }
 
 TEST(node_lifecycle, gives_permits_for_nested_calls_until_it_is_closed_or_the_tree_gives_up) {
@@ -81,20 +93,13 @@ TEST(node_lifecycle, gives_permits_for_nested_calls_until_it_is_closed_or_the_tr
   EXPECT_EQ(dead.enter_nested().error().code, errc::unavailable);
 }
 
-TEST(node_lifecycle, both_steps_of_a_stop_wait_for_a_permit_that_was_given_before_them) {
-  for (const bool closes : {false, true}) {
+TEST(node_lifecycle, closing_waits_until_the_permits_of_nested_calls_are_released) {
+  for (int round = 0; round < 20; ++round) {
     node_lifecycle lifecycle;
-    ASSERT_TRUE(lifecycle.finish_start());
-    std::optional permit = closes ? lifecycle.enter_nested() : lifecycle.enter();
-    EXPECT_TRUE((*permit)->owns_lock());
-    awaited_value<bool> has_returned;
-    const std::jthread stopper([&] {
-      closes ? lifecycle.close() : static_cast<void>(lifecycle.begin_stop());
-      has_returned.set(true);
-    });
-    EXPECT_FALSE(
-        has_returned.wait_until(std::chrono::steady_clock::now() + std::chrono::milliseconds(20)));
-    permit.reset();
+    lifecycle.begin_stop();
+    ASSERT_TRUE(waits_for_release(
+        lifecycle.enter_nested(), [&] { lifecycle.close(); },
+        [&] { return !lifecycle.enter_nested(); }));
   }
 }
 

@@ -2,7 +2,7 @@
 #include <fstream>
 
 #include "runtime/cluster/certificates.hpp"
-#include "tests/runtime/node/simulated_node.hpp"
+#include "tests/runtime/node/scripted_node.hpp"
 #include "tests/support/temporary_folder.hpp"
 
 namespace troupe::test {
@@ -10,7 +10,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-using node_reload = simulated_node;
+using node_reload = scripted_node;
 
 TEST_F(node_reload, passes_on_and_logs_what_has_changed_and_keeps_what_needs_a_restart) {
   start();
@@ -116,7 +116,7 @@ TEST_F(node_reload, a_token_file_that_cannot_be_replaced_is_an_error) {
 }
 
 /// A node with the objectives "a" and "b".
-class node_objectives : public simulated_node {
+class node_objectives : public scripted_node {
  protected:
   node_objectives() { settings_.objectives = {queue_objective("a"), queue_objective("b")}; }
 

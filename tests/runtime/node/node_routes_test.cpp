@@ -5,7 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "runtime/node/process_identity.hpp"
-#include "tests/runtime/node/simulated_node.hpp"
+#include "tests/runtime/node/scripted_node.hpp"
 #include "tests/support/contains.hpp"
 #include "tests/support/token_file.hpp"
 
@@ -17,7 +17,7 @@ using enum worker_job::action;
 using nlohmann::json;
 
 /// Calls the handlers of a node's routes directly.
-class node_pages : public simulated_node {
+class node_pages : public scripted_node {
  protected:
   http_response call(const http_request& request) {
     const auto exchange = std::make_shared<recorded_exchange>();

@@ -18,7 +18,7 @@ using leave_atom = caf::atom_constant<caf::atom("leave")>;
 /// A child that crashes or quits on request, and can ignore a stop.
 struct scripted_child_state {
   using handle = caf::typed_actor<caf::reacts_to<crash_atom>, caf::reacts_to<leave_atom>>;
-  static constexpr const char* name = "obedient";
+  static constexpr const char* name = "scripted_child";
 
   scripted_child_state(handle::pointer actor, bool ignore_exit)
       : self(actor), ignores_exit(ignore_exit) {}
@@ -38,6 +38,9 @@ struct scripted_child_state {
 /// A tree of scripted children in virtual time.
 class supervisor_actor_test : public virtual_time {
  protected:
+  // The callbacks of the tree write to members, so it must end before these are destroyed.
+  void TearDown() override { kill_owned_actors(); }
+
   supervised_child child(const std::string& id, bool ignores_exit = false) {
     return actor_child(id, [this, id, ignores_exit](spawn_context& context) {
       ++spawned_;

@@ -27,11 +27,11 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::test::worker_job)
 namespace troupe::test {
 
 /// An actor that misbehaves as its jobs say.
-struct obedient_worker {
+struct scripted_module_worker {
   using handle = caf::typed_actor<caf::reacts_to<worker_job>>;
-  static constexpr const char* name = "obedient_worker";
+  static constexpr const char* name = "scripted_module_worker";
 
-  explicit obedient_worker(handle::pointer actor) : self(actor) {}
+  explicit scripted_module_worker(handle::pointer actor) : self(actor) {}
 
   handle::behavior_type make_behavior() {
     return {[this](const worker_job& job) {
@@ -98,9 +98,9 @@ struct module_script {
 
 /// Runs a node without threads and sockets, in virtual time. It has the modules "shop" and "stock".
 /// Their calls and those of the HTTP server are listed in `calls_`.
-class simulated_node : public virtual_time {
+class scripted_node : public virtual_time {
  protected:
-  simulated_node() {
+  scripted_node() {
     settings_.node.name = "corner";
     settings_.log.sink = log_;
     settings_.http.enabled = true;
@@ -109,7 +109,7 @@ class simulated_node : public virtual_time {
     settings_.objectives.clear();
   }
 
-  ~simulated_node() override {
+  ~scripted_node() override {
     clock_->served_waits = waiting_clock::all_waits;
     shop_.on_call = stock_.on_call = on_server_start_ = nullptr;
     node_.reset();
@@ -218,7 +218,7 @@ class simulated_node : public virtual_time {
 
   class recording_server final : public http::http_server {
    public:
-    explicit recording_server(simulated_node& test) : test_(test) {}
+    explicit recording_server(scripted_node& test) : test_(test) {}
 
     [[nodiscard]] std::uint16_t port() const noexcept override { return 4711; }
     void configure(const http::server_config& config) override {
@@ -233,12 +233,12 @@ class simulated_node : public virtual_time {
     }
 
    private:
-    simulated_node& test_;
+    scripted_node& test_;
   };
 
   class scripted_module final : public node_module {
    public:
-    scripted_module(simulated_node& test, module_script& script, const module_parts& parts)
+    scripted_module(scripted_node& test, module_script& script, const module_parts& parts)
         : test_(test), script_(script), parts_(parts) {
       parts.node_metrics->observable_gauge("queue_length", "Customers who wait",
                                            [&test] { return test.queue_length_; });
@@ -248,7 +248,8 @@ class simulated_node : public virtual_time {
       record("children");
       const auto spawn = [&script = script_](spawn_context& context) {
         if (script.fails_to_spawn) throw std::runtime_error("no staff");
-        auto worker = spawn_worker<actor_base<obedient_worker>>(context, placement::detached);
+        auto worker =
+            spawn_worker<actor_base<scripted_module_worker>>(context, placement::detached);
         script.worker = worker.address();
         script.worker_seed = context.seed;
         return worker;
@@ -291,7 +292,7 @@ class simulated_node : public virtual_time {
       if (script_.on_call) script_.on_call(call.substr(0, call.find(' ')));
     }
 
-    simulated_node& test_;
+    scripted_node& test_;
     module_script& script_;
     const module_parts& parts_;
   };
