@@ -33,7 +33,8 @@ add_library(troupe_operations OBJECT
   operations/http_drills.cpp operations/objective_drill.cpp operations/store_drill.cpp operations/caller_drills.cpp
   operations/route_drill.cpp operations/settings_drill.cpp
   operations/cache_history_drill.cpp operations/plan_drill.cpp operations/flight_drill.cpp
-  operations/cache_count_drills.cpp operations/breaker_window_drill.cpp operations/admission_drills.cpp)
+  operations/cache_count_drills.cpp operations/breaker_window_drill.cpp operations/admission_drills.cpp
+  operations/rate_limit_drill.cpp operations/route_request_checks.cpp operations/route_connection_checks.cpp)
 target_link_libraries(troupe_operations PRIVATE troupe_discovery nlohmann_json::nlohmann_json troupe_warnings)
 target_compile_options(troupe_operations PRIVATE $<$<NOT:$<CONFIG:Debug>>:-Og>)
 target_precompile_headers(troupe_operations REUSE_FROM troupe_conversations)
@@ -46,7 +47,8 @@ troupe_actor_library(troupe_simulation
           services/service_gate.cpp services/service_node.cpp services/service_world.cpp
           services/simulation_api.cpp cli/chaos_main.cpp cli/explain.cpp services/random_group.cpp
           services/random_tree.cpp services/random_router.cpp services/random_supervisor.cpp services/random_calls.cpp
-          services/random_node.cpp
+          services/random_node.cpp services/random_call_crashes.cpp services/router_model.cpp
+          services/supervisor_model.cpp
   LIBRARIES troupe_chaos CLI11::CLI11)
 
 add_subdirectory(cluster)

@@ -1,7 +1,6 @@
 // What docs/resilience.md promises about who is admitted, who waits, and who is rejected.
 
 #include <algorithm>
-#include <deque>
 #include <utility>
 
 #include "chaos/operations/drills.hpp"
@@ -11,13 +10,14 @@ namespace troupe::chaos {
 
 namespace {
 
-duration wait_for_admission(const sent_request& answer) {
-  return answer.result().stages.front().started;
+duration wait_for_admission(const sent_request& response) {
+  return response.result().stages.front().started;
 }
 
-void expect_overload(const sent_request& answer, std::string_view text, std::string_view subject) {
-  node_session::expect_equal(answer.kind(), "overloaded", subject);
-  const auto& error = answer.outcome->error();
+void expect_overload(const sent_request& response, std::string_view text,
+                     std::string_view subject) {
+  node_session::expect_equal(response.kind(), "overloaded", subject);
+  const auto& error = response.outcome->error();
   node_session::expect(error.text.find(text) != std::string::npos && error.retry_after > 0ns,
                        concat({subject, " says '", text, "' and when to come back"}));
 }
@@ -68,9 +68,9 @@ class admission_queue {
     for (std::uint32_t round = 0; round <= std::min(rules_.waiting, 5U); ++round) {
       auto request = node_.new_strict_request();
       request.budget = node_.rng.between(5ms, 15ms);
-      const auto answer = node_.ask(request);
-      node_.expect_equal(answer.kind(), "deadline_exceeded", "the answer at the end of a wait");
-      expect_time(answer.answered - answer.sent, request.budget - 1ms, 1ms,
+      const auto response = node_.ask(request);
+      node_.expect_equal(response.kind(), "deadline_exceeded", "the answer at the end of a wait");
+      expect_time(response.answered - response.sent, request.budget - 1ms, 1ms,
                   "the wait of a request with little time");
     }
     release();
@@ -162,11 +162,11 @@ class limit_model {
 
   [[nodiscard]] double limit() const { return limit_; }
 
-  void record(const sent_request& answer, std::size_t running) {
-    if (window_.empty()) window_begin_ = answer.answered;
-    window_.push_back(answer.answered - answer.sent);
+  void record(const sent_request& response, std::size_t running) {
+    if (window_.empty()) window_begin_ = response.answered;
+    window_.push_back(response.answered - response.sent);
     max_running_ = std::max(max_running_, running);
-    if (window_.size() < 10 || answer.answered - window_begin_ < 100ms) return;
+    if (window_.size() < 10 || response.answered - window_begin_ < 100ms) return;
     double recent = 0;
     for (const auto time : window_)
       recent += static_cast<double>(time.count()) / static_cast<double>(window_.size());
@@ -207,8 +207,8 @@ void check_adaptive_limit(node_session& node) {
     if (admitted.size() == static_cast<std::size_t>(model.limit() + rounding)) {
       auto surplus = node.new_strict_request();
       surplus.budget = 5ms;
-      const auto answer = node.ask(surplus);
-      node.expect(!*answer.outcome && !answer.outcome->error().text.starts_with("no stage"),
+      const auto response = node.ask(surplus);
+      node.expect(!*response.outcome && !response.outcome->error().text.starts_with("no stage"),
                   "a request beyond the limit of admission does not begin");
     }
     node.wait(round < 22 ? node.rng.between(0ms, 10ms) : node.rng.between(30ms, 150ms));
@@ -277,101 +277,6 @@ void check_dying_ingress(node_session& node) {
   ledger.compare("when the ingress dies");
 }
 
-/// A token bucket, as the time at which it is full again.
-struct bucket_model {
-  duration token_time;
-  int burst = 0;
-  time_point full = {};
-
-  [[nodiscard]] duration wait(time_point now) const {
-    return full <= now ? 0ns : std::max<duration>(full - now - (burst - 1) * token_time, 0ns);
-  }
-  void take(time_point now) { full = std::max(full, now) + token_time; }
-};
-
-void reload_limits(node_session& node, const rate_limit_section& limits) {
-  auto wanted = node.settings;
-  wanted.rate_limit = limits;
-  node.expect(static_cast<bool>(node.reload(wanted)), "a reload of the rate limits succeeds");
-  node.wait(0s);
-}
-
-/// Three clients share a total limit, and the node remembers only two of them.
-void check_token_buckets(node_session& node) {
-  const bucket_model new_bucket{100ms, node.rng.between(1, 3)};
-  bucket_model total{50ms, node.rng.between(2, 6)};
-  reload_limits(node, {.per_client = 10,
-                       .client_burst = static_cast<std::uint32_t>(new_bucket.burst),
-                       .total = 20,
-                       .total_burst = static_cast<std::uint32_t>(total.burst),
-                       .clients = 2});
-  metric_ledger ledger(node);
-  ledger.watch_answers();
-  std::deque<std::pair<std::uint64_t, bucket_model>> remembered;  // the latest first
-  auto request = node.new_cached_request();
-  for (int step = 0; step < 80; ++step) {
-    node.wait(node.rng.between(0ms, node.rng.chance(0.1) ? 300ms : 20ms));
-    if (node.rng.chance(0.5)) request.client = {1 + node.rng.below(3)};
-    std::pair client{request.client.value, new_bucket};
-    const auto found = std::ranges::find(remembered, client.first, &decltype(client)::first);
-    if (found != remembered.end()) {
-      client = *found;
-      remembered.erase(found);
-    }
-    const auto answer = node.ask(request);
-    ledger.add_answer(answer);
-    const auto own_wait = client.second.wait(answer.sent);
-    const auto wait = std::max(own_wait, total.wait(answer.sent));
-    node.expect_equal(*answer.outcome ? "served" : answer.kind(),
-                      wait == 0ns      ? "served"
-                      : own_wait > 0ns ? "rate_limited"
-                                       : "overloaded",
-                      "the answer in a random history of rate limits");
-    if (wait == 0ns) {
-      client.second.take(answer.sent);
-      total.take(answer.sent);
-    } else {
-      expect_time(answer.outcome->error().retry_after, wait, 0ns, "the time until the next token");
-    }
-    remembered.push_front(client);
-    if (remembered.size() > 2) remembered.pop_back();
-  }
-  ledger.compare("with rate limits");
-}
-
-/// A node is overloaded if it has rejected a tenth of at least 20 requests in two seconds. It stays so until
-/// it has rejected at most a hundredth for five seconds.
-void check_overload_thresholds(node_session& node) {
-  const auto request = node.new_cached_request();
-  const auto send_burst = [&](std::uint32_t served, std::uint32_t rejected) {
-    reload_limits(node, {});
-    reload_limits(node, {.total = 1, .total_burst = served});
-    for (auto left = served + rejected; left > 0; --left) node.ask(request);
-    node.wait(210ms);
-  };
-  const auto expect_load = [&](bool is_overloaded, std::string_view moment) {
-    node.expect_equal(node.call("GET /health/ready").status, is_overloaded ? 503 : 200,
-                      concat({"the status of readiness ", moment}));
-  };
-  node.wait(5500ms);
-  send_burst(10, 9);
-  expect_load(false, "after a few requests, of which many were rejected");
-  node.wait(2s);
-  send_burst(19, 2);
-  expect_load(false, "when less than a tenth was rejected");
-  node.wait(2s);
-  send_burst(18, 2);
-  expect_load(true, "when a tenth was rejected");
-  node.wait(4s);
-  expect_load(true, "soon after an overload");
-  const bool has_recovered = node.rng.chance(0.5);
-  send_burst(has_recovered ? 99 : 98, 1);
-  node.wait(1s);
-  expect_load(!has_recovered, "when about a hundredth was rejected");
-  node.wait(4500ms);
-  expect_load(false, "five seconds after the last rejection");
-}
-
 }  // namespace
 
 void drill_queues(node_session& node) {
@@ -392,12 +297,6 @@ void drill_queues(node_session& node) {
   check_dying_ingress(node);
   order_stage_breakers(node, "reset");
   node.wait(settings.supervision.period + 1s);
-}
-
-void drill_rate_history(node_session& node) {
-  check_token_buckets(node);
-  check_overload_thresholds(node);
-  reload_limits(node, node.settings.rate_limit);
 }
 
 }  // namespace troupe::chaos

@@ -2,171 +2,14 @@
 // about each, and which answer follows from that.
 
 #include <algorithm>
-#include <array>
 
 #include "chaos/operations/drills.hpp"
 #include "chaos/operations/metric_ledger.hpp"
+#include "chaos/operations/plan_model.hpp"
 
 namespace troupe::chaos {
 
 namespace {
-
-using stage_outcome = stage_report::outcome;
-
-template <class Value>
-struct by_stage : std::array<Value, all_stages.size()> {
-  Value& of(stage_id stage) { return this->at(static_cast<std::size_t>(stage)); }
-  [[nodiscard]] const Value& of(stage_id stage) const {
-    return this->at(static_cast<std::size_t>(stage));
-  }
-};
-
-enum class stage_trouble : std::uint8_t { none, bad_input, timeout, open_breaker, slow, hangs };
-
-constexpr duration stop_reaction_time = 50us;  // of a simulated worker
-constexpr duration timer_precision = 50us;     // of a coordinator
-constexpr by_stage<errc> input_errors{{errc::statistics_failed, errc::grammar_failed,
-                                       errc::parser_failed, errc::classifier_failed,
-                                       errc::validator_failed}};
-
-std::optional<stage_id> needed_by(stage_id stage) {
-  if (stage == stage_id::grammar) return stage_id::statistics;
-  if (stage == stage_id::parser || stage == stage_id::validator) return stage_id::grammar;
-  return std::nullopt;
-}
-
-bool is_requested(stage_id stage, const discovery_request& request) {
-  return request.only_stages.empty() || std::ranges::count(request.only_stages, stage) > 0 ||
-         std::ranges::any_of(all_stages, [&](stage_id later) {
-           return needed_by(later) == stage && is_requested(later, request);
-         });
-}
-
-bool gave_findings(const stage_report& report) {
-  return report.state == stage_outcome::done || report.state == stage_outcome::cut_short;
-}
-
-bool prefers_fast(const discovery_request& request) {
-  return std::ranges::find(request.fallbacks, fallback::fast) <
-         std::ranges::find(request.fallbacks, fallback::partial);
-}
-
-/// One request, and what its stages do.
-struct plan_case {
-  discovery_request request;
-  by_stage<duration> costs = {};
-  by_stage<stage_trouble> troubles = {};
-  bool is_hasty = false;  // Its time suffices for the grammar in mode FAST only.
-
-  [[nodiscard]] duration reserve() const { return request.budget / 20; }
-  [[nodiscard]] bool is_downgraded() const { return is_hasty && prefers_fast(request); }
-};
-
-/// Predicts the reports of a case. The reason of a report is only its beginning.
-class plan_model {
- public:
-  /// `predicted` are the costs with which the coordinator has planned.
-  plan_model(const plan_case& played, const by_stage<duration>& predicted)
-      : case_(played), predicted_(predicted) {
-    for (const auto stage : all_stages) plan(stage);
-  }
-
-  by_stage<stage_report> reports = {};
-  errc first_error = errc::none;
-  duration end{0};
-
-  [[nodiscard]] const stage_report* first_missing() const {
-    const auto found = std::ranges::find_if(reports, [](const stage_report& report) {
-      return report.wanted && report.state != stage_outcome::done;
-    });
-    return found == reports.end() ? nullptr : &*found;
-  }
-
-  [[nodiscard]] bool is_in_fast() const {
-    return case_.is_downgraded() && gave_findings(reports.of(stage_id::grammar));
-  }
-
-  [[nodiscard]] std::string kind() const {
-    if (first_missing() == nullptr) return "whole";
-    if (std::ranges::any_of(reports, gave_findings) &&
-        std::ranges::count(case_.request.fallbacks, fallback::partial) > 0)
-      return "partial";
-    return std::string(
-        to_string(first_error == errc::none ? errc::deadline_exceeded : first_error));
-  }
-
- private:
-  void plan(stage_id stage) {
-    auto& report = reports.of(stage);
-    report.stage = stage;
-    report.wanted = is_requested(stage, case_.request);
-    if (!report.wanted) {
-      report.reason = "not asked for";
-      return;
-    }
-    if (const auto needed = needed_by(stage)) {
-      const auto& earlier = reports.of(*needed);
-      if (!gave_findings(earlier)) {
-        const bool still_waits = earlier.reason.starts_with("still running") ||
-                                 earlier.reason.starts_with("not started");
-        report.reason = still_waits ? "not started" : concat({"needs ", to_string(*needed)});
-        return;
-      }
-      report.started = earlier.started + earlier.elapsed;
-    }
-    const bool is_anytime = stage == stage_id::grammar || stage == stage_id::classifier;
-    if (!is_anytime &&
-        predicted_.of(stage) > case_.request.budget - case_.reserve() - report.started) {
-      report.started = {};
-      report.reason = "predicted";
-      return;
-    }
-    run(report);
-    end = std::max(end, report.started + report.elapsed);
-  }
-
-  void run(stage_report& report) {
-    const auto stage = report.stage;
-    const auto fail = [&](stage_outcome state, errc code, std::string reason) {
-      report.state = state;
-      report.reason = std::move(reason);
-      if (first_error == errc::none) first_error = code;
-    };
-    report.elapsed = case_.costs.of(stage);
-    switch (case_.troubles.of(stage)) {
-      case stage_trouble::bad_input:
-        return fail(stage_outcome::failed, input_errors.of(stage), "as drilled");
-      case stage_trouble::timeout:
-        return fail(stage_outcome::late, errc::deadline_exceeded, "as drilled");
-      case stage_trouble::open_breaker:
-        report.elapsed = {};
-        return fail(stage_outcome::failed, errc::unavailable,
-                    concat({"unavailable: the breaker of ", to_string(stage), " is forced open"}));
-      case stage_trouble::hangs:
-        report.elapsed = case_.request.budget - case_.reserve() / 2 - report.started;
-        return fail(stage_outcome::late, errc::none, "still running");
-      case stage_trouble::none:
-      case stage_trouble::slow: break;
-    }
-    report.state = stage_outcome::done;
-    if (report.started + report.elapsed <= stop_time(stage)) return;
-    report.elapsed = stop_time(stage) + stop_reaction_time - report.started;
-    fail(stage_outcome::cut_short, errc::none, "stopped");
-  }
-
-  /// The grammar leaves time for the stages after it, but at most a third.
-  [[nodiscard]] duration stop_time(stage_id stage) const {
-    duration reserved{0};
-    for (const auto later : {stage_id::parser, stage_id::validator}) {
-      if (stage == stage_id::grammar && is_requested(later, case_.request))
-        reserved += predicted_.of(later);
-    }
-    return case_.request.budget - case_.reserve() - std::min(reserved, case_.request.budget / 3);
-  }
-
-  const plan_case& case_;
-  const by_stage<duration> predicted_;
-};
 
 by_stage<duration> predictions_in(const discovery_result& result) {
   by_stage<duration> out{};
@@ -282,10 +125,10 @@ class plan_history {
     ledger.watch("troupe_queue_wait_seconds_count");
     for (int step = 0; step < 50; ++step) {
       const auto played = random_case();
-      const auto answer = execute(played);
-      compare(played, answer);
-      const auto elapsed = answer.answered - answer.sent;
-      ledger.add_answer(answer);
+      const auto response = execute(played);
+      compare(played, response);
+      const auto elapsed = response.answered - response.sent;
+      ledger.add_answer(response);
       ledger.add("troupe_request_seconds_count");
       ledger.add("troupe_request_seconds_sum", "", std::chrono::duration<double>(elapsed).count());
       if (elapsed <= 15ms) ledger.add("troupe_request_seconds_bucket", "le=\"0.015\"");
@@ -341,7 +184,7 @@ class plan_history {
         node_.order_breaker(to_string(stage), "force_open");
       if (trouble == stage_trouble::hangs) hang(stage);
     }
-    auto answer = node_.ask(played.request);
+    auto response = node_.ask(played.request);
     node_.world().actors().end_hangs();
     node_.wait(1ms);
     for (const auto stage : all_stages) {
@@ -349,7 +192,7 @@ class plan_history {
       if (played.troubles.of(stage) == stage_trouble::open_breaker)
         node_.order_breaker(to_string(stage), "force_closed");
     }
-    return answer;
+    return response;
   }
 
   void hang(stage_id stage) {
@@ -360,19 +203,20 @@ class plan_history {
     }
   }
 
-  void compare(const plan_case& played, const sent_request& answer) {
-    if (*answer.outcome) predicted_ = predictions_in(answer.result());
+  void compare(const plan_case& played, const sent_request& response) {
+    if (*response.outcome) predicted_ = predictions_in(response.result());
     const plan_model model(played, predicted_);
     // An error does not show the predictions, on which it depends what follows a grammar that is stopped.
     const auto& grammar = model.reports.of(stage_id::grammar);
-    if (!*answer.outcome && grammar.state == stage_outcome::cut_short) {
+    if (!*response.outcome && grammar.state == stage_outcome::cut_short) {
       return node_.expect(model.kind() != "partial", "a request gets the fallback that it accepts");
     }
-    node_.expect_equal(answer.kind(), model.kind(), "the answer to a random plan");
-    expect_time(answer.answered - answer.sent, model.end, timer_precision, "the time of a plan");
-    if (!*answer.outcome) return;
-    const auto& result = answer.result();
-    node_.expect(result.in_time && result.elapsed == answer.answered - answer.sent,
+    node_.expect_equal(response.kind(), model.kind(), "the answer to a random plan");
+    expect_time(response.answered - response.sent, model.end, timer_precision,
+                "the time of a plan");
+    if (!*response.outcome) return;
+    const auto& result = response.result();
+    node_.expect(result.in_time && result.elapsed == response.answered - response.sent,
                  "an answer says how long it took");
     compare_reports(played, model, result);
     compare_fallback(model, result);
@@ -402,8 +246,8 @@ void check_fused_stages(node_session& node) {
   costs.fill(cost);
   teach_costs(node, request, costs, 1.2);
   const auto expect_starts = [&](const by_stage<int>& positions, std::string_view subject) {
-    const auto answer = node.ask(request);
-    for (const auto& report : answer.result().stages) {
+    const auto response = node.ask(request);
+    for (const auto& report : response.result().stages) {
       expect_time(report.started, positions.of(report.stage) * cost, 0ns,
                   concat({"the start of ", to_string(report.stage), " ", subject}));
     }
@@ -433,11 +277,11 @@ void check_second_attempt(node_session& node, quality_mode mode) {
   auto& grammar = node.stage(stage_id::grammar);
   grammar.poisonous_input = request.input.get();
   const auto executions = grammar.executions;
-  const auto answer = node.ask(request);
+  const auto response = node.ask(request);
   node.expect_equal(static_cast<double>(grammar.executions - executions),
                     (prefers_fast(request) ? 2 : 1) * node.settings.compute.kills_limit,
                     "the number of workers that a poisonous grammar kills");
-  node.expect(answer.result().fallback_why.starts_with("grammar failed: poisoned"),
+  node.expect(response.result().fallback_why.starts_with("grammar failed: poisoned"),
               "a partial answer names the stage that was poisoned");
   node.wait(node.settings.supervision.period + 1s);
 }
