@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "chaos/operations/drills.hpp"
+#include "chaos/operations/metric_ledger.hpp"
 
 namespace troupe::chaos {
 
@@ -86,6 +87,8 @@ void drill_kill(node_session& node) {
                       "the answer that was cached before " + victim.path + " died");
   node.expect_equal(node.ask(node.new_request()).kind(), "whole",
                     "the answer after " + victim.path + " has died");
+  // The lost requests may have opened a breaker, and only further requests would close it.
+  if (!is_replaceable) order_stage_breakers(node, "reset");
   node.wait(node.settings.supervision.period + 1s);
 }
 

@@ -166,6 +166,9 @@ void drill_breaker_history(node_session& node) {
   }
   if (node.rng.chance(0.5)) check_expensive_calls(node);
   node.order_breaker("statistics", "reset");
+  // Admission expects slow requests now, and would reject a part of the next burst.
+  node.stage(stage_id::statistics).fixed_cost = node.stage_cost;
+  for (int calm = 0; calm < 20; ++calm) node.ask(node.new_strict_request());
 }
 
 void drill_breakers(node_session& node) {

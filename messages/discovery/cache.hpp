@@ -84,6 +84,7 @@ struct cache_sample_response {
 /// Adds entries from another cache while there is space. No fresh entry is evicted for them.
 struct cache_warm {
   std::vector<cached_entry> entries;
+  std::optional<time_point> delivered = {};  // when the entries had their ages; nullopt: on arrival
 };
 
 using cache_shard_actor =

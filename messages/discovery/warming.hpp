@@ -65,10 +65,11 @@ struct warm_counts {
 /// One batch of entries for warming a cache.
 struct warm_batch {
   std::vector<cached_entry> entries;
-  warm_counts rejected;     // entries that could not be read
-  std::uint64_t bytes = 0;  // number of bytes that were read
-  error first_error = {};   // the first error, with its position
-  bool last = true;         // there are no more batches
+  warm_counts rejected;       // entries that could not be read
+  std::uint64_t bytes = 0;    // number of bytes that were read
+  error first_error = {};     // the first error, with its position
+  bool last = true;           // there are no more batches
+  time_point delivered = {};  // set by the warmer; the entries had their ages then
 };
 
 /// Returns the index of the shard that stores `key`.

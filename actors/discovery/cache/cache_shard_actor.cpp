@@ -216,7 +216,8 @@ cache_sample_response cache_shard_state::sample(const cache_sample_request& quer
 warm_counts cache_shard_state::warm(const cache_warm& batch) {
   warm_counts out;
   const auto now = deps_.time.now(self_);
-  for (const auto& entry : batch.entries) {
+  for (auto entry : batch.entries) {
+    entry.age += std::max(now - batch.delivered.value_or(now), duration{0});
     result_cache::cached_value value;
     value.result = entry.result;
     value.bytes = entry.bytes;

@@ -21,8 +21,9 @@ void cache_warmer_state::begin() {
 void cache_warmer_state::read_next_batch() {
   // The callback holds a weak handle: a source that never calls it must not keep this actor and its
   // thread alive.
-  deps_.source([self = self_->address()](warm_batch batch) {
+  deps_.source([self = self_->address(), time = deps_.time](warm_batch batch) {
     if (const auto warmer = caf::actor_cast<caf::actor>(self)) {
+      batch.delivered = time.now(&warmer->home_system());
       caf::anon_send(warmer, std::move(batch));
     }
   });
@@ -30,11 +31,12 @@ void cache_warmer_state::read_next_batch() {
 
 void cache_warmer_state::distribute(warm_batch batch) {
   if (!running_) return;  // the time for warming is over
+  const auto delivered = batch.delivered;
   auto sorted = warming_.sort(std::move(batch), shards_.size());
   for (std::size_t i = 0; i < sorted.size(); ++i) {
     if (sorted[i].empty()) continue;
     ++pending_shards_;
-    self_->request(shards_[i], caf::infinite, cache_warm{std::move(sorted[i])})
+    self_->request(shards_[i], caf::infinite, cache_warm{std::move(sorted[i]), delivered})
         .then([this](const warm_counts& counts) { handle_shard_counts(counts); },
               [this](const caf::error&) {
                 handle_shard_counts({});

@@ -107,6 +107,16 @@ TEST_F(cache_warmer_test, reads_batches_into_the_shards_until_the_last_one) {
   EXPECT_FALSE(error_);
 }
 
+TEST_F(cache_warmer_test, entries_grow_older_while_they_wait_for_the_warmer_and_the_shard) {
+  shard(0);
+  start();
+  bring({1}, true);
+  held_(batches_.front());
+  scheduler().clock().current_time += 1s;  // No message is handled meanwhile.
+  settle();
+  EXPECT_EQ(entries_[0]->find({1, 0}, now()).value().age, 2s);
+}
+
 TEST_F(cache_warmer_test, nothing_is_read_before_all_shards_are_known) {
   shard(0);
   bring({1}, true);
