@@ -18,6 +18,15 @@ std::vector<sent_request_ptr> send_strict_requests(node_session& node, std::size
   return out;
 }
 
+/// After slow requests, admission rejects a part of the next burst. It learns in windows of at least 10 requests
+/// and 100 ms, and the first window may still hold slow ones.
+void send_calm_requests(node_session& node) {
+  for (std::uint32_t count = 0; count < 25 * node.settings.discovery.coordinators; ++count) {
+    node.ask(node.new_strict_request());
+    node.wait(12ms);
+  }
+}
+
 void check_forced_breaker(node_session& node, stage_id stage) {
   const std::string name(to_string(stage));
   node.order_breaker(name, "force_open");
@@ -166,9 +175,8 @@ void drill_breaker_history(node_session& node) {
   }
   if (node.rng.chance(0.5)) check_expensive_calls(node);
   node.order_breaker("statistics", "reset");
-  // Admission expects slow requests now, and would reject a part of the next burst.
   node.stage(stage_id::statistics).fixed_cost = node.stage_cost;
-  for (int calm = 0; calm < 20; ++calm) node.ask(node.new_strict_request());
+  send_calm_requests(node);
 }
 
 void drill_breakers(node_session& node) {
@@ -281,7 +289,7 @@ void drill_bulkhead(node_session& node) {
   node.stage(stage_id::statistics).fixed_cost = node.stage_cost;
   node.expect(node.page("GET /health?deep=true").at("at_rest") == true,
               "requests that have expired hold nothing");
-  for (int calm = 0; calm < 20; ++calm) node.ask(node.new_strict_request());
+  send_calm_requests(node);
 }
 
 }  // namespace troupe::chaos
