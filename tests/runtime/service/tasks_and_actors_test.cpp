@@ -11,7 +11,7 @@ using namespace std::chrono_literals;
 using times = std::vector<duration>;
 
 /// Handles neither numbers nor the order to stop.
-caf::actor spawn_unresponsive(actor_context& context) {
+caf::actor spawn_ignoring_exit(actor_context& context) {
   return context.system.spawn([](caf::event_based_actor* self) -> caf::behavior {
     self->set_exit_handler([](const caf::exit_msg&) {});
     self->set_default_handler(caf::skip);
@@ -141,7 +141,7 @@ TEST_F(program_actors, a_failed_restart_is_followed_by_a_pause_although_none_is_
 }
 
 TEST_F(program_actors, an_actor_that_ignores_its_removal_is_killed_after_its_shutdown_time) {
-  add_actor(services_, "a", spawn_unresponsive, {.shutdown_time = 700ms});
+  add_actor(services_, "a", spawn_ignoring_exit, {.shutdown_time = 700ms});
   const auto begin = now();
   services_.remove("a");
   EXPECT_EQ(now() - begin, 700ms);
@@ -151,7 +151,7 @@ TEST_F(program_actors, an_actor_that_ignores_its_removal_is_killed_after_its_shu
 TEST_F(program_actors, a_blocking_call_says_why_it_has_no_response) {
   const auto echo = add_actor(services_, "echo", spawn_echo);
   const auto begin = now();
-  EXPECT_EQ(call(add_actor(services_, "unresponsive", spawn_unresponsive), 1),
+  EXPECT_EQ(call(add_actor(services_, "unresponsive", spawn_ignoring_exit), 1),
             "deadline_exceeded: no response in time");
   EXPECT_EQ(now() - begin, 1s);
   EXPECT_EQ(call_actor<double>(services_, echo, 1s, 1).error().code, errc::internal);
