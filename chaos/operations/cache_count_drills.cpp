@@ -4,9 +4,9 @@
 #include <array>
 #include <deque>
 
-#include "actors/discovery/cache/saved_page.hpp"
 #include "chaos/operations/drills.hpp"
 #include "chaos/operations/metric_ledger.hpp"
+#include "runtime/discovery/cache/saved_answers.hpp"
 
 namespace troupe::chaos {
 
@@ -201,9 +201,7 @@ std::vector<cached_entry> listed_entries(const node_session& node) {
   const auto reply = node.call("GET /v1/cache/entries");
   node.expect_equal(reply.status, 200, "the status of a page of the cache");
   const std::string_view page = reply.body;
-  const auto header = std::get<cache::page_header>(
-      cache::read_page_header(page.substr(0, cache::page_header_bytes)));
-  return cache::read_page_body(header, page.substr(cache::page_header_bytes), 0ns, {}).entries;
+  return cache::page_sequence("the node").read(page, 0ns).entries;
 }
 
 /// A shard keeps the entries that were used last, as many as fit.

@@ -142,7 +142,7 @@ http::raw_response show_key(const options& settings, const std::string& key) {
 
 TEST(node_http, identifies_its_process_to_a_chaos_harness_only_if_allowed_and_with_its_key) {
   const std::string key = "0123456789abcdef";
-  const auto file = testing::TempDir() + "chaos_key";
+  const auto file = testing::TempDir() + "chaos_key." + std::to_string(getpid());
   std::ofstream(file) << key << '\n';
   auto settings = serving();
   settings.chaos.key_file = file;

@@ -291,10 +291,10 @@ TEST_F(cache_shard_test, followers_keep_their_last_resort_when_they_leave_or_tak
   lookup.wait_until = lookup.deadline;
   const auto successor = request_now<cache_response>(shard, lookup);
   advance(70ms);
-  for (const auto& follower : {leaving, successor}) {
+  for (const auto& follower : {leaving, successor})
     EXPECT_EQ(follower->value.value().last_resort, result_);
-    EXPECT_EQ(follower->value.value().last_resort_age, 90s);
-  }
+  EXPECT_EQ(leaving->value.value().last_resort_age, 90s + 50ms);
+  EXPECT_EQ(successor->value.value().last_resort_age, 90s + 70ms);
 }
 
 TEST_F(cache_shard_test, with_store_first_memory_answers_until_a_store_is_known) {

@@ -1,6 +1,7 @@
 #include "actors/discovery/pipeline/classifier/labelled_folder.hpp"
 
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include <filesystem>
 #include <fstream>
@@ -13,7 +14,9 @@ namespace {
 
 class a_labelled_folder : public testing::Test {
  protected:
-  a_labelled_folder() : folder_(std::filesystem::path(testing::TempDir()) / "labelled") {
+  a_labelled_folder()
+      : folder_(std::filesystem::path(testing::TempDir()) /
+                ("labelled." + std::to_string(getpid()))) {
     std::filesystem::create_directories(folder_);
     write("captures.tsv", "file\tsource_repo\na.pcap\teast\nb.pcap\twest\n");
     write("flows.tsv",
