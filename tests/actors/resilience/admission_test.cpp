@@ -69,6 +69,17 @@ TEST_F(admission_test, a_full_queue_rejects_the_newest_request_of_the_lowest_pri
   EXPECT_FALSE(offer(priority::normal).ticket);
 }
 
+TEST_F(admission_test, a_request_that_would_wait_too_long_displaces_nobody_from_a_full_queue) {
+  set_queue_limit(1);
+  const auto first = offer_running();
+  (void)offer_running();
+  const auto waiting = offer_waiting(priority::background);
+  const auto decision = offer(priority::urgent, 15ms - 1ns, 10ms);
+  EXPECT_FALSE(decision.ticket);
+  EXPECT_EQ(decision.todo.reject.size(), 1U);
+  EXPECT_EQ(gate.finish(first, now).start, tickets{waiting});
+}
+
 TEST_F(admission_test, a_waiting_request_that_cannot_finish_before_its_deadline_does_not_start) {
   const auto first = offer_running();
   (void)offer_running();

@@ -276,6 +276,18 @@ TEST_F(circuit_breaker_test, the_call_that_opens_it_is_not_learned_as_normal) {
   EXPECT_EQ(breaker.failure_threshold(), 0.5);
 }
 
+TEST_F(circuit_breaker_test, calls_while_it_is_forced_closed_are_not_learned_as_normal) {
+  breaker = circuit_breaker({.adaptive = true, .baseline = {.batch_calls = 1, .batches = 1}});
+  const auto thresholds = [&] {
+    return std::pair(breaker.failure_threshold(), breaker.slow_threshold());
+  };
+  const auto before = thresholds();
+  (void)breaker.force_closed(now);
+  for (int i = 0; i < 10; ++i) EXPECT_FALSE(call(outcome::failed, 1h));
+  (void)breaker.reset(now);
+  EXPECT_EQ(thresholds(), before);
+}
+
 TEST_F(circuit_breaker_test, unresponsive_calls_of_an_earlier_state_do_not_count) {
   breaker = circuit_breaker({.silent_calls = 2});
   EXPECT_FALSE(call(outcome::silent));

@@ -258,6 +258,23 @@ TEST(objective_monitor, its_status_has_the_burn_rates_and_the_forecast_of_its_bu
             (std::array{expected.p10, expected.p50, expected.p90}));
 }
 
+TEST(objective_monitor, bad_events_weigh_the_same_in_the_forecast_early_and_late_in_their_slice) {
+  auto definition = gauge_at_most(0, 24h, 0.945);
+  definition.kind = metric_kind::counter;
+  definition.by = aggregation::share;
+  const auto probability_with_errors_at = [&](duration offset) {
+    objective_monitor monitor(definition);
+    metric_sample totals;
+    for (auto time = 0s; time <= 10min; ++time) {
+      totals.of += 100;
+      totals.value += time % 20s == offset ? 0 : 100;
+      monitor.add_sample(totals, start + time);
+    }
+    return monitor.status().exhaustion_probability;
+  };
+  EXPECT_EQ(probability_with_errors_at(1s), probability_with_errors_at(9s));
+}
+
 TEST(objective_monitor, its_value_is_that_of_the_newest_slice_that_had_one) {
   auto definition = gauge_at_most(0);
   definition.kind = metric_kind::counter;

@@ -6,6 +6,7 @@
 
 #include "actors/discovery/pipeline/classifier/own_names.hpp"
 #include "runtime/discovery/models.hpp"
+#include "tests/runtime/discovery/cache/scripted_server.hpp"
 #include "tests/support/contains.hpp"
 #include "tests/support/temporary_folder.hpp"
 
@@ -60,6 +61,19 @@ TEST_F(configured_parts, a_secret_that_cannot_be_read_prevents_the_start_and_nam
   }
   settings.cache.tier = "redis";
   EXPECT_TRUE(contains(start_error(), "cache.redis_password_file"));
+}
+
+TEST_F(configured_parts, the_store_sends_redis_the_password_from_its_file) {
+  test::scripted_server server;
+  settings.cache.tier = "redis";
+  settings.cache.redis_address = "127.0.0.1";
+  settings.cache.redis_port = server.port();
+  settings.cache.redis_password_file = folder / "password";
+  std::ofstream(settings.cache.redis_password_file) << "secret-of-the-redis-server\n";
+  const auto store = connect_store(settings.cache)();
+  store->start([](const store_reply&) {});
+  server.accept_connection();
+  EXPECT_TRUE(contains(server.receive(1000), "AUTH\r\n$26\r\nsecret-of-the-redis-server\r\n"));
 }
 
 TEST_F(configured_parts, the_file_for_warming_may_be_missing_only_if_the_node_writes_it_itself) {

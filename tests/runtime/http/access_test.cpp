@@ -68,6 +68,15 @@ TEST_F(http_access_rules, an_order_needs_the_role_of_an_operator_also_on_loopbac
   EXPECT_TRUE(contains(call(head("POST /order")).body, "set http.token_file"));
 }
 
+TEST_F(http_access_rules, no_token_stays_valid_when_the_token_file_is_taken_away) {
+  settings.token_file = "tokens";
+  configure();
+  EXPECT_EQ(status_for_token("POST /order", "Bearer admin"), 200);
+  settings.token_file.clear();
+  state.configure(settings, {});
+  EXPECT_EQ(status_for_token("POST /order", "Bearer admin"), 401);
+}
+
 TEST_F(http_access_rules, local_paths_need_a_token_behind_a_proxy_beyond_loopback_or_on_request) {
   EXPECT_EQ(call(head("GET /metrics")).status, 200);
   EXPECT_EQ(call(head("GET /metrics", "X-Forwarded-For: 192.0.2.1\r\n")).status, 401);

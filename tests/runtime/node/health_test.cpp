@@ -45,6 +45,15 @@ TEST(judge_health, a_component_that_does_not_run_is_unhealthy) {
   EXPECT_EQ(overall(report), health::unhealthy);
 }
 
+TEST(judge_health, a_supervisor_that_gave_up_is_down_but_an_actor_that_ended_normally_is_not) {
+  const auto health_after = [](const std::string& reason) {
+    return overall(
+        evaluate_health({{entry("services", true), entry("services/pay", false, reason)}}, true));
+  };
+  EXPECT_EQ(health_after("stopping: gave up after 3 restarts"), health::degraded);
+  EXPECT_EQ(health_after("normal"), health::healthy);
+}
+
 TEST(judge_health, components_whose_names_begin_alike_are_separate) {
   const auto report = evaluate_health({{entry("cache", true), entry("cache-2", false)}}, true);
   ASSERT_EQ(report.size(), 2U);

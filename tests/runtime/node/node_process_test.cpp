@@ -170,6 +170,16 @@ TEST_F(threaded_node, a_reload_moves_its_log_unless_the_new_file_cannot_be_writt
   EXPECT_TRUE(contains(content_of(folder_ / "next"), "node_stopped"));
 }
 
+TEST_F(threaded_node, a_failed_reload_leaves_its_log_where_the_last_successful_one_put_it) {
+  {
+    detail::node_core node(settings_, {});
+    settings_.log.file = folder_ / "next";
+    EXPECT_TRUE(node.reload(settings_));
+    EXPECT_FALSE(node.reload(error{errc::bad_config, "line 3 is odd"}));
+  }
+  EXPECT_TRUE(contains(content_of(folder_ / "next"), "reload_failed"));
+}
+
 TEST_F(threaded_node, says_so_if_a_failed_reload_cannot_reopen_its_log_either) {
   settings_.log.file = folder_ / "logs/log";
   {

@@ -72,6 +72,13 @@ TEST(a_node, gives_an_order_only_to_the_breaker_that_it_names) {
   EXPECT_EQ(states, (texts{"services/a forced_open", "services/b closed"}));
 }
 
+TEST(a_node, does_not_take_the_beginning_of_a_name_for_the_name_of_a_breaker) {
+  node running(quiet());
+  static_cast<void>(running.add_function("payroll", identity));
+  EXPECT_TRUE(running.order_breaker("services/pay", breaker_order::force_open));
+  EXPECT_EQ(running.breakers().at(0).status.view.state, breaker_state::closed);
+}
+
 TEST(a_node, is_unhealthy_in_a_component_whose_check_throws) {
   node running(quiet());
   running.add_health_check("queue", []() -> error { throw std::runtime_error("oops"); });
