@@ -6,6 +6,7 @@
 // clients send requests, not at the idle end of a run, which costs next to nothing. The rounds of
 // the cases are interleaved in one run, so that a noisy machine disturbs all of them alike. The
 // fastest round of each case counts, because disturbances never come from the simulator.
+// "Judged" includes the evaluation of the history and the coverage that guides a swarm.
 
 #include <troupe/simulation.hpp>
 
@@ -18,6 +19,7 @@
 
 #include "chaos/runner/simulate.hpp"
 #include "chaos/scenario/scenario_reader.hpp"
+#include "chaos/swarm/coverage.hpp"
 #include "chaos/world/discovery_core.hpp"
 
 namespace troupe::bench {
@@ -62,8 +64,12 @@ void play(const chaos::scenario& scenario, chaos::stage_implementation stages, b
     run_settings.real_stages = detail::configured_node_parts(shipped).stages;
   }
   const auto result = chaos::simulate(scenario, run_settings);
-  if (best.events > 0 && result.real_seconds >= best.seconds) return;
-  best = {result.real_seconds, result.judging_seconds, result.events};
+  const auto start = std::chrono::steady_clock::now();
+  chaos::coverage().add(scenario, result);
+  const std::chrono::duration<double> guidance = std::chrono::steady_clock::now() - start;
+  const auto seconds = result.real_seconds + guidance.count();
+  if (best.events > 0 && seconds >= best.seconds) return;
+  best = {seconds, result.judging_seconds + guidance.count(), result.events};
 }
 
 void print(const char* title, const chaos::scenario& scenario, const best_run& best) {
