@@ -88,7 +88,7 @@ void check_groups(node_session& node) {
     // Admission rejects a part of such a burst if earlier requests were slow. That makes room at once.
     if (!all[index].contains("result")) {
       node.expect(all[index].at("error").at("code") == "overloaded",
-                  "only overload keeps a group from its result");
+                  "only overload keeps a group from its result: " + all[index].dump());
       has_rejections = true;
       continue;
     }
