@@ -127,6 +127,16 @@ bool was_computed_after(time_point time, const request_record& cached, const run
   });
 }
 
+/// Whether only `cached` itself can have computed its answer. Its second attempt finds the answer of the first
+/// in the cache if the response to the first was lost.
+bool was_computed_by_itself(const request_record& cached, const run_history& history) {
+  return cached.answered - cached.age > cached.sent &&
+         std::ranges::none_of(history.requests, [&](const request_record& other) {
+           return other.content_index == cached.content_index && !other.cached &&
+                  other.sent < cached.answered && (other.partial || other.answered >= cached.sent);
+         });
+}
+
 // Other nodes keep their answers, so this holds only where nodes do not share them.
 void check_invalidations(const run_history& history, const run_measurements& measurements,
                          violation_list& violations) {
@@ -147,6 +157,7 @@ void check_invalidations(const run_history& history, const run_measurements& mea
       const auto time = *(next - 1);  // of the latest invalidation before the request
       const bool is_new = request.answered - request.age >= time;
       if (is_new && (request.varied || was_computed_after(time, request, history))) continue;
+      if (was_computed_by_itself(request, history)) continue;
       violations.add("invalidated_for_good",
                      concat({"request ", std::to_string(request.number),
                              " has an answer from before the cache was invalidated"}),

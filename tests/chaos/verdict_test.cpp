@@ -307,6 +307,20 @@ TEST_F(a_verdict, is_a_failure_when_an_invalidated_answer_comes_back) {
   EXPECT_EQ(broken_invariant(), "invalidated_for_good");
 }
 
+TEST_F(a_verdict, accepts_a_cached_answer_that_only_the_request_itself_can_have_computed) {
+  auto& request = history.requests[700];
+  history.events.push_back(
+      {.kind = event_record::event_kind::invalidated, .time = request.intended - 1ms, .node = 1});
+  request.content_index = 12345;
+  request.cached = true;
+  request.age = 0ns;
+  EXPECT_EQ(broken_invariant(), "");
+  auto& earlier = history.requests[699];
+  earlier.content_index = request.content_index;
+  earlier.answered = request.answered;
+  EXPECT_EQ(broken_invariant(), "invalidated_for_good");
+}
+
 TEST_F(a_verdict, is_a_failure_when_a_breaker_is_open_long_after_the_faults) {
   using kind = event_record::event_kind;
   measurements.rested = true;
