@@ -175,8 +175,6 @@ void drill_breaker_history(node_session& node) {
   }
   if (node.rng.chance(0.5)) check_expensive_calls(node);
   node.order_breaker("statistics", "reset");
-  node.stage(stage_id::statistics).fixed_cost = node.stage_cost;
-  send_calm_requests(node);
 }
 
 void drill_breakers(node_session& node) {
@@ -260,6 +258,7 @@ void drill_poison(node_session& node) {
 
 void drill_bulkhead(node_session& node) {
   const auto& settings = node.settings;
+  send_calm_requests(node);
   const auto requests = send_strict_requests(node, 8);
   node.wait(node.stage_cost / 2);
   const auto metrics = node.metrics();

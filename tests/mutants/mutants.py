@@ -7,7 +7,7 @@ All mutants are compiled into one build. Each suite of tests, each shipped scena
 without a mutant, to learn which mutants it reaches. Then the tests, the scenarios and the swarm search for the mutants,
 apart from each other (group_search.py). A finder tries only what it reaches, and leaves a mutant at its first failure.
 
---planted adds bugs that people have written without knowing the tests (tests/mutants/blind_bugs.json). They are tried in
+--planted adds bugs that people have written without knowing the tests (tests/mutants/known_bugs_*.json). They are tried in
 the same way, with more seeds, and reported apart.
 
 The report names every mutant that nothing has noticed. If one does not change what the program does, add it to
