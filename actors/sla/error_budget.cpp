@@ -13,7 +13,8 @@ void error_budget::add_unfinished(const indicator::slice& slice) {
   const bool was_exhausted = state().exhausted();
   window_.add(slice.number, slice.counts,
               slice.value ? static_cast<float>(*slice.value) : slice_window::no_value);
-  if (was_exhausted != state().exhausted()) forecast_ = sla::forecast(window_, error_rate_, target_);
+  if (was_exhausted != state().exhausted())
+    forecast_ = sla::forecast(window_, error_rate_, target_);
 }
 
 void error_budget::add(const indicator::slice& slice, time_point now) {

@@ -35,8 +35,8 @@ namespace troupe::cache {
 ///                   +---the leader gives up--> miss with a ticket for the first follower
 ///                   +---it has waited long enough--> miss: the caller computes for itself only
 ///
-/// Without a store, leaders get their ticket at once. Callers that die lose their place in all flights. If the shard dies, the waiting lookups get an
-/// error, and their callers compute the result themselves.
+/// Without a store, leaders get their ticket at once. Callers that die lose their place in all flights.
+/// If the shard dies, the waiting lookups get an error, and their callers compute the result themselves.
 class cache_shard_state {
  public:
   using handle = cache_shard_actor;
