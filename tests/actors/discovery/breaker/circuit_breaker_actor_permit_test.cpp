@@ -136,7 +136,7 @@ TEST_F(circuit_breaker_actor_test, half_open_admits_exactly_its_probes_in_1000_r
     for (int step = 0; step < 40; ++step) {
       const auto drop_unanswered = [&] {
         answered += static_cast<std::uint32_t>(std::erase_if(
-            held_permits, [&](const held_permit& one) { return now() - one.since >= 2s; }));
+            held_permits, [&](const held_permit& permit) { return now() - permit.since >= 2s; }));
       };
       const auto end_generation = [&] {
         if (breaker_->generation() == generation) return;
@@ -179,8 +179,8 @@ TEST_F(circuit_breaker_actor_test, half_open_admits_exactly_its_probes_in_1000_r
         }
         case 4: {  // dies: its permits are granted again
           caf::anon_send_exit(callers[caller_index], caf::exit_reason::kill);
-          std::erase_if(held_permits, [&](const held_permit& one) {
-            return one.caller == callers[caller_index];
+          std::erase_if(held_permits, [&](const held_permit& permit) {
+            return permit.caller == callers[caller_index];
           });
           callers[caller_index] = system().spawn<actor_base<caller_state>>(breaker, responses);
           settle();

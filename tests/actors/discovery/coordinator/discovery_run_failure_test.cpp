@@ -62,8 +62,8 @@ TEST(discovery_run, ends_with_one_report_for_each_stage_whatever_the_workers_do)
     for (const auto count : started) ASSERT_LE(count, 1);
     const auto result = run.conclude(now);
     ASSERT_EQ(result.stages.size(), all_stages.size());
-    for (const auto& one : result.stages)
-      ASSERT_TRUE(one.state == outcome::done || !one.reason.empty());
+    for (const auto& report : result.stages)
+      ASSERT_TRUE(report.state == outcome::done || !report.reason.empty());
     ASSERT_GE(result.confidence, 0);
     ASSERT_LE(result.confidence, 1);
   }
@@ -146,8 +146,8 @@ TEST(discovery_run, an_isolated_stage_is_not_fused_with_others) {
   alone[static_cast<std::size_t>(stage_id::grammar)] = true;
   const auto jobs = run.next(start, alone);
   ASSERT_FALSE(jobs.empty());
-  for (const auto& one : jobs) {
-    EXPECT_EQ(std::ranges::count(one.stages, stage_id::grammar), 0) << "it waits for statistics";
+  for (const auto& job : jobs) {
+    EXPECT_EQ(std::ranges::count(job.stages, stage_id::grammar), 0) << "it waits for statistics";
   }
 }
 

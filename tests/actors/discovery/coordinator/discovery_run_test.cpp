@@ -121,7 +121,7 @@ TEST(discovery_run, reports_at_the_start_which_stages_it_expects_to_skip) {
   EXPECT_FALSE(report_of(result, stage_id::validator).expected);
   EXPECT_GT(report_of(result, stage_id::validator).predicted, 1ms);
   const auto roomy = run_of(traffic(10, 100), 10s).conclude(start);
-  for (const auto& one : roomy.stages) EXPECT_TRUE(one.expected);
+  for (const auto& report : roomy.stages) EXPECT_TRUE(report.expected);
 }
 
 TEST(answer_reserve, is_a_twentieth_of_the_budget_between_200_us_and_20_ms) {
