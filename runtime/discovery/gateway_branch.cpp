@@ -17,7 +17,8 @@ namespace troupe::detail {
 
 namespace {
 
-supervised_child coordinator_child(const discovery_parts& parts, std::uint32_t number) {
+supervised_child coordinator_child(const discovery_parts& parts, std::uint32_t number,
+                                   const discovery::activity_board& activity) {
   const auto id = "coordinator-" + std::to_string(number + 1);
   auto metrics = std::make_shared<discovery::discovery_metrics>(parts.node_metrics->registry(), id);
   discovery::coordinator_state::options rules;
@@ -39,12 +40,13 @@ supervised_child coordinator_child(const discovery_parts& parts, std::uint32_t n
   const auto shards = parts.settings.cache.enabled ? parts.settings.cache.shards : 0;
   auto child = leaf_child(
       parts, id,
-      [metrics, rules, shards](spawn_context& context) {
+      [metrics, rules, shards, activity](spawn_context& context) {
         discovery::coordinator_state::dependencies deps;
         deps.routes.shards.resize(shards);  // `node_directory` sends the handles
         deps.costs = context.heir.get<discovery::cost_model>();
         deps.metrics = metrics;
         deps.time = context.environment->time;
+        deps.activity = activity;
         return spawn_worker<actor_base<discovery::coordinator_state>>(context, placement::pool,
                                                                       rules, deps);
       },
@@ -136,8 +138,9 @@ std::shared_ptr<resilience::rate_limiter> make_rate_limiter(const rate_limit_sec
 
 supervised_child gateway_branch(const discovery_parts& parts) {
   supervisor_plan coordinators{leaf_rules(parts, strategy::one_for_one), {}, {"router"}};
+  const discovery::activity_board activity(parts.settings.discovery.coordinators);
   for (std::uint32_t n = 0; n < parts.settings.discovery.coordinators; ++n) {
-    coordinators.children.push_back(coordinator_child(parts, n));
+    coordinators.children.push_back(coordinator_child(parts, n, activity.for_coordinator(n)));
   }
   supervisor_plan plan{root_rules(parts, strategy::rest_for_one), {}, {}};
   plan.children.push_back(coordinator_router_child(parts));

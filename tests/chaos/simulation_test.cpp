@@ -129,6 +129,17 @@ TEST(found_by_simulation, a_clock_that_changes_its_rate_leaves_no_job_behind) {
   }
 }
 
+TEST(found_by_simulation, a_stage_that_is_busy_for_other_coordinators_is_not_unresponsive) {
+  const auto scenario = scenario_of(
+      "about: bursts\nload: {rate: 100/s}\ntime: {before: 1s, during: 1s, after: 1s}\n"
+      "config: {discovery.coordinators: 3}\ndrills: [overload, flights, callers]\n");
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    const auto result = simulate(scenario, {.seed = seed});
+    EXPECT_TRUE(result.report.violations.empty())
+        << "seed " << seed << ": " << result.report.violations.front().text;
+  }
+}
+
 TEST(found_by_simulation, state_for_the_next_incarnation_survives_the_death_of_the_supervisor) {
   const auto scenario = scenario_of(
       "about: supervisors die\nload: {rate: 100/s, fresh: 50%}\n"

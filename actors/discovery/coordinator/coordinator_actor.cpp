@@ -38,7 +38,7 @@ coordinator_state::coordinator_state(handle::pointer self, const options& settin
       stages_(self, clock_,
               {.bulkhead_options = settings.bulkhead_options,
                .response_timeout = settings.response_timeout},
-              std::move(deps.routes.stages), costs_,
+              std::move(deps.routes.stages), costs_, std::move(deps.activity),
               [this](request_key key, const stage_caller::run_change& change) {
                 return update_run(key, change);
               }),

@@ -62,6 +62,7 @@ class coordinator_state {
     std::shared_ptr<cost_model> costs;  // the supervisor keeps what was learned over restarts
     std::shared_ptr<discovery_metrics> metrics;
     actor_clock time;
+    activity_board activity{};
   };
 
   coordinator_state(handle::pointer self, const options& settings, dependencies deps);

@@ -46,8 +46,13 @@ stage_job make_job(const discovery_run& run, const stage_call& call) {
 
 stage_caller::stage_caller(coordinator_actor::pointer self, coordinator_clock& clock,
                            const options& settings, router_table routers,
-                           std::shared_ptr<cost_model> costs, run_updater update_run)
-    : self_(self), clock_(clock), costs_(std::move(costs)), update_run_(std::move(update_run)) {
+                           std::shared_ptr<cost_model> costs, activity_board activity,
+                           run_updater update_run)
+    : self_(self),
+      clock_(clock),
+      costs_(std::move(costs)),
+      activity_(std::move(activity)),
+      update_run_(std::move(update_run)) {
   for (const auto stage : all_stages) {
     links_.push_back(
         {.calls = stage_calls({stage, settings.bulkhead_options, settings.response_timeout}),
@@ -57,7 +62,10 @@ stage_caller::stage_caller(coordinator_actor::pointer self, coordinator_clock& c
 }
 
 stage_caller::~stage_caller() {
-  for (auto& link : links_) link.calls.stop_due_calls(time_point::max());
+  for (const auto stage : all_stages) {
+    link_to(stage).calls.stop_due_calls(time_point::max());
+    activity_.publish(stage, {});
+  }
 }
 
 void stage_caller::set_router(const stage_route& route) {
@@ -138,6 +146,7 @@ void stage_caller::send(request_key request, const discovery_run& run, stage_id 
   const auto now = clock_.now();
   clock_.wake_by(now + link.calls.gate().response_timeout(), now);
   auto job = make_job(run, link.calls.begin(request, now));
+  activity_.publish(stage, link.calls.activity());
   const auto content = job.content;
   const auto mode = job.mode;
   self_->request(link.router, caf::infinite, std::move(job))
@@ -184,8 +193,10 @@ std::optional<stage_caller::planned_job> stage_caller::end_call(request_key requ
                                                                 errc code,
                                                                 std::optional<duration> work_time) {
   auto& link = link_to(stage);
+  if (code == errc::deadline_exceeded) link.calls.gate().update_others(activity_.of_others(stage));
   auto ended = link.calls.end(request, code, clock_.now(), work_time);
   if (!ended) return std::nullopt;
+  activity_.publish(stage, link.calls.activity());
   report(link, false);
   apply({stage, std::move(ended->next)});
   return ended->job;
@@ -220,8 +231,11 @@ void stage_caller::set_stop_time(request_key request, time_point stop_time) {
 }
 
 void stage_caller::tick(bool shedding, time_point now) {
-  for (auto& link : links_) {
+  for (const auto stage : all_stages) {
+    auto& link = link_to(stage);
+    link.calls.gate().update_others(activity_.of_others(stage));
     clock_.wake_by(link.calls.find_unresponsive(shedding, now), now);
+    activity_.publish(stage, link.calls.activity());
     report(link, false);
   }
   for (const auto stage : all_stages) {

@@ -43,6 +43,7 @@ const stage_call& stage_calls::begin(request_key request, time_point now) {
   call.phase = call_phase::running;
   call.permit.began = now;
   call.permit.expected = call.job.predicted_cost;
+  max_cost_ = std::max(max_cost_, call.job.predicted_cost);
   return call;
 }
 
@@ -104,14 +105,15 @@ time_point stage_calls::stop_due_calls(time_point now) {
 }
 
 time_point stage_calls::find_unresponsive(bool shedding, time_point now) {
-  duration max_cost{0};
-  for (const auto& [request, call] : calls_) max_cost = std::max(max_cost, call.job.predicted_cost);
+  max_cost_ = duration{0};
+  for (const auto& [request, call] : calls_)
+    max_cost_ = std::max(max_cost_, call.job.predicted_cost);
   auto next = time_point::max();
   for (auto& [request, call] : calls_) {
     next =
         std::min(next, std::max(call.permit.began + gate_.response_timeout(), now + check_period));
     if (call.phase != call_phase::running) continue;
-    if (!gate_.is_unresponsive(call.permit, max_cost, shedding, now)) continue;
+    if (!gate_.is_unresponsive(call.permit, max_cost_, shedding, now)) continue;
     call.phase = call_phase::unresponsive;
     gate_.report_unresponsive(call.permit, now);
   }

@@ -86,6 +86,10 @@ class stage_calls {
   /// The requests whose calls were found to be unresponsive.
   [[nodiscard]] std::vector<request_key> unresponsive_requests() const;
 
+  /// What the other coordinators should know. The cost of a call that has ended is included until the
+  /// next `find_unresponsive`.
+  [[nodiscard]] stage_activity activity() const { return {gate_.last_answered(), max_cost_}; }
+
   /// Applies changes to the waiting calls that only depend on time.
   [[nodiscard]] orders tick(time_point now) { return orders_for(gate_.tick(now)); }
 
@@ -101,6 +105,7 @@ class stage_calls {
   stage_gate gate_;
   std::unordered_map<request_key, stage_call> calls_;
   std::unordered_map<std::uint64_t, request_key> waiting_;  // by slot in the bulkhead
+  duration max_cost_{0};
 };
 
 }  // namespace troupe::discovery

@@ -5,10 +5,13 @@
 #include <troupe/error.hpp>
 #include <troupe/resilience/bulkhead.hpp>
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <utility>
 #include <vector>
+
+#include "actors/discovery/coordinator/stage_activity.hpp"
 
 namespace troupe::discovery {
 
@@ -96,6 +99,10 @@ class stage_gate {
   /// not count against the stage.
   void note_pause(time_point now) noexcept { paused_until_ = now; }
 
+  /// The answers and the costs of the other coordinators' calls count like those of the own calls.
+  void update_others(const stage_activity& others) noexcept { others_ = others; }
+  [[nodiscard]] time_point last_answered() const noexcept { return last_answered_; }
+
   /// The number of calls that have a place in the bulkhead or wait for one.
   [[nodiscard]] std::size_t open_calls() const noexcept {
     return bulkhead_.inside() + bulkhead_.waiting();
@@ -110,6 +117,9 @@ class stage_gate {
   static constexpr std::size_t batch_size = 32;
 
   void record(const call_permit& permit, const call_sample& sample);
+  [[nodiscard]] time_point last_sign_of_life() const noexcept {
+    return std::max({last_answered_, others_.last_answered, paused_until_});
+  }
 
   stage_id stage_;
   duration response_timeout_;
@@ -119,6 +129,7 @@ class stage_gate {
   std::vector<permit_return> returned_permits_;
   bool urgent_ = false;
   time_point last_answered_ = time_point::min();
+  stage_activity others_;
   time_point paused_until_ = time_point::min();
   time_point busy_since_ = time_point::min();  // calls have been running since, with short breaks
   std::optional<time_point> idle_since_;

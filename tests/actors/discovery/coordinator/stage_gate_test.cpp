@@ -167,6 +167,22 @@ TEST(stage_gate, an_answer_to_another_call_or_a_pause_restarts_the_response_time
   EXPECT_TRUE(gate.is_unresponsive(call, 1ms, false, start + 130ms));
 }
 
+TEST(stage_gate, the_answers_and_costs_of_other_coordinators_count_like_the_own) {
+  activity_board first(3);
+  auto second = first.for_coordinator(1);
+  auto third = first.for_coordinator(2);
+  auto gate = gate_that_answered();
+  const auto call = gate.enter(later, start).permit;
+  first.publish(stage_id::grammar, {start + 1s, 1s});
+  second.publish(stage_id::parser, {start + 1s, 1s});
+  second.publish(stage_id::grammar, {start + 40ms, 1ms});
+  third.publish(stage_id::grammar, {start + 20ms, 10ms});
+  gate.update_others(first.of_others(stage_id::grammar));
+  EXPECT_FALSE(gate.is_unresponsive(call, 1ms, false, start + 120ms - 1ns));
+  EXPECT_TRUE(gate.is_unresponsive(call, 1ms, false, start + 120ms));
+  EXPECT_EQ(gate.outcome_of_timeout(call, 1ms, start + 200ms), call_outcome::ignored);
+}
+
 TEST(stage_gate, during_overload_a_stage_is_unresponsive_after_ten_times_as_long) {
   auto gate = gate_that_answered();
   auto call = gate.enter(later, start + 1s).permit;
