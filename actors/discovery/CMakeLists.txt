@@ -23,3 +23,8 @@ add_subdirectory(breaker)
 add_subdirectory(cache)
 add_subdirectory(coordinator)
 add_subdirectory(deadlines)
+
+# Inference calls many small functions. Position-independent code may otherwise not inline them.
+foreach(folder statistics grammar parser)
+  target_compile_options(troupe_core_${folder} PRIVATE -fno-semantic-interposition)
+endforeach()

@@ -13,10 +13,8 @@ inline constexpr std::uint32_t byte_class_count = 5;
 /// 3 for the other bytes, and 4 for 0xff. Classes show what a column contains in far fewer messages
 /// than values do.
 [[nodiscard]] constexpr std::uint32_t byte_class_of(std::uint8_t byte) noexcept {
-  if (byte == 0) return 0;
-  if (byte < 0x20) return 1;
-  if (is_printable(byte)) return 2;
-  return byte < 0xff ? 3 : 4;
+  return (byte > 0 ? 1U : 0U) + (byte >= 0x20 ? 1U : 0U) + (byte >= 0x7f ? 1U : 0U) +
+         (byte == 0xff ? 1U : 0U);
 }
 
 }  // namespace troupe::grammar

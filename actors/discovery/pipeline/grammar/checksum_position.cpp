@@ -14,6 +14,7 @@ namespace {
 std::vector<std::uint64_t> values_at(std::span<const bytes_view> messages,
                                      const checksum_position& position) {
   std::vector<std::uint64_t> values;
+  values.reserve(messages.size());
   for (const auto message : messages) {
     const auto offset = position.offset_in(message.size());
     if (!offset) continue;

@@ -31,6 +31,7 @@ class checksum_examples {
  public:
   checksum_examples(std::span<const bytes_view> messages, const checksum_position& checksum)
       : position(checksum) {
+    examples_.reserve(messages.size());
     for (const auto message : messages) {
       const auto offset = position.offset_in(message.size());
       if (!offset) continue;

@@ -212,6 +212,7 @@ float follows_time(std::span<const column_row> rows, std::uint32_t offset, byte_
 std::vector<column> describe_columns(std::span<const scope> scopes, const sample_list& samples,
                                      std::uint32_t end) {
   std::vector<column_row> rows;
+  rows.reserve(scopes.size());
   for (std::size_t i = 0; i < scopes.size(); ++i) rows.push_back(row_of(scopes, samples, i));
   std::vector<column> columns(end);
   for (std::uint32_t offset = 0; offset < end; ++offset) {

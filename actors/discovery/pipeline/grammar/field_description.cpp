@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cmath>
 #include <map>
+#include <memory_resource>
 #include <string>
 #include <utility>
 #include <vector>
@@ -16,6 +17,7 @@
 #include "actors/discovery/pipeline/grammar/value_coverage.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
 #include "actors/discovery/pipeline/statistics/stream.hpp"
+#include "actors/discovery/pipeline/statistics/text_bytes.hpp"
 
 namespace troupe::grammar {
 
@@ -46,6 +48,7 @@ class field_classifier {
     out_.size.bytes = width;
     if (width > 8 || values_.empty()) return;
     if (width > 1 && predicted.little_endian > likely) out_.order = byte_order::little;
+    numbers_.reserve(values_.size());
     for (const auto& value : values_)
       numbers_.push_back(parser::read_number(value.bytes, out_.order));
     out_.minimum = std::ranges::min(numbers_);
@@ -185,8 +188,9 @@ class field_classifier {
   /// devices take turns, it only continues a recent value.
   bool is_sequence() {
     if (width_ > 8) return false;
-    std::map<std::uint64_t, std::uint64_t> last_of_stream;
-    std::map<std::uint64_t, std::size_t> steps;
+    std::pmr::monotonic_buffer_resource memory;
+    std::pmr::map<std::uint64_t, std::uint64_t> last_of_stream(&memory);
+    std::pmr::map<std::uint64_t, std::size_t> steps(&memory);
     const auto mask = ~std::uint64_t{0} >> (64 - 8 * width_);
     for (std::size_t i = 0; i < values_.size(); ++i) {
       const auto& origin = samples_[values_[i].sample_index];
@@ -293,7 +297,7 @@ field describe_rest(std::span<const scope> scopes) {
   std::size_t text = 0;
   for (const auto& scope : scopes) {
     bytes += scope.size();
-    text += static_cast<std::size_t>(std::ranges::count_if(scope.bytes, is_text_byte));
+    text += statistics::count_text_bytes(scope.bytes);
   }
   field out;
   out.size.kind = size_rule::method::rest;

@@ -86,6 +86,7 @@ void mark_plain(const item_list& shape, bytes_view bytes, std::vector<std::uint8
   const std::uint64_t size = bytes.size();
   const std::uint64_t header = shape.header_size();
   const auto* digits = bytes.data() + shape.type_width;
+  auto* marks = reaches_end.data();
   const std::uint64_t min_length = shape.length_includes_header ? header : 0;
   const std::uint64_t uncounted_header = shape.length_includes_header ? 0 : header;
   const std::uint64_t align_mask = shape.align - 1;  // `align` is a power of two
@@ -95,7 +96,8 @@ void mark_plain(const item_list& shape, bytes_view bytes, std::vector<std::uint8
       length = length << 8U | digits[offset + (order == byte_order::big ? i : width - 1 - i)];
     }
     const auto end = offset + ((uncounted_header + length + align_mask) & ~align_mask);
-    if (length >= min_length && end <= size) reaches_end[offset] = reaches_end[end];
+    // An offset is not marked yet, so an item that does not fit can take its own mark.
+    marks[offset] = marks[length >= min_length && end <= size ? end : offset];
   }
 }
 
@@ -211,9 +213,9 @@ class list_search {
     for (const auto& scope : scopes_) {
       mark_reaching(shape, scope.bytes, reaches_end_);
       std::uint8_t min_missed = 255;
-      for (std::uint32_t begin = 0; begin <= last; ++begin) {
-        missed_[begin] = static_cast<std::uint8_t>(missed_[begin] + 1 - reaches_end_[begin]);
-        min_missed = std::min(min_missed, missed_[begin]);
+      for (const auto* reaches = reaches_end_.data(); auto& missed : missed_) {
+        missed = static_cast<std::uint8_t>(missed + 1 - *reaches++);
+        min_missed = std::min(min_missed, missed);
       }
       if (min_missed > max_missed) return std::nullopt;
     }

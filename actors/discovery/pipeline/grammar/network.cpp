@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "actors/discovery/pipeline/grammar/matrix_product.hpp"
+
 namespace troupe::grammar {
 
 namespace {
@@ -23,30 +25,43 @@ Index rows_of(const network& net, std::uint32_t step) {
   return step > net.layers ? net.outputs : net.channels;
 }
 
-/// Returns W x + b of one step.
-std::vector<float> apply_step(const network& net, std::uint32_t step, const matrix_view& input) {
-  const matrix_view weights(&net.weights[net.first_weight(step)], rows_of(net, step), input.rows());
-  std::vector<float> values(static_cast<std::size_t>(weights.rows() * input.cols()));
-  Eigen::Map<MatrixXf> output(values.data(), weights.rows(), input.cols());
-  output.colwise() =
-      Eigen::Map<const Eigen::VectorXf>(weights.data() + weights.size(), weights.rows());
-  output.noalias() += weights * input;
+/// Returns W of a step whose input has `width` values for each position.
+matrix_view weights_of(const network& net, std::uint32_t step, Index width) {
+  return {&net.weights[net.first_weight(step)], rows_of(net, step), width};
+}
+
+/// Returns b for each position. It is stored behind W.
+std::vector<float> repeated_bias(const matrix_view& weights, Index positions) {
+  const float* bias = weights.data() + weights.size();
+  std::vector<float> values;
+  values.reserve(static_cast<std::size_t>(weights.rows() * positions));
+  for (Index i = 0; i < positions; ++i) values.insert(values.end(), bias, bias + weights.rows());
   return values;
 }
 
-/// Writes the derivative by the weights of one step into `gradient`. Returns the derivative by the
+/// Returns W x + b of the input step or the output step.
+std::vector<float> apply_step(const network& net, std::uint32_t step, const matrix_view& input) {
+  const auto weights = weights_of(net, step, input.rows());
+  auto values = repeated_bias(weights, input.cols());
+  Eigen::Map<MatrixXf> output(values.data(), weights.rows(), input.cols());
+  add_product(output, weights, strided(input));
+  return values;
+}
+
+/// Writes the derivative by the weights of one step into the zeros of `gradient`. Returns the derivative by the
 /// step's input, except for step 0.
 MatrixXf derive_step(const network& net, std::uint32_t step, const matrix_view& input,
                      const MatrixXf& by_output, std::vector<float>& gradient) {
   Eigen::Map<MatrixXf> by_weights(&gradient[net.first_weight(step)], by_output.rows(),
                                   input.rows());
-  by_weights.noalias() = by_output * input.transpose();
+  add_product(by_weights, by_output, strided(input.transpose()));
   const Eigen::VectorXf by_bias = by_output.rowwise().sum();
   std::copy_n(by_bias.data(), by_bias.size(), by_weights.data() + by_weights.size());
   if (step == 0) return {};
-  return matrix_view(&net.weights[net.first_weight(step)], by_output.rows(), input.rows())
-             .transpose() *
-         by_output;
+  const MatrixXf transposed = weights_of(net, step, input.rows()).transpose();
+  MatrixXf by_input = MatrixXf::Zero(input.rows(), input.cols());
+  add_product(by_input, transposed, strided(by_output));
+  return by_input;
 }
 
 /// Calls `visit(left, right, count)` for each sequence: the `count` positions from `left` on are the
@@ -59,6 +74,23 @@ void for_each_neighbour(std::span<const std::uint32_t> lengths, std::uint32_t la
     if (length > dilation) visit(begin, begin + dilation, length - dilation);
     begin += length;
   }
+}
+
+/// Returns W [h-d, h, h+d] + b of a layer.
+std::vector<float> convolve(const network& net, std::uint32_t layer, const matrix_view& hidden,
+                            std::span<const std::uint32_t> lengths) {
+  const auto channels = hidden.rows();
+  const auto weights = weights_of(net, layer + 1, 3 * channels);
+  auto values = repeated_bias(weights, hidden.cols());
+  Eigen::Map<MatrixXf> output(values.data(), channels, hidden.cols());
+  add_product(output, weights.middleCols(channels, channels), strided(hidden));
+  for_each_neighbour(lengths, layer, [&](Index left, Index right, Index count) {
+    add_product(output.middleCols(right, count), weights.leftCols(channels),
+                strided(hidden.middleCols(left, count)));
+    add_product(output.middleCols(left, count), weights.rightCols(channels),
+                strided(hidden.middleCols(right, count)));
+  });
+  return values;
 }
 
 MatrixXf stack_neighbours(const matrix_view& hidden, std::span<const std::uint32_t> lengths,
@@ -89,8 +121,7 @@ network_pass::network_pass(const network& net, std::span<const float> inputs,
   for (auto& value : hidden_.back()) value = std::max(value, 0.0F);
   for (std::uint32_t layer = 0; layer < net.layers; ++layer) {
     const auto& before = hidden_.back();
-    auto after = apply_step(
-        net, layer + 1, view_of(stack_neighbours(view_of(before, net.channels), lengths, layer)));
+    auto after = convolve(net, layer, view_of(before, net.channels), lengths);
     for (std::size_t i = 0; i < after.size(); ++i)
       after[i] = std::max(before[i] + after[i], before[i]);
     hidden_.push_back(std::move(after));

@@ -4,7 +4,6 @@
 #include <bit>
 #include <cmath>
 #include <numbers>
-#include <numeric>
 
 #include "actors/discovery/pipeline/grammar/byte_class.hpp"
 #include "actors/discovery/pipeline/grammar/entropy.hpp"
@@ -61,25 +60,29 @@ layout_description::layout_description(std::span<const scope> scopes) {
   std::erase_if(properties_, [](const property& entry) { return entry.values.group_count() < 2; });
   for (const auto& entry : properties_)
     total_nats_ += entry.values.entropy() * std::numbers::ln2 * static_cast<double>(scopes.size());
+  columns_.resize(scopes.size() * properties_.size());
+  for (std::size_t index = 0; index < properties_.size(); ++index) {
+    const auto& values = properties_[index].values;
+    for (std::size_t i = 0; i < scopes.size(); ++i)
+      columns_[i * properties_.size() + index] =
+          static_cast<std::uint32_t>(row_size_ + values.group_of[i]);
+    row_size_ += values.group_count();
+  }
+  added_nats_.push_back(std::log(static_cast<double>(scopes.size())) / 2);
+  for (std::size_t size = 1; size < scopes.size(); ++size)
+    added_nats_.push_back(n_log_n(size) - n_log_n(size + 1));
 }
 
 std::vector<double> layout_description::costs(const partition& groups) const {
   const auto count = groups.group_of.size();
-  const auto cell_nats = std::log(static_cast<double>(count)) / 2;
-  const auto group_nats = sum_of_n_log_n(groups.group_sizes);
-  // What a cell takes, by the number of its messages.
-  std::vector<double> nats_of_cell(count + 1);
-  for (std::size_t size = 1; size <= count; ++size) nats_of_cell[size] = cell_nats - n_log_n(size);
-  std::vector<double> nats;
-  nats.reserve(properties_.size());
-  std::vector<std::uint32_t> cells;
-  for (const auto& [values, offset] : properties_) {
-    const auto row_size = values.group_count();
-    cells.assign(groups.group_count() * row_size, 0);
-    for (std::size_t i = 0; i < count; ++i)
-      ++cells[groups.group_of[i] * row_size + values.group_of[i]];
-    nats.push_back(std::transform_reduce(cells.begin(), cells.end(), group_nats, std::plus{},
-                                         [&](std::uint32_t size) { return nats_of_cell[size]; }));
+  std::vector<std::uint16_t> cells(groups.group_count() * row_size_);
+  std::vector<double> nats(properties_.size(), sum_of_n_log_n(groups.group_sizes));
+  // The properties of a message have different cells, so their counts need not wait for each other.
+  for (std::size_t i = 0; i < count; ++i) {
+    auto* row = cells.data() + groups.group_of[i] * row_size_;
+    const auto* columns = columns_.data() + i * nats.size();
+    for (std::size_t index = 0; index < nats.size(); ++index)
+      nats[index] += added_nats_[row[columns[index]]++];
   }
   return nats;
 }

@@ -56,6 +56,10 @@ class layout_description {
 
   std::vector<property> properties_;
   double total_nats_ = 0;
+  // The table of `costs` has a row for each group, and a column for each value of each property.
+  std::size_t row_size_ = 0;
+  std::vector<std::uint32_t> columns_;  // by scope and property
+  std::vector<double> added_nats_;      // by a message in a cell that already has so many
 };
 
 }  // namespace troupe::grammar

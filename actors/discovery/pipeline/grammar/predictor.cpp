@@ -14,6 +14,7 @@ std::vector<column_prediction> model_predictor::predict_columns(
   const std::array lengths{static_cast<std::uint32_t>(evidence.size())};
   const network_pass pass(model_.fields, as_floats(evidence), lengths);
   std::vector<column_prediction> predictions;
+  predictions.reserve(evidence.size());
   for (auto output = pass.outputs().begin(); output != pass.outputs().end();) {
     std::array<float, feature_count<column_prediction>> probabilities{};
     for (auto& probability : probabilities) probability = probability_of(*output++);

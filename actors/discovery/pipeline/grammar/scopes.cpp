@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <bitset>
+#include <memory_resource>
 #include <set>
 #include <string>
 #include <unordered_map>
@@ -31,8 +32,10 @@ scope_list message_scopes(const sample_list& samples) {
 }
 
 scope_list without_duplicates(std::span<const scope> scopes) {
-  std::unordered_set<std::string_view> known;
+  std::pmr::monotonic_buffer_resource memory;
+  std::pmr::unordered_set<std::string_view> known(scopes.size(), &memory);
   scope_list out;
+  out.reserve(scopes.size());
   for (const auto& scope : scopes)
     if (known.insert(as_text(scope.bytes)).second) out.push_back(scope);
   return out;
@@ -73,7 +76,9 @@ std::uint32_t distinct_sizes(std::span<const scope> scopes) {
 }
 
 std::uint32_t distinct_contents(std::span<const scope> scopes, std::uint32_t limit) {
-  std::unordered_set<std::string_view> contents;
+  std::pmr::monotonic_buffer_resource memory;
+  std::pmr::unordered_set<std::string_view> contents(std::min<std::size_t>(scopes.size(), limit),
+                                                     &memory);
   for (const auto& scope : scopes) {
     contents.insert(as_text(scope.bytes));
     if (contents.size() >= limit) break;

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "actors/discovery/pipeline/grammar/field_description.hpp"
+#include "actors/discovery/pipeline/statistics/text_bytes.hpp"
 
 namespace troupe::grammar {
 
@@ -90,15 +91,11 @@ std::string_view first_delimiters(std::string_view text) {
 
 }  // namespace
 
-bool is_text(bytes_view bytes) {
-  const auto seen = std::count_if(bytes.begin(), bytes.end(), is_text_byte);
-  return !bytes.empty() && static_cast<double>(seen) > 0.9 * static_cast<double>(bytes.size());
-}
-
 double text_ratio(const sample_list& samples) {
   if (samples.empty()) return 0;
-  const auto text = std::count_if(samples.begin(), samples.end(),
-                                  [](const sample& sample) { return is_text(sample.bytes); });
+  const auto text = std::count_if(samples.begin(), samples.end(), [](const sample& sample) {
+    return statistics::is_text(sample.bytes);
+  });
   return static_cast<double>(text) / static_cast<double>(samples.size());
 }
 

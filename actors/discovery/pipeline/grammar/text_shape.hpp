@@ -9,9 +9,6 @@
 
 namespace troupe::grammar {
 
-/// Returns whether more than nine of ten bytes are printable, tab, CR or LF.
-[[nodiscard]] bool is_text(bytes_view bytes);
-
 /// Returns the fraction of the samples that are text, 0..1.
 [[nodiscard]] double text_ratio(const sample_list& samples);
 

@@ -1,12 +1,12 @@
 #include "actors/discovery/pipeline/statistics/content.hpp"
 
-#include <troupe/support/text.hpp>
-
 #include <algorithm>
 #include <cmath>
 #include <cstddef>
 #include <cstdio>
 #include <optional>
+
+#include "actors/discovery/pipeline/statistics/text_bytes.hpp"
 
 namespace troupe::statistics {
 
@@ -27,11 +27,6 @@ std::uint64_t total(const byte_counts& counts) {
   std::uint64_t sum = 0;
   for (const auto seen : counts) sum += seen;
   return sum;
-}
-
-bool is_text(std::span<const std::uint8_t> bytes) {
-  const auto seen = std::count_if(bytes.begin(), bytes.end(), is_text_byte);
-  return !bytes.empty() && static_cast<double>(seen) > 0.9 * static_cast<double>(bytes.size());
 }
 
 bool has_compression_header(std::span<const std::uint8_t> bytes) {
