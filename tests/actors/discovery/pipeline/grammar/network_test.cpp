@@ -6,6 +6,7 @@
 #include <troupe/rng.hpp>
 
 #include "actors/discovery/pipeline/grammar/cuts.hpp"
+#include "actors/discovery/pipeline/grammar/matrix_product.hpp"
 
 namespace troupe::grammar {
 namespace {
@@ -48,6 +49,24 @@ TEST(network, a_sequence_does_not_see_the_others_of_its_batch) {
   const auto together = network_pass(net, inputs, offsets{6, 4}).outputs();
   const auto alone = network_pass(net, std::span(inputs).subspan(18), offsets{4}).outputs();
   for (std::size_t i = 0; i < alone.size(); ++i) EXPECT_NEAR(alone[i], together[12 + i], 1e-5);
+}
+
+TEST(matrix_product, agrees_with_eigen_for_blocks_and_transposes_of_any_size) {
+  const auto values = random_values(std::size_t{30} * 30, 4);
+  const Eigen::Map<const Eigen::MatrixXf> all(values.data(), 30, 30);
+  for (const Eigen::Index rows : {1, 7, 8, 24}) {
+    for (Eigen::Index columns = 1; columns < 20; ++columns) {
+      const auto left = all.block(1, 2, rows, 11);
+      const auto right = all.block(3, 4, 11, columns);
+      const auto other = all.block(5, 6, columns, 11);
+      Eigen::MatrixXf sum = all;
+      add_product(sum.block(2, 1, rows, columns), left, strided(right));
+      add_product(sum.block(2, 1, rows, columns), left, strided(other.transpose()));
+      Eigen::MatrixXf expected = all;
+      expected.block(2, 1, rows, columns) += left.lazyProduct(right + other.transpose());
+      EXPECT_TRUE(sum.isApprox(expected, 1e-5F)) << rows << " x " << columns;
+    }
+  }
 }
 
 TEST(cuts, a_field_begins_where_the_probability_exceeds_the_limit) {

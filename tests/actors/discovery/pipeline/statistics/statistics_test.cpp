@@ -6,8 +6,10 @@
 #include <numeric>
 #include <random>
 #include <string>
+#include <troupe/support/text.hpp>
 
 #include "actors/discovery/pipeline/statistics/sampling.hpp"
+#include "actors/discovery/pipeline/statistics/text_bytes.hpp"
 
 namespace troupe::statistics {
 namespace {
@@ -36,6 +38,13 @@ std::vector<bytes> random_payloads(std::size_t messages, std::size_t size, std::
     for (auto& byte : payload) byte = static_cast<std::uint8_t>(random());
   }
   return out;
+}
+
+TEST(text_bytes, exactly_the_text_bytes_are_counted) {
+  for (int value = 0; value < 256; ++value)
+    EXPECT_EQ(count_text_bytes(bytes(37, static_cast<std::uint8_t>(value))),
+              is_text_byte(value) ? 37U : 0U)
+        << value;
 }
 
 TEST(statistics, an_empty_group_has_no_columns_and_unknown_content) {
