@@ -31,7 +31,8 @@ add_library(troupe_operations OBJECT
   operations/operations.cpp operations/node_session.cpp operations/http_requests.cpp operations/visitors.cpp
   operations/inspection.cpp operations/cache_drills.cpp operations/stage_drills.cpp operations/node_drills.cpp
   operations/http_drills.cpp operations/objective_drill.cpp operations/store_drill.cpp operations/caller_drills.cpp
-  operations/route_drill.cpp operations/settings_drill.cpp
+  operations/route_drill.cpp operations/settings_drill.cpp operations/reload_history.cpp
+  operations/connection_history.cpp
   operations/cache_history_drill.cpp operations/plan_drill.cpp operations/flight_drill.cpp
   operations/cache_count_drills.cpp operations/breaker_window_drill.cpp operations/admission_drills.cpp
   operations/rate_limit_drill.cpp operations/route_request_checks.cpp operations/route_connection_checks.cpp)
@@ -48,7 +49,7 @@ troupe_actor_library(troupe_simulation
           services/simulation_api.cpp cli/chaos_main.cpp cli/explain.cpp services/random_group.cpp
           services/random_tree.cpp services/random_router.cpp services/random_supervisor.cpp services/random_calls.cpp
           services/random_node.cpp services/random_call_crashes.cpp services/router_model.cpp
-          services/supervisor_model.cpp
+          services/supervisor_model.cpp services/random_reloads.cpp
   LIBRARIES troupe_chaos CLI11::CLI11)
 
 add_subdirectory(cluster)

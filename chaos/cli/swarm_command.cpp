@@ -178,7 +178,7 @@ exit_status play_services(const swarm_request& request, terminal& terminal) {
                                play_random_service};
     simulation_report report;
     for (const auto play : {kinds[seed % kinds.size()], play_random_router, play_random_supervisor,
-                            play_random_calls, play_random_node}) {
+                            play_random_calls, play_random_node, play_random_reloads}) {
       if (!report.passed()) break;
       report = play({.seed = seed});
       events += report.events;

@@ -35,6 +35,8 @@ void drill_kill(node_session& node);
 void drill_overload(node_session& node);
 void drill_rate_limits(node_session& node);
 void drill_reload(node_session& node);
+/// Is a part of `drill_reload`.
+void check_reload_history(node_session& node);
 void drill_stop(node_session& node);
 
 void drill_objectives(node_session& node);
@@ -43,6 +45,8 @@ void drill_callers(node_session& node);
 
 void drill_http_requests(node_session& node);
 void drill_http_limits(node_session& node);
+/// Is a part of `drill_http_limits`.
+void check_connection_history(node_session& node);
 void drill_http_routes(node_session& node);
 void drill_http_settings(node_session& node);
 

@@ -214,7 +214,7 @@ void drill_http_limits(node_session& node) {
   check_request_limits(node);
   check_connection_limits(node);
   check_byte_limits(node);
-  change_limits(node, [](http_section&) {});
+  check_connection_history(node);
 }
 
 }  // namespace troupe::chaos

@@ -37,6 +37,21 @@ void apply(const node_session& node, const options& wanted) {
               "a reload succeeds" + (report ? "" : ": " + report.error().text));
 }
 
+void check_deep_health(node_session& node) {
+  const auto open = node.send(node.new_strict_request());
+  node.wait(node.stage_cost / 2);
+  const auto deep = node.page("GET /health?deep");
+  const auto is_of_ingress = [](const nlohmann::json& held) {
+    return held.at("path") == "gateway/entrance" && held.at("count") == 1;
+  };
+  node.expect(deep.at("at_rest") == false && deep.at("unresponsive").empty() &&
+                  std::ranges::any_of(deep.at("held"), is_of_ingress),
+              "/health?deep lists what actors hold for an open request");
+  node.expect(!node.page("GET /health?deep=false").contains("at_rest"),
+              "/health asks the actors only on request");
+  node.count_answers({open});
+}
+
 void check_start_after_stop(node_session& node, const discovery_request& known_to_peer) {
   node.wait_until([&] { return node.node().is_up(); }, 5s, "a node starts again");
   node.expect_equal(node.call("GET /health/ready").status, 200,
@@ -225,9 +240,11 @@ void drill_reload(node_session& node) {
   node.expect_equal(status_of("?deadline_ms=501"), 200,
                     "the status of a request when the settings are back");
   node.wait(2s);
+  check_reload_history(node);
 }
 
 void drill_stop(node_session& node) {
+  check_deep_health(node);
   const auto known_to_peer = node.new_request();
   node.ask(known_to_peer, node.number() % node.world().nodes() + 1);
   const bool hangs = node.rng.chance(0.5);

@@ -4,8 +4,10 @@
 #include <algorithm>
 #include <cmath>
 #include <numeric>
+#include <sstream>
 #include <utility>
 
+#include "chaos/operations/added_routes.hpp"
 #include "chaos/operations/drills.hpp"
 #include "chaos/operations/objective_model.hpp"
 
@@ -262,6 +264,17 @@ void check_broken(const objective_status& status) {
                        "a violation has the worst value");
 }
 
+void check_logged_changes(const std::string& lines) {
+  node_session::expect(lines.find("!objective=missing state=ok silent=yes") != lines.npos &&
+                           lines.find("!objective=broken state=violated silent=no") != lines.npos,
+                       "the log warns of objectives that are silent or violated");
+  std::istringstream input(lines);
+  for (std::string line; std::getline(input, line, ';');) {
+    node_session::expect(line.starts_with('!') == (line.find("state=ok silent=no") == line.npos),
+                         "each change of an objective but its recovery is a warning");
+  }
+}
+
 /// Each reload adds, keeps, changes or removes each of three objectives.
 void check_reloads(node_session& node) {
   auto wanted = node.settings;
@@ -306,6 +319,7 @@ void drill_objectives(node_session& node) {
   const auto time_in_slice = [&] {
     return node.node().clock().at(node.now()).time_since_epoch() % slice_time;
   };
+  log_watch log(node);
   metric_source source(core.own_metrics());
   auto models = make_models(node.rng);
   auto wanted = node.settings;
@@ -353,6 +367,7 @@ void drill_objectives(node_session& node) {
   }
   node.expect_equal(node.health()["objective missing"], "degraded",
                     "the health of an objective without its metric");
+  check_logged_changes(log.take("objective_changed"));
   node.expect(static_cast<bool>(node.reload(node.settings)),
               "a reload of the earlier objectives succeeds");
   node.expect(std::isnan(node.metrics().sum("troupe_objective_state", "\"gauge\"")),

@@ -8,6 +8,7 @@ namespace troupe::chaos {
 void route_drill::play() {
   check_definitions();
   for (int round = 0; round < 4; ++round) check_pipeline();
+  check_parameters();
   check_traces();
   check_rejected_heads();
   check_framing();
@@ -67,6 +68,15 @@ void route_drill::check_definitions() {
   for (const auto* alias : {"/healthz", "/livez", "/ready", "/readyz"}) {
     node_.expect_equal(node_.page(concat({"GET ", alias})).at("status").get<std::string>(),
                        alias[1] == 'r' ? "ready" : "live", concat({"the status of ", alias}));
+  }
+  auto fresh = routes_.new_route();
+  fresh.name = "unused";
+  routes_.add(fresh);
+  const auto metrics = node_.call("GET /metrics").body;
+  for (const auto* status : {"200", "429", "500", "503", "504"}) {
+    node_.expect(
+        metrics.find(concat({"{endpoint=\"unused\",status=\"", status, "\"} 0"})) != metrics.npos,
+        "the series on which alerts depend exist before the first request");
   }
   node_.expect_equal(node_.call("GET /v1/chaos").status, 403, "the status of /v1/chaos");
 }

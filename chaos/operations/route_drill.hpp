@@ -38,6 +38,7 @@ class route_drill {
   [[nodiscard]] static std::string percent_encoded(const std::string& text);
   [[nodiscard]] std::string in_random_chunks(std::string_view body);
   void check_pipeline();
+  void check_parameters();
   void check_traces();
   void check_rejected_heads();
   void check_framing();

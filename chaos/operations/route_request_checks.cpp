@@ -2,6 +2,9 @@
 
 #include <troupe/support/hex.hpp>
 
+#include <algorithm>
+#include <array>
+
 #include "chaos/operations/route_drill.hpp"
 
 namespace troupe::chaos {
@@ -79,6 +82,45 @@ void route_drill::check_pipeline() {
   }
   expect_outcome(socket, client_leaves ? "200 200 200 closed" : "200 200 200 open", "a pipeline");
   routes_.leave_all();
+}
+
+/// Each parameter of a random query is checked, wherever it stands and however often.
+void route_drill::check_parameters() {
+  auto route = routes_.new_route();
+  route.parameters = {{.name = "free", .description = "Takes any value."},
+                      {.name = "size", .description = "Is needed.", .required = true},
+                      {.name = "form", .description = "Has choices.", .choices = {"a", "bc"}},
+                      {.name = "unit", .description = "Is needed.", .required = true}};
+  const auto path = route.path;
+  routes_.add(route);
+  route.method = "GET";
+  routes_.add(route);
+  const std::array<std::string, 9> parts{"free=x", "form=a", "form=bc", "_=1",   "Form=x",
+                                         "form=b", "form",   "form=A",  "size=2"};
+  for (int round = 0; round < 60; ++round) {
+    const std::string method = std::array{"GET", "HEAD", "POST"}[node_.rng.below(3)];
+    std::vector<std::string> query;
+    for (const auto* required : {"size", "unit=m"}) {
+      if (node_.rng.chance(0.9)) query.emplace_back(required);
+    }
+    for (auto left = node_.rng.below(4); left > 0; --left) {
+      query.push_back(parts[node_.rng.below(parts.size())]);
+      std::swap(query.back(), query[node_.rng.below(query.size())]);
+    }
+    const auto has = [&](std::initializer_list<std::string_view> wanted) {
+      return std::ranges::find_first_of(query, wanted) != query.end();
+    };
+    const bool is_valid = has({"size", "size=2"}) && has({"unit=m"}) &&
+                          !has({"form=b", "form", "form=A"}) &&
+                          (method != "POST" || !has({"_=1", "Form=x"}));
+    const auto line = concat({method, " ", path, "?", join(query, "&")});
+    const auto socket = routes_.open(http_text(line));
+    if (is_valid && socket->responses.empty()) routes_.take().respond({.body = "x"});
+    expect_outcome(socket, is_valid ? "200 open" : "400 open", line);
+    node_.expect(node_.reply_on(socket).body.empty() == (method == "HEAD"),
+                 "exactly the responses to HEAD have no body");
+    routes_.leave_all();
+  }
 }
 
 // The rules are those of W3C Trace Context.

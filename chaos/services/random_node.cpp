@@ -73,6 +73,7 @@ class random_node_run {
 
   void play() {
     check_failing_start();
+    check_giving_up();
     scripts_[1].branch.spec.restart_backoff = {.base = restart_pause, .max = restart_pause};
     start();
     expect_journal("node_ready ");
@@ -157,6 +158,27 @@ class random_node_run {
     }
     expect(!node_, "a node whose tree does not start throws");
     expect_journal(expected);
+  }
+
+  /// A supervisor that has given up is down until its restart, although its end was an orderly one.
+  void check_giving_up() {
+    const bool is_nested = random_.chance(0.5);
+    const std::string path = is_nested ? "m/inner" : "m";
+    auto branch = supervision::supervisor_child(is_nested ? "inner" : "m",
+                                                {{.max_restarts = 0}, {leaf("a")}, {}});
+    branch.spec.restart_backoff = {.base = restart_pause, .max = restart_pause};
+    if (is_nested) branch = supervision::supervisor_child("m", {{}, {branch}, {}});
+    std::swap(branch, scripts_[0].branch);
+    start();
+    caf::anon_send_exit(leaves_.at(path + "/a").handle, caf::exit_reason::kill);
+    world_.settle();
+    expect(health_text().starts_with(concat(
+               {"sla healthy ; m ", is_nested ? "degraded " : "unhealthy ", path, " is down: "})),
+           "the health report names a supervisor that has given up");
+    node_.reset();
+    journal_->text.clear();
+    leaves_.clear();
+    std::swap(branch, scripts_[0].branch);
   }
 
   void restart_all() {

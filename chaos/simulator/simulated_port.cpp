@@ -11,20 +11,24 @@ using http::connection_id;
 class simulated_port::event_loop final : public http::server_io,
                                          public std::enable_shared_from_this<event_loop> {
  public:
-  event_loop(simulated_port& port, const http_section& settings,
+  event_loop(simulated_port& port, const http::server_config& config,
              const http::http_server::dependencies& deps)
       : state({.io = *this,
                .routes = deps.routes,
                .metrics = deps.metrics,
                .log = http::access_log(deps.log),
                .assign_ids = deps.assign_ids,
-               .settings = settings,
-               .access = {settings, tokens()}}),
+               .settings = config.settings,
+               .access = {config.settings, has_token_file(config) ? config.tokens : tokens()}}),
+        reads_token_files(has_token_file(config)),
         port_(port),
         handlers_(std::bind_front(&event_loop::post, this), deps.log) {}
 
   ~event_loop() override { reset_all(); }
 
+  static bool has_token_file(const http::server_config& config) {
+    return !config.settings.token_file.empty();
+  }
   static http::token_set tokens() {
     http::token_set out;
     for (const auto* role : {"viewer", "operator", "admin"})
@@ -62,6 +66,8 @@ class simulated_port::event_loop final : public http::server_io,
 
   bool is_listening = true;
   http::server_state state;
+  const bool
+      reads_token_files;  // The node was started with one, so it has the tokens of its files.
 
  private:
   [[nodiscard]] time_point now() const { return port_.thread_->now(); }
@@ -156,7 +162,8 @@ class simulated_port::server final : public http::http_server {
 
   [[nodiscard]] std::uint16_t port() const noexcept override { return 0; }
   void configure(const http::server_config& config) override {
-    loop_->state.configure(config.settings, event_loop::tokens());
+    loop_->state.configure(config.settings,
+                           loop_->reads_token_files ? config.tokens : event_loop::tokens());
   }
   void drain(time_point until) override {
     loop_->state.drain();
@@ -180,7 +187,7 @@ class simulated_port::server final : public http::http_server {
 
 http::server_factory simulated_port::server_factory() {
   return [this](const http::server_config& config, const http::http_server::dependencies& deps) {
-    auto loop = std::make_shared<event_loop>(*this, config.settings, deps);
+    auto loop = std::make_shared<event_loop>(*this, config, deps);
     loop_ = loop;
     return result<std::unique_ptr<http::http_server>>(
         std::unique_ptr<http::http_server>(std::make_unique<server>(std::move(loop), *thread_)));

@@ -39,7 +39,8 @@ struct simulated_socket {
 using socket_ptr = std::shared_ptr<simulated_socket>;
 
 /// The HTTP port of a simulated node. The decisions of the server and its handlers are those of the
-/// product; sockets and threads are modelled. The token of each role is the name of the role.
+/// product; sockets and threads are modelled. The token of each role is the name of the role, unless the node
+/// is started with `http.token_file`.
 class simulated_port {
  public:
   simulated_port(simulation& simulation, std::shared_ptr<simulated_thread> thread)

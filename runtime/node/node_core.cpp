@@ -32,6 +32,19 @@ void stop_step(const module_list& modules, const logger& log,
   }
 }
 
+// A reload that failed leaves an entry without a metric for an objective that it may have started. If that
+// has never reported, the next reload must not say that it is removed or begins anew.
+options without_unstarted_objectives(options settings,
+                                     const std::vector<objective_status_ptr>& statuses) {
+  std::erase_if(settings.objectives, [&](const objective& entry) {
+    const auto is_its_status = [&](const auto& status) {
+      return status->definition.name == entry.name;
+    };
+    return entry.metric.name.empty() && std::ranges::none_of(statuses, is_its_status);
+  });
+  return settings;
+}
+
 }  // namespace
 
 node_core::node_core(options settings, const std::vector<module_factory>& modules, tree_hooks hooks)
@@ -134,7 +147,7 @@ result<reload_report> node_core::reload(const result<options>& wanted) {
 // Everything that a bad file can cause to fail comes before the first change.
 result<reload_report> node_core::apply(const options& wanted) {
   if (is_draining_) return error{errc::stopping, "the node is stopping"};
-  auto plan = plan_reload(current_settings_, wanted);
+  auto plan = plan_reload(without_unstarted_objectives(current_settings_, objectives()), wanted);
   if (!plan) return plan.error();
   auto& [settings, report] = *plan;
   auto server_config = settings.http.enabled ? http_.load(settings.http) : http::server_config{};

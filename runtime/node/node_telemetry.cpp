@@ -20,7 +20,7 @@ telemetry::log_service open_log(log_section settings) {
 }  // namespace
 
 node_telemetry::node_telemetry(const log_section& settings, bool is_simulated)
-    : log_service(is_simulated ? std::nullopt : std::optional(open_log(settings))),
+    : log_service(is_simulated && settings.sink ? std::nullopt : std::optional(open_log(settings))),
       log(settings.sink ? logger(settings.sink) : log_service.value().log()),
       metrics(std::make_shared<telemetry::metrics>()),
       own_metrics(metrics->registry()) {

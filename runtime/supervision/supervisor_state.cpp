@@ -194,6 +194,8 @@ caf::result<std::string> supervisor_state::add(const supervised_child& child) {
   std::vector<child_spec> specs{child.spec};
   if (const auto* existing = children_.find(child.spec.id)) specs.push_back(existing->plan.spec);
   if (const auto error = check(rules, specs)) return make_error(errc::bad_input, error.text);
+  // An earlier incarnation may have died while it removed a child of this name, whose state is then left.
+  context_.heir->children[child.spec.id].heir = {};
   auto next = policy_.add(child.spec, now());
   auto path = children_.add(policy_.last_key(), child).path;
   context_.heir->added_children.push_back(child);

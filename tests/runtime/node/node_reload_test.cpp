@@ -267,6 +267,25 @@ TEST_F(node_objectives, a_second_reload_completes_one_that_ran_out_of_time_at_an
   }
 }
 
+TEST_F(node_objectives, a_reload_after_a_failed_one_does_not_remove_one_that_never_ran) {
+  start();
+  clock_->served_waits = 1;
+  ASSERT_FALSE(reload({queue_objective("a"), queue_objective("b"), queue_objective("c")}));
+  clock_->served_waits = waiting_clock::all_waits;
+  EXPECT_EQ(reload({queue_objective("a"), queue_objective("b")})->changed, lines{});
+}
+
+TEST_F(node_objectives, one_that_changed_while_its_supervisor_died_gets_its_new_definition) {
+  start_with_handles();
+  clock_->served_waits = 0;
+  ASSERT_FALSE(reload({queue_objective("a", 2), queue_objective("b")}));
+  clock_->served_waits = waiting_clock::all_waits;
+  kill("sla");
+  ASSERT_TRUE(reload({queue_objective("a", 2), queue_objective("b")}));
+  advance(10s);
+  EXPECT_EQ(node_->objectives().back()->definition, queue_objective("a", 2));
+}
+
 TEST_F(node_objectives, a_dead_node_reloads_only_if_they_stay_the_same) {
   start();
   kill_root();
