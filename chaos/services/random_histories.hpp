@@ -20,7 +20,7 @@ namespace troupe::chaos {
 [[nodiscard]] simulation_report play_random_node(const simulation_options& options);
 
 /// Reloads a node with random settings, token files and defects, and compares its reports, its log, its
-/// access rules and its objectives with the last settings that it had to accept.
+/// access rules and its objectives with the last settings that it had to accept. Even seeds play nothing.
 [[nodiscard]] simulation_report play_random_reloads(const simulation_options& options);
 
 }  // namespace troupe::chaos
