@@ -13,7 +13,7 @@ troupe_actor_library(troupe_chaos
     model/answer_model.cpp model/prediction.cpp model/service_model.cpp
     scenario/scenario_reader.cpp scenario/scenario_writer.cpp scenario/yaml_fields.cpp
     simulator/attempt_counts.cpp simulator/compute_gate.cpp simulator/cost_table.cpp
-    simulator/links.cpp simulator/modelled_store.cpp simulator/node_actors.cpp simulator/peers.cpp
+    simulator/links.cpp simulator/modelled_redis.cpp simulator/modelled_store.cpp simulator/node_actors.cpp simulator/peers.cpp
     simulator/simulated_node.cpp simulator/simulated_stages.cpp simulator/simulated_world.cpp simulator/simulation.cpp
     simulator/simulated_port.cpp simulator/simulated_thread.cpp
     live/attached_world.cpp live/child_node.cpp live/child_process_world.cpp live/event_loop.cpp live/http_client.cpp
@@ -32,7 +32,7 @@ add_library(troupe_operations OBJECT
   operations/inspection.cpp operations/cache_drills.cpp operations/stage_drills.cpp operations/node_drills.cpp
   operations/http_drills.cpp operations/objective_drill.cpp operations/store_drill.cpp operations/caller_drills.cpp
   operations/route_drill.cpp operations/settings_drill.cpp
-  operations/cache_history_drill.cpp operations/plan_drill.cpp operations/flight_drill.cpp
+  operations/cache_history_drill.cpp operations/redis_history.cpp operations/plan_drill.cpp operations/flight_drill.cpp
   operations/cache_count_drills.cpp operations/breaker_window_drill.cpp operations/admission_drills.cpp
   operations/rate_limit_drill.cpp operations/route_request_checks.cpp operations/route_connection_checks.cpp)
 target_link_libraries(troupe_operations PRIVATE troupe_discovery nlohmann_json::nlohmann_json troupe_warnings)

@@ -95,8 +95,8 @@ class layer_history {
              : overdue < rules_.stale_if_error         ? freshness::expired
                                                        : freshness::dropped;
     };
-    const auto earliest = after(age - life(-rules_.jitter) + 1ms);
-    return earliest == after(age - life(rules_.jitter) - 1ms) ? earliest : freshness::unknown;
+    const auto earliest = after(age - life(-rules_.jitter) + 2ms);
+    return earliest == after(age - life(rules_.jitter) - 2ms) ? earliest : freshness::unknown;
   }
 
   void invalidate() {
@@ -156,7 +156,8 @@ class layer_history {
     node_.expect(result.group == request.input->name && result.budget == request.budget &&
                      result.elapsed == answer.answered - answer.sent && result.in_time,
                  "a cached answer has the name and the times of its own request");
-    expect_time(result.age, answer.answered - stored - 500us, 500us, "the age of a cached answer");
+    expect_time(result.age, answer.answered - stored - node_.age_tolerance(),
+                2 * node_.age_tolerance() - 500us, "the age of a cached answer");
   }
 
   /// Counts what the layers do with a request that was answered at `time`, and returns its answer.
@@ -329,8 +330,8 @@ void check_warming_from(node_session& node, node_session& peer) {
   for (const auto& [request, original] : {computed.front(), computed.back()}) {
     const auto answer = node.ask(request);
     node.expect_equal(answer.kind(), "cached", "the answer from a warmed cache");
-    expect_time(answer.result().age, answer.answered - original.answered - 1ms, 2ms,
-                "the age of a warmed answer");
+    expect_time(answer.result().age, answer.answered - original.answered - 2 * node.age_tolerance(),
+                4 * node.age_tolerance(), "the age of a warmed answer");
     expect_same_result(answer.result(), original.result());
   }
   empty_cache(node);

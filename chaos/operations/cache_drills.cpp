@@ -30,7 +30,8 @@ void check_repetition(node_session& node, const discovery_request& request) {
   node.expect_equal(second.kind(), "cached", "the answer to a repeated request");
   node.expect(node.stage(stage_id::statistics).executions == executions,
               "a cached answer needs no work");
-  node.expect(std::chrono::abs(second.result().age - (second.answered - first.answered)) <= 1ms,
+  node.expect(std::chrono::abs(second.result().age - (second.answered - first.answered)) <=
+                  node.age_tolerance(),
               "a cached answer says how old it is");
   node.expect(second.result().id != first.result().id && second.result().in_time,
               "a cached answer is that of its own request");

@@ -85,7 +85,8 @@ class cache_history {
       const auto& cached = answer.result();
       node_.expect((cached.fallback_used == fallback::cached) == is_fallback,
                    "exactly the expired answers are called a fallback");
-      node_.expect(std::chrono::abs(cached.age - (answer.answered - *subject.computed)) < 500us,
+      node_.expect(std::chrono::abs(cached.age - (answer.answered - *subject.computed)) <
+                       node_.age_tolerance(),
                    "each cached answer says how old it is");
     } else if (!stage_fails) {
       subject = {subject.request, answer.answered};

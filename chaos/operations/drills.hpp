@@ -16,6 +16,8 @@ void drill_expiry(node_session& node);
 void drill_late_work(node_session& node);
 void drill_cache_history(node_session& node);
 void drill_store(node_session& node);
+/// The part of that drill that needs no node.
+void check_redis_client(seeded_rng& random);
 void drill_flights(node_session& node);
 void drill_cache_counts(node_session& node);
 void drill_warming(node_session& node);

@@ -68,6 +68,8 @@ class node_session {
   [[nodiscard]] bool has_store() const {
     return settings.cache.enabled && settings.cache.tier != "memory";
   }
+  /// How far the age of a cached answer may be from the truth. Redis counts whole milliseconds.
+  [[nodiscard]] duration age_tolerance() const { return has_store() ? 1500us : 500us; }
   [[nodiscard]] time_point now() const { return world_.clock().now(); }
 
   /// These throw std::runtime_error with the rule that is broken.

@@ -35,14 +35,17 @@ void check_store_counts(node_session& node) {
 void check_shared_invalidation(node_session& node) {
   const auto other_node = node.number() % node.world().nodes() + 1;
   if (other_node == node.number()) return;
-  const auto request = node.new_cached_request();
-  node.ask(request);
+  // With so few keys, some steps of the SCAN find none.
+  std::vector<discovery_request> requests(1 + node.rng.below(3));
+  for (auto& request : requests) node.ask(request = node.new_cached_request());
   node.wait(1ms);
   node.page(node.rng.chance(0.5) ? "POST /v1/cache/invalidate"
                                  : "POST /v1/cache/invalidate?model=1");
   node.wait(1ms);
-  node.expect_equal(node.ask(request, other_node).kind(), "whole",
-                    "the answer of another node after an invalidation");
+  for (const auto& request : requests) {
+    node.expect_equal(node.ask(request, other_node).kind(), "whole",
+                      "the answer of another node after an invalidation");
+  }
 }
 
 void check_stall(node_session& node) {
@@ -115,8 +118,8 @@ void check_stored_values(node_session& node) {
     ledger.add("troupe_store_calls_total", "hit");
     if (kinds["whole"] > 0) return kinds["whole"];
     for (const auto& sent : both) {
-      expect_time(sent->result().age, sent->answered - computed.answered - 500us, 500us,
-                  "the age of an answer from the store");
+      expect_time(sent->result().age, sent->answered - computed.answered - node.age_tolerance(),
+                  2 * node.age_tolerance(), "the age of an answer from the store");
     }
     if (node.settings.cache.tier == "hybrid")
       node.expect_equal(node.ask(request).kind(), "cached", "the next answer, from memory,");
@@ -184,10 +187,11 @@ void check_dying_link(node_session& node) {
 }  // namespace
 
 void drill_store(node_session& node) {
+  check_redis_client(node.rng);
   if (!node.has_store()) return;
   node.order_breaker("store", "reset");
   check_store_counts(node);
-  check_shared_invalidation(node);
+  for (int round = 0; round < 3; ++round) check_shared_invalidation(node);
   check_stored_values(node);
   check_late_replies(node);
   for (int round = 0; round < 2; ++round) {

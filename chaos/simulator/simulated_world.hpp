@@ -22,7 +22,7 @@ class simulated_world final : public world {
   [[nodiscard]] std::vector<fault_target> existing_targets() const override;
   [[nodiscard]] simulated_node& node(std::uint32_t number) override { return nodes_.at(number); }
   [[nodiscard]] actor_controls& actors() override { return actors_; }
-  [[nodiscard]] store_controls& store() override { return *store_; }
+  [[nodiscard]] modelled_store& store() override { return *store_; }
 
   void start() override;
   void stop() override;

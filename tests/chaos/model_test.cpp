@@ -80,7 +80,7 @@ TEST_F(an_answer, is_rejected_for_each_contradiction) {
       {"too old",
        [](auto& result) {
          result.from_cache = true;
-         result.age = 1min + 1ns;
+         result.age = 1min + 1ms + 1ns;
        }},
       {"confidence", [](auto& result) { result.confidence = 1.1; }}};
   const auto original = answer;
