@@ -32,7 +32,9 @@ add_library(troupe_operations OBJECT
   operations/inspection.cpp operations/cache_drills.cpp operations/stage_drills.cpp operations/node_drills.cpp
   operations/http_drills.cpp operations/objective_drill.cpp operations/store_drill.cpp operations/caller_drills.cpp
   operations/route_drill.cpp operations/settings_drill.cpp
-  operations/cache_history_drill.cpp operations/redis_history.cpp operations/plan_drill.cpp operations/flight_drill.cpp
+  operations/redis_history.cpp operations/cache_settings_checks.cpp operations/warming_history.cpp
+  operations/random_result.cpp
+  operations/cache_history_drill.cpp operations/plan_drill.cpp operations/flight_drill.cpp
   operations/cache_count_drills.cpp operations/breaker_window_drill.cpp operations/admission_drills.cpp
   operations/rate_limit_drill.cpp operations/route_request_checks.cpp operations/route_connection_checks.cpp)
 target_link_libraries(troupe_operations PRIVATE troupe_discovery nlohmann_json::nlohmann_json troupe_warnings)

@@ -4,6 +4,7 @@
 #include <array>
 #include <deque>
 
+#include "chaos/operations/cache_restart.hpp"
 #include "chaos/operations/drills.hpp"
 #include "chaos/operations/metric_ledger.hpp"
 #include "runtime/discovery/cache/saved_answers.hpp"
@@ -380,10 +381,13 @@ void drill_cache_counts(node_session& node) {
 void drill_warming(node_session& node) {
   const auto& rules = node.settings.cache;
   const auto nodes = node.world().nodes();
-  if (!rules.enabled || rules.warm_from.empty() || nodes == 1 || rules.time_to_live < 5s) return;
-  node_session peer(node.world(), node.number() % nodes + 1, node.rng, node.invariant());
-  check_warming_from(node, peer);
-  check_warming_without_answer(node, peer);
+  if (rules.enabled && !rules.warm_from.empty() && nodes > 1 && rules.time_to_live >= 5s) {
+    node_session peer(node.world(), node.number() % nodes + 1, node.rng, node.invariant());
+    check_warming_from(node, peer);
+    check_warming_without_answer(node, peer);
+  }
+  check_warming_histories(node);
+  restore_cache(node);
 }
 
 }  // namespace troupe::chaos

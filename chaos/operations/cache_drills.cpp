@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "chaos/operations/cache_restart.hpp"
 #include "chaos/operations/drills.hpp"
 
 namespace troupe::chaos {
@@ -176,6 +177,8 @@ void drill_expiry(node_session& node) {
               "an expired answer is the fallback, with its age");
   old.fallbacks = {};
   node.expect(!*node.ask(old).outcome, "a request without fallbacks gets no expired answer");
+  check_lifetimes(node);
+  restore_cache(node);
 }
 
 void drill_late_work(node_session& node) {

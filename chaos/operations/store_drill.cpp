@@ -1,5 +1,6 @@
 // What docs/cache.md promises about the shared store.
 
+#include "chaos/operations/cache_restart.hpp"
 #include "chaos/operations/drills.hpp"
 #include "chaos/operations/metric_ledger.hpp"
 
@@ -184,11 +185,7 @@ void check_dying_link(node_session& node) {
   node.wait(node.settings.supervision.period + 1s);
 }
 
-}  // namespace
-
-void drill_store(node_session& node) {
-  check_redis_client(node.rng);
-  if (!node.has_store()) return;
+void check_configured_store(node_session& node) {
   node.order_breaker("store", "reset");
   check_store_counts(node);
   for (int round = 0; round < 3; ++round) check_shared_invalidation(node);
@@ -200,6 +197,15 @@ void drill_store(node_session& node) {
   }
   check_store_breaker(node);
   check_dying_link(node);
+}
+
+}  // namespace
+
+void drill_store(node_session& node) {
+  check_redis_client(node.rng);
+  if (node.has_store()) check_configured_store(node);
+  check_store_limits(node);
+  restore_cache(node);
 }
 
 }  // namespace troupe::chaos

@@ -38,6 +38,7 @@ options simulated_node::settings() const {
       supervision::seed_for(environment_.options.seed, "node " + std::to_string(number_));
   out.log.sink = disk_;
   out.http.enabled = true;
+  if (cache_setup_) out.cache = cache_setup_->settings;
   return out;
 }
 
@@ -95,7 +96,7 @@ void simulated_node::post(std::function<void(detail::discovery_core*)> task) {
 }
 
 detail::node_parts simulated_node::node_parts() {
-  const auto& settings = environment_.options.settings;
+  const auto& cache = cache_setup_ ? cache_setup_->settings : environment_.options.settings.cache;
   detail::node_parts parts;
   parts.boot = 1000 * observed_.start_number + number_;
   parts.decorate = std::bind_front(&simulated_node::decorate, this);
@@ -118,10 +119,11 @@ detail::node_parts simulated_node::node_parts() {
             .text = overloaded ? "overloaded" : "at ease",
             .orderly = true});
   };
-  if (settings.cache.tier != "memory") {
+  if (cache.tier != "memory") {
     parts.connect_store = [this] { return environment_.store.link(); };
   }
-  if (!settings.cache.warm_from.empty()) parts.warm_from = environment_.warm_from_peer(number_);
+  if (!cache.warm_from.empty())
+    parts.warm_from = cache_setup_ ? cache_setup_->warm_from : environment_.warm_from_peer(number_);
   return parts;
 }
 

@@ -57,6 +57,13 @@ class simulated_node final : public node_controls {
   /// The settings with which the node is started.
   [[nodiscard]] options settings() const;
 
+  struct cache_setup {
+    cache_section settings;
+    warm_source warm_from = {};
+  };
+  /// From its next start, the node has this cache. `nullopt` means that of the scenario.
+  void replace_cache_setup(std::optional<cache_setup> setup) { cache_setup_ = std::move(setup); }
+
   /// What the node has done since its last start, to compare with what it reports.
   struct observations {
     std::uint64_t start_number = 0;  // counts the starts, to recognise events of an earlier one
@@ -103,6 +110,7 @@ class simulated_node final : public node_controls {
   // Time from an expected end to the next start. Empty if the node shall not be started again.
   std::optional<duration> restart_delay_;
   std::uint64_t leaked_bytes_ = 0;
+  std::optional<cache_setup> cache_setup_;
 };
 
 }  // namespace troupe::chaos

@@ -16,6 +16,7 @@ class simulated_world final : public world {
   ~simulated_world() override;
 
   [[nodiscard]] simulated_stages& stages() noexcept { return stages_; }
+  [[nodiscard]] known_inputs& inputs() noexcept { return inputs_; }
   [[nodiscard]] event_log& log() noexcept { return sim_.log(); }
 
   [[nodiscard]] simulation& clock() noexcept override { return sim_; }
