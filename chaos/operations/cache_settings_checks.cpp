@@ -125,7 +125,7 @@ void expect_store_delay(node_session& node, const discovery_request& request, du
 }
 
 /// Calls that have timed out keep their room in the pipeline until the connection is dropped.
-void check_pipeline(node_session& node) {
+void check_full_pipeline(node_session& node) {
   const auto& rules = node.settings.cache;
   metric_ledger ledger(node);
   watch_store_calls(ledger);
@@ -283,7 +283,7 @@ void check_store_limits(node_session& node) {
                               ? node.rng.between(300ms, 400ms)
                               : node.rng.between(2ms, 20ms);
     auto restarted = restart_with_cache(node, {{rules}});
-    check_pipeline(restarted);
+    check_full_pipeline(restarted);
     check_store_errors(restarted);
     check_broken_connections(restarted);
   }
