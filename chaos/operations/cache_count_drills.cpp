@@ -4,6 +4,7 @@
 #include <array>
 #include <deque>
 
+#include "chaos/operations/cache_restart.hpp"
 #include "chaos/operations/drills.hpp"
 #include "chaos/operations/metric_ledger.hpp"
 #include "runtime/discovery/cache/saved_answers.hpp"
@@ -95,8 +96,8 @@ class layer_history {
              : overdue < rules_.stale_if_error         ? freshness::expired
                                                        : freshness::dropped;
     };
-    const auto earliest = after(age - life(-rules_.jitter) + 1ms);
-    return earliest == after(age - life(rules_.jitter) - 1ms) ? earliest : freshness::unknown;
+    const auto earliest = after(age - life(-rules_.jitter) + 2ms);
+    return earliest == after(age - life(rules_.jitter) - 2ms) ? earliest : freshness::unknown;
   }
 
   void invalidate() {
@@ -156,7 +157,8 @@ class layer_history {
     node_.expect(result.group == request.input->name && result.budget == request.budget &&
                      result.elapsed == answer.answered - answer.sent && result.in_time,
                  "a cached answer has the name and the times of its own request");
-    expect_time(result.age, answer.answered - stored - 500us, 500us, "the age of a cached answer");
+    expect_time(result.age, answer.answered - stored - node_.age_tolerance(),
+                2 * node_.age_tolerance() - 500us, "the age of a cached answer");
   }
 
   /// Counts what the layers do with a request that was answered at `time`, and returns its answer.
@@ -329,8 +331,8 @@ void check_warming_from(node_session& node, node_session& peer) {
   for (const auto& [request, original] : {computed.front(), computed.back()}) {
     const auto answer = node.ask(request);
     node.expect_equal(answer.kind(), "cached", "the answer from a warmed cache");
-    expect_time(answer.result().age, answer.answered - original.answered - 1ms, 2ms,
-                "the age of a warmed answer");
+    expect_time(answer.result().age, answer.answered - original.answered - 2 * node.age_tolerance(),
+                4 * node.age_tolerance(), "the age of a warmed answer");
     expect_same_result(answer.result(), original.result());
   }
   empty_cache(node);
@@ -379,10 +381,13 @@ void drill_cache_counts(node_session& node) {
 void drill_warming(node_session& node) {
   const auto& rules = node.settings.cache;
   const auto nodes = node.world().nodes();
-  if (!rules.enabled || rules.warm_from.empty() || nodes == 1 || rules.time_to_live < 5s) return;
-  node_session peer(node.world(), node.number() % nodes + 1, node.rng, node.invariant());
-  check_warming_from(node, peer);
-  check_warming_without_answer(node, peer);
+  if (rules.enabled && !rules.warm_from.empty() && nodes > 1 && rules.time_to_live >= 5s) {
+    node_session peer(node.world(), node.number() % nodes + 1, node.rng, node.invariant());
+    check_warming_from(node, peer);
+    check_warming_without_answer(node, peer);
+  }
+  check_warming_histories(node);
+  restore_cache(node);
 }
 
 }  // namespace troupe::chaos

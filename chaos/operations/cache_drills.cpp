@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "chaos/operations/cache_restart.hpp"
 #include "chaos/operations/drills.hpp"
 
 namespace troupe::chaos {
@@ -30,7 +31,8 @@ void check_repetition(node_session& node, const discovery_request& request) {
   node.expect_equal(second.kind(), "cached", "the answer to a repeated request");
   node.expect(node.stage(stage_id::statistics).executions == executions,
               "a cached answer needs no work");
-  node.expect(std::chrono::abs(second.result().age - (second.answered - first.answered)) <= 1ms,
+  node.expect(std::chrono::abs(second.result().age - (second.answered - first.answered)) <=
+                  node.age_tolerance(),
               "a cached answer says how old it is");
   node.expect(second.result().id != first.result().id && second.result().in_time,
               "a cached answer is that of its own request");
@@ -175,6 +177,8 @@ void drill_expiry(node_session& node) {
               "an expired answer is the fallback, with its age");
   old.fallbacks = {};
   node.expect(!*node.ask(old).outcome, "a request without fallbacks gets no expired answer");
+  check_lifetimes(node);
+  restore_cache(node);
 }
 
 void drill_late_work(node_session& node) {

@@ -16,13 +16,14 @@ class simulated_world final : public world {
   ~simulated_world() override;
 
   [[nodiscard]] simulated_stages& stages() noexcept { return stages_; }
+  [[nodiscard]] known_inputs& inputs() noexcept { return inputs_; }
   [[nodiscard]] event_log& log() noexcept { return sim_.log(); }
 
   [[nodiscard]] simulation& clock() noexcept override { return sim_; }
   [[nodiscard]] std::vector<fault_target> existing_targets() const override;
   [[nodiscard]] simulated_node& node(std::uint32_t number) override { return nodes_.at(number); }
   [[nodiscard]] actor_controls& actors() override { return actors_; }
-  [[nodiscard]] store_controls& store() override { return *store_; }
+  [[nodiscard]] modelled_store& store() override { return *store_; }
 
   void start() override;
   void stop() override;
