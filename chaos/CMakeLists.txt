@@ -31,6 +31,8 @@ add_library(troupe_operations OBJECT
   operations/operations.cpp operations/node_session.cpp operations/http_requests.cpp operations/visitors.cpp
   operations/inspection.cpp operations/cache_drills.cpp operations/stage_drills.cpp operations/node_drills.cpp
   operations/http_drills.cpp operations/objective_drill.cpp operations/store_drill.cpp operations/caller_drills.cpp
+  operations/budget_drill.cpp operations/cost_drill.cpp operations/trial_call_drill.cpp
+  operations/busy_cache_checks.cpp
   operations/route_drill.cpp operations/settings_drill.cpp
   operations/cache_history_drill.cpp operations/plan_drill.cpp operations/flight_drill.cpp
   operations/cache_count_drills.cpp operations/breaker_window_drill.cpp operations/admission_drills.cpp

@@ -11,6 +11,10 @@ namespace {
 constexpr std::array<double, error_rate_estimator::model_count> model_memory{6, 30, 180, 1080,
                                                                              8640};
 constexpr double prior_shape = 0.5;  // Jeffreys' for a Poisson rate
+// The prior of a model weighs as much as `prior_shape / baseline` good events. After a day without
+// errors that would be the whole day, and no model would follow an outage. So the baseline is at
+// least this fraction of the expected rate, which is the lowest usual rate in bench/forecast.
+constexpr double min_baseline = 0.02;
 constexpr double score_memory = 60;  // slices that influence the weights of the models: 10 minutes
 constexpr double dispersion_memory = 360;  // in slices: an hour
 // Minimum weight relative to the best model, so that no model is ever excluded. Tuned together with
@@ -43,7 +47,8 @@ void error_rate_estimator::add(slice_counts counts) noexcept {
   const auto events = static_cast<double>(counts.all()) / dispersion_;
   // Models with a shorter memory fall back to the mean of the longest one while they have no data.
   const auto& slowest_model = models_.back();
-  const double baseline = std::max(slowest_model.shape / slowest_model.exposure, 1e-12);
+  const double baseline =
+      std::max(slowest_model.shape / slowest_model.exposure, min_baseline * expected_);
   if (events > 0) {
     // The residual is relative to the model with the middle memory, because models with a short
     // memory adapt to bursts and would hide them.

@@ -81,7 +81,7 @@ class admission_queue {
   void check_standing_queue() {
     block();
     const auto first = send();
-    node_.wait(rules_.target + 5ms);
+    node_.wait(rules_.target + node_.rng.between(5ms, rules_.interval / 4 - 3ms));
     const auto second = send();
     expect_dropped(first, rules_.interval, "the longest wait in the queue");
     node_.count_answers({second});
@@ -98,6 +98,38 @@ class admission_queue {
         "the latest request is served first during overload");
   }
 
+  /// A queue whose longest wait has shrunk by a quarter within an interval is no overload.
+  void check_shrinking_queue() {
+    block();
+    const auto first = send();
+    node_.wait(rules_.target + rules_.interval / 4 + 5ms);
+    const auto second = send();
+    expect_dropped(first, rules_.interval, "the longest wait in the queue");
+    expect_dropped(second, rules_.interval, "the longest wait in a queue that shrinks");
+    release();
+  }
+
+  /// The time to come back allows for the rejections of the last interval, and not for older ones.
+  void check_old_rejections(bool stands_still) {
+    const duration turn = cost_ / rules_.least;
+    const auto retry_after = [&] {
+      const auto hasty = send(request_priority::normal, turn - 1ms);
+      expect_overload(*hasty, "try again", "the answer to a request whose turn would be too late");
+      return hasty->outcome->error().retry_after;
+    };
+    block();
+    for (int round = 0; round < 3; ++round) {
+      for (int rejections = 0; rejections < 3; ++rejections) retry_after();
+      node_.wait(rules_.interval * 9 / 10);
+      node_.expect(retry_after() >= 4 * turn, "rejections count for a whole interval");
+    }
+    if (stands_still) node_.node().pause();
+    node_.wait(rules_.interval * 7 / 2);
+    node_.node().resume();
+    expect_time(retry_after(), 2 * turn, 0ns, "the time to come back long after other rejections");
+    release();
+  }
+
   /// A request whose turn would come too late is rejected at once. It shall come back when those that wait
   /// and those that were rejected have been served.
   void check_estimates() {
@@ -112,6 +144,9 @@ class admission_queue {
     }
     waiting.push_back(send(request_priority::normal, 3 * turn + 1ms));
     waiting.push_back(send(request_priority::urgent, turn + 1ms));
+    // The queue may be full now. A request that is rejected anyway displaces nobody.
+    expect_overload(*send(request_priority::urgent, 2 * turn - 1ms), "try again",
+                    "the answer to an urgent request whose turn would be too late");
     release();
     node_.expect_equal(node_.count_answers(waiting)["whole"], 4,
                        "the number of whole answers to requests whose turn comes in time");
@@ -277,6 +312,27 @@ void check_dying_ingress(node_session& node) {
   ledger.compare("when the ingress dies");
 }
 
+/// A request whose deadline passes while the node stands still is answered once, and counted as missed.
+void check_standstill(node_session& node) {
+  metric_ledger ledger(node);
+  ledger.watch("troupe_sla_answers_total", {"\"yes\"", "\"no\""});
+  ledger.watch("troupe_requests_total");
+  for (int round = 0; round < 6; ++round) {
+    auto request = node.new_strict_request();
+    request.budget = 20ms;
+    const auto sent = node.send(request);
+    node.wait(node.stage_cost / 2);
+    node.node().pause();
+    node.wait(node.rng.between(20ms, 100ms));
+    node.node().resume();
+    node.count_answers({sent}, 1ms);
+    node.expect(!*sent->outcome || !sent->result().in_time, "a late answer says that it is late");
+    ledger.add("troupe_sla_answers_total", "\"no\"");
+    ledger.add("troupe_requests_total");
+  }
+  ledger.compare("when the node stands still");
+}
+
 }  // namespace
 
 void drill_queues(node_session& node) {
@@ -291,10 +347,16 @@ void drill_queues(node_session& node) {
     admission_queue(node).check_deadlines();
     admission_queue(node, slots * 20ms).check_estimates();
     for (int round = 0; round < 2; ++round) admission_queue(node).check_standing_queue();
+    admission_queue(node).check_shrinking_queue();
+    for (const bool stands_still : {false, true})
+      admission_queue(node, slots * 20ms).check_old_rejections(stands_still);
+    check_busy_cache(node);
   } else if (has_one_queue && settings.compute.waiting_limit > 100) {
     check_adaptive_limit(node);
   }
   check_dying_ingress(node);
+  check_standstill(node);
+  send_calm_requests(node);
   order_stage_breakers(node, "reset");
   node.wait(settings.supervision.period + 1s);
 }

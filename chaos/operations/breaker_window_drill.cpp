@@ -246,18 +246,49 @@ void check_adaptive_thresholds(node_session& node) {
   node.order_breaker("statistics", "reset");  // It discards the batch that has begun.
   double mean = 0;
   double variance = 0;
+  const auto learn = [&](int failures, double weight) {
+    const auto difference = failures / 100.0 - mean;
+    mean += weight * difference;
+    variance = (1 - weight) * (variance + weight * difference * difference);
+  };
+  const auto threshold = [&] { return std::max(mean + 3 * std::sqrt(variance), 0.1); };
   for (int batch = 0; batch < 10; ++batch) {
     const auto failures = node.rng.between(4, 16);
     call(99 - failures, failures);
     expect_thresholds(node.settings.breaker.failure_threshold,
                       node.settings.breaker.slow_threshold);
     call(1, 0);
-    const double weight = batch == 0 ? 1 : 0.1;
-    const auto difference = failures / 100.0 - mean;
-    mean += weight * difference;
-    variance = (1 - weight) * (variance + weight * difference * difference);
+    learn(failures, batch == 0 ? 1 : 0.1);
   }
-  expect_thresholds(std::max(mean + 3 * std::sqrt(variance), 0.1), 0.1);
+  expect_thresholds(threshold(), 0.1);
+
+  // What happens while it is forced closed is not normal, and a reset keeps what it has learned.
+  node.order_breaker("statistics", "force_closed");
+  call(70, 40);
+  node.order_breaker("statistics", "reset");
+  expect_thresholds(threshold(), 0.1);
+  call(100, 0);
+  learn(0, 0.1);
+  expect_thresholds(threshold(), 0.1);
+
+  // The learned threshold decides about the window and about the trial calls.
+  const auto& rules = node.settings.breaker;
+  const auto failures_among = [&](std::uint32_t calls) {
+    return static_cast<int>(std::ceil(threshold() * calls));
+  };
+  const auto expect_state = [&](const char* state) {
+    node.expect_equal(node.breaker_state_of("statistics"), state,
+                      "the state of an adaptive breaker");
+  };
+  call(0, failures_among(std::min(rules.calls, 100U)) - 1);
+  expect_state("closed");
+  call(0, 1);
+  expect_state("open");
+  node.wait(rules.open_time);
+  call(static_cast<int>(rules.probes) - failures_among(rules.probes), failures_among(rules.probes));
+  expect_state("open");
+  expect_thresholds(threshold(), 0.1);
+  node.order_breaker("statistics", "reset");
 }
 
 }  // namespace

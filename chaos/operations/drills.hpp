@@ -24,6 +24,14 @@ void drill_plans(node_session& node);
 void drill_breaker_window(node_session& node);
 void drill_queues(node_session& node);
 void drill_rate_history(node_session& node);
+void drill_costs(node_session& node);
+void drill_trial_calls(node_session& node);
+
+/// After slow requests, admission rejects a part of the next burst. It learns in windows of at least 10 requests
+/// and 100 ms, and the first window may still hold slow ones.
+void send_calm_requests(node_session& node);
+/// A part of `drill_queues`, for one coordinator with a fixed limit of admission.
+void check_busy_cache(node_session& node);
 
 void drill_breakers(node_session& node);
 void drill_breaker_history(node_session& node);
@@ -38,6 +46,7 @@ void drill_reload(node_session& node);
 void drill_stop(node_session& node);
 
 void drill_objectives(node_session& node);
+void drill_budgets(node_session& node);
 void drill_deadlines(node_session& node);
 void drill_callers(node_session& node);
 

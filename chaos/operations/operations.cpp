@@ -23,7 +23,7 @@ constexpr std::array<drill_function, drill_names.size()> drill_functions{
     drill_store,          drill_breaker_history, drill_deadlines,    drill_callers,
     drill_plans,          drill_flights,         drill_cache_counts, drill_warming,
     drill_breaker_window, drill_queues,          drill_rate_history, drill_http_routes,
-    drill_http_settings};
+    drill_http_settings,  drill_budgets,         drill_costs,        drill_trial_calls};
 
 void play(drill_function drill, node_session&& node) {
   try {

@@ -18,15 +18,6 @@ std::vector<sent_request_ptr> send_strict_requests(node_session& node, std::size
   return out;
 }
 
-/// After slow requests, admission rejects a part of the next burst. It learns in windows of at least 10 requests
-/// and 100 ms, and the first window may still hold slow ones.
-void send_calm_requests(node_session& node) {
-  for (std::uint32_t count = 0; count < 25 * node.settings.discovery.coordinators; ++count) {
-    node.ask(node.new_strict_request());
-    node.wait(12ms);
-  }
-}
-
 void check_forced_breaker(node_session& node, stage_id stage) {
   const std::string name(to_string(stage));
   node.order_breaker(name, "force_open");
@@ -162,6 +153,13 @@ void check_expensive_calls(node_session& node) {
 }
 
 }  // namespace
+
+void send_calm_requests(node_session& node) {
+  for (std::uint32_t count = 0; count < 25 * node.settings.discovery.coordinators; ++count) {
+    node.ask(node.new_strict_request());
+    node.wait(12ms);
+  }
+}
 
 void drill_breaker_history(node_session& node) {
   if (!node.settings.breaker.enabled) return;

@@ -71,13 +71,14 @@ struct replay_info {
 };
 
 /// The names of the drills, which chaos/operations defines in this order.
-inline constexpr std::array<std::string_view, 29> drill_names{
-    "cache",         "expiry",       "late_work",       "breakers",     "failing_stage",
-    "poison",        "kill",         "overload",        "bulkhead",     "rate_limits",
-    "reload",        "objectives",   "http_requests",   "http_limits",  "stop",
-    "cache_history", "store",        "breaker_history", "deadlines",    "callers",
-    "plans",         "flights",      "cache_counts",    "warming",      "breaker_window",
-    "queues",        "rate_history", "http_routes",     "http_settings"};
+inline constexpr std::array<std::string_view, 32> drill_names{
+    "cache",         "expiry",       "late_work",       "breakers",      "failing_stage",
+    "poison",        "kill",         "overload",        "bulkhead",      "rate_limits",
+    "reload",        "objectives",   "http_requests",   "http_limits",   "stop",
+    "cache_history", "store",        "breaker_history", "deadlines",     "callers",
+    "plans",         "flights",      "cache_counts",    "warming",       "breaker_window",
+    "queues",        "rate_history", "http_routes",     "http_settings", "budgets",
+    "costs",         "trial_calls"};
 
 /// One experiment, as data.
 struct scenario {

@@ -119,6 +119,8 @@ class random_router_run {
     if (random_.chance(0.15 * trouble_)) return announce_end();
     if (random_.chance(model_->report().workers < 2 ? 0.2 : 0.02)) return announce_start();
     if (random_.chance(0.01)) return wait(any_of({64ms, 100ms, 990ms, 1000ms}));
+    // Attempts leave the retry budget after ten seconds, one by one or all at once.
+    if (random_.chance(0.002)) return wait(any_of({3s, 3s, 6s, 10s}));
     if (random_.chance(0.2)) return wait(any_of({1ms, 1ms, 2ms, 5ms}));
     held_.empty() || random_.chance(0.45) ? send_job() : respond();
   }

@@ -186,7 +186,7 @@ void router_model::hedge(std::size_t number) {
     if (index == busy || !is_ready(idle, workers_[busy].lane) || !idle.slots.empty()) continue;
     for (const auto& [due, other] : hedges_)
       is_ambiguous_ = is_ambiguous_ || (due <= now_ && job_led_by(other));
-    if (!budget_.try_take(resilience::retry_budget::extra::hedge, now_)) return;
+    if (!budget_.take_hedge(now_)) return;
     ++report_.counters.hedged;
     return send(*open, index);
   }
@@ -235,7 +235,7 @@ void router_model::retry(job& open, outcome loss, double jitter) {
     auto backoff = rules_.backoff;
     backoff.attempts = rules_.kills_limit;
     const auto pause = backoff.pause(open.kills, jitter, open.spec.deadline - now_);
-    if (!pause || !budget_.try_take(resilience::retry_budget::extra::retry, now_)) {
+    if (!pause || !budget_.take_retry(now_)) {
       if (pause) ++counters.not_retried;
       return end(open, errc::crashed, counters.abandoned);
     }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "chaos/services/puppet.hpp"
+#include "chaos/services/retry_budget_model.hpp"
 
 namespace troupe::chaos {
 
@@ -139,7 +140,7 @@ class router_model {
   const routing::routing_options rules_;
   const time_point& now_;
   effect_list& effects_;
-  resilience::retry_budget budget_;
+  retry_budget_model budget_;
   std::mt19937_64 jitter_;
   std::map<request_id, job> jobs_;  // Ids increase, so this is the order of admission.
   std::vector<attempt> attempts_;

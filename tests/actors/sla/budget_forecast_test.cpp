@@ -134,6 +134,23 @@ TEST(error_level, models_with_a_short_memory_adapt_faster_than_those_with_a_long
   EXPECT_NEAR(weights, 1, 1e-9);
 }
 
+TEST(error_level, a_day_without_errors_does_not_hide_an_outage_from_the_shortest_model) {
+  traffic_history history;
+  history.add(8640, {1'000, 0});
+  history.add(12, {800, 200});
+  EXPECT_GT(history.error_rate.estimates().front().mean, 0.05);
+}
+
+TEST(forecast, an_outage_after_a_day_without_errors_is_about_as_alarming_as_after_a_few) {
+  const auto probability_after = [](slice_counts usual) {
+    traffic_history history;
+    history.add(8640, usual);
+    history.add(30, {800, 200});
+    return history.forecast_now().probability;
+  };
+  EXPECT_NEAR(probability_after({1'000, 0}), probability_after({999, 1}), 0.12);
+}
+
 TEST(error_level, events_that_come_in_bursts_are_more_dispersed_than_poisson) {
   traffic_history steady;
   traffic_history bursty;
