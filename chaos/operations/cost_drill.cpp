@@ -141,8 +141,16 @@ void check_hedge(node_session& node) {
   node.expect(slow->kind() == "whole" && slow->answered - slow->sent < 10 * node.stage_cost,
               "a second worker answers a job that is slow");
   node.wait(1ms);
-  node.expect(node.page("GET /health?deep=true").at("at_rest") == true,
-              "the worker that has lost against a hedge is stopped");
+  if (settings.compute.workers_per_stage >
+      std::min(settings.admission.least, settings.bulkhead.concurrent))
+    return;
+  std::vector<sent_request_ptr> next(settings.compute.workers_per_stage);
+  for (auto& sent : next) sent = node.send(request);
+  node.count_answers(next);
+  for (const auto& sent : next) {
+    expect_time(sent->answered - sent->sent, node.stage_cost, 0ns,
+                "the time of a job after a hedge, which has freed all workers,");
+  }
 }
 
 }  // namespace
