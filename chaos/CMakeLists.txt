@@ -35,6 +35,8 @@ add_library(troupe_operations OBJECT
   operations/connection_history.cpp
   operations/redis_history.cpp operations/cache_settings_checks.cpp operations/warming_history.cpp
   operations/random_result.cpp
+  operations/budget_drill.cpp operations/cost_drill.cpp operations/trial_call_drill.cpp
+  operations/busy_cache_checks.cpp
   operations/cache_history_drill.cpp operations/plan_drill.cpp operations/flight_drill.cpp
   operations/cache_count_drills.cpp operations/breaker_window_drill.cpp operations/admission_drills.cpp
   operations/rate_limit_drill.cpp operations/route_request_checks.cpp operations/route_connection_checks.cpp)
