@@ -48,7 +48,9 @@ troupe_actor_library(troupe_simulation
           services/simulation_api.cpp cli/chaos_main.cpp cli/explain.cpp services/random_group.cpp
           services/random_tree.cpp services/random_router.cpp services/random_supervisor.cpp services/random_calls.cpp
           services/random_node.cpp services/random_call_crashes.cpp services/router_model.cpp
-          services/supervisor_model.cpp
+          services/supervisor_model.cpp services/forwarding_model.cpp services/random_discovery.cpp
+          services/random_forwarding.cpp services/operated_node.cpp services/random_orders.cpp
+          services/operated_node_checks.cpp
   LIBRARIES troupe_chaos CLI11::CLI11)
 
 add_subdirectory(cluster)

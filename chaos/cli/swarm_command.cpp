@@ -177,8 +177,9 @@ exit_status play_services(const swarm_request& request, terminal& terminal) {
     constexpr std::array kinds{play_random_group, play_random_service, play_random_tree,
                                play_random_service};
     simulation_report report;
-    for (const auto play : {kinds[seed % kinds.size()], play_random_router, play_random_supervisor,
-                            play_random_calls, play_random_node}) {
+    for (const auto play :
+         {kinds[seed % kinds.size()], play_random_router, play_random_supervisor, play_random_calls,
+          play_random_node, play_random_forwarding, play_random_orders}) {
       if (!report.passed()) break;
       report = play({.seed = seed});
       events += report.events;

@@ -14,9 +14,9 @@ void breaker_model::enter(phase next, time_point now) {
 
 std::optional<std::uint64_t> breaker_model::admit(time_point now) {
   if (!rules_.enabled) return 0;
-  if (phase_ == phase::open && now >= open_until_) enter(phase::testing, now);
-  if (phase_ == phase::open) return std::nullopt;
-  if (phase_ == phase::testing && testing_++ + outcomes_.size() >= rules_.probes) {
+  if (phase_ == phase::open && now >= open_until_) enter(phase::half_open, now);
+  if (phase_ == phase::open || phase_ == phase::forced_open) return std::nullopt;
+  if (phase_ == phase::half_open && testing_++ + outcomes_.size() >= rules_.probes) {
     --testing_;
     return std::nullopt;
   }
@@ -24,17 +24,22 @@ std::optional<std::uint64_t> breaker_model::admit(time_point now) {
 }
 
 void breaker_model::record(std::uint64_t state, errc outcome, duration elapsed, time_point now) {
-  if (!rules_.enabled || state != state_) return;
-  if (phase_ == phase::testing) --testing_;
+  if (!rules_.enabled || state != state_ || phase_ == phase::forced_closed) return;
+  if (phase_ == phase::half_open) --testing_;
   if (outcome == errc::bad_input) return;
   const bool slow = rules_.slow_call > duration{0} && elapsed > rules_.slow_call;
   outcomes_.emplace_back(outcome != errc::none, slow);
-  if (phase_ == phase::testing) {
+  if (phase_ == phase::half_open) {
     if (outcomes_.size() == rules_.probes) enter(is_bad() ? phase::open : phase::closed, now);
     return;
   }
   if (outcomes_.size() > rules_.calls) outcomes_.pop_front();
   if (outcomes_.size() >= rules_.minimum_calls && is_bad()) enter(phase::open, now);
+}
+
+void breaker_model::apply(breaker_order order, time_point now) {
+  if (order == breaker_order::reset) return enter(phase::closed, now);
+  enter(order == breaker_order::force_open ? phase::forced_open : phase::forced_closed, now);
 }
 
 bool breaker_model::is_bad() const {

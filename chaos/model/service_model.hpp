@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/breaker_state.hpp>
 #include <troupe/error.hpp>
 #include <troupe/service_options.hpp>
 
@@ -21,9 +22,18 @@ class breaker_model {
   [[nodiscard]] std::optional<std::uint64_t> admit(time_point now);
   /// `outcome`: `none` for a success. Errors that the caller caused say nothing about the service.
   void record(std::uint64_t state, errc outcome, duration elapsed, time_point now);
+  void apply(breaker_order order, time_point now);
+
+  [[nodiscard]] breaker_state state() const noexcept { return phase_; }
+  /// The number of requests in the window of a closed breaker.
+  [[nodiscard]] std::size_t calls() const { return phase_ == phase::closed ? outcomes_.size() : 0; }
+  /// What a request that it rejects now is told.
+  [[nodiscard]] duration retry_after(time_point now) const {
+    return phase_ == phase::open ? open_until_ - now : rules_.open_time;
+  }
 
  private:
-  enum class phase : std::uint8_t { closed, open, testing };
+  using phase = breaker_state;
 
   void enter(phase next, time_point now);
   [[nodiscard]] bool is_bad() const;

@@ -19,4 +19,11 @@ namespace troupe::chaos {
 /// order of its stop with their rules.
 [[nodiscard]] simulation_report play_random_node(const simulation_options& options);
 
+/// Sends requests for discovery and invalidations to a member of a cluster whose calls fail at random, and
+/// compares what all members do with `predict_discovery`.
+[[nodiscard]] simulation_report play_random_forwarding(const simulation_options& options);
+
+/// Operates a node with services while they get requests, and compares their breakers with a model.
+[[nodiscard]] simulation_report play_random_orders(const simulation_options& options);
+
 }  // namespace troupe::chaos

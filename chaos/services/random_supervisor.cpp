@@ -17,6 +17,7 @@ class random_supervisor_run {
     world_.settle();
     for (const auto& [name, actor] : actors_) puppet::end(actor.handle, {});
     if (listener_) puppet::end(listener_, {});
+    if (subscriber_) puppet::end(subscriber_, {});
     world_.settle();
   }
 
@@ -119,6 +120,7 @@ class random_supervisor_run {
   [[nodiscard]] caf::actor make_listener(const std::string& prefix) {
     return puppet::make(world_.system(), [this, prefix](caf::mailbox_element_ptr message) {
       const auto& content = message->content();
+      if (prefix.empty() && message->sender && message->sender->id() == subscribed_) ++unheard_;
       if (content.match_elements<child_up>()) {
         const auto& event = content.get_as<child_up>(0);
         const auto name = supervisor_model::actor_name(event.path, event.incarnation);
@@ -188,7 +190,7 @@ class random_supervisor_run {
     if (random_.chance(0.5)) return wait(any_of({1ms, 1ms, 2ms, 5ms}));
     switch (random_.below(10)) {
       case 0: return remove_child();
-      case 1: return add_listener();
+      case 1: return random_.chance(0.7) ? add_listener() : add_subscriber();
       case 2: return end_supervisor();
       case 3:
       case 4: return plan_failing_start();
@@ -274,6 +276,16 @@ class random_supervisor_run {
     order("remove " + id, supervision::stop_atom::value, id);
   }
 
+  /// It hears all that the listener of the plan hears from this incarnation of the supervisor.
+  void add_subscriber() {
+    if (subscriber_) puppet::end(subscriber_, {});
+    subscriber_ = puppet::make(world_.system(), [this](auto) { --unheard_; });
+    caf::anon_send(supervisor_, subscribe{caf::actor_cast<child_listener>(subscriber_)});
+    world_.settle();
+    subscribed_ = supervisor_.id();
+    unheard_ = 0;
+  }
+
   /// It ends at once, and must hear nothing after that.
   void add_listener() {
     const auto listener = make_listener("new ");
@@ -313,6 +325,7 @@ class random_supervisor_run {
 
   void compare() {
     compare_with_model("the effects of a supervisor", actual_.take(), expected_.take());
+    if (unheard_ != 0) throw std::runtime_error("a subscriber hears what other listeners hear");
     if (!random_.chance(0.1)) return;
     compare_with_model(
         "the tree of a supervisor",
@@ -337,6 +350,9 @@ class random_supervisor_run {
   supervision::supervisor root_;
   caf::actor supervisor_;
   caf::actor listener_;
+  caf::actor subscriber_;
+  caf::actor_id subscribed_ = 0;  // the supervisor that it has subscribed to
+  int unheard_ = 0;
   std::map<std::string, actor_record> actors_;  // that have not ended, by name
   std::vector<std::pair<std::string, caf::mailbox_element_ptr>> start_requests_;
   std::map<std::string, start_failure> failures_;  // of the next start, by path

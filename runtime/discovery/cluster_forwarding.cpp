@@ -10,7 +10,7 @@
 #include <algorithm>
 #include <mutex>
 
-#include "messages/discovery/forwarding.pb.h"
+#include "runtime/discovery/cluster_access.hpp"
 
 namespace troupe::detail {
 namespace {
@@ -107,7 +107,7 @@ std::optional<http_response> http_response_of(result<ForwardedResponse> response
                        .retry_after = duration(response->retry_after_ns())};
 }
 
-void forward_discovery(const cluster_node& node, std::uint64_t message_limit_bytes,
+void forward_discovery(const cluster_access& members, std::uint64_t message_limit_bytes,
                        const http_request& request, const wire::discover_body& body,
                        time_point deadline,
                        std::function<void(std::optional<http_response>)> done) {
@@ -124,8 +124,7 @@ void forward_discovery(const cluster_node& node, std::uint64_t message_limit_byt
                            .priority = static_cast<call_priority>(body.priority),
                            .hedges_as_retries = true,
                            .cancels_if_local = true};
-  node.service<ForwardedDiscovery, ForwardedResponse>(discovery_service, calls)
-      .for_key(affinity_key_of(body))
+  members.discovery(discovery_service, calls, affinity_key_of(body))
       .call(std::move(forwarded), deadline, {request.id, request.trace},
             [done = std::move(done)](result<ForwardedResponse> response) {
               done(http_response_of(std::move(response)));
@@ -157,18 +156,18 @@ class invalidation_report {
   std::vector<std::string> missed_;
 };
 
-void invalidate_on_members(const cluster_node& node, std::optional<std::uint64_t> model_version,
+void invalidate_on_members(const cluster_access& members,
+                           std::optional<std::uint64_t> model_version,
                            std::function<void(error)> done) {
   const auto report = std::make_shared<invalidation_report>(std::move(done));
   Invalidation order;
   order.set_all_models(!model_version);
   order.set_model_version(model_version.value_or(0));
-  const auto view = node.view();
+  const auto view = members.view();
   for (const auto& member : view.members) {
     if (member.name == view.self || std::ranges::count(member.services, cache_service) == 0)
       continue;
-    node.service<Invalidation, success>(cache_service,
-                                        {.priority = call_priority::urgent, .member = member.name})
+    members.cache(cache_service, {.priority = call_priority::urgent, .member = member.name})
         .call(order, std::chrono::seconds(3),
               [report, name = member.name](const result<success>& response) {
                 if (!response) report->add_missed(name);
@@ -176,8 +175,8 @@ void invalidate_on_members(const cluster_node& node, std::optional<std::uint64_t
   }
 }
 
-http_fields labels_of(const cluster_node& node) {
-  const auto view = node.view();
+http_fields labels_of(const cluster_access& members) {
+  const auto view = members.view();
   http_fields labels{{"Troupe-Node", view.self}};
   if (view.partitioned) labels.emplace_back("Troupe-Cluster", "partitioned");
   return labels;
@@ -185,13 +184,14 @@ http_fields labels_of(const cluster_node& node) {
 
 }  // namespace
 
-discovery_cluster share_discovery(cluster_node& node, const discovery_backend& local) {
+discovery_cluster share_discovery(group& node, const cluster_access& members,
+                                  const discovery_backend& local) {
   const auto settings = local.settings();
   const blocking_pool threads(node, "discovery-threads", settings->http.threads);
   // Discovery has its own admission and breakers.
   node.add_function(
       discovery_service,
-      discovery_worker{std::make_shared<discovery_backend>(local), threads, node.view().self},
+      discovery_worker{std::make_shared<discovery_backend>(local), threads, members.view().self},
       {.concurrent = settings->http.max_requests, .breaker = {.enabled = false}});
   node.add_function(
       cache_service,
@@ -199,10 +199,19 @@ discovery_cluster share_discovery(cluster_node& node, const discovery_backend& l
         invalidate(order.all_models() ? std::nullopt : std::optional(order.model_version()));
       },
       {.blocking = true});
-  return {
-      std::bind_front(forward_discovery, std::cref(node), settings->cluster.message_limit_bytes),
-      std::bind_front(invalidate_on_members, std::cref(node)),
-      std::bind_front(labels_of, std::cref(node))};
+  return {std::bind_front(forward_discovery, members, settings->cluster.message_limit_bytes),
+          std::bind_front(invalidate_on_members, members), std::bind_front(labels_of, members)};
+}
+
+discovery_cluster share_discovery(cluster_node& node, const discovery_backend& local) {
+  const auto discovery = [&node](const std::string& name, const call_options& calls,
+                                 std::string key) {
+    return node.service<ForwardedDiscovery, ForwardedResponse>(name, calls).for_key(std::move(key));
+  };
+  const auto cache = [&node](const std::string& name, const call_options& calls) {
+    return node.service<Invalidation, success>(name, calls);
+  };
+  return share_discovery(node, {[&node] { return node.view(); }, discovery, cache}, local);
 }
 
 }  // namespace troupe::detail

@@ -5,16 +5,14 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
 #include <random>
+#include <utility>
 
 #include "runtime/node/scheduler.hpp"
 
 namespace troupe::detail {
 
 namespace {
-
-using clock = std::chrono::steady_clock;
 
 /// A node with threads. Clients may use it after the node was destroyed: they get no permit then.
 class threaded_host final : public service_host {
@@ -23,6 +21,7 @@ class threaded_host final : public service_host {
       : parts_(node.parts),
         tree_(node.tree),
         lifecycle_(node.tree.shared_lifecycle()),
+        clock_(node.tree.clock()),
         ids_(std::random_device{}()) {}
 
   [[nodiscard]] const tree_parts& parts() const override { return parts_; }
@@ -33,7 +32,7 @@ class threaded_host final : public service_host {
   [[nodiscard]] result<node_lifecycle::permit> enter_nested() const override {
     return lifecycle_->enter_nested();
   }
-  [[nodiscard]] time_point now() const override { return clock::now(); }
+  [[nodiscard]] time_point now() const override { return clock_->now(); }
   [[nodiscard]] std::uint64_t entropy() const override { return entropy_; }
   void assign_ids(request_id& id, trace_id& trace) override { ids_.assign(id, trace); }
 
@@ -44,11 +43,18 @@ class threaded_host final : public service_host {
         "a call without a callback would block a thread that the actors of the node share: pass "
         "a callback, or give the worker a thread of its own (blocking = true)"};
   }
+  // The clock of a machine returns `until` at once. That of a simulation executes one event.
+  bool advance(time_point until) override {
+    bool has_begun = false;
+    const auto is_done = [&] { return std::exchange(has_begun, true); };
+    return clock_->prepare_wait(is_done, until) != until && now() < until;
+  }
 
  private:
   const tree_parts& parts_;
   const running_tree& tree_;
   std::shared_ptr<const node_lifecycle> lifecycle_;
+  std::shared_ptr<const thread_clock> clock_;
   request_id_generator ids_;
   const std::uint64_t entropy_ = std::random_device{}();
 };
@@ -93,7 +99,7 @@ std::vector<component_health> service_module::health_report() const {
 std::vector<breaker_report> service_module::breakers() const {
   std::vector<breaker_report> out;
   root_->visit_breakers([&](const std::string& service, breaker_gate& gate) {
-    out.push_back({service, gate.status(clock::now())});
+    out.push_back({service, gate.status(root_->environment().host->now())});
   });
   return out;
 }
@@ -103,7 +109,7 @@ std::optional<error> service_module::order_breaker(std::string_view dependency,
   std::optional<error> outcome;
   root_->visit_breakers([&](const std::string& service, breaker_gate& gate) {
     if (service != dependency) return;
-    gate.apply(order, clock::now());
+    gate.apply(order, root_->environment().host->now());
     outcome = error{};
   });
   return outcome;
