@@ -23,4 +23,11 @@ namespace troupe::chaos {
 /// access rules and its objectives with the last settings that it had to accept. Even seeds play nothing.
 [[nodiscard]] simulation_report play_random_reloads(const simulation_options& options);
 
+/// Sends requests for discovery and invalidations to a member of a cluster whose calls fail at random, and
+/// compares what all members do with `predict_discovery`.
+[[nodiscard]] simulation_report play_random_forwarding(const simulation_options& options);
+
+/// Operates a node with services while they get requests, and compares their breakers with a model.
+[[nodiscard]] simulation_report play_random_orders(const simulation_options& options);
+
 }  // namespace troupe::chaos

@@ -12,7 +12,7 @@ namespace troupe::detail {
 /// The log and the metrics of a node.
 struct node_telemetry {
   /// Opens the log and defines the metrics of the process and of the log. Throws std::runtime_error
-  /// if the log cannot be opened. A simulated node has none of these, and needs a `sink`.
+  /// if the log cannot be opened. A simulated node has no such metrics, and a log only without a `sink`.
   node_telemetry(const log_section& settings, bool is_simulated);
 
   /// Does nothing if the program takes the log. See `log_service::reopen`.
@@ -20,7 +20,7 @@ struct node_telemetry {
     return settings.sink ? error{} : log_service->reopen(settings);
   }
 
-  std::optional<telemetry::log_service> log_service;  // empty in a simulation
+  std::optional<telemetry::log_service> log_service;  // empty in a simulation with a sink
   logger log;
   std::shared_ptr<telemetry::metrics> metrics;  // shared with the tree
   telemetry::custom_metrics own_metrics;        // of the embedding program

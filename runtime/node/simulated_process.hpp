@@ -11,7 +11,7 @@
 namespace troupe::detail {
 
 /// What a simulation gives a node in place of threads, clocks, sockets and the random device. Such a node
-/// has neither a log file nor the metrics of a process.
+/// lacks the metrics of a process.
 struct simulated_process {
   caf::actor_system& system;  // shared by all nodes; it outlives them
   actor_clock actor_time;
