@@ -137,7 +137,11 @@ class budget_history {
     const auto warnings = logged_warnings();
     for (int step = 0; step < 500; ++step) {
       if (step % 50 == 0 && node_.rng.chance(0.6)) choose_phase();
-      flaps&& step > 100 ? steer_to_edge() : add_random_events();
+      if (flaps && step > 100) {
+        steer_to_edge();
+      } else {
+        add_random_events();
+      }
       change_level(step);
       node_.rng.chance(0.005) ? stand_still() : node_.wait(sample_period / 2);
       compare_sample();
@@ -205,8 +209,8 @@ class budget_history {
     const double all = node_.rng.between(0, max_events_);
     const double good = all - std::floor(all * error_rate_ + node_.rng.uniform());
     // Now and then good events are counted a sample too late.
-    const double late = error_rate_ > 0 && node_.rng.chance(0.03) ? good : 0;
-    add_events(good - late + std::exchange(late_events_, late), all);
+    const double delayed = error_rate_ > 0 && node_.rng.chance(0.03) ? good : 0;
+    add_events(good - delayed + std::exchange(delayed_events_, delayed), all);
   }
 
   // The budget of the first objective is exhausted again and again.
@@ -262,7 +266,7 @@ class budget_history {
   double error_rate_ = 0;
   int usual_level_ = 2;
   int broken_until_ = 0;  // the step from which the gauge is a number again
-  double late_events_ = 0;
+  double delayed_events_ = 0;
   double warnings_ = 0;
 };
 

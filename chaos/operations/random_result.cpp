@@ -79,7 +79,7 @@ class result_filler {
   void set(escaping& v) { fill(v.mark, v.replacements); }
   void set(verdict::candidate& v) { fill(v.label, v.confidence); }
   void set(classification& v) { fill(v.overall, v.flows, v.model, v.cut_short); }
-  void set(violation& v) { fill(v.message, v.offset, v.level, v.path, v.reason); }
+  void set(troupe::violation& v) { fill(v.message, v.offset, v.level, v.path, v.reason); }
   void set(name_chain& v) { fill(v.name, v.confidence, v.evidence); }
   void set(ber_tree& v) { fill(v.name, v.confidence, v.evidence, v.tags, v.unlisted); }
   void set(choice& v) { fill(v.name, v.on, v.cases, v.otherwise, v.size); }

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "chaos/base/temporary_folder.hpp"
 #include "chaos/operations/cache_restart.hpp"
 #include "chaos/operations/random_result.hpp"
 #include "runtime/discovery/cache/saved_answers.hpp"
@@ -215,21 +216,6 @@ class warming_history {
   int uncertain_entries_ = 0;
 };
 
-/// A folder on the real disk. Only the drill reads from it, so the run does not depend on a real clock.
-struct temporary_folder {
-  temporary_folder() {
-    node_session::expect(mkdtemp(path.data()) != nullptr, "the drill can create " + path);
-  }
-  ~temporary_folder() {
-    std::error_code ignored;
-    std::filesystem::remove_all(path, ignored);
-  }
-  temporary_folder(const temporary_folder&) = delete;
-  temporary_folder& operator=(const temporary_folder&) = delete;
-
-  std::string path = std::filesystem::temp_directory_path() / "troupe-chaos-XXXXXX";
-};
-
 /// Joins all batches of a file.
 warm_batch read_saved(const std::string& file, bool may_be_missing = false) {
   warm_batch all{.entries = {}, .rejected = {}, .last = false};
@@ -249,7 +235,8 @@ warm_batch read_saved(const std::string& file, bool may_be_missing = false) {
 void check_saved_file(seeded_rng& random, const std::string& file,
                       const std::vector<cached_entry>& expected) {
   namespace fs = std::filesystem;
-  constexpr duration max_real_time = 24h;
+  // Entries in a file age by the real clock. No other part of the run sees them.
+  constexpr duration max_real_time = 10min;
   const auto saved = read_saved(file);
   node_session::expect_equal(saved.first_error.text, "", "the problem of a saved file");
   expect_entries(saved.entries, expected, max_real_time, "a saved file");

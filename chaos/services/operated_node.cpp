@@ -13,10 +13,10 @@ namespace {
 /// so that a wait of the operating system for one of its times ends at once.
 class early_clock final : public simulated_clock, public thread_clock {
  public:
-  early_clock(simulation& world, const duration& lead) : world_(world), lead_(lead) {}
+  early_clock(simulation& world, const duration& offset) : world_(world), offset_(offset) {}
 
   [[nodiscard]] time_point at(time_point system_time) const override {
-    return time_point(std::chrono::milliseconds(1)) + (system_time - simulation::origin) + lead_;
+    return time_point(std::chrono::milliseconds(1)) + (system_time - simulation::origin) + offset_;
   }
   [[nodiscard]] duration common_delay(duration delay) const override { return delay; }
 
@@ -36,7 +36,7 @@ class early_clock final : public simulated_clock, public thread_clock {
 
  private:
   simulation& world_;
-  const duration& lead_;
+  const duration& offset_;
 };
 
 /// It is closed before the services are.
@@ -55,7 +55,7 @@ class drain_module final : public node_module {
 
 std::unique_ptr<detail::node_core> make_operated_core(simulation& world, const options& settings,
                                                       operated_node::observer& observed) {
-  const auto clock = std::make_shared<early_clock>(world, observed.clock_lead);
+  const auto clock = std::make_shared<early_clock>(world, observed.clock_offset);
   const auto remember = [&observed](const std::string& path, const caf::actor& spawned) {
     return observed.actors[path] = spawned;
   };

@@ -21,7 +21,7 @@ class operated_node final : public node {
     std::map<std::string, caf::actor> actors;  // the latest one of each path
     // Is called during a stop, when the node takes no new requests and waits for the open ones.
     std::function<void()> on_drain;
-    duration clock_lead{0};  // Work that takes time adds to it.
+    duration clock_offset{0};  // Work that takes time adds to it.
   };
 
   operated_node(simulation& world, const options& settings, observer& observed);

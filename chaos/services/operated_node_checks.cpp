@@ -111,7 +111,7 @@ class operated_node_checks {
       is_punctual_ = is_punctual_ && now() == next_run_;
       constexpr std::array<duration, 6> costs{0ms, 0ms, 4ms, period, period + 1ns, 35ms};
       const auto cost = costs[random_.below(costs.size())];
-      observed_.clock_lead += cost;
+      observed_.clock_offset += cost;
       next_run_ += cost > period ? cost + period : period;
       if (random_.chance(0.3)) throw std::runtime_error("a defect");
     };

@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "chaos/base/temporary_folder.hpp"
 #include "runtime/http/tokens.hpp"
 
 namespace troupe::chaos {
@@ -23,25 +24,18 @@ class operator_files {
   using owner_map = std::map<std::string, http::token_owner>;  // by token
 
   explicit operator_files(rng& random) : random_(random) {
-    folder_ = std::filesystem::temp_directory_path() / "troupe-reloads-XXXXXX";
-    if (::mkdtemp(folder_.data()) == nullptr) throw std::runtime_error("cannot create " + folder_);
     for (const auto* name : {"a.token", "b.token"}) {
       auto& [file, content] = *token_files_.try_emplace(path(name)).first;
       write(file, content.admin = new_token());
     }
   }
-  ~operator_files() {
-    std::error_code ignored;
-    std::filesystem::remove_all(folder_, ignored);
-  }
-  operator_files(const operator_files&) = delete;
-  operator_files& operator=(const operator_files&) = delete;
 
   [[nodiscard]] std::string path(std::string_view name) const {
-    return concat({folder_, "/", name});
+    return concat({folder_.path, "/", name});
   }
   static void write(const std::string& file, std::string_view text) {
-    std::ofstream(file) << text << '\n';
+    if (!(std::ofstream(file) << text << '\n' << std::flush))
+      throw std::runtime_error("cannot write " + file);
   }
 
   /// Replaces, deletes, issues or revokes one token, or damages one of the files.
@@ -102,7 +96,7 @@ class operator_files {
   }
 
   rng& random_;
-  std::string folder_;
+  temporary_folder folder_;
   std::map<std::string, token_file> token_files_;  // by path
   int last_token_ = 0;
 };

@@ -127,7 +127,7 @@ class random_reload_run {
     if (flaw == defect::log_file) settings.log.file = files_.path("chaos.key/log");
     // The supervisor of the monitors stalls or dies at any of the orders that the reload gives it.
     const auto victim = supervisor();
-    node_->before_wait = [&, orders = random_.below(3)]() mutable {
+    node_->before_wait = [this, flaw, victim, orders = random_.below(3)]() mutable {
       if (orders-- != 0) return;
       if (flaw == defect::death) caf::anon_send_exit(victim, caf::exit_reason::kill);
       if (flaw != defect::stall) return;
@@ -256,7 +256,9 @@ class random_reload_run {
 
   [[nodiscard]] double metric(const std::string& name) {
     const auto text = node_->core().node_metrics().text();
-    return std::stod(text.substr(text.find(concat({"\n", name, " "})) + name.size() + 2));
+    const auto line = text.find(concat({"\n", name, " "}));
+    if (line == std::string::npos) throw std::runtime_error("the metric " + name + " is missing");
+    return std::stod(text.substr(line + name.size() + 2));
   }
 
   void compare_settings() {

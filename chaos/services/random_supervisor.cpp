@@ -120,7 +120,8 @@ class random_supervisor_run {
   [[nodiscard]] caf::actor make_listener(const std::string& prefix) {
     return puppet::make(world_.system(), [this, prefix](caf::mailbox_element_ptr message) {
       const auto& content = message->content();
-      if (prefix.empty() && message->sender && message->sender->id() == subscribed_) ++unheard_;
+      if (prefix.empty() && message->sender && message->sender->id() == subscribed_)
+        ++missed_notifications_;
       if (content.match_elements<child_up>()) {
         const auto& event = content.get_as<child_up>(0);
         const auto name = supervisor_model::actor_name(event.path, event.incarnation);
@@ -279,11 +280,11 @@ class random_supervisor_run {
   /// It hears all that the listener of the plan hears from this incarnation of the supervisor.
   void add_subscriber() {
     if (subscriber_) puppet::end(subscriber_, {});
-    subscriber_ = puppet::make(world_.system(), [this](auto) { --unheard_; });
+    subscriber_ = puppet::make(world_.system(), [this](auto) { --missed_notifications_; });
     caf::anon_send(supervisor_, subscribe{caf::actor_cast<child_listener>(subscriber_)});
     world_.settle();
     subscribed_ = supervisor_.id();
-    unheard_ = 0;
+    missed_notifications_ = 0;
   }
 
   /// It ends at once, and must hear nothing after that.
@@ -325,7 +326,8 @@ class random_supervisor_run {
 
   void compare() {
     compare_with_model("the effects of a supervisor", actual_.take(), expected_.take());
-    if (unheard_ != 0) throw std::runtime_error("a subscriber hears what other listeners hear");
+    if (missed_notifications_ != 0)
+      throw std::runtime_error("a subscriber hears what other listeners hear");
     if (!random_.chance(0.1)) return;
     compare_with_model(
         "the tree of a supervisor",
@@ -352,7 +354,7 @@ class random_supervisor_run {
   caf::actor listener_;
   caf::actor subscriber_;
   caf::actor_id subscribed_ = 0;  // the supervisor that it has subscribed to
-  int unheard_ = 0;
+  int missed_notifications_ = 0;
   std::map<std::string, actor_record> actors_;  // that have not ended, by name
   std::vector<std::pair<std::string, caf::mailbox_element_ptr>> start_requests_;
   std::map<std::string, start_failure> failures_;  // of the next start, by path

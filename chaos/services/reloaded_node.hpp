@@ -38,6 +38,7 @@ class reloaded_node {
     }
   }
   ~reloaded_node() {
+    before_wait = nullptr;
     run([&] { core_.reset(); });
   }
   reloaded_node(const reloaded_node&) = delete;
@@ -52,7 +53,9 @@ class reloaded_node {
       task();
       is_done = true;
     });
-    for (world_.settle(); !is_done; world_.settle()) world_.step(time_point::max());
+    for (world_.settle(); !is_done; world_.settle())
+      if (!world_.step(time_point::max()))
+        throw std::runtime_error("a task of the node never ends");
   }
 
   /// Sends a request whose handler does not have to wait.

@@ -48,7 +48,6 @@ class service_node::host final : public detail::service_host {
   [[nodiscard]] time_point now() const override {
     return is_destroyed ? time_point{} : clock_->at(environment_.sim.now());
   }
-  [[nodiscard]] bool has_threads() const override { return false; }
   void assign_ids(request_id& id, trace_id& trace) override { ids_.assign(id, trace); }
 
   void begin_request() override {
@@ -66,7 +65,14 @@ class service_node::host final : public detail::service_host {
     return {errc::bad_input,
             "a handler cannot wait for a response in a simulation: pass a callback"};
   }
-  bool advance(time_point until) override {
+  [[nodiscard]] time_point prepare_wait(const std::function<bool()>& is_done,
+                                        time_point until) override {
+    while (!is_done() && advance(until)) {
+    }
+    return {};
+  }
+  /// Executes the next event that is due before `until`. Returns false if there is none.
+  bool advance(time_point until) {
     if (is_destroyed || now() >= until) return false;
     // No time passes while the actors may have produced the response.
     auto& sim = environment_.sim;

@@ -66,8 +66,8 @@ class simulated_port::event_loop final : public http::server_io,
 
   bool is_listening = true;
   http::server_state state;
-  const bool
-      reads_token_files;  // The node was started with one, so it has the tokens of its files.
+  // A node that was started with a token file has the tokens of its files.
+  const bool reads_token_files;
 
  private:
   [[nodiscard]] time_point now() const { return port_.thread_->now(); }

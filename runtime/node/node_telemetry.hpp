@@ -12,7 +12,7 @@ namespace troupe::detail {
 /// The log and the metrics of a node.
 struct node_telemetry {
   /// Opens the log and defines the metrics of the process and of the log. Throws std::runtime_error
-  /// if the log cannot be opened. A simulated node has no such metrics, and a log only without a `sink`.
+  /// if the log cannot be opened. A simulated node has no such metrics, and opens a log only if `settings.sink` is empty.
   node_telemetry(const log_section& settings, bool is_simulated);
 
   /// Does nothing if the program takes the log. See `log_service::reopen`.

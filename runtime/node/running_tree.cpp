@@ -4,6 +4,7 @@
 #include <troupe/support/awaited_value.hpp>
 
 #include <array>
+#include <random>
 #include <stdexcept>
 #include <thread>
 #include <utility>
@@ -30,6 +31,8 @@ void write(const logger& log, const supervision::lifecycle_event& event) {
 }
 
 }  // namespace
+
+std::uint64_t running_tree::new_seed() const { return world_ ? std::random_device{}() : 0; }
 
 running_tree::running_tree(const node_section& settings, logger log, const system_extension& extend,
                            const std::optional<simulated_process>& simulated)

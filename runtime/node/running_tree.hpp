@@ -59,6 +59,9 @@ class running_tree final : public running_actors {
   /// Whether a stop left actors behind because they did not end in time.
   [[nodiscard]] bool left_actors() const noexcept { return left_actors_; }
 
+  /// Returns a seed that differs between processes, or 0 in a simulation.
+  [[nodiscard]] std::uint64_t new_seed() const;
+
  private:
   template <class Response, class Request>
   [[nodiscard]] std::optional<Response> query_root(Request request) const;

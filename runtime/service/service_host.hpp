@@ -7,6 +7,7 @@
 #include <troupe/result.hpp>
 #include <troupe/support/awaited_value.hpp>
 
+#include <functional>
 #include <optional>
 
 #include "runtime/node/tree_parts.hpp"
@@ -39,19 +40,16 @@ class service_host : public interface {
 
   /// Returns an error if the calling thread must not block.
   [[nodiscard]] virtual error check_blocking() const { return {}; }
-  /// Executes the next event of a simulation that is due before `until`. Returns false if there is
-  /// none, and always if the node has threads of its own.
-  virtual bool advance(time_point /*until*/) { return false; }
-  [[nodiscard]] virtual bool has_threads() const { return true; }
+  /// Like `thread_clock::prepare_wait`: a simulation executes its events here.
+  [[nodiscard]] virtual time_point prepare_wait(const std::function<bool()>& is_done,
+                                                time_point until) = 0;
 };
 
 /// Blocks until `value` is set or `until` is reached.
 template <class T>
 [[nodiscard]] std::optional<T> wait_for(service_host& host, const awaited_value<T>& value,
                                         time_point until) {
-  while (!value.ready() && host.advance(until)) {
-  }
-  return value.wait_until(host.has_threads() ? until : time_point{});
+  return value.wait_until(host.prepare_wait([&] { return value.ready(); }, until));
 }
 
 }  // namespace troupe::detail

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <array>
-#include <random>
 #include <utility>
 
 #include "runtime/node/scheduler.hpp"
@@ -22,7 +21,8 @@ class threaded_host final : public service_host {
         tree_(node.tree),
         lifecycle_(node.tree.shared_lifecycle()),
         clock_(node.tree.clock()),
-        ids_(std::random_device{}()) {}
+        ids_(node.tree.new_seed()),
+        entropy_(node.tree.new_seed()) {}
 
   [[nodiscard]] const tree_parts& parts() const override { return parts_; }
   [[nodiscard]] caf::actor_system& system() const override { return tree_.system(); }
@@ -43,11 +43,9 @@ class threaded_host final : public service_host {
         "a call without a callback would block a thread that the actors of the node share: pass "
         "a callback, or give the worker a thread of its own (blocking = true)"};
   }
-  // The clock of a machine returns `until` at once. That of a simulation executes one event.
-  bool advance(time_point until) override {
-    bool has_begun = false;
-    const auto is_done = [&] { return std::exchange(has_begun, true); };
-    return clock_->prepare_wait(is_done, until) != until && now() < until;
+  [[nodiscard]] time_point prepare_wait(const std::function<bool()>& is_done,
+                                        time_point until) override {
+    return clock_->prepare_wait(is_done, until);
   }
 
  private:
@@ -56,7 +54,7 @@ class threaded_host final : public service_host {
   std::shared_ptr<const node_lifecycle> lifecycle_;
   std::shared_ptr<const thread_clock> clock_;
   request_id_generator ids_;
-  const std::uint64_t entropy_ = std::random_device{}();
+  const std::uint64_t entropy_;
 };
 
 }  // namespace

@@ -13,7 +13,7 @@ namespace troupe::discovery {
 /// What the calls of one or more coordinators say about a stage.
 struct stage_activity {
   time_point last_answered = time_point::min();
-  duration max_cost{0};  // the predicted cost of the most expensive running call
+  duration max_cost{0};  // the predicted cost of the most expensive open call
 };
 
 /// Lets the coordinators of a node see each other's `stage_activity`. They share the workers, so a
@@ -23,7 +23,7 @@ struct stage_activity {
 /// threads may use different boards.
 class activity_board {
  public:
-  /// Returns the board of the first of so many coordinators.
+  /// Creates the board of coordinator 0.
   explicit activity_board(std::size_t coordinators = 1)
       : rows_(std::make_shared<std::vector<row>>(coordinators)) {}
 
@@ -35,12 +35,14 @@ class activity_board {
 
   void publish(stage_id stage, const stage_activity& activity) {
     auto& own = rows_->at(own_row_)[static_cast<std::size_t>(stage)];
-    own.last_answered.store(activity.last_answered, std::memory_order_relaxed);
+    // A coordinator that ends or has just been restarted knows less than the board.
+    own.last_answered.store(std::max(activity.last_answered, own.last_answered.load()),
+                            std::memory_order_relaxed);
     own.max_cost.store(activity.max_cost, std::memory_order_relaxed);
   }
 
   /// Returns the latest answer and the highest cost that the other coordinators have published.
-  [[nodiscard]] stage_activity of_others(stage_id stage) const {
+  [[nodiscard]] stage_activity activity_of_others(stage_id stage) const {
     stage_activity others;
     for (std::size_t index = 0; index < rows_->size(); ++index) {
       if (index == own_row_) continue;
@@ -52,7 +54,7 @@ class activity_board {
   }
 
  private:
-  struct entry {
+  struct alignas(64) entry {  // Entries that different threads write must not share a cache line.
     std::atomic<time_point> last_answered{time_point::min()};
     std::atomic<duration> max_cost{duration{0}};
   };

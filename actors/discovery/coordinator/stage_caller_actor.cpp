@@ -193,7 +193,8 @@ std::optional<stage_caller::planned_job> stage_caller::end_call(request_key requ
                                                                 errc code,
                                                                 std::optional<duration> work_time) {
   auto& link = link_to(stage);
-  if (code == errc::deadline_exceeded) link.calls.gate().update_others(activity_.of_others(stage));
+  if (code == errc::deadline_exceeded && link.calls.size() > 0)
+    link.calls.gate().update_others(activity_.activity_of_others(stage));
   auto ended = link.calls.end(request, code, clock_.now(), work_time);
   if (!ended) return std::nullopt;
   activity_.publish(stage, link.calls.activity());
@@ -233,7 +234,7 @@ void stage_caller::set_stop_time(request_key request, time_point stop_time) {
 void stage_caller::tick(bool shedding, time_point now) {
   for (const auto stage : all_stages) {
     auto& link = link_to(stage);
-    link.calls.gate().update_others(activity_.of_others(stage));
+    link.calls.gate().update_others(activity_.activity_of_others(stage));
     clock_.wake_by(link.calls.find_unresponsive(shedding, now), now);
     activity_.publish(stage, link.calls.activity());
     report(link, false);

@@ -83,8 +83,8 @@ void stage_gate::record(const call_permit& permit, const call_sample& sample) {
 
 bool stage_gate::is_unresponsive(const call_permit& permit, duration max_cost, bool shedding,
                                  time_point now) const noexcept {
-  if (last_answered_ == time_point::min()) return false;
-  const auto last_heard = last_sign_of_life();
+  if (std::max(last_answered_, others_.last_answered) == time_point::min()) return false;
+  const auto last_heard = last_answer_or_pause();
   const auto timeout = std::max(response_timeout_, 8 * std::max(max_cost, others_.max_cost));
   if (shedding) return now - std::max(busy_since_, last_heard) >= 10 * timeout;
   return now - std::max(permit.began, last_heard) >= timeout;
@@ -97,7 +97,7 @@ void stage_gate::report_unresponsive(call_permit& permit, time_point now) {
 
 call_outcome stage_gate::outcome_of_timeout(const call_permit& permit, duration predicted,
                                             time_point now) const noexcept {
-  const auto last_heard = last_sign_of_life();
+  const auto last_heard = last_answer_or_pause();
   const bool responsive = last_heard >= permit.began ||
                           (last_heard != time_point::min() && now - last_heard < response_timeout_);
   if (responsive) return call_outcome::ignored;

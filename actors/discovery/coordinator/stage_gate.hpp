@@ -117,7 +117,7 @@ class stage_gate {
   static constexpr std::size_t batch_size = 32;
 
   void record(const call_permit& permit, const call_sample& sample);
-  [[nodiscard]] time_point last_sign_of_life() const noexcept {
+  [[nodiscard]] time_point last_answer_or_pause() const noexcept {
     return std::max({last_answered_, others_.last_answered, paused_until_});
   }
 

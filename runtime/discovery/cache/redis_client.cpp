@@ -86,8 +86,11 @@ void redis_client::submit(std::uint64_t call, const store_io::command& request) 
     send({step::pttl, call}, {"PTTL", key});
   } else if (const auto* put = std::get_if<store_put>(&request)) {
     const auto ttl_ms = std::chrono::duration_cast<std::chrono::milliseconds>(put->ttl).count();
-    send({step::set, call}, {"SET", redis_key(put->model_version, put->key), *put->bytes, "PX",
-                             std::to_string(std::max<std::int64_t>(1, ttl_ms))});
+    // An initializer list would copy the value twice.
+    redis_command command{"SET", redis_key(put->model_version, put->key), "", "PX",
+                          std::to_string(std::max<std::int64_t>(1, ttl_ms))};
+    command[2] = *put->bytes;
+    send({step::set, call}, std::move(command));
   } else {
     opened.pattern = key_prefix(std::get<store_forget>(request).model_version).append("*");
     scan(call, "0");

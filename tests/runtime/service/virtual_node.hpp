@@ -37,11 +37,17 @@ class virtual_host final : public detail::service_host {
   [[nodiscard]] time_point now() const override { return scheduler_.clock().now(); }
   [[nodiscard]] std::uint64_t entropy() const override { return process_entropy; }
   [[nodiscard]] error check_blocking() const override { return blocking_error; }
-  [[nodiscard]] bool has_threads() const override { return false; }
   void simulate_cost(duration cost) override { total_cost += cost; }
   void begin_request() override { ++begun_requests; }
   void assign_ids(request_id& id, trace_id& trace) override { ids_.assign(id, trace); }
-  bool advance(time_point until) override {
+  [[nodiscard]] time_point prepare_wait(const std::function<bool()>& is_done,
+                                        time_point until) override {
+    while (!is_done() && advance(until)) {
+    }
+    return {};
+  }
+  /// Executes the next event that is due before `until`. Returns false if there is none.
+  bool advance(time_point until) {
     if (scheduler_.try_run_once()) return true;
     auto& clock = scheduler_.clock();
     if (!clock.schedule().empty() && clock.schedule().begin()->first <= until) {

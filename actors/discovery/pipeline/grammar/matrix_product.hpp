@@ -7,13 +7,14 @@ namespace troupe::grammar {
 using strided_matrix =
     Eigen::Map<const Eigen::MatrixXf, 0, Eigen::Stride<Eigen::Dynamic, Eigen::Dynamic>>;
 
-/// Returns a view of a matrix, or of a block or the transpose of one.
+/// Returns a view of a matrix, or of a block or the transpose of one. The matrix must outlive the view.
 template <class Matrix>
 [[nodiscard]] strided_matrix strided(const Matrix& matrix) {
   return {matrix.data(), matrix.rows(), matrix.cols(), {matrix.colStride(), matrix.rowStride()}};
 }
 
-/// Adds `left` * `right` to `sum`, for matrices that fit into the processor's cache.
+/// Adds `left` * `right` to `sum`, for matrices that fit into the processor's cache. The sizes must agree,
+/// and `sum` must not overlap the factors.
 ///
 /// Eigen chooses its instructions when it is compiled, and the program must run on every x86-64. This
 /// function uses AVX2 if the processor has it and the rows are a multiple of 8, and Eigen otherwise. The two

@@ -60,11 +60,11 @@ layout_description::layout_description(std::span<const scope> scopes) {
   std::erase_if(properties_, [](const property& entry) { return entry.values.group_count() < 2; });
   for (const auto& entry : properties_)
     total_nats_ += entry.values.entropy() * std::numbers::ln2 * static_cast<double>(scopes.size());
-  columns_.resize(scopes.size() * properties_.size());
+  cell_offsets_.resize(scopes.size() * properties_.size());
   for (std::size_t index = 0; index < properties_.size(); ++index) {
     const auto& values = properties_[index].values;
     for (std::size_t i = 0; i < scopes.size(); ++i)
-      columns_[i * properties_.size() + index] =
+      cell_offsets_[i * properties_.size() + index] =
           static_cast<std::uint32_t>(row_size_ + values.group_of[i]);
     row_size_ += values.group_count();
   }
@@ -75,14 +75,14 @@ layout_description::layout_description(std::span<const scope> scopes) {
 
 std::vector<double> layout_description::costs(const partition& groups) const {
   const auto count = groups.group_of.size();
-  std::vector<std::uint16_t> cells(groups.group_count() * row_size_);
+  std::vector<std::uint32_t> cells(groups.group_count() * row_size_);
   std::vector<double> nats(properties_.size(), sum_of_n_log_n(groups.group_sizes));
   // The properties of a message have different cells, so their counts need not wait for each other.
   for (std::size_t i = 0; i < count; ++i) {
     auto* row = cells.data() + groups.group_of[i] * row_size_;
-    const auto* columns = columns_.data() + i * nats.size();
+    const auto* offsets = cell_offsets_.data() + i * nats.size();
     for (std::size_t index = 0; index < nats.size(); ++index)
-      nats[index] += added_nats_[row[columns[index]]++];
+      nats[index] += added_nats_[row[offsets[index]]++];
   }
   return nats;
 }

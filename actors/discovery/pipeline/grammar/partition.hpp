@@ -41,6 +41,7 @@ class layout_description {
   explicit layout_description(std::span<const scope> scopes);
 
   /// Returns the nats that each varying property of the layout takes if the groups are known.
+  /// `groups` must be a partition of the scopes of the constructor.
   [[nodiscard]] std::vector<double> costs(const partition& groups) const;
 
   /// Returns what `groups` save compared with `costs_before`, as a fraction of the whole description. The bytes
@@ -58,8 +59,8 @@ class layout_description {
   double total_nats_ = 0;
   // The table of `costs` has a row for each group, and a column for each value of each property.
   std::size_t row_size_ = 0;
-  std::vector<std::uint32_t> columns_;  // by scope and property
-  std::vector<double> added_nats_;      // by a message in a cell that already has so many
+  std::vector<std::uint32_t> cell_offsets_;  // within a row, by scope and property
+  std::vector<double> added_nats_;  // Entry n is the cost of adding a scope to a cell that holds n.
 };
 
 }  // namespace troupe::grammar

@@ -177,7 +177,7 @@ TEST(stage_gate, the_answers_and_costs_of_other_coordinators_count_like_the_own)
   second.publish(stage_id::parser, {start + 1s, 1s});
   second.publish(stage_id::grammar, {start + 40ms, 1ms});
   third.publish(stage_id::grammar, {start + 20ms, 10ms});
-  gate.update_others(first.of_others(stage_id::grammar));
+  gate.update_others(first.activity_of_others(stage_id::grammar));
   EXPECT_FALSE(gate.is_unresponsive(call, 1ms, false, start + 120ms - 1ns));
   EXPECT_TRUE(gate.is_unresponsive(call, 1ms, false, start + 120ms));
   EXPECT_EQ(gate.outcome_of_timeout(call, 1ms, start + 200ms), call_outcome::ignored);
