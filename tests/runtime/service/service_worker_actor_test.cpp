@@ -24,6 +24,9 @@ class worker_host final : public detail::service_host {
     return error{errc::unavailable, "there is no node"};
   }
   [[nodiscard]] time_point now() const override { return system_.clock().now(); }
+  [[nodiscard]] time_point prepare_wait(const std::function<bool()>&, time_point until) override {
+    return until;
+  }
   void assign_ids(request_id&, trace_id&) override {}
 
  private:
