@@ -53,6 +53,7 @@ troupe_actor_library(troupe_simulation
           services/simulation_api.cpp cli/chaos_main.cpp cli/explain.cpp services/random_group.cpp
           services/random_tree.cpp services/random_router.cpp services/random_supervisor.cpp services/random_calls.cpp
           services/random_node.cpp services/random_call_crashes.cpp services/router_model.cpp
+          services/random_call_values.cpp
           services/supervisor_model.cpp services/random_reloads.cpp
           services/forwarding_model.cpp services/random_discovery.cpp
           services/random_forwarding.cpp services/operated_node.cpp services/random_orders.cpp

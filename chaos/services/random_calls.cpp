@@ -13,7 +13,11 @@ simulation_report random_calls_run::play() {
           &random_calls_run::check_crashes, &random_calls_run::check_quarantine,
           &random_calls_run::check_restarts, &random_calls_run::check_deadlines,
           &random_calls_run::check_chains, &random_calls_run::check_hedges,
-          &random_calls_run::check_actors, &random_calls_run::check_members}) {
+          &random_calls_run::check_actors, &random_calls_run::check_members,
+          &random_calls_run::check_errors, &random_calls_run::check_foreign_exceptions,
+          &random_calls_run::check_ids, &random_calls_run::check_work_ids,
+          &random_calls_run::check_first_runs, &random_calls_run::check_overrides,
+          &random_calls_run::check_rejected_members}) {
       (this->*check)();
     }
   } catch (const std::exception& problem) {

@@ -30,7 +30,8 @@ struct scripted_worker {
 using scripted_service = service<scripted_request, int>;
 
 /// Each check has a service of its own, with random options and requests.
-/// The checks of crashes, quarantine and restarts are in random_call_crashes.cpp.
+/// The checks of crashes, quarantine and restarts are in random_call_crashes.cpp, and those of values
+/// that must arrive unchanged in random_call_values.cpp.
 class random_calls_run {
  public:
   explicit random_calls_run(const simulation_options& options)
@@ -50,7 +51,16 @@ class random_calls_run {
   static simulation_options with_settings(simulation_options options) {
     options.settings.services = {{"other", "deadline", "1ms"},
                                  {"configured", "deadline", "70ms"},
-                                 {"misconfigured", "workers", "many"}};
+                                 {"misconfigured", "workers", "many"},
+                                 {"overridden", "workers", "5"},
+                                 {"overridden", "concurrent", "1"},
+                                 {"overridden", "waiting_limit", "1"},
+                                 {"overridden", "objective.latency", "1ms"},
+                                 {"overridden", "workers", "2"},
+                                 {"overridden-2", "workers", "3"},
+                                 {"over", "workers", "3"},
+                                 {"ridden", "workers", "3"},
+                                 {"Overridden", "workers", "3"}};
     return options;
   }
 
@@ -128,6 +138,13 @@ class random_calls_run {
   void check_hedges();
   void check_actors();
   void check_members();
+  void check_errors();
+  void check_foreign_exceptions();
+  void check_ids();
+  void check_work_ids();
+  void check_first_runs();
+  void check_overrides();
+  void check_rejected_members();
 
   struct start_record {
     time_point time;

@@ -197,11 +197,12 @@ class random_router_run {
     const auto id = message->content().get_as<numbered_job>(0).spec.id;
     const auto kind =
         random_.chance(trouble_) ? static_cast<outcome>(random_.between(1, 3)) : outcome::result;
+    const auto code = static_cast<errc>(random_.between(1, static_cast<int>(errc::internal)));
     if (kind == outcome::result) {
       if (model_->is_open(id)) expected_.add(now_, "cache", router_model::subject_of(id));
       respond_to(*message, nullptr, numbered_answer{id});
     } else if (kind == outcome::error) {
-      respond_to(*message, nullptr, make_error(errc::bad_input, "as planned"));
+      respond_to(*message, nullptr, make_error(code, "as planned"));
     } else if (kind == outcome::crashed) {
       respond_to(*message, nullptr,
                  crash_error(std::make_exception_ptr(std::runtime_error("a defect")), id, true));
@@ -210,11 +211,11 @@ class random_router_run {
     } else {
       respond_to(*message, nullptr, caf::make_error(caf::sec::request_receiver_down));
     }
-    model_->finish(number, kind);
+    model_->finish(number, kind, code);
   }
 
   [[nodiscard]] std::string random_path() {
-    return any_of({"w/a", "w/b", "w/c", "wide/a", "wide/b"});
+    return any_of({"w/a", "w/b", "w/bb", "wide/a", "wide/b"});
   }
 
   /// Announcements may be doubled or late, and others may be missing.
@@ -249,7 +250,7 @@ class random_router_run {
     const auto path = random_path();
     const child_down event{.path = path,
                            .incarnation = random_incarnation(path, 0.1),
-                           .reason = {},
+                           .reason = {any_of({errc::none, errc::crashed, errc::stopping}), ""},
                            .will_restart = random_.chance(0.5)};
     model_->down(event);
     caf::anon_send(router_, event);

@@ -49,7 +49,8 @@ class random_supervisor_run {
   Value any_of(std::initializer_list<Value> values) {
     return values.begin()[random_.below(values.size())];
   }
-  [[nodiscard]] std::string random_id() { return any_of({"a", "b", "c", "x", "y"}); }
+  // Some ids begin or end with others, and those of the plan are not in alphabetical order.
+  [[nodiscard]] std::string random_id() { return any_of({"ba", "b", "a", "xa", "x"}); }
 
   void check_rules() const {
     const auto is_valid = [&](const std::function<void(supervision::child_spec&)>& change) {
@@ -92,7 +93,7 @@ class random_supervisor_run {
 
   void start_tree() {
     supervision::supervisor_plan plan{rules_, {}, {"listener"}};
-    for (const auto* id : {"a", "b", "c"}) plan.children.push_back(random_child(id));
+    for (const auto* id : {"ba", "b", "a"}) plan.children.push_back(random_child(id));
     model_.emplace(plan, seed_, now_, expected_);
     listener_ = make_listener("");
     auto tested = supervision::supervisor_child("s", plan);
@@ -226,10 +227,22 @@ class random_supervisor_run {
   }
 
   [[nodiscard]] supervisor_model::ending random_ending() {
-    switch (random_.below(7)) {
+    switch (random_.below(10)) {
       case 0: return {{}, {}};
       case 1: return {caf::exit_reason::user_shutdown, {errc::stopping, "shutdown"}};
       case 2: return {caf::exit_reason::kill, {errc::unavailable, "killed"}, true};
+      case 3:
+      case 4: {
+        const error reason{static_cast<errc>(random_.between(1, static_cast<int>(errc::internal))),
+                           "as planned"};
+        return {make_error(reason), reason, true};
+      }
+      case 5: {
+        // The numbers of CAF's exit reasons mean nothing in another category.
+        const caf::error reason{static_cast<std::uint8_t>(random_.between(1, 8)),
+                                any_of({caf::atom("system"), caf::atom("program")})};
+        return {reason, to_error(reason), true};
+      }
       default: break;
     }
     const request_id killer{random_.below(40)};

@@ -22,7 +22,7 @@ void router_model::admit(const routing::job_spec& spec) {
   send_waiting();
 }
 
-void router_model::finish(std::size_t number, outcome kind) {
+void router_model::finish(std::size_t number, outcome kind, errc worker_error) {
   auto& ended = attempts_.at(number);
   const auto found = jobs_.find(ended.job);
   const bool is_response = kind == outcome::result || kind == outcome::error;
@@ -42,7 +42,7 @@ void router_model::finish(std::size_t number, outcome kind) {
     if (is_hedge) ++report_.counters.hedges_won;
     if (kind == outcome::result && open.spec.hedge) record_slowdown(open);
     kind == outcome::result ? end(open, errc::none, report_.counters.answered)
-                            : end(open, errc::bad_input, report_.counters.failed);
+                            : end(open, worker_error, report_.counters.failed);
   } else if (kind == outcome::crashed && ++open.kills >= rules_.kills_limit) {
     poison(open, workers_[ended.worker].path);
   } else {

@@ -27,7 +27,7 @@ class router_model {
   void admit(const routing::job_spec& spec);
 
   /// Attempts are numbered from 0, in the order in which they were sent.
-  void finish(std::size_t number, outcome kind);
+  void finish(std::size_t number, outcome kind, errc worker_error);
   void up(const child_up& event);
   void down(const child_down& event);
   void gone(const std::string& supervisor);

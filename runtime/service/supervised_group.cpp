@@ -239,6 +239,7 @@ std::shared_ptr<actor_slot> supervised_group::add_actor(supervised_child child) 
   child.spawn = [spawn = std::move(child.spawn), started](spawn_context& context) {
     try {
       auto actor = spawn(context);
+      if (!actor) throw std::runtime_error("the spawn function returned no actor");
       started->set({});
       return actor;
     } catch (...) {

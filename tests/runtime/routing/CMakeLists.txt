@@ -4,4 +4,5 @@ troupe_test(routing_core_test
     job_queue_test.cpp worker_set_test.cpp worker_slots_test.cpp hedge_schedule_test.cpp due_queue_test.cpp
     dead_letter_log_test.cpp quarantine_test.cpp lanes_and_limits_test.cpp
   LIBRARIES troupe_routing_core)
-troupe_test(router_actor_test SOURCES router_actor_test.cpp LIBRARIES troupe_routing troupe_virtual_time)
+troupe_test(router_actor_test SOURCES router_actor_test.cpp router_inputs_test.cpp
+  LIBRARIES troupe_routing troupe_virtual_time)

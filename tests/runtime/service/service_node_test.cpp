@@ -27,6 +27,72 @@ TEST(a_node, rejects_the_settings_of_a_cluster) {
   EXPECT_THROW(node{settings}, std::runtime_error);
 }
 
+TEST(a_node, rejects_the_settings_of_a_cluster_that_it_would_only_join) {
+  auto settings = quiet();
+  settings.cluster.join = "127.0.0.1:7000";
+  EXPECT_THROW(node{settings}, std::runtime_error);
+}
+
+TEST(a_node, does_not_take_up_the_objectives_of_other_modules_in_a_reload) {
+  node running(quiet());
+  EXPECT_EQ(running.reload(quiet())->changed, texts{});
+  EXPECT_EQ(running.objectives().size(), 2U);
+}
+
+TEST(a_node, knows_a_breaker_only_by_its_whole_path) {
+  node running(quiet());
+  static_cast<void>(running.add_group("shop").add_function("a", identity));
+  static_cast<void>(running.add_function("a", identity));
+  static_cast<void>(running.add_function("off", identity, {.breaker = {.enabled = false}}));
+  for (const auto* name :
+       {"", "a", "shop/a", "services/shop", "services/A", "services/a/router", "services/off"}) {
+    EXPECT_TRUE(running.order_breaker(name, breaker_order::force_open)) << name;
+  }
+  EXPECT_FALSE(running.order_breaker("services/shop/a", breaker_order::force_closed));
+  texts states;
+  for (const auto& [name, status] : running.breakers()) {
+    states.push_back(name + " " + std::string(to_string(status.view.state)));
+  }
+  EXPECT_EQ(states, (texts{"services/a closed", "services/shop/a forced_closed"}));
+}
+
+TEST(a_node, runs_all_health_checks_for_each_report_and_takes_each_error_for_unhealthy) {
+  node running(quiet());
+  error problem;
+  running.add_health_check("own", [&]() -> error {
+    if (problem) throw 7;
+    return {};
+  });
+  running.add_health_check("own", [&] { return problem; });
+  for (int number = static_cast<int>(errc::internal); number >= 0; --number) {
+    problem.code = static_cast<errc>(number);
+    std::vector<health> states;
+    for (const auto& component : running.health_report()) {
+      if (component.name == "own") states.push_back(component.state);
+    }
+    EXPECT_EQ(states, std::vector(2, problem ? health::unhealthy : health::healthy)) << number;
+  }
+}
+
+TEST(a_node, lets_tasks_and_blocking_workers_wait_also_in_their_constructors) {
+  std::promise<result<int>> in_task;
+  node running(quiet());
+  const auto inner = running.add_function("inner", identity);
+  const auto make_worker = [inner](worker_context&) {
+    return [inner, first = inner.call(1, long_time)](const int& value) {
+      return first ? inner.call(value, long_time) : first;
+    };
+  };
+  for (const bool direct : {false, true}) {
+    const auto outer = running.add_workers(direct ? "direct" : "routed", make_worker,
+                                           {.blocking = true, .direct = direct});
+    EXPECT_TRUE(outer.call(2, long_time)) << direct;
+  }
+  running.every(1h, "task", [&in_task, inner] { in_task.set_value(inner.call(3, long_time)); },
+                {.first_after = 1ns});
+  EXPECT_TRUE(in_task.get_future().get());
+}
+
 TEST(a_node, is_ready_and_live_until_it_is_stopped) {
   node running(quiet());
   EXPECT_TRUE(running.ready());
