@@ -1,3 +1,4 @@
+#include "chaos/services/random_ending.hpp"
 #include "chaos/services/random_histories.hpp"
 #include "chaos/services/supervisor_model.hpp"
 #include "messages/respond.hpp"
@@ -73,9 +74,7 @@ class random_supervisor_run {
   }
 
   [[nodiscard]] supervision::supervised_child random_child(const std::string& id) {
-    auto child = supervision::actor_child(
-        id, [this](supervision::spawn_context& context) { return spawn(context); },
-        placement::detached);
+    auto child = supervision::actor_child(id, {}, placement::detached);
     auto& spec = child.spec;
     if (random_.chance(0.6))
       spec.restart = static_cast<supervision::restart_type>(random_.below(3));
@@ -88,6 +87,17 @@ class random_supervisor_run {
                             .max = any_of({4ms, 20ms}),
                             .reset_after = any_of({2ms, 5ms, 30ms}),
                             .after_failed_start = any_of({0ms, 2ms})};
+    // Such a child is forgotten after its end, but the plan may start it again.
+    const bool may_lose_heir =
+        rules_.restart_strategy == supervision::strategy::simple_one_for_one &&
+        spec.restart != supervision::restart_type::permanent;
+    child.spawn = [this, may_lose_heir,
+                   starts = std::make_shared<int>(0)](supervision::spawn_context& context) {
+      const int inherited = (*context.heir.get<int>(0))++;
+      if (inherited == 0 && may_lose_heir) *starts = 0;
+      if (inherited != (*starts)++) actual_.add(world_.now(), "wrong heir", context.path);
+      return spawn(context);
+    };
     return child;
   }
 
@@ -226,37 +236,8 @@ class random_supervisor_run {
     start_requests_.pop_back();
   }
 
-  [[nodiscard]] supervisor_model::ending random_ending() {
-    switch (random_.below(10)) {
-      case 0: return {{}, {}};
-      case 1: return {caf::exit_reason::user_shutdown, {errc::stopping, "shutdown"}};
-      case 2: return {caf::exit_reason::kill, {errc::unavailable, "killed"}, true};
-      case 3:
-      case 4: {
-        const error reason{static_cast<errc>(random_.between(1, static_cast<int>(errc::internal))),
-                           "as planned"};
-        return {make_error(reason), reason, true};
-      }
-      case 5: {
-        // The numbers of CAF's exit reasons mean nothing in another category.
-        const caf::error reason{static_cast<std::uint8_t>(random_.between(1, 8)),
-                                any_of({caf::atom("system"), caf::atom("program")})};
-        return {reason, to_error(reason), true};
-      }
-      default: break;
-    }
-    const request_id killer{random_.below(40)};
-    const bool was_request = random_.chance(0.2);
-    const auto thrown = std::make_exception_ptr(std::runtime_error("a defect"));
-    return {.exit_reason = crash_error(thrown, killer, was_request),
-            .reason = {errc::crashed, "a defect"},
-            .is_failure = true,
-            .killer = killer,
-            .is_dead_letter = killer && !was_request};
-  }
-
   void end_actor(const std::string& name) {
-    const auto ending = random_ending();
+    const auto ending = random_ending(random_);
     puppet::end(actors_.extract(name).mapped().handle, ending.exit_reason);
     model_->ended(name, ending);
   }
