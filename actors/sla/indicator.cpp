@@ -150,6 +150,8 @@ std::optional<double> indicator::slice_quantile() const {
   const auto bucket = static_cast<std::size_t>(found - sums.begin());
   const auto& bounds = previous_sample_->bounds;
   if (bucket >= bounds.size()) return bounds.empty() ? std::nullopt : std::optional(bounds.back());
+  // The first bucket begins at zero only if its bound is above zero.
+  if (bucket == 0 && bounds[0] <= 0) return bounds[0];
   const double low = bucket == 0 ? 0 : bounds[bucket - 1];
   const double below = bucket == 0 ? 0 : sums[bucket - 1];
   const double inside = sums[bucket] - below;

@@ -8,9 +8,16 @@ namespace troupe::sla {
 
 namespace {
 
+// The value of a share is its fraction of good events, so a lower one is worse. The operator of a
+// histogram only says which observations are good.
+comparison comparison_of_values(const objective& objective) {
+  return objective.by == aggregation::share ? comparison::at_least : objective.op;
+}
+
 // Divides the window into at most `objective_monitor::max_stretches` parts, the oldest first.
 std::vector<objective_stretch> history_of(const slice_window& window, const objective& objective) {
   std::vector<objective_stretch> history;
+  const auto op = comparison_of_values(objective);
   const auto slices_per_stretch =
       (window.slices() + objective_monitor::max_stretches - 1) / objective_monitor::max_stretches;
   for (auto end = (window.covered() + slices_per_stretch - 1) / slices_per_stretch; end-- > 0;) {
@@ -22,7 +29,7 @@ std::vector<objective_stretch> history_of(const slice_window& window, const obje
       stretch.bad += window.at(age).bad;
       const double value = window.value_at(age);
       if (std::isnan(value)) continue;
-      if (!stretch.worst || is_worse(value, *stretch.worst, objective.op, objective.threshold))
+      if (!stretch.worst || is_worse(value, *stretch.worst, op, objective.threshold))
         stretch.worst = value;
     }
     history.push_back(stretch);
@@ -36,7 +43,7 @@ objective_monitor::objective_monitor(const objective& objective)
     : objective_(objective),
       indicator_(objective),
       budget_(objective),
-      violations_(objective.op, objective.threshold) {}
+      violations_(comparison_of_values(objective), objective.threshold) {}
 
 bool objective_monitor::add_sample(const std::optional<metric_sample>& sample,
                                    time_point clock_time) {

@@ -10,7 +10,24 @@ namespace {
 
 constexpr duration sample_period = 500ms;
 
-std::vector<objective> random_objectives(rng& random) {
+const std::vector<double> latency_bounds{0.1, 0.3, 1, 2.5};
+
+/// The five values of the gauge. The one in the middle is the threshold.
+using gauge_levels = std::array<double, 5>;
+
+gauge_levels random_levels(rng& random) {
+  constexpr std::array<gauge_levels, 6> choices{{{0, 1, 2, 3, 4},
+                                                 {-0.7, -0.1, 0.1, 0.1 + 1e-12, 0.3},
+                                                 {-40, -18.4, -18.3, -18.2, 0},
+                                                 {-1, -1e-12, 0, 1e-12, 1},
+                                                 {-0.9, 0.7 - 1e-12, 0.7, 0.8, 1.1},
+                                                 {-5e9, 5e9, 5e9 + 1, 5e9 + 2, 1e19}}};
+  return choices[random.below(choices.size())];
+}
+
+std::vector<objective> random_objectives(rng& random, const gauge_levels& levels) {
+  const auto any_comparison = [&] { return static_cast<comparison>(random.below(5)); };
+  const metric_selector latency{"drill_latency_seconds", {}};
   const metric_selector good{"drill_good_total", {}};
   const metric_selector all{"drill_all_total", {}};
   constexpr auto counter = metric_kind::counter;
@@ -19,30 +36,44 @@ std::vector<objective> random_objectives(rng& random) {
       {.name = "level",
        .metric = {"drill_level", {}},
        .of = {},
-       .op = static_cast<comparison>(random.below(5)),
-       .threshold = 2},
+       .op = any_comparison(),
+       .threshold = levels[2]},
       {.name = "speed",
        .metric = good,
        .of = {},
        .kind = counter,
        .by = aggregation::rate,
-       .op = comparison::above,
-       .threshold = 4},
+       .op = any_comparison(),
+       .threshold = random.chance(0.5) ? 4.0 : 0.0},
       {.name = "success",
        .metric = good,
        .of = all,
        .kind = counter,
        .by = aggregation::ratio,
-       .op = comparison::at_least,
-       .threshold = 0.875}};
+       .op = any_comparison(),
+       .threshold = random.chance(0.5) ? 0.9 : 1.0},
+      {.name = "latency",
+       .metric = latency,
+       .of = {},
+       .kind = metric_kind::histogram,
+       .by = aggregation::quantile,
+       .quantile = std::array{0.25, 0.5, 0.9, 0.999}[random.below(4)],
+       .op = any_comparison(),
+       .threshold = std::array{0.2, 1.0, 2.5}[random.below(3)]},
+      {.name = "in_time",
+       .metric = latency,
+       .of = {},
+       .kind = metric_kind::histogram,
+       .by = aggregation::share,
+       .threshold = latency_bounds[random.below(latency_bounds.size())]}};
   out.front().op = comparison::at_least;
-  constexpr std::array<duration, 4> windows{2min, 125s, 5min, 1h};
+  constexpr std::array<duration, 8> windows{2min, 2min, 125s, 125s, 5min, 1445s, 1h, 24h};
   for (auto& definition : out) {
     definition.window = windows[random.below(windows.size())];
     // No count lies exactly at the edge of such a target.
     definition.target = 0.6 + 0.39 * random.uniform();
-    definition.page_factor = 1.9;
-    definition.ticket_factor = 1.3;
+    definition.page_factor = 1.1 + 0.8 * random.uniform();
+    definition.ticket_factor = 1.1 + 0.8 * random.uniform();
   }
   return out;
 }
@@ -76,7 +107,8 @@ void compare_violations(const objective_status& expected, const objective_status
 
 /// The window is divided into at most 144 stretches, from its end.
 void compare_stretches(const monitor_model& model, const objective_status& status) {
-  const std::size_t length = status.definition.window == 1h ? 3 : 1;
+  const auto length =
+      static_cast<std::size_t>((status.definition.window - 1ns) / (144 * slice_time) + 1);
   auto left = model.window();
   node_session::expect(status.history.size() == (left.size() + length - 1) / length,
                        "the history of an objective covers its window");
@@ -113,6 +145,9 @@ void compare_report(const monitor_model& model, const objective_status& status) 
                              "the spent budget of " + name);
   node_session::expect(status.pages == expected.pages && status.tickets == expected.tickets,
                        name + " alerts exactly if it burns too fast");
+  for (const auto rate : {&objective_status::page_long, &objective_status::page_short,
+                          &objective_status::ticket_long, &objective_status::ticket_short})
+    node_session::expect_equal(status.*rate, expected.*rate, "a burn rate of " + name);
   compare_forecast(model, status);
   node_session::expect_equal(to_string(status.state), to_string(expected.state),
                              "the state of " + name);
@@ -125,12 +160,15 @@ class budget_history {
   explicit budget_history(node_session& node)
       : node_(node),
         core_(node.node().actors().core()),
-        level_(core_.own_metrics().gauge("drill_level", "From 0 to 4, or no number.", {})),
+        level_(core_.own_metrics().gauge("drill_level", "One of five levels, or no number.", {})),
         good_(core_.own_metrics().counter("drill_good_total", "Good events.", {})),
-        all_(core_.own_metrics().counter("drill_all_total", "All events.", {})) {}
+        all_(core_.own_metrics().counter("drill_all_total", "All events.", {})),
+        latency_(core_.own_metrics().histogram("drill_latency_seconds", "Latencies.",
+                                               latency_bounds, {})),
+        levels_(random_levels(node.rng)) {}
 
   void play() {
-    auto objectives = random_objectives(node_.rng);
+    auto objectives = random_objectives(node_.rng, levels_);
     const bool flaps = node_.rng.chance(0.3);
     if (flaps) objectives.front().window = 2min;
     begin(objectives);
@@ -143,6 +181,7 @@ class budget_history {
         add_random_events();
       }
       change_level(step);
+      observe_latencies();
       node_.rng.chance(0.005) ? stand_still() : node_.wait(sample_period / 2);
       compare_sample();
       node_.wait(sample_period / 2);
@@ -187,7 +226,7 @@ class budget_history {
     watch(objectives);
     for (const auto& definition : objectives) {
       watched_.push_back({monitor_model(definition)});
-      watched_.back().model.add(sample_, node_time());
+      watched_.back().model.add(sample_for(definition), node_time());
     }
   }
 
@@ -195,14 +234,14 @@ class budget_history {
     auto& rng = node_.rng;
     max_events_ = rng.chance(0.2) ? 0 : rng.chance(0.7) ? 5 : 200;
     error_rate_ = rng.chance(0.4) ? 0 : std::pow(rng.uniform(), 3);
-    usual_level_ = rng.between(0, 4);
+    usual_level_ = rng.below(5);
   }
 
   void add_events(double good, double all) {
     good_(good);
     all_(all);
-    sample_.good += good;
-    sample_.all += all;
+    counters_.value += good;
+    counters_.of += all;
   }
 
   void add_random_events() {
@@ -225,9 +264,24 @@ class budget_history {
 
   void change_level(int step) {
     if (step > 0 && node_.rng.chance(0.005)) broken_until_ = step + node_.rng.between(1, 180);
-    sample_.gauge = node_.rng.chance(0.05) ? node_.rng.between(0, 4) : usual_level_;
-    if (step < broken_until_) sample_.gauge = step % 2 == 0 ? std::nan("") : HUGE_VAL;
-    level_(sample_.gauge);
+    gauge_.value = levels_[node_.rng.chance(0.05) ? node_.rng.below(5) : usual_level_];
+    if (step < broken_until_)
+      gauge_.value = std::array{std::nan(""), HUGE_VAL, -HUGE_VAL}[node_.rng.below(3)];
+    level_(gauge_.value);
+  }
+
+  // Each observation lies exactly on the bound of its bucket, or beyond all bounds.
+  void observe_latencies() {
+    for (int left = node_.rng.between(0, std::min(max_events_, 2)); left > 0; --left) {
+      auto bucket = node_.rng.chance(error_rate_) ? node_.rng.below(5) : usual_level_;
+      latency_(bucket < latency_bounds.size() ? latency_bounds[bucket] : 60);
+      for (; bucket < histogram_.cumulative.size(); ++bucket) ++histogram_.cumulative[bucket];
+    }
+  }
+
+  [[nodiscard]] const metric_sample& sample_for(const objective& definition) const {
+    if (definition.kind == metric_kind::histogram) return histogram_;
+    return definition.kind == metric_kind::gauge ? gauge_ : counters_;
   }
 
   // The next sample comes this much later.
@@ -243,7 +297,8 @@ class budget_history {
     const auto statuses = core_.objectives();
     for (std::size_t index = 0; index < watched_.size(); ++index) {
       auto& [model, unreported_samples, reported] = watched_[index];
-      const bool is_due = model.add(sample_, node_time()) || ++unreported_samples == 60;
+      const bool is_due =
+          model.add(sample_for(model.status.definition), node_time()) || ++unreported_samples == 60;
       const auto& status = *statuses.at(index);
       node_.expect(
           (status.time == node_time()) == is_due,
@@ -259,12 +314,14 @@ class budget_history {
 
   node_session& node_;
   detail::discovery_core& core_;
-  telemetry::custom_metrics::recorder level_, good_, all_;
+  telemetry::custom_metrics::recorder level_, good_, all_, latency_;
+  gauge_levels levels_;
   std::vector<watched_objective> watched_;
-  monitor_model::sample sample_;
+  metric_sample gauge_, counters_;
+  metric_sample histogram_{.bounds = latency_bounds, .cumulative = {0, 0, 0, 0, 0}};
   int max_events_ = 200;  // in a step
   double error_rate_ = 0;
-  int usual_level_ = 2;
+  std::size_t usual_level_ = 2;
   int broken_until_ = 0;  // the step from which the gauge is a number again
   double delayed_events_ = 0;
   double warnings_ = 0;

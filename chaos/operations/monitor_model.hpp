@@ -6,19 +6,13 @@
 
 #include "chaos/operations/forecast_model.hpp"
 #include "chaos/operations/objective_model.hpp"
+#include "chaos/operations/slice_model.hpp"
 
 namespace troupe::chaos {
 
-/// What the monitor of an objective reports after each sample, as docs/sla.md describes it. Objectives
-/// watch either a gauge, or a counter of good events and one of all events.
+/// What the monitor of an objective reports after each sample, as docs/sla.md describes it.
 class monitor_model {
  public:
-  struct sample {
-    double gauge = 0;
-    double good = 0;
-    double all = 0;
-  };
-
   explicit monitor_model(const objective& definition)
       : window_slices_(
             static_cast<std::size_t>((definition.window + slice_time - duration(1)) / slice_time)),
@@ -30,11 +24,12 @@ class monitor_model {
   forecast_model::prediction forecast;
 
   /// Returns whether there is something new to report.
-  bool add(const sample& current, time_point now) {
+  bool add(const std::optional<metric_sample>& current, time_point now) {
     const auto& rules = status.definition;
     const auto number = now.time_since_epoch() / slice_time;
     const bool has_ended = open_ && open_->number < number;
     status.time = now;
+    if (status.samples + status.missing + status.unusable == 0) previous_time_ = now;
     if (has_ended) {
       count_open_slice();
       open_.reset();
@@ -45,14 +40,16 @@ class monitor_model {
       }
       update_state();
     }
-    if (rules.by == aggregation::value && !std::isfinite(current.gauge)) {
+    if (!current) {
+      ++status.missing;
+    } else if (!std::isfinite(current->value) || !std::isfinite(current->of)) {
       ++status.unusable;
     } else {
-      if (!open_) open_ = open_slice{number};
-      accumulate(current);
+      if (!open_) open_ = slice_model{number};
+      accumulate(*current);
     }
     status.silent = now - previous_time_ >= std::chrono::minutes(1);
-    if (rules.by != aggregation::share || std::min(open_->bad, open_->all) == 0) return has_ended;
+    if (rules.by != aggregation::share || !open_ || open_->events(rules).bad == 0) return has_ended;
     count_open_slice();
     update_state();
     return true;
@@ -77,55 +74,40 @@ class monitor_model {
 
   /// Replaces `worst` if `value` is further from being good.
   void keep_worst(std::optional<double>& worst, std::optional<double> value) const {
-    if (value && (!worst || excess(*value) > excess(*worst))) worst = value;
+    const auto& rules = status.definition;
+    if (value && (!worst || excess_of(*value, rules) > excess_of(*worst, rules))) worst = value;
   }
 
  private:
-  struct open_slice {
-    std::int64_t number = 0;
-    std::optional<double> worst = {};
-    double good = 0;
-    double all = 0;
-    double bad = 0;
-    double seconds = 0;
-  };
-
-  [[nodiscard]] double excess(double value) const {
-    const auto op = status.definition.op;
-    const double above = value - status.definition.threshold;
-    if (op == comparison::equal) return std::abs(above);
-    return op == comparison::at_most || op == comparison::below ? above : -above;
+  void accumulate(const metric_sample& current) {
+    const auto kind = status.definition.kind;
+    const auto gap = status.time - std::exchange(previous_time_, status.time);
+    const bool is_first = status.samples++ == 0;
+    if (kind == metric_kind::gauge || kind == metric_kind::summary)
+      return keep_worst(open_->worst, current.value);
+    if (!is_first && gap == duration(0)) return;  // The next sample covers it.
+    const auto previous = std::exchange(previous_, current);
+    if (is_first) {
+      max_shortfall_ = current.of - current.value;
+    } else if (kind == metric_kind::histogram) {
+      open_->add_observations(previous, current);
+    } else {
+      add_increase(previous, current, gap);
+    }
   }
 
-  void accumulate(const sample& current) {
-    keep_worst(open_->worst, current.gauge);
-    const auto previous = std::exchange(previous_, current);
-    const auto gap = status.time - std::exchange(previous_time_, status.time);
-    if (status.samples++ == 0) return;
+  void add_increase(const metric_sample& previous, const metric_sample& current, duration gap) {
     // There is no rate over a long gap, but its events count for all other aggregations.
     if (status.definition.by == aggregation::rate && gap > std::chrono::minutes(1)) return;
-    open_->good += current.good - previous.good;
-    open_->all += current.all - previous.all;
+    // A total that has fallen was reset to zero.
+    open_->increase += current.value - (current.value < previous.value ? 0 : previous.value);
+    open_->all += current.of - (current.of < previous.of ? 0 : previous.of);
+    if (current.value < previous.value || current.of < previous.of) max_shortfall_ = 0;
     open_->seconds += std::chrono::duration<double>(gap).count();
     // A good event that is counted late looks bad, but only once.
-    const double bad = std::max(current.all - current.good - max_shortfall_, 0.0);
+    const double bad = std::max(current.of - current.value - max_shortfall_, 0.0);
     open_->bad += bad;
     max_shortfall_ += bad;
-  }
-
-  [[nodiscard]] slice_events events_of(const open_slice& slice) const {
-    const auto& rules = status.definition;
-    auto value = slice.worst;
-    if (rules.by != aggregation::value) {
-      const double divisor = rules.by == aggregation::rate ? slice.seconds : slice.all;
-      if (divisor == 0) return {};
-      const double bad = std::min(slice.bad, slice.all);
-      if (rules.by == aggregation::share) return {slice.all - bad, bad, 1 - bad / slice.all};
-      value = slice.good / divisor;
-    }
-    const bool is_strict = rules.op == comparison::above || rules.op == comparison::below;
-    const bool is_good = is_strict ? excess(*value) < 0 : excess(*value) <= 0;
-    return {is_good ? 1.0 : 0.0, is_good ? 0.0 : 1.0, value};
   }
 
   // Slices without any sample are empty.
@@ -133,7 +115,7 @@ class monitor_model {
     const bool was_exhausted = budget_spent() > 1;
     if (slices_.empty()) first_number_ = open_->number;
     slices_.resize(static_cast<std::size_t>(open_->number - first_number_ + 1));
-    slices_.back() = events_of(*open_);
+    slices_.back() = open_->events(status.definition);
     if (auto& value = slices_.back().value) {
       status.value = value;
       value = static_cast<float>(*value);  // A window keeps its values as floats.
@@ -143,10 +125,13 @@ class monitor_model {
 
   void update_state() {
     const auto& rules = status.definition;
-    // The windows of both alerts are the shortest ones, because that of the objective is short.
-    const double burn = std::min(burn_rate(std::chrono::minutes(1)), burn_rate(slice_time));
-    status.pages = burn > rules.page_factor;
-    status.tickets = burn > rules.ticket_factor;
+    const duration minute = std::chrono::minutes(1);
+    status.page_long = burn_rate(std::max(rules.window / 720, minute));
+    status.page_short = burn_rate(rules.window / 8640);
+    status.ticket_long = burn_rate(std::max(rules.window / 120, minute));
+    status.ticket_short = burn_rate(rules.window / 1440);
+    status.pages = std::min(status.page_long, status.page_short) > rules.page_factor;
+    status.tickets = std::min(status.ticket_long, status.ticket_short) > rules.ticket_factor;
     const bool is_exhausted = budget_spent() > 1;
     update_violations(is_exhausted);
     if (is_exhausted || status.pages || status.tickets || forecast.probability >= 0.5)
@@ -181,8 +166,8 @@ class monitor_model {
   std::optional<time_point> forecast_time_;
   std::vector<slice_events> slices_;
   std::int64_t first_number_ = 0;
-  std::optional<open_slice> open_;
-  sample previous_;  // the last usable one
+  std::optional<slice_model> open_;
+  metric_sample previous_;  // the last usable one
   time_point previous_time_;
   double max_shortfall_ = 0;
   time_point calm_from_;

@@ -1,6 +1,7 @@
 // What docs/resilience.md promises about rate limits, and about when a node counts as overloaded.
 
 #include <algorithm>
+#include <array>
 #include <deque>
 #include <utility>
 
@@ -30,15 +31,20 @@ void reload_limits(node_session& node, const rate_limit_section& limits) {
   node.wait(0s);
 }
 
-/// Three clients share a total limit, and the node remembers only two of them.
+/// Three clients share a total limit, and the node may not remember all of them.
 void check_token_buckets(node_session& node) {
-  const bucket_model new_bucket{100ms, node.rng.between(1, 3)};
-  bucket_model total{50ms, node.rng.between(2, 6)};
-  reload_limits(node, {.per_client = 10,
+  // Either limit may be the tighter one. A token of each rate takes a whole number of nanoseconds.
+  constexpr std::array<std::uint32_t, 4> rates{8, 10, 20, 64};
+  const auto client_rate = rates[node.rng.below(3)];
+  const auto total_rate = rates[1 + node.rng.below(3)];
+  const std::uint32_t max_clients = node.rng.chance(0.7) ? 2 : node.rng.chance(0.5) ? 1 : 3;
+  const bucket_model new_bucket{duration(1s) / client_rate, node.rng.between(1, 3)};
+  bucket_model total{duration(1s) / total_rate, node.rng.between(2, 6)};
+  reload_limits(node, {.per_client = client_rate,
                        .client_burst = static_cast<std::uint32_t>(new_bucket.burst),
-                       .total = 20,
+                       .total = total_rate,
                        .total_burst = static_cast<std::uint32_t>(total.burst),
-                       .clients = 2});
+                       .clients = max_clients});
   metric_ledger ledger(node);
   ledger.watch_answers();
   std::deque<std::pair<std::uint64_t, bucket_model>> remembered;  // the latest first
@@ -69,7 +75,7 @@ void check_token_buckets(node_session& node) {
                   "the time until the next token");
     }
     remembered.push_front(client);
-    if (remembered.size() > 2) remembered.pop_back();
+    if (remembered.size() > max_clients) remembered.pop_back();
   }
   ledger.compare("with rate limits");
 }

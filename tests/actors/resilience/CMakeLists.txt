@@ -4,4 +4,5 @@ troupe_test(resilience_test
           circuit_breaker_property_test.cpp retry_budget_test.cpp retry_backoff_test.cpp token_bucket_test.cpp
           rate_limiter_test.cpp bulkhead_test.cpp gradient_limit_test.cpp admission_test.cpp admission_overload_test.cpp
           admission_property_test.cpp overload_simulation_test.cpp overload_gate_test.cpp
+          admission_model_test.cpp circuit_breaker_model_test.cpp limits_model_test.cpp
   LIBRARIES troupe_core_resilience)

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <initializer_list>
 #include <random>
 
 #include <troupe/ids.hpp>
@@ -17,6 +18,10 @@ class seeded_rng {
   double uniform() { return static_cast<double>(random_() >> 11U) * 0x1p-53; }  // U(0, 1)
   duration up_to(duration max) {
     return duration{static_cast<duration::rep>(below(static_cast<std::uint64_t>(max.count()) + 1))};
+  }
+  template <class T>
+  T pick(std::initializer_list<T> choices) {
+    return choices.begin()[below(choices.size())];
   }
 
  private:
