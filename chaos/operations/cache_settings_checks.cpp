@@ -30,8 +30,11 @@ void check_answer_at_age(node_session& node, duration age, bool accepts_old) {
                     : accepts_old && overdue < rules.stale_if_error ? "fallback"
                                                                     : "overloaded",
                     "the answer at an edge of the life of an entry");
-  node.expect((stage.executions > executions) == (overdue >= 0ns),
-              "an entry is computed again exactly from the end of its time to live");
+  // It is left open whether a stale entry that stands in for the store is renewed.
+  if (rules.tier != "redis" || overdue < 0ns || overdue >= rules.stale_while_revalidate) {
+    node.expect((stage.executions > executions) == (overdue >= 0ns),
+                "an entry is computed again exactly from the end of its time to live");
+  }
   if (*answer.outcome)
     expect_time(answer.result().age, answer.answered - computed.answered, 0ns,
                 "the age of an entry");
@@ -77,6 +80,7 @@ void check_invalidated_entries(node_session& node, const std::string& order) {
 void check_edges(node_session&& node) {
   const auto& rules = node.settings.cache;
   order_stage_breakers(node, "force_closed");
+  if (node.has_store()) node.order_breaker("store", "force_open");  // Memory serves alone.
   for (const auto distance : {1ns, 0ns}) {
     for (const auto overdue : {0ns, rules.stale_while_revalidate, rules.stale_if_error}) {
       for (const bool accepts_old : {false, true})
@@ -86,6 +90,25 @@ void check_edges(node_session&& node) {
   }
   check_invalidated_entries(node, "POST /v1/cache/invalidate?model=1");
   check_invalidated_entries(node, "POST /v1/cache/invalidate");
+}
+
+/// A stale entry is renewed once for as long as the request that has found it has time.
+void check_slow_renewal(node_session&& node) {
+  order_stage_breakers(node, "force_closed");
+  metric_ledger ledger(node);
+  ledger.watch("troupe_cache_flights_total", {"followed", "took_over", "revalidated"});
+  auto request = node.new_cached_request();
+  node.ask(request);
+  node.wait(node.settings.cache.time_to_live);
+  node.hang_workers();
+  request.budget = 40ms;
+  for (int repetition = 0; repetition < 4; ++repetition) {
+    node.expect_equal(node.ask(request).kind(), "cached", "the answer during a slow renewal");
+    node.wait(8ms);
+  }
+  node.world().actors().end_hangs();
+  ledger.add("troupe_cache_flights_total", "revalidated");
+  ledger.compare("after a slow renewal");
 }
 
 void check_jitter(node_session&& node) {
@@ -218,6 +241,24 @@ void check_broken_connections(node_session& node) {
   ledger.compare("with broken connections to the store");
 }
 
+/// An operator's order outlasts the connection, and also holds if it was given without one.
+void check_orders_during_outage(node_session& node) {
+  for (const auto& [order, state] :
+       {std::pair{"force_open", "forced_open"}, std::pair{"force_closed", "forced_closed"}}) {
+    const bool is_ordered_first = node.rng.chance(0.5);
+    if (is_ordered_first) node.order_breaker("store", order);
+    node.world().store().break_connections();
+    node.wait(1ms);
+    if (!is_ordered_first) node.order_breaker("store", order);
+    node.wait(110ms);
+    node.expect_equal(node.metrics().sum("troupe_store_connected"), 1,
+                      "troupe_store_connected after an outage");
+    node.expect_equal(node.breaker_state_of("store"), state,
+                      "the breaker of the store after an order and an outage");
+  }
+  node.order_breaker("store", "reset");
+}
+
 discovery_request request_with_result_of(node_session& node, std::size_t bytes) {
   auto request = node.new_cached_request();
   auto& found = node.world().inputs().find_or_add(request.input).modelled_findings;
@@ -268,6 +309,16 @@ void check_lifetimes(node_session& node) {
     check_edges(restart_with_cache(node, {{rules}}));
   }
   rules.near_bytes = 0;
+  auto overlapping = rules;
+  overlapping.stale_while_revalidate = shorter;
+  overlapping.stale_if_error = longer;
+  for (const auto* tier : {"redis", "hybrid"}) {
+    overlapping.tier = tier;
+    check_edges(restart_with_cache(node, {{overlapping}}));
+  }
+  overlapping.tier = node.rng.chance(0.5) ? "memory" : "hybrid";
+  overlapping.stale_while_revalidate = 1s;
+  check_slow_renewal(restart_with_cache(node, {{overlapping}}));
   rules.jitter = 0.1 + 0.8 * node.rng.uniform();
   check_jitter(restart_with_cache(node, {{rules}}));
 }
@@ -286,6 +337,7 @@ void check_store_limits(node_session& node) {
     check_full_pipeline(restarted);
     check_store_errors(restarted);
     check_broken_connections(restarted);
+    check_orders_during_outage(restarted);
   }
   if (!node.rng.chance(0.3)) return;  // Large values take long to copy.
   rules = {};

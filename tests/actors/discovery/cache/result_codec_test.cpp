@@ -247,6 +247,46 @@ TEST(result_codec, a_number_beyond_the_last_value_of_its_type_is_damage) {
   expect_last_value({field{}}, {name_chain{}});
 }
 
+TEST(result_codec, long_texts_long_lists_and_large_maps_are_read_back_completely) {
+  constexpr std::uint32_t size = 70'000;  // more than 16 bits count
+  auto grammar = std::make_shared<format>();
+  grammar->evidence.resize(size);
+  grammar->evidence.back().assign(size, '\0');
+  for (int value = 0; value < 1100; ++value)
+    grammar->type_selector.types[{std::to_string(value)}] = 1;
+  discovery_result result;
+  result.found.grammar = grammar;
+  const auto decoded = std::get<stored_result>(decode_any(encode(result, {key, 5, 1s})));
+  EXPECT_TRUE(*decoded.result->found.grammar == *grammar);
+}
+
+TEST(result_codec, damage_at_the_end_of_a_long_value_is_noticed) {
+  discovery_result result;
+  result.group.assign(1U << 20U, 'x');
+  auto bytes = encode(result, {key, 5, 1s});
+  bytes[bytes.rfind("xxxx")] = 'y';
+  EXPECT_EQ(std::get<decode_error>(decode(bytes, key, 5)), decode_error::damaged);
+  EXPECT_EQ(std::get<decode_error>(decode_any(bytes)), decode_error::damaged);
+}
+
+TEST(result_codec, each_bit_of_the_key_and_of_the_model_version_is_compared) {
+  const auto bytes = encode({}, {{0, 0}, 0, 1s});
+  for (std::uint64_t bit = 1; bit != 0; bit <<= 1U) {
+    EXPECT_EQ(std::get<decode_error>(decode(bytes, {bit, 0}, 0)), decode_error::another_key);
+    EXPECT_EQ(std::get<decode_error>(decode(bytes, {0, bit}, 0)), decode_error::another_key);
+    EXPECT_EQ(std::get<decode_error>(decode(bytes, {0, 0}, bit)), decode_error::another_model);
+    EXPECT_EQ(std::get<decode_error>(decode(encode({}, {{0, 0}, bit, 1s}), {0, 0}, 0)),
+              decode_error::another_model);
+  }
+}
+
+TEST(result_codec, an_earlier_version_of_the_format_is_foreign) {
+  auto bytes = stored();
+  --bytes[4];
+  EXPECT_EQ(std::get<decode_error>(decode(bytes, key, 5)), decode_error::foreign_format);
+  EXPECT_EQ(std::get<decode_error>(decode_any(bytes)), decode_error::foreign_format);
+}
+
 TEST(result_codec, escapes_and_the_notation_of_numbers_are_read_back) {
   auto grammar = std::make_shared<format>();
   grammar->escapes = escaping{0x7d, {{0x5e, 0x7e}, {0x5d, 0x7d}}};

@@ -159,6 +159,34 @@ TEST_F(redis_protocol_test, a_value_larger_than_the_buffer_of_the_socket_is_sent
   expect_command({"SET", redis_key, value, "PX", "1000"});
 }
 
+TEST_F(redis_protocol_test, long_binary_values_pass_unchanged_and_the_limit_is_for_each_reply) {
+  options_.reply_limit_bytes = 50'000;
+  connect();
+  const auto value = std::string("a\0\r\n%s ", 7) + std::string(40'000, '\xff');
+  for (std::uint64_t call = 1; call < 8; call += 2) {
+    put(call, value, 24h);
+    expect_command({"SET", redis_key, value, "PX", "86400000"});
+    get(call + 1);
+    server_.respond("+OK\r\n" + bulk(value) + ":5000000000\r\n");
+    expect_reply(call, kind::done);
+    const auto reply = expect_reply(call + 1, kind::value);
+    EXPECT_TRUE(reply.bytes && *reply.bytes == value);
+    EXPECT_EQ(reply.ttl, 5'000'000'000ms);
+  }
+}
+
+TEST_F(redis_protocol_test, a_burst_of_calls_is_sent_and_answered_completely_and_in_order) {
+  connect();
+  std::string replies;
+  for (std::uint64_t call = 1; call <= 600; ++call) put(call, std::to_string(call), 1s);
+  for (std::uint64_t call = 1; call <= 600 && !HasFailure(); ++call) {
+    expect_command({"SET", redis_key, std::to_string(call), "PX", "1000"});
+    replies += "+OK\r\n";
+  }
+  server_.respond(replies);
+  for (std::uint64_t call = 1; call <= 600 && !HasFailure(); ++call) expect_reply(call, kind::done);
+}
+
 TEST_F(redis_protocol_test, a_forget_follows_the_cursor_and_unlinks_what_each_step_finds) {
   connect();
   const auto pattern = prefix + "00000000000000ab:*";

@@ -118,6 +118,49 @@ TEST_F(saved_file_test, entries_are_older_by_the_time_since_their_page_was_writt
   EXPECT_EQ(std::chrono::round<std::chrono::hours>(age), 10h);
 }
 
+TEST_F(saved_file_test, each_page_has_its_own_stamp_and_one_from_the_future_spares_the_others) {
+  const auto page_of_age = [](std::uint64_t next, duration age) {
+    return page_of({next}, next, {{1, 2}, 0s, cache::stamp_now().unix_time - age});
+  };
+  const auto source = source_of(page_of_age(1, 2h) + page_of_age(2, -1h) + page_of_age(0, 5h));
+  EXPECT_EQ(std::chrono::round<std::chrono::hours>(next_batch(source).entries.at(0).age), 2h);
+  const auto future = next_batch(source);
+  EXPECT_EQ(future.rejected.of(warm_outcome::expired), 1U);
+  EXPECT_FALSE(future.last);
+  EXPECT_EQ(std::chrono::round<std::chrono::hours>(next_batch(source).entries.at(0).age), 5h);
+}
+
+TEST_F(saved_file_test, neither_an_empty_page_nor_a_damaged_entry_ends_the_reading) {
+  const auto source = source_of(page_of({}, 1) + with_flipped_bit(first_, 100) + last_);
+  cache::page_sequence pages("node");
+  expect_good_batch(next_batch(source), {}, false);
+  expect_good_batch(pages.read(page_of({}, 1), 0s), {}, false);
+  for (const auto& batch : {next_batch(source), pages.read(with_flipped_bit(first_, 100), 0s)}) {
+    EXPECT_EQ(keys_of(batch), key_list{2});
+    EXPECT_EQ(batch.bytes, first_.size());
+    EXPECT_FALSE(batch.last);
+  }
+  EXPECT_EQ(pages.next_from(), 5U);
+  expect_good_batch(next_batch(source), {4}, false);
+}
+
+TEST_F(saved_file_test, a_file_that_is_replaced_meanwhile_is_read_to_its_own_end) {
+  const auto source = source_of(first_ + last_);
+  next_batch(source);
+  ASSERT_TRUE(save({{0, page_of({7}, 0)}}));
+  expect_good_batch(next_batch(source), {4}, false);
+}
+
+TEST(page_sequence, a_node_whose_clocks_are_far_off_gives_the_same_ages) {
+  for (const auto offset : {-10h, 10h}) {
+    auto written = cache::stamp_now();
+    written.monotonic += offset;
+    written.unix_time += offset;
+    const auto batch = cache::page_sequence("node").read(page_of({1}, 0, written), 1s);
+    EXPECT_EQ(batch.entries.at(0).age, 6s);
+  }
+}
+
 TEST_F(saved_file_test, a_missing_file_is_an_error_unless_it_may_be_missing) {
   expect_good_batch(next_batch(cache::warm_from_file(path_, true)), {}, true);
   expect_failure(next_batch(cache::warm_from_file(path_, false)),
