@@ -20,6 +20,9 @@ void check_answer_at_age(node_session& node, duration age, bool accepts_old) {
   const auto executions = stage.executions;
   stage.fixed_error = {errc::overloaded, "the stage has no time"};
   if (accepts_old) request.fallbacks = {fallback::cached};
+  // There is no partial result, so it does not matter that one is preferred.
+  if (accepts_old && node.rng.chance(0.5))
+    request.fallbacks = {fallback::partial, fallback::cached};
   const auto answer = node.ask(request);
   node.wait(2ms);
   stage.fixed_error = {};
@@ -38,6 +41,33 @@ void check_answer_at_age(node_session& node, duration age, bool accepts_old) {
   if (*answer.outcome)
     expect_time(answer.result().age, answer.answered - computed.answered, 0ns,
                 "the age of an entry");
+}
+
+/// In a flight whose leaders all fail, exactly those that accept the expired answer get it.
+void check_expired_flight(node_session& node) {
+  const auto& rules = node.settings.cache;
+  if (rules.stale_if_error <= rules.stale_while_revalidate) return;
+  auto request = node.new_cached_request();
+  const auto computed = node.ask(request);
+  node.wait(rules.time_to_live + rules.stale_while_revalidate);
+  node.stage(stage_id::statistics).fixed_error = {errc::overloaded, "the stage has no time"};
+  std::vector<std::pair<sent_request_ptr, bool>> flight(3);
+  for (auto& [sent, accepts_old] : flight) {
+    accepts_old = node.rng.chance(0.6);
+    request.fallbacks = {accepts_old ? fallback::cached : fallback::none};
+    sent = node.send(request);
+    node.wait(10us);
+  }
+  for (const auto& [sent, accepts_old] : flight) {
+    node.count_answers({sent});
+    node.expect_equal(sent->kind(), accepts_old ? "cached" : "overloaded",
+                      "the answer in the flight of an expired entry");
+    if (accepts_old) {
+      expect_time(sent->result().age, sent->answered - computed.answered, 0ns,
+                  "the age of an expired answer in a flight");
+    }
+  }
+  node.stage(stage_id::statistics).fixed_error = {};
 }
 
 /// An error is never stale, and never a fallback.
@@ -88,6 +118,7 @@ void check_edges(node_session&& node) {
     }
     check_error_at_age(node, std::max(rules.negative_time - distance, 1ns));
   }
+  check_expired_flight(node);
   check_invalidated_entries(node, "POST /v1/cache/invalidate?model=1");
   check_invalidated_entries(node, "POST /v1/cache/invalidate");
 }

@@ -325,6 +325,7 @@ void check_warming_histories(node_session& node) {
     rules.shards = static_cast<std::uint32_t>(node.rng.between(1, 5));
     rules.bytes = is_large ? 10'000'000 : 1000 * rules.shards * (4 + node.rng.below(12));
     rules.time_to_live = node.rng.between(5s, 20s);
+    rules.tier = std::array{"memory", "hybrid", "redis"}[node.rng.below(3)];
     rules.warm_time = node.rng.between(1s, 3s);
     auto restarted = restart();
     if (saved) check_saved_file(node.rng, rules.save_to, *saved);
