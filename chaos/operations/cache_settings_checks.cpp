@@ -20,6 +20,9 @@ void check_answer_at_age(node_session& node, duration age, bool accepts_old) {
   const auto executions = stage.executions;
   stage.fixed_error = {errc::overloaded, "the stage has no time"};
   if (accepts_old) request.fallbacks = {fallback::cached};
+  // There is no partial result, so it does not matter that one is preferred.
+  if (accepts_old && node.rng.chance(0.5))
+    request.fallbacks = {fallback::partial, fallback::cached};
   const auto answer = node.ask(request);
   node.wait(2ms);
   stage.fixed_error = {};
@@ -30,11 +33,41 @@ void check_answer_at_age(node_session& node, duration age, bool accepts_old) {
                     : accepts_old && overdue < rules.stale_if_error ? "fallback"
                                                                     : "overloaded",
                     "the answer at an edge of the life of an entry");
-  node.expect((stage.executions > executions) == (overdue >= 0ns),
-              "an entry is computed again exactly from the end of its time to live");
+  // It is left open whether a stale entry that stands in for the store is renewed.
+  if (rules.tier != "redis" || overdue < 0ns || overdue >= rules.stale_while_revalidate) {
+    node.expect((stage.executions > executions) == (overdue >= 0ns),
+                "an entry is computed again exactly from the end of its time to live");
+  }
   if (*answer.outcome)
     expect_time(answer.result().age, answer.answered - computed.answered, 0ns,
                 "the age of an entry");
+}
+
+/// In a flight whose leaders all fail, exactly those that accept the expired answer get it.
+void check_expired_flight(node_session& node) {
+  const auto& rules = node.settings.cache;
+  if (rules.stale_if_error <= rules.stale_while_revalidate) return;
+  auto request = node.new_cached_request();
+  const auto computed = node.ask(request);
+  node.wait(rules.time_to_live + rules.stale_while_revalidate);
+  node.stage(stage_id::statistics).fixed_error = {errc::overloaded, "the stage has no time"};
+  std::vector<std::pair<sent_request_ptr, bool>> flight(3);
+  for (auto& [sent, accepts_old] : flight) {
+    accepts_old = node.rng.chance(0.6);
+    request.fallbacks = {accepts_old ? fallback::cached : fallback::none};
+    sent = node.send(request);
+    node.wait(10us);
+  }
+  for (const auto& [sent, accepts_old] : flight) {
+    node.count_answers({sent});
+    node.expect_equal(sent->kind(), accepts_old ? "cached" : "overloaded",
+                      "the answer in the flight of an expired entry");
+    if (accepts_old) {
+      expect_time(sent->result().age, sent->answered - computed.answered, 0ns,
+                  "the age of an expired answer in a flight");
+    }
+  }
+  node.stage(stage_id::statistics).fixed_error = {};
 }
 
 /// An error is never stale, and never a fallback.
@@ -77,6 +110,7 @@ void check_invalidated_entries(node_session& node, const std::string& order) {
 void check_edges(node_session&& node) {
   const auto& rules = node.settings.cache;
   order_stage_breakers(node, "force_closed");
+  if (node.has_store()) node.order_breaker("store", "force_open");  // Memory serves alone.
   for (const auto distance : {1ns, 0ns}) {
     for (const auto overdue : {0ns, rules.stale_while_revalidate, rules.stale_if_error}) {
       for (const bool accepts_old : {false, true})
@@ -84,8 +118,28 @@ void check_edges(node_session&& node) {
     }
     check_error_at_age(node, std::max(rules.negative_time - distance, 1ns));
   }
+  check_expired_flight(node);
   check_invalidated_entries(node, "POST /v1/cache/invalidate?model=1");
   check_invalidated_entries(node, "POST /v1/cache/invalidate");
+}
+
+/// A stale entry is renewed once for as long as the request that has found it has time.
+void check_slow_renewal(node_session&& node) {
+  order_stage_breakers(node, "force_closed");
+  metric_ledger ledger(node);
+  ledger.watch("troupe_cache_flights_total", {"followed", "took_over", "revalidated"});
+  auto request = node.new_cached_request();
+  node.ask(request);
+  node.wait(node.settings.cache.time_to_live);
+  node.hang_workers();
+  request.budget = 40ms;
+  for (int repetition = 0; repetition < 4; ++repetition) {
+    node.expect_equal(node.ask(request).kind(), "cached", "the answer during a slow renewal");
+    node.wait(8ms);
+  }
+  node.world().actors().end_hangs();
+  ledger.add("troupe_cache_flights_total", "revalidated");
+  ledger.compare("after a slow renewal");
 }
 
 void check_jitter(node_session&& node) {
@@ -218,6 +272,24 @@ void check_broken_connections(node_session& node) {
   ledger.compare("with broken connections to the store");
 }
 
+/// An operator's order outlasts the connection, and also holds if it was given without one.
+void check_orders_during_outage(node_session& node) {
+  for (const auto& [order, state] :
+       {std::pair{"force_open", "forced_open"}, std::pair{"force_closed", "forced_closed"}}) {
+    const bool is_ordered_first = node.rng.chance(0.5);
+    if (is_ordered_first) node.order_breaker("store", order);
+    node.world().store().break_connections();
+    node.wait(1ms);
+    if (!is_ordered_first) node.order_breaker("store", order);
+    node.wait(110ms);
+    node.expect_equal(node.metrics().sum("troupe_store_connected"), 1,
+                      "troupe_store_connected after an outage");
+    node.expect_equal(node.breaker_state_of("store"), state,
+                      "the breaker of the store after an order and an outage");
+  }
+  node.order_breaker("store", "reset");
+}
+
 discovery_request request_with_result_of(node_session& node, std::size_t bytes) {
   auto request = node.new_cached_request();
   auto& found = node.world().inputs().find_or_add(request.input).modelled_findings;
@@ -268,6 +340,16 @@ void check_lifetimes(node_session& node) {
     check_edges(restart_with_cache(node, {{rules}}));
   }
   rules.near_bytes = 0;
+  auto overlapping = rules;
+  overlapping.stale_while_revalidate = shorter;
+  overlapping.stale_if_error = longer;
+  for (const auto* tier : {"redis", "hybrid"}) {
+    overlapping.tier = tier;
+    check_edges(restart_with_cache(node, {{overlapping}}));
+  }
+  overlapping.tier = node.rng.chance(0.5) ? "memory" : "hybrid";
+  overlapping.stale_while_revalidate = 1s;
+  check_slow_renewal(restart_with_cache(node, {{overlapping}}));
   rules.jitter = 0.1 + 0.8 * node.rng.uniform();
   check_jitter(restart_with_cache(node, {{rules}}));
 }
@@ -286,6 +368,7 @@ void check_store_limits(node_session& node) {
     check_full_pipeline(restarted);
     check_store_errors(restarted);
     check_broken_connections(restarted);
+    check_orders_during_outage(restarted);
   }
   if (!node.rng.chance(0.3)) return;  // Large values take long to copy.
   rules = {};
