@@ -31,6 +31,7 @@ add_library(troupe_operations OBJECT
   operations/operations.cpp operations/node_session.cpp operations/http_requests.cpp operations/visitors.cpp
   operations/inspection.cpp operations/cache_drills.cpp operations/stage_drills.cpp operations/node_drills.cpp
   operations/http_drills.cpp operations/objective_drill.cpp operations/store_drill.cpp operations/caller_drills.cpp
+  operations/http_input_checks.cpp operations/http_transfer_checks.cpp
   operations/route_drill.cpp operations/settings_drill.cpp operations/reload_history.cpp
   operations/connection_history.cpp
   operations/redis_history.cpp operations/cache_settings_checks.cpp operations/warming_history.cpp

@@ -137,7 +137,11 @@ void route_drill::check_stop() {
   node_.wait(finishes ? 3 * tick_time : node_.settings.node.drain_time - 1ns);
   routes_.write(uploading, "x");
   expect_outcome(uploading, "503 ended", "work that is complete after a stop has begun");
+  node_.expect_equal(routes_.take_overloads(), 0, "the number of overloads by a stop");
   expect_outcome(routes_.open(http_text("GET /livez")), "200 ended", "a probe during a stop");
+  expect_outcome(routes_.open(http_text("GET /readyz")), "503 ended", "readiness during a stop");
+  expect_outcome(routes_.open(http_text("GET /nowhere")), "404 ended", "an error during a stop");
+  node_.expect(!work.request.stop.stop_requested(), "accepted work goes on while the node drains");
   expect_outcome(idle, "open", "an idle connection while the node drains");
   finishes ? work.respond({}) : node_.wait(1ns);
   expect_outcome(idle, "closed", "an idle connection when the node has drained");

@@ -193,6 +193,10 @@ void route_drill::check_compression() {
   routes_.leave_all();
 }
 
-void drill_http_routes(node_session& node) { route_drill(node).play(); }
+void drill_http_routes(node_session& node) {
+  check_http_inputs(node);
+  check_http_transfers(node);
+  route_drill(node).play();
+}
 
 }  // namespace troupe::chaos

@@ -59,4 +59,9 @@ class route_drill {
   const std::string work_ = routes_.add(routes_.new_route());
 };
 
+/// Parts of a request that the server has to ignore, or has to take exactly as they are.
+void check_http_inputs(node_session& node);
+/// Requests that arrive slowly or behind others, and what their responses consist of.
+void check_http_transfers(node_session& node);
+
 }  // namespace troupe::chaos

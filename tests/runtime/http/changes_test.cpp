@@ -128,6 +128,7 @@ TEST_F(http_changes, a_drain_rejects_work_as_stopping_even_where_there_is_no_slo
   EXPECT_TRUE(contains(rejected.body, "\"stopping\""));
   EXPECT_EQ(rejected.header("Connection"), "close");
   EXPECT_EQ(overloads, 0);
+  EXPECT_EQ(call(order_).status, 200);
   finish(accepted);
   EXPECT_EQ(last_response(accepted).body, "1");
   EXPECT_FALSE(peers[accepted].at_handler);
