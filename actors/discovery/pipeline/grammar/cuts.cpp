@@ -37,6 +37,30 @@ std::vector<std::uint32_t> choose_cuts(std::span<const column_prediction> column
   return cuts;
 }
 
+std::vector<column_prediction> with_cautious_boundaries(std::span<const column_prediction> columns,
+                                                        std::span<const scope> scopes) {
+  // These values were chosen as docs/format-inference.md says.
+  constexpr float usual_density = 0.35F;  // boundaries per column
+  constexpr float prior_columns = 4;
+  constexpr float density_weight = 0.4F;
+  constexpr float constant_penalty = 0.12F;
+  const auto is_constant = [&](std::size_t offset) {
+    return scopes.size() > 1 && std::ranges::all_of(scopes, [&](const scope& scope) {
+             return scope.bytes[offset] == scopes.front().bytes[offset];
+           });
+  };
+  float boundaries = prior_columns * usual_density;
+  for (std::size_t offset = 1; offset < columns.size(); ++offset)
+    boundaries += std::clamp(columns[offset].boundary, 0.0F, 1.0F);
+  const auto density = boundaries / (prior_columns + static_cast<float>(columns.size()) - 1);
+  std::vector<column_prediction> cautious(columns.begin(), columns.end());
+  for (std::size_t offset = 1; offset < columns.size(); ++offset)
+    cautious[offset].boundary -=
+        density_weight * (density - usual_density) +
+        constant_penalty * indicator(is_constant(offset - 1) && is_constant(offset));
+  return cautious;
+}
+
 meaning_prediction meaning_of(std::span<const column_prediction> columns) {
   using meaning = meaning_prediction;
   meaning mean;

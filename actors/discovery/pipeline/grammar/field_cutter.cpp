@@ -197,7 +197,8 @@ std::vector<field> field_cutter::describe(const column_run& run,
                                           std::span<const column_prediction> columns,
                                           std::span<const length_field> lengths) {
   // A single message shows no variation, so it is only cut where the network is sure.
-  const auto cuts = choose_cuts(columns, run.scopes.size() == 1 ? 0.5F : 0.42F);
+  const auto cuts = choose_cuts(with_cautious_boundaries(columns, run.scopes),
+                                run.scopes.size() == 1 ? 0.5F : 0.42F);
   std::vector<field> fields;
   for (std::size_t i = 0; i + 1 < cuts.size(); ++i) {
     const auto offset = cuts[i];
