@@ -295,6 +295,7 @@ void check_last_resort(node_session& node) {
   validator.fixed_error = {};
   node.hang_workers();
   request.budget = 30ms;
+  request.fallbacks = {fallback::partial, fallback::fast, fallback::cached};
   const auto answer = node.ask(request);
   node.world().actors().end_hangs();
   expect_old(answer, "statistics late");

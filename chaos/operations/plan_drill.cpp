@@ -276,14 +276,18 @@ void check_second_attempt(node_session& node, quality_mode mode) {
   for (const auto stage : all_stages) node.stage(stage).fixed_cost = node.stage_cost;
   auto& grammar = node.stage(stage_id::grammar);
   grammar.poisonous_input = request.input.get();
-  const auto executions = grammar.executions;
-  const auto response = node.ask(request);
-  node.expect_equal(static_cast<double>(grammar.executions - executions),
-                    (prefers_fast(request) ? 2 : 1) * node.settings.compute.kills_limit,
-                    "the number of workers that a poisonous grammar kills");
-  node.expect(response.result().fallback_why.starts_with("grammar failed: poisoned"),
-              "a partial answer names the stage that was poisoned");
-  node.wait(node.settings.supervision.period + 1s);
+  // Each of the two jobs has to be poisoned twice before it is quarantined.
+  for (int round = 0; round < 2; ++round) {
+    const auto executions = grammar.executions;
+    const auto response = node.ask(request);
+    node.expect_equal(static_cast<double>(grammar.executions - executions),
+                      (prefers_fast(request) ? 2 : 1) * node.settings.compute.kills_limit,
+                      "the number of workers that a poisonous grammar kills");
+    node.expect(response.result().fallback_why.starts_with("grammar failed: poisoned"),
+                "a partial answer names the stage that was poisoned");
+    // The supervisors forget the restarts, and the router its retries of the last 10 s.
+    node.wait(std::max<duration>(node.settings.supervision.period, 10s) + 1s);
+  }
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "runtime/discovery/discovery_module.hpp"
 
+#include <algorithm>
 #include <chrono>
 
 #include "runtime/discovery/discovery_health.hpp"
@@ -75,7 +76,9 @@ discovery_module::discovery_module(const module_context& node, const node_parts&
 }
 
 pending_answer discovery_module::discover(discovery_request request) {
-  auto state = std::make_shared<pending_answer_state>(clock_->now() + request.budget);
+  // The dispatcher has the same limit. Without it, the deadline of a huge budget would overflow.
+  const auto budget = std::min<duration>(request.budget, std::chrono::hours(24));
+  auto state = std::make_shared<pending_answer_state>(clock_->now() + budget);
   discover(std::move(request),
            [state](discovery_outcome outcome) { state->put(std::move(outcome)); });
   return pending_answer(std::move(state));

@@ -234,6 +234,38 @@ TEST_F(forwarding, a_rejection_reaches_the_client_unless_another_node_may_have_r
   EXPECT_TRUE(forward(body)) << "no breaker has opened";
 }
 
+TEST_F(forwarding, a_failure_of_the_work_reaches_the_client_and_is_not_repeated_here) {
+  const auto body = body_for_beta();
+  for (const auto code :
+       {errc::bad_input, errc::poisoned, errc::deadline_exceeded, errc::internal}) {
+    beta.responds_with(error{code, "scripted"});
+    const auto response = forward(body).value();
+    EXPECT_EQ(response.status, http_status_of(code));
+    EXPECT_NE(response.body.find("scripted"), std::string::npos);
+  }
+  EXPECT_TRUE(alpha.seen().requests.empty());
+}
+
+TEST_F(forwarding, the_other_node_gets_values_that_are_zero_or_empty) {
+  auto body = body_for_beta();
+  body.level = validation_level::basic;
+  body.seed = 0;
+  body.use_cache = false;
+  body.priority = request_priority::background;
+  body.fallbacks = fallback_order{};
+  ASSERT_TRUE(forward(body));
+  const auto received = beta.seen().requests.at(1);
+  EXPECT_EQ(std::tie(received.level, received.seed, received.use_cache, received.priority,
+                     received.fallbacks),
+            std::tie(*body.level, *body.seed, body.use_cache, body.priority, *body.fallbacks));
+}
+
+TEST_F(forwarding, an_invalidation_carries_all_64_bits_of_its_model_version) {
+  constexpr std::uint64_t version = 0xF000'0000'0000'0001;
+  EXPECT_EQ(invalidate(version), error{});
+  EXPECT_EQ(beta.seen().invalidated, versions{version});
+}
+
 TEST_F(forwarding, a_hedge_saves_a_request_from_a_node_that_hangs_and_else_the_deadline_ends_it) {
   const auto body = body_for_beta();
   beta.responds_with(std::nullopt);

@@ -79,6 +79,10 @@ TEST_F(configured_parts, the_store_sends_redis_the_password_from_its_file) {
 TEST_F(configured_parts, the_file_for_warming_may_be_missing_only_if_the_node_writes_it_itself) {
   settings.cache.warm_from = folder / "answers";
   EXPECT_EQ(first_warming_error().code, errc::bad_input);
+  for (const auto* other : {"saved", "answers.new", "answer", "copy/answers"}) {
+    settings.cache.save_to = folder / other;
+    EXPECT_EQ(first_warming_error().code, errc::bad_input) << other;
+  }
   settings.cache.save_to = settings.cache.warm_from;
   EXPECT_EQ(first_warming_error(), error{});
 }
@@ -108,6 +112,61 @@ TEST_F(configured_parts, the_classifier_and_its_own_names_are_part_of_the_model_
   std::ofstream(settings.models.names)
       << classifier::encode_own_names(std::vector<classifier::own_name>{{"meter", {}}});
   EXPECT_NE(configured_node_parts(settings).model_version, plain.model_version);
+}
+
+TEST_F(configured_parts,
+       the_content_of_the_own_names_is_part_of_the_model_version_but_not_their_path) {
+  settings.models.classifier = "classifier.model";
+  const auto version_with = [&](const std::string& file, const std::string& name) {
+    settings.models.names = folder / file;
+    std::ofstream(settings.models.names)
+        << classifier::encode_own_names(std::vector<classifier::own_name>{{name, {}}});
+    return configured_node_parts(settings).model_version;
+  };
+  const auto version = version_with("first", "meter");
+  EXPECT_NE(version_with("first", "valve"), version);
+  EXPECT_EQ(version_with("second", "meter"), version);
+}
+
+TEST_F(configured_parts, relative_paths_of_all_models_start_at_the_folder_of_the_models) {
+  settings.models.classifier = "classifier.model";
+  settings.models.names = "missing.names";
+  EXPECT_TRUE(contains(start_error(), "/config/models/missing.names"));
+  settings.models.grammar = "own/missing.model";
+  EXPECT_TRUE(contains(start_error(), "/config/models/own/missing.model"));
+}
+
+TEST_F(configured_parts, a_damaged_classifier_prevents_the_start) {
+  settings.models.classifier = folder / "damaged.model";
+  std::ofstream(settings.models.classifier) << "no model";
+  EXPECT_NE(start_error(), "");
+}
+
+TEST_F(configured_parts, each_tier_with_a_store_needs_its_password) {
+  settings.cache.redis_password_file = folder / "missing";
+  for (const auto* tier : {"redis", "hybrid"}) {
+    settings.cache.tier = tier;
+    EXPECT_TRUE(contains(start_error(), "cache.redis_password_file")) << tier;
+  }
+}
+
+TEST_F(configured_parts, an_address_with_a_password_is_rejected_with_and_without_tls_or_a_token) {
+  std::ofstream(folder / "token") << "token-of-the-other-node\n";
+  for (const auto& token_file : {std::string(), std::string(folder / "token")}) {
+    settings.cache.warm_token_file = token_file;
+    for (const auto* address : {"http://a:b@127.0.0.1:1", "https://a:b@127.0.0.1:1"}) {
+      settings.cache.warm_from = address;
+      EXPECT_TRUE(contains(start_error(), "a user or password")) << address;
+    }
+  }
+}
+
+TEST_F(configured_parts, a_source_is_a_file_unless_it_begins_with_a_scheme) {
+  settings.cache.warm_token_file = folder / "missing";
+  for (const auto* file : {"http-answers", "https.saved", "saved/http://answers"}) {
+    settings.cache.warm_from = settings.cache.save_to = file;
+    EXPECT_EQ(first_warming_error(), error{}) << file;
+  }
 }
 
 }  // namespace

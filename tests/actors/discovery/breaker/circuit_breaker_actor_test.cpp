@@ -130,5 +130,62 @@ TEST_F(circuit_breaker_actor_test, forgets_a_watcher_that_has_ended_and_keeps_th
   EXPECT_EQ(views->back().state, breaker_state::open);
 }
 
+TEST_F(circuit_breaker_actor_test, all_watchers_know_the_state_after_any_two_orders) {
+  const auto breaker = start();
+  std::vector<std::shared_ptr<std::vector<breaker_view>>> watchers;
+  using enum breaker_order;
+  for (const auto first : {force_open, force_closed, reset}) {
+    for (const auto second : {force_open, force_closed, reset}) {
+      for (const auto order : {first, second}) {
+        const auto views = watchers.emplace_back(std::make_shared<std::vector<breaker_view>>());
+        caf::anon_send(breaker,
+                       watch_breaker{owned(system().spawn<actor_base<listener_state>>(views))});
+        settle();
+        EXPECT_EQ(*views, std::vector{breaker_->view()});
+        const auto status = request_now<breaker_status>(breaker, order)->value.value();
+        EXPECT_EQ(status.view, breaker_->view());
+        for (const auto& seen : watchers) EXPECT_EQ(seen->back(), status.view);
+      }
+    }
+  }
+}
+
+TEST_F(circuit_breaker_actor_test, failures_from_before_a_reset_do_not_count_after_it) {
+  const auto breaker = start();
+  const auto generation = breaker_->generation();
+  request_now<breaker_status>(breaker, breaker_order::reset);
+  for (const auto outcome : {call_outcome::failed, call_outcome::silent})
+    caf::anon_send(breaker, call_samples{generation, std::vector<call_sample>(20, {outcome, 1ms})});
+  settle();
+  EXPECT_EQ(breaker_->current_state(), breaker_state::closed);
+}
+
+TEST_F(circuit_breaker_actor_test, a_trial_call_of_an_earlier_round_does_not_decide_the_next) {
+  const auto breaker = start(1);
+  fail(breaker, 4);
+  advance(1s);
+  const auto earlier = request_permit(breaker).granted.value();
+  advance(3s);  // The permit is lost after 2 s, and the breaker is open for another second.
+  ASSERT_TRUE(request_permit(breaker).granted);
+  caf::anon_send(breaker, permit_return{earlier, {call_outcome::succeeded, 1ms}});
+  settle();
+  EXPECT_EQ(breaker_->current_state(), breaker_state::half_open);
+  EXPECT_EQ(held_counts(breaker), (resource_counts{{"permits", 1}}));
+}
+
+TEST_F(circuit_breaker_actor_test, a_caller_that_dies_returns_all_of_its_permits) {
+  const auto breaker = start(3);
+  fail(breaker, 4);
+  advance(1s);
+  auto responses = std::make_shared<std::vector<permit_response>>();
+  const auto caller = owned(system().spawn<actor_base<caller_state>>(breaker, responses));
+  for (int count = 0; count < 3; ++count) caf::anon_send(caller, tick_atom::value);
+  settle();
+  caf::anon_send_exit(caller, caf::exit_reason::kill);
+  settle();
+  for (int count = 0; count < 3; ++count) EXPECT_TRUE(request_permit(breaker).granted);
+  EXPECT_EQ(breaker_->current_state(), breaker_state::half_open);
+}
+
 }  // namespace
 }  // namespace troupe::test

@@ -216,5 +216,85 @@ TEST(discovery_run, a_failure_without_a_second_attempt_does_not_end_fusing) {
             (stage_list{stage_id::grammar, stage_id::parser, stage_id::validator}));
 }
 
+TEST(discovery_run, only_errors_that_less_work_may_avoid_lead_to_a_second_attempt) {
+  for (const auto mode : {quality_mode::fast, quality_mode::balanced, quality_mode::accurate}) {
+    for (int number = 1; number <= static_cast<int>(errc::internal); ++number) {
+      const auto code = static_cast<errc>(number);
+      SCOPED_TRACE(to_string(code));
+      discovery_request request;
+      request.mode = mode;
+      request.fallbacks = {fallback::none, fallback::cached, fallback::fast};
+      auto run = run_with({}, {}, request);
+      complete(run, run.next(start));
+      run.failed(run.next(start).at(0), {code, "scripted"});
+      const bool may_help =
+          code == errc::crashed || code == errc::poisoned || code == errc::deadline_exceeded;
+      const bool retries = may_help && mode != quality_mode::fast;
+      EXPECT_EQ(run.next(start).size(), retries ? 1U : 0U);
+      EXPECT_EQ(report_of(run.conclude(start), stage_id::grammar).state,
+                retries || code == errc::deadline_exceeded ? outcome::late : outcome::failed);
+    }
+  }
+}
+
+TEST(discovery_run, a_second_attempt_has_its_own_cost_and_start_and_leaves_the_mode_of_the_others) {
+  auto run = run_before_grammar();
+  run.failed(run.next(start).at(0), {errc::crashed, "first"});
+  const auto again = run.next(start + 10ms);
+  EXPECT_EQ(again, (planned_jobs{{{stage_id::grammar}, grammar_cost / 2, quality_mode::fast}}));
+  EXPECT_EQ(run.stop_time(), end_of_work - parser_cost - validator_cost);
+  complete(run, again);
+  const auto rest = run.next(start + 11ms);
+  for (const auto& job : rest) EXPECT_EQ(job.mode, quality_mode::balanced);
+  complete(run, rest);
+  const auto result = run.conclude(start + 12ms);
+  EXPECT_EQ(report_of(result, stage_id::grammar).started, 10ms);
+  EXPECT_EQ(report_of(result, stage_id::grammar).reason, "");
+  EXPECT_EQ(result.mode, quality_mode::balanced);
+  EXPECT_FALSE(result.partial);
+}
+
+TEST(discovery_run, a_second_attempt_needs_time) {
+  auto run = run_before_grammar();
+  run.failed(run.next(start).at(0), {errc::crashed, "first"});
+  EXPECT_EQ(run.next(end_of_work), planned_jobs{});
+  EXPECT_TRUE(run.finished());
+  EXPECT_EQ(run.conclude(end_of_work).fallback_used, fallback::none);
+}
+
+TEST(discovery_run, every_stage_of_a_fused_job_ends_with_its_error) {
+  auto run = run_with({.fuse_below = 1s});
+  const error full{errc::overloaded, "full", 3s};
+  run.failed(run.next(start).at(0), full);
+  EXPECT_EQ(run.next(start), planned_jobs{});
+  EXPECT_EQ(run.first_error(), full);
+  for (const auto& report : run.conclude(start).stages) {
+    EXPECT_EQ(report.state, outcome::failed);
+    EXPECT_EQ(report.reason, "overloaded: full");
+  }
+}
+
+TEST(discovery_run, an_error_within_a_fused_job_belongs_to_its_own_stage) {
+  auto run = run_with({.fuse_below = 1s});
+  const auto job = run.next(start).at(0);
+  auto of_worker = reports(job, 1ms);
+  of_worker.at(2).error = {errc::parser_failed, "no format"};
+  of_worker.at(3).error = {errc::classifier_failed, "no model"};
+  run.answered(job, finished(job, {}), of_worker);
+  EXPECT_EQ(run.first_error().code, errc::parser_failed);
+  const auto result = run.conclude(start + 5ms);
+  EXPECT_EQ(report_of(result, stage_id::statistics).state, outcome::done);
+  EXPECT_EQ(report_of(result, stage_id::validator).state, outcome::done);
+  EXPECT_EQ(report_of(result, stage_id::validator).started, 4ms);
+}
+
+TEST(discovery_run, a_crash_of_a_job_without_grammar_is_not_tried_again) {
+  auto run = run_with({});
+  const auto jobs = run.next(start);
+  run.failed(jobs.at(1), {errc::crashed, "classifier"});
+  complete(run, {jobs.at(0)});
+  EXPECT_EQ(run.next(start), (planned_jobs{{{stage_id::grammar}, grammar_cost}}));
+}
+
 }  // namespace
 }  // namespace troupe::discovery
