@@ -12,13 +12,14 @@
 #include "actors/discovery/coordinator/coordinator_actor.hpp"
 #include "runtime/discovery/answer_cache.hpp"
 #include "runtime/discovery/routers.hpp"
+#include "runtime/discovery/shared_activity_board.hpp"
 
 namespace troupe::detail {
 
 namespace {
 
 supervised_child coordinator_child(const discovery_parts& parts, std::uint32_t number,
-                                   const discovery::activity_board& activity) {
+                                   const std::shared_ptr<discovery::activity_board>& activity) {
   const auto id = "coordinator-" + std::to_string(number + 1);
   auto metrics = std::make_shared<discovery::discovery_metrics>(parts.node_metrics->registry(), id);
   discovery::coordinator_state::options rules;
@@ -138,9 +139,12 @@ std::shared_ptr<resilience::rate_limiter> make_rate_limiter(const rate_limit_sec
 
 supervised_child gateway_branch(const discovery_parts& parts) {
   supervisor_plan coordinators{leaf_rules(parts, strategy::one_for_one), {}, {"router"}};
-  const discovery::activity_board activity(parts.settings.discovery.coordinators);
+  const auto activity =
+      std::make_shared<shared_activity_board::table>(parts.settings.discovery.coordinators);
   for (std::uint32_t n = 0; n < parts.settings.discovery.coordinators; ++n) {
-    coordinators.children.push_back(coordinator_child(parts, n, activity.for_coordinator(n)));
+    const auto board = activity->size() > 1 ? std::make_shared<shared_activity_board>(activity, n)
+                                            : std::make_shared<discovery::activity_board>();
+    coordinators.children.push_back(coordinator_child(parts, n, board));
   }
   supervisor_plan plan{root_rules(parts, strategy::rest_for_one), {}, {}};
   plan.children.push_back(coordinator_router_child(parts));

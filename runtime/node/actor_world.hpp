@@ -33,6 +33,7 @@ struct actor_world {
   explicit actor_world(const node_section& settings, const system_extension& extend = {})
       : config(settings, extend), system(config) {}
 
+  std::shared_ptr<const void> used_by_actors;  // is destroyed after the last actor
   system_config config;
   caf::actor_system system;
 };

@@ -53,6 +53,8 @@ node_core::node_core(options settings, const std::vector<module_factory>& module
       tree_(parts_.settings.node, telemetry_.log, hooks.extend_system, hooks.simulated),
       supervision_([this] { return tree_.counters(); }, [this] { return tree_.clock()->now(); }),
       http_(*telemetry_.metrics, telemetry_.log, hooks.simulated) {
+  // Actors refer to their metrics without owning the registry.
+  tree_.keep_for_actors(telemetry_.metrics);
   try {
     for (const auto& make : modules) modules_.push_back(make({parts_, tree_}));
     start(std::move(hooks));

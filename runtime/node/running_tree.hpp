@@ -26,6 +26,11 @@ class running_tree final : public running_actors {
   running_tree(const node_section& settings, logger log, const system_extension& extend,
                const std::optional<simulated_process>& simulated);
 
+  /// Keeps an object for as long as the actor system, which outlives the node if a stop leaves actors behind.
+  void keep_for_actors(std::shared_ptr<const void> object) {
+    if (world_) world_->used_by_actors = std::move(object);
+  }
+
   /// Spawns the tree and waits until all its actors have started; the node is then ready. Logs the
   /// events of the tree. Throws std::runtime_error if the tree does not start.
   void start(supervision::supervisor_plan plan, supervision::tree_environment environment);

@@ -62,7 +62,7 @@ class coordinator_state {
     std::shared_ptr<cost_model> costs;  // the supervisor keeps what was learned over restarts
     std::shared_ptr<discovery_metrics> metrics;
     actor_clock time;
-    activity_board activity{};
+    std::shared_ptr<activity_board> activity = std::make_shared<activity_board>();
   };
 
   coordinator_state(handle::pointer self, const options& settings, dependencies deps);

@@ -46,8 +46,8 @@ stage_job make_job(const discovery_run& run, const stage_call& call) {
 
 stage_caller::stage_caller(coordinator_actor::pointer self, coordinator_clock& clock,
                            const options& settings, router_table routers,
-                           std::shared_ptr<cost_model> costs, activity_board activity,
-                           run_updater update_run)
+                           std::shared_ptr<cost_model> costs,
+                           std::shared_ptr<activity_board> activity, run_updater update_run)
     : self_(self),
       clock_(clock),
       costs_(std::move(costs)),
@@ -64,7 +64,7 @@ stage_caller::stage_caller(coordinator_actor::pointer self, coordinator_clock& c
 stage_caller::~stage_caller() {
   for (const auto stage : all_stages) {
     link_to(stage).calls.stop_due_calls(time_point::max());
-    activity_.publish(stage, {});
+    activity_->publish(stage, {});
   }
 }
 
@@ -146,7 +146,7 @@ void stage_caller::send(request_key request, const discovery_run& run, stage_id 
   const auto now = clock_.now();
   clock_.wake_by(now + link.calls.gate().response_timeout(), now);
   auto job = make_job(run, link.calls.begin(request, now));
-  activity_.publish(stage, link.calls.activity());
+  activity_->publish(stage, link.calls.activity());
   const auto content = job.content;
   const auto mode = job.mode;
   self_->request(link.router, caf::infinite, std::move(job))
@@ -194,10 +194,10 @@ std::optional<stage_caller::planned_job> stage_caller::end_call(request_key requ
                                                                 std::optional<duration> work_time) {
   auto& link = link_to(stage);
   if (code == errc::deadline_exceeded && link.calls.size() > 0)
-    link.calls.gate().update_others(activity_.activity_of_others(stage));
+    link.calls.gate().update_others(activity_->activity_of_others(stage));
   auto ended = link.calls.end(request, code, clock_.now(), work_time);
   if (!ended) return std::nullopt;
-  activity_.publish(stage, link.calls.activity());
+  activity_->publish(stage, link.calls.activity());
   report(link, false);
   apply({stage, std::move(ended->next)});
   return ended->job;
@@ -234,9 +234,9 @@ void stage_caller::set_stop_time(request_key request, time_point stop_time) {
 void stage_caller::tick(bool shedding, time_point now) {
   for (const auto stage : all_stages) {
     auto& link = link_to(stage);
-    link.calls.gate().update_others(activity_.activity_of_others(stage));
+    link.calls.gate().update_others(activity_->activity_of_others(stage));
     clock_.wake_by(link.calls.find_unresponsive(shedding, now), now);
-    activity_.publish(stage, link.calls.activity());
+    activity_->publish(stage, link.calls.activity());
     report(link, false);
   }
   for (const auto stage : all_stages) {

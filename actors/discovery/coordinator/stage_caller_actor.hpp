@@ -36,8 +36,8 @@ class stage_caller {
   };
 
   stage_caller(coordinator_actor::pointer self, coordinator_clock& clock, const options& settings,
-               router_table routers, std::shared_ptr<cost_model> costs, activity_board activity,
-               run_updater update_run);
+               router_table routers, std::shared_ptr<cost_model> costs,
+               std::shared_ptr<activity_board> activity, run_updater update_run);
   /// Asks the workers of all running calls to stop.
   ~stage_caller();
   stage_caller(const stage_caller&) = delete;
@@ -100,7 +100,7 @@ class stage_caller {
   coordinator_actor::pointer self_;
   coordinator_clock& clock_;
   std::shared_ptr<cost_model> costs_;
-  activity_board activity_;
+  std::shared_ptr<activity_board> activity_;
   run_updater update_run_;
   std::vector<stage_link> links_;  // by stage
   sequential_queue<stage_orders> orders_;

@@ -19,7 +19,8 @@ template <Index Width>
                                            const strided_matrix& right, Index first) {
   for (; first + Width <= sum.cols(); first += Width) {
     for (Index row = 0; row < sum.rows(); row += tile_rows) {
-      tile_column tile[static_cast<std::size_t>(Width)]{};  // NOLINT(*-avoid-c-arrays)
+      // NOLINTNEXTLINE(modernize-avoid-c-arrays): a template argument would lose the vector attribute
+      tile_column tile[static_cast<std::size_t>(Width)]{};
       for (Index inner = 0; inner < left.cols(); ++inner) {
         tile_column factors;
         std::memcpy(&factors, &left.coeffRef(row, inner), sizeof factors);

@@ -1,5 +1,6 @@
 // What a coordinator sends to the stages and their breakers, on each way that a call can take.
 
+#include "runtime/discovery/shared_activity_board.hpp"
 #include "tests/actors/discovery/coordinator/coordinator_breaker_fixture.hpp"
 
 namespace troupe::test {
@@ -306,11 +307,12 @@ class two_coordinators : public coordinator_breaker_test {
     deps.routes.stages.fill(router_);
     deps.costs = std::make_shared<discovery::cost_model>();
     deps.metrics = metrics_.get();
-    deps.activity = board_.for_coordinator(index);
+    deps.activity = std::make_shared<detail::shared_activity_board>(activity_, index);
     return owned(system().spawn<actor_base<discovery::coordinator_state>>(rules_, deps));
   }
 
-  discovery::activity_board board_{2};
+  std::shared_ptr<detail::shared_activity_board::table> activity_ =
+      std::make_shared<detail::shared_activity_board::table>(2);
 };
 
 TEST_F(two_coordinators, an_answer_to_the_other_one_restarts_the_response_timeout) {

@@ -1,6 +1,7 @@
 #include "actors/discovery/coordinator/stage_gate.hpp"
 
 #include <gtest/gtest.h>
+#include "runtime/discovery/shared_activity_board.hpp"
 
 namespace troupe::discovery {
 namespace {
@@ -168,9 +169,10 @@ TEST(stage_gate, an_answer_to_another_call_or_a_pause_restarts_the_response_time
 }
 
 TEST(stage_gate, the_answers_and_costs_of_other_coordinators_count_like_the_own) {
-  activity_board first(3);
-  auto second = first.for_coordinator(1);
-  auto third = first.for_coordinator(2);
+  const auto rows = std::make_shared<detail::shared_activity_board::table>(3);
+  detail::shared_activity_board first(rows, 0);
+  detail::shared_activity_board second(rows, 1);
+  detail::shared_activity_board third(rows, 2);
   auto gate = gate_that_answered();
   const auto call = gate.enter(later, start).permit;
   first.publish(stage_id::grammar, {start + 1s, 1s});

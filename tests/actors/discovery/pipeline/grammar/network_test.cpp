@@ -69,6 +69,26 @@ TEST(matrix_product, agrees_with_eigen_for_blocks_and_transposes_of_any_size) {
   }
 }
 
+TEST(cuts, a_boundary_is_less_likely_between_constant_bytes_and_among_many_others) {
+  const std::array<std::uint8_t, 4> first{1, 2, 3, 4};
+  const std::array<std::uint8_t, 4> second{1, 2, 9, 4};
+  std::vector<scope> scopes(2);
+  scopes[0].bytes = first;
+  scopes[1].bytes = second;
+  std::vector<column_prediction> columns(4);
+  for (auto& column : columns) column.boundary = 0.35F;
+  const auto cautious = with_cautious_boundaries(columns, scopes);
+  EXPECT_NEAR(cautious[1].boundary, 0.23F, 1e-6);
+  EXPECT_NEAR(cautious[2].boundary, 0.35F, 1e-6);
+  EXPECT_NEAR(cautious[3].boundary, 0.35F, 1e-6);
+  EXPECT_NEAR(with_cautious_boundaries(columns, std::span(scopes).first(1))[1].boundary, 0.35F,
+              1e-6);
+  columns[3].boundary = 1;
+  EXPECT_LT(with_cautious_boundaries(columns, scopes)[2].boundary, 0.32F);
+  columns[3].boundary = 0;
+  EXPECT_GT(with_cautious_boundaries(columns, scopes)[2].boundary, 0.36F);
+}
+
 TEST(cuts, a_field_begins_where_the_probability_exceeds_the_limit) {
   std::vector<column_prediction> columns(6);
   columns[2].boundary = 0.51F;

@@ -75,11 +75,15 @@ TEST(optimizer, a_network_learns_what_only_the_neighbour_of_a_position_shows) {
 }
 
 TEST(cross_validation, a_protocol_is_scored_by_a_model_that_has_not_seen_it) {
-  const auto first = spread_messages(made_up::device_protocol(1), 10);
-  const auto second = spread_messages(made_up::device_protocol(2), 10);
+  auto first = spread_messages(made_up::device_protocol(1), 10);
+  auto second = spread_messages(made_up::device_protocol(2), 10);
+  // Protocols of one name would be left out together.
+  first.traffic.name = "first";
+  second.traffic.name = "second";
   const grammar_trainer trainer({.made_up = 10}, {});
-  const auto scored = cross_validate(trainer, std::array{&first, &second}, 5);
-  const auto without_first = trainer.fine_tuned(std::array{&second});
+  const auto scored =
+      cross_validate(trainer, std::array{&std::as_const(first), &std::as_const(second)}, 5);
+  const auto without_first = trainer.fine_tuned(std::array{&std::as_const(second)});
   EXPECT_NE(without_first, trainer.fine_tuned({}));
   EXPECT_EQ(scored[0].scores.fms, evaluate_model(without_first, first).scores.fms);
 }
