@@ -107,6 +107,9 @@ struct run_history {
   std::vector<violation> violations;         // that operators and HTTP clients have noticed at once
   std::uint64_t other_requests = 0;          // for discovery, which are not among `requests`
   std::uint64_t dropped_events = 0;          // fault events beyond `max_events`, only counted
+  // The total time of the requests for pages of a cache. A node cannot know when its peer has read
+  // the ages in a page, and so adds the whole time of the request to them (RFC 9111, section 4.2.3).
+  duration page_request_time{0};
 
   /// Message faults may fire hundreds of thousands of times. All other events are always kept.
   static constexpr std::size_t max_events = 200'000;

@@ -125,7 +125,7 @@ std::string check_origin(const discovery_request& request, const discovery_resul
   if (!answer.from_cache && answer.age != duration{0})
     return "an answer without a cache has an age";
   // Redis keeps a value for whole milliseconds, and the rest counts as age.
-  const auto max_age = known.input_known_for + std::chrono::milliseconds(1);
+  const auto max_age = known.input_known_for + known.max_added_age + std::chrono::milliseconds(1);
   if (answer.age < duration{0} || (known.clocks_agree && answer.age > max_age)) {
     return "a cached answer is older than the first request about its input";
   }

@@ -100,10 +100,10 @@ void drill_kill(node_session& node) {
   if (cache.enabled && is_replaceable)
     node.expect_equal(node.ask(cached).kind(), "cached",
                       "the answer that was cached before " + victim.path + " died");
+  // The lost requests may have opened a breaker.
+  if (!is_replaceable) order_stage_breakers(node, "reset");
   node.expect_equal(node.ask(node.new_request()).kind(), "whole",
                     "the answer after " + victim.path + " has died");
-  // The lost requests may have opened a breaker, and only further requests would close it.
-  if (!is_replaceable) order_stage_breakers(node, "reset");
   node.wait(node.settings.supervision.period + 1s);
 }
 

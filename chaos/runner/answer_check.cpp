@@ -21,7 +21,8 @@ void answer_check::note_sent(const request_record& record, time_point now) {
 
 std::string answer_check::find_mismatch(const request_record& record,
                                         const discovery_request& request,
-                                        const discovery_result& result) {
+                                        const discovery_result& result,
+                                        duration page_request_time) {
   auto& content = contents_[record.content_index];
   if (result.id.value != record.number) return "the answer is named after another request";
   if (result.mode != record.mode) return "the answer is of another mode";
@@ -43,6 +44,7 @@ std::string answer_check::find_mismatch(const request_record& record,
   return find_contradiction(request, result,
                             {.latency = record.answered - record.sent,
                              .input_known_for = record.answered - *content.first_sent,
+                             .max_added_age = page_request_time,
                              .forwarded = record.served_by != record.node,
                              .clocks_agree = run_.clocks_agree});
 }

@@ -24,9 +24,11 @@ class answer_check {
   /// Records that a request was sent. Before its answer is checked.
   void note_sent(const request_record& record, time_point now);
   /// Describes what in `result` does not belong to the request. Empty if everything does.
+  /// `page_request_time` is that of the `run_history`.
   [[nodiscard]] std::string find_mismatch(const request_record& record,
                                           const discovery_request& request,
-                                          const discovery_result& result);
+                                          const discovery_result& result,
+                                          duration page_request_time);
 
  private:
   struct known_content {

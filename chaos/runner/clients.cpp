@@ -107,7 +107,8 @@ void clients::on_outcome(std::size_t index, const discovery_request& request,
   record.cached = result.from_cache;
   record.fallback_used = result.fallback_used;
   record.age = result.age;
-  record.mismatch = answer_check_.find_mismatch(record, request, result);
+  record.mismatch =
+      answer_check_.find_mismatch(record, request, result, world_.history().page_request_time);
 }
 
 }  // namespace troupe::chaos

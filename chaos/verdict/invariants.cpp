@@ -114,19 +114,6 @@ void check_predictions(const run_history& history, const options& settings,
   }
 }
 
-/// Whether a request after `time` has computed the answer that `cached` got. A partial answer is
-/// completed in the background after it was given, and a forwarded request begins when it arrives at the
-/// other node.
-bool was_computed_after(time_point time, const request_record& cached, const run_history& history) {
-  return std::ranges::any_of(history.requests, [&](const request_record& other) {
-    const bool begins_later = other.partial || other.served_by != other.node;
-    const auto begun = begins_later ? other.answered : other.sent;
-    return other.content_index == cached.content_index && other.mode == cached.mode &&
-           other.served_by == cached.served_by && !other.cached && other.answer_count > 0 &&
-           begun >= time && other.sent < cached.answered;
-  });
-}
-
 /// Whether only `cached` itself can have computed its answer. Its second attempt finds the answer of the first
 /// in the cache if the response to the first was lost.
 bool was_computed_by_itself(const request_record& cached, const run_history& history) {
@@ -135,6 +122,20 @@ bool was_computed_by_itself(const request_record& cached, const run_history& his
            return other.content_index == cached.content_index && !other.cached &&
                   other.sent < cached.answered && (other.partial || other.answered >= cached.sent);
          });
+}
+
+/// Whether a request after `time` has computed the answer that `cached` got. A partial answer is
+/// completed in the background after it was given, and a forwarded request begins when it arrives at the
+/// other node.
+bool was_computed_after(time_point time, const request_record& cached, const run_history& history) {
+  return std::ranges::any_of(history.requests, [&](const request_record& other) {
+    const bool begins_later = other.partial || other.served_by != other.node;
+    const auto begun = begins_later ? other.answered : other.sent;
+    return other.content_index == cached.content_index && other.mode == cached.mode &&
+           other.served_by == cached.served_by && other.answer_count > 0 && begun >= time &&
+           other.sent < cached.answered &&
+           (!other.cached || was_computed_by_itself(other, history));
+  });
 }
 
 // Other nodes keep their answers, so this holds only where nodes do not share them.

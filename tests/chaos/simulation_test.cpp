@@ -140,6 +140,31 @@ TEST(found_by_simulation, a_stage_that_is_busy_for_other_coordinators_is_not_unr
   }
 }
 
+TEST(found_by_simulation, entries_from_a_paused_node_may_be_older_by_the_time_of_the_request) {
+  const auto scenario = scenario_of(
+      "about: slow warming\nnodes: 2\nload: {rate: 500/s, fresh: 80%, contents: 12}\n"
+      "time: {before: 1s, during: 3s, after: 3s}\nconfig: {cache.warm_from: \"http://peer\"}\n"
+      "faults:\n"
+      "  - {fault: node_crash, target: \"n1/*\", from: 200ms, until: 210ms, down: 500ms}\n"
+      "  - {fault: pause, target: \"n2/*\", from: 500ms, until: 1s, lasts: 500ms}\n");
+  for (std::uint64_t seed = 1; seed <= 3; ++seed) {
+    const auto result = simulate(scenario, {.seed = seed});
+    EXPECT_TRUE(result.report.violations.empty())
+        << "seed " << seed << ": " << result.report.violations.front().text;
+  }
+}
+
+TEST(found_by_simulation, the_requests_that_die_with_a_router_may_open_a_breaker) {
+  const auto scenario = scenario_of(
+      "about: routers die\nload: {rate: 100/s}\ntime: {before: 1s, during: 1s, after: 1s}\n"
+      "config: {breaker.minimum_calls: 2}\ndrills: [kill, kill, kill, kill, kill, kill]\n");
+  for (std::uint64_t seed = 1; seed <= 6; ++seed) {
+    const auto result = simulate(scenario, {.seed = seed});
+    EXPECT_TRUE(result.report.violations.empty())
+        << "seed " << seed << ": " << result.report.violations.front().text;
+  }
+}
+
 TEST(found_by_simulation, state_for_the_next_incarnation_survives_the_death_of_the_supervisor) {
   const auto scenario = scenario_of(
       "about: supervisors die\nload: {rate: 100/s, fresh: 50%}\n"

@@ -321,6 +321,19 @@ TEST_F(a_verdict, accepts_a_cached_answer_that_only_the_request_itself_can_have_
   EXPECT_EQ(broken_invariant(), "invalidated_for_good");
 }
 
+TEST_F(a_verdict, accepts_a_cached_answer_that_the_first_attempt_of_another_request_has_computed) {
+  auto& computing = history.requests[700];
+  auto& later = history.requests[710];
+  history.events.push_back(
+      {.kind = event_record::event_kind::invalidated, .time = computing.intended - 1ms, .node = 1});
+  computing.content_index = later.content_index = 12345;
+  computing.cached = later.cached = true;
+  later.age = later.answered - computing.answered;
+  EXPECT_EQ(broken_invariant(), "");
+  later.age += 1s;
+  EXPECT_EQ(broken_invariant(), "invalidated_for_good");
+}
+
 TEST_F(a_verdict, is_a_failure_when_a_breaker_is_open_long_after_the_faults) {
   using kind = event_record::event_kind;
   measurements.rested = true;
