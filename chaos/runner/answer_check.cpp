@@ -21,8 +21,7 @@ void answer_check::note_sent(const request_record& record, time_point now) {
 
 std::string answer_check::find_mismatch(const request_record& record,
                                         const discovery_request& request,
-                                        const discovery_result& result,
-                                        duration page_request_time) {
+                                        const discovery_result& result, duration max_added_age) {
   auto& content = contents_[record.content_index];
   if (result.id.value != record.number) return "the answer is named after another request";
   if (result.mode != record.mode) return "the answer is of another mode";
@@ -44,7 +43,7 @@ std::string answer_check::find_mismatch(const request_record& record,
   return find_contradiction(request, result,
                             {.latency = record.answered - record.sent,
                              .input_known_for = record.answered - *content.first_sent,
-                             .max_added_age = page_request_time,
+                             .max_added_age = max_added_age,
                              .forwarded = record.served_by != record.node,
                              .clocks_agree = run_.clocks_agree});
 }

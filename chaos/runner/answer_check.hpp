@@ -24,11 +24,10 @@ class answer_check {
   /// Records that a request was sent. Before its answer is checked.
   void note_sent(const request_record& record, time_point now);
   /// Describes what in `result` does not belong to the request. Empty if everything does.
-  /// `page_request_time` is that of the `run_history`.
+  /// `max_added_age` is what the warming of caches may have added to an age.
   [[nodiscard]] std::string find_mismatch(const request_record& record,
                                           const discovery_request& request,
-                                          const discovery_result& result,
-                                          duration page_request_time);
+                                          const discovery_result& result, duration max_added_age);
 
  private:
   struct known_content {

@@ -157,7 +157,7 @@ warm_source simulated_world::warm_from_peer(std::uint32_t number) {
                  deliver = std::move(deliver)](detail::discovery_core* core) {
         const auto page = core != nullptr ? core->discovery().cache().page(pages->next_from())
                                           : error{errc::unavailable, "the other node has ended"};
-        history().page_request_time += sim_.now() - begin;
+        if (page) history().page_request_time += sim_.now() - begin;
         deliver(page ? pages->read(*page, sim_.now() - begin)
                      : warm_batch{.entries = {}, .rejected = {}, .first_error = page.error()});
       });

@@ -75,8 +75,8 @@ void add_grammar(CLI::App& train, chosen_command& chosen) {
   auto& grammar =
       *train.add_subcommand("grammar", "The networks that find message types and fields");
   grammar.footer(
-      "It learns from protocols that it makes up, in about 5 minutes and 2.5 GB, and then from "
-      "FOLDER.\n"
+      "It learns from protocols that it makes up, in about 5 minutes and 2.5 GB. Then it learns\n"
+      "fields from FOLDER. The message types in FOLDER are only used for the scores.\n"
       "FOLDER has one file of labelled messages for each protocol, *.jsonl or *.jsonl.gz, one\n"
       "message a line:\n"
       "  {\"hex\": \"0a0b\", \"direction\": \"c2s\", \"t\": 0.5, \"flow\": 0, \"message_type\": "

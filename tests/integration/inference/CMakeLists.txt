@@ -4,3 +4,7 @@ foreach(script floors questions)
     COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}.py --troupe $<TARGET_FILE:troupe> --shared ${PROJECT_SOURCE_DIR}/../shared)
   set_tests_properties(inference.${script} PROPERTIES LABELS data SKIP_RETURN_CODE 77 TIMEOUT 600)
 endforeach()
+
+add_test(NAME inference.first_example
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/first_example.py --troupe $<TARGET_FILE:troupe>)
+set_tests_properties(inference.first_example PROPERTIES LABELS integration TIMEOUT 60)

@@ -89,16 +89,17 @@ std::string header_name(const field& described, std::uint32_t offset,
 }  // namespace
 
 field_cutter::field_cutter(const sample_list& samples, const message_frame& frame,
-                           std::span<const keyword> keywords, predictor& model, quality_mode effort)
+                           std::span<const keyword> keywords, std::span<const field_hint> hints,
+                           predictor& model, quality_mode effort)
     : samples_(samples),
       frame_(frame),
       keywords_(keywords),
       model_(model),
       max_scopes_(std::array{32U, 128U, 512U}.at(static_cast<std::size_t>(effort))) {
-  if (!keywords.empty()) cut_header();
+  if (!keywords.empty()) cut_header(hints);
 }
 
-void field_cutter::cut_header() {
+void field_cutter::cut_header(std::span<const field_hint> hints) {
   const auto size = static_cast<std::uint32_t>(std::ranges::count_if(
       frame_.columns, [](const column& column) { return column.present > 0.95F; }));
   auto scopes = subsample_runs(frame_.bodies, max_scopes_);
@@ -107,10 +108,18 @@ void field_cutter::cut_header() {
   const column_run run{scopes, size, part_role::header};
   auto lengths = lengths_in(run);
   auto columns = predict(run, lengths);
+  const auto force_hints = [&] {
+    for (const auto& hint : hints)
+      if (hint.type.empty() && hint.inferred_name.empty() &&
+          std::uint64_t{hint.offset} + hint.width <= size)
+        force_field(columns, hint.offset, hint.width);
+  };
+  force_hints();  // A length must not take the zeros of a hint for its upper bytes.
   for (auto& length : lengths) {
     widen(length, run, columns);
     force_field(columns, length.offset, length.width);
   }
+  force_hints();
   std::uint32_t offset = 0;
   for (auto& described : describe(run, columns, lengths)) {
     const auto width = described.size.bytes;
@@ -196,9 +205,9 @@ const field* field_cutter::known_field(const column_run& run, std::uint32_t offs
 std::vector<field> field_cutter::describe(const column_run& run,
                                           std::span<const column_prediction> columns,
                                           std::span<const length_field> lengths) {
-  // A single message shows no variation, so it is only cut where the network is sure.
+  // A single message shows no variation, so its limit is higher. docs/format-inference.md has the reasons.
   const auto cuts = choose_cuts(with_cautious_boundaries(columns, run.scopes),
-                                run.scopes.size() == 1 ? 0.5F : 0.42F);
+                                run.scopes.size() == 1 ? 0.5F : 0.48F);
   std::vector<field> fields;
   for (std::size_t i = 0; i + 1 < cuts.size(); ++i) {
     const auto offset = cuts[i];
@@ -242,6 +251,9 @@ std::vector<field> field_cutter::cut(const column_run& whole_run) {
        ++index)
     columns[index] = header_columns_[*begin + index];
   force(header_fields_);
+  // A length must not take the zeros of a hint for its upper bytes.
+  for (const auto& pin : run.pins)
+    if (pin.description.kind != field_kind::checksum) force({&pin, 1});
   for (auto& length : lengths) {
     widen(length, run, columns);
     force_field(columns, length.offset, length.width);

@@ -30,8 +30,10 @@ struct column_run {
 /// The arguments of the constructor must outlive the cutter.
 class field_cutter {
  public:
+  /// Those `hints` that hold for all types guide the cuts of the header.
   field_cutter(const sample_list& samples, const message_frame& frame,
-               std::span<const keyword> keywords, predictor& model, quality_mode effort);
+               std::span<const keyword> keywords, std::span<const field_hint> hints,
+               predictor& model, quality_mode effort);
 
   [[nodiscard]] std::vector<field> cut(const column_run& run);
 
@@ -46,7 +48,7 @@ class field_cutter {
   }
 
  private:
-  void cut_header();
+  void cut_header(std::span<const field_hint> hints);
   [[nodiscard]] std::vector<length_field> lengths_in(const column_run& run) const;
   [[nodiscard]] std::vector<column_prediction> predict(const column_run& run,
                                                        std::span<const length_field> lengths);

@@ -148,7 +148,7 @@ class inference {
     const auto choice = single_type_ || !has_distinct_columns(messages_)
                             ? keyword_choice{}
                             : choose_keywords(samples_, frame, model_, work_);
-    field_cutter cutter(samples_, frame, choice.keywords, model_, work_.effort);
+    field_cutter cutter(samples_, frame, choice.keywords, group.hints, model_, work_.effort);
     const builder_context context{
         .samples = samples_,
         .cutter = cutter,

@@ -37,6 +37,15 @@ bool reaches_trailer(const keyword& key, const message_frame& frame) {
   return 10 * count >= frame.bodies.size();
 }
 
+/// Whether the candidate is a byte that explains neither the size nor the layout beyond its neighbours.
+/// The number of a device is such a byte.
+bool changes_nothing(const keyword_candidate& candidate, const keyword_evidence& evidence) {
+  constexpr float rounding_error = 1e-4F;
+  const auto [entropy_before, entropy_after] = evidence.size_entropy;
+  return candidate.key.from == keyword::source::bytes && candidate.gain <= 0 &&
+         entropy_after >= entropy_before - rounding_error;
+}
+
 /// Returns a filter for a last keyword `length` that sets apart only the shortest messages.
 last_keyword_filter shortest_of_each_type(const sample_list& samples,
                                           std::span<const keyword> keywords) {
@@ -119,7 +128,8 @@ keyword_choice choose_keywords(const sample_list& samples, const message_frame& 
     auto round = rounds.prepare(out.keywords, groups);
     auto odds = model.rate_keywords(round);
     for (std::size_t i = 0; i < odds.size(); ++i)
-      if (reaches_trailer(round.candidates[i].key, frame))
+      if (reaches_trailer(round.candidates[i].key, frame) ||
+          changes_nothing(round.candidates[i], round.evidence[i]))
         odds[i] = -std::numeric_limits<float>::infinity();
     // Several bytes may give the same groups. They then share the probability of these.
     std::map<std::vector<std::uint32_t>, double> odds_of_groups;

@@ -37,7 +37,7 @@ grammar_trainer::grammar_trainer(grammar_training_options options, training_prog
     : options_(std::move(options)),
       report_(std::move(report)),
       model_{options_.name,
-             {.inputs = feature_count<keyword_evidence>, .channels = 32, .layers = 1, .outputs = 1},
+             {.inputs = feature_count<keyword_evidence>, .channels = 32, .layers = 2, .outputs = 1},
              {.inputs = feature_count<column_evidence>,
               .channels = 40,
               .layers = 5,
@@ -45,7 +45,7 @@ grammar_trainer::grammar_trainer(grammar_training_options options, training_prog
   rng random(options_.seed);
   const auto train = [&](std::string_view subject, network& net,
                          std::vector<training_example>& examples, auto examples_of,
-                         loss_gradient loss, std::uint32_t steps) {
+                         loss_gradient loss, std::uint32_t steps, double dropout) {
     for (std::uint32_t index = 1; index <= options_.made_up; ++index) {
       append(examples, examples_of(index % 3 != 0 ? made_up::network_protocol(random())
                                                   : made_up::device_protocol(random())));
@@ -61,19 +61,20 @@ grammar_trainer::grammar_trainer(grammar_training_options options, training_prog
              {.steps = steps,
               .rate = 0.004,
               .decay = 0.05,
-              .input_dropout = 0.1,
+              .input_dropout = dropout,
               .on_progress = on_progress},
              random);
     round_weights(net);
   };
+  std::vector<training_example> choices;
   train(
-      "message types", model_.keywords, keyword_examples_,
+      "message types", model_.keywords, choices,
       [&](const auto& protocol) { return keyword_examples(protocol, random); },
-      keyword_loss_gradient, options_.made_up / 2);
+      keyword_loss_gradient, options_.made_up / 4, 0.2);
   train(
       "fields", model_.fields, field_examples_,
       [&](const auto& protocol) { return field_examples(protocol, model_); }, field_loss_gradient,
-      options_.made_up);
+      options_.made_up, 0.1);
 }
 
 grammar_model grammar_trainer::fine_tuned(
@@ -83,23 +84,21 @@ grammar_model grammar_trainer::fine_tuned(
   if (protocols.empty()) return model;
   announce(concat({"fine-tuning on ", std::to_string(protocols.size()), " labelled protocols"}));
   rng random(mix(options_.seed, protocols.size()));
-  std::vector<training_example> keywords;
   std::vector<training_example> fields;
   for (const auto* protocol : protocols) {
     for (int i = 0; i < variants; ++i) {
       const auto variant = i == 0 ? *protocol : random_variant(*protocol, random);
-      append(keywords, keyword_examples(variant, random));
       append(fields, field_examples(variant, model_));
     }
   }
   const auto count = static_cast<std::uint32_t>(protocols.size());
-  optimise(model.keywords, std::array{set_of(keyword_examples_, 1), set_of(keywords, 0.3)},
-           keyword_loss_gradient, {.steps = 30 * count, .rate = 0.0015, .input_dropout = 0.05},
-           random);
   optimise(model.fields, std::array{set_of(field_examples_, 1), set_of(fields, 1)},
            field_loss_gradient, {.steps = 8 * count, .rate = 0.0004, .input_dropout = 0.05},
            random);
-  round_weights(model.keywords);
+  // The mean of the weights before and after does better on other protocols
+  // (Wortsman et al., CVPR 2022).
+  for (std::size_t i = 0; i < model.fields.weights.size(); ++i)
+    model.fields.weights[i] = (model.fields.weights[i] + model_.fields.weights[i]) / 2;
   round_weights(model.fields);
   return model;
 }

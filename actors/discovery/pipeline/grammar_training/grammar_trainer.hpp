@@ -20,9 +20,10 @@ struct grammar_training_options {
 /// Receives texts for people about the progress of the training.
 using training_progress = std::function<void(const std::string&)>;
 
-/// Trains a model in two stages: on made-up protocols, and then briefly on labelled ones among them.
-/// The second stage can be repeated with other protocols, as cross-validation needs. One program on
-/// one kind of processor gives the same model for the same arguments, bit for bit.
+/// Trains a model in two stages. In the first, both networks learn from made-up protocols. In the second,
+/// the network for fields briefly learns from labelled protocols as well; labelled message types did not
+/// carry over to other protocols. The second stage can be repeated, as cross-validation needs. One program
+/// on one kind of processor gives the same model for the same arguments, bit for bit.
 class grammar_trainer {
  public:
   /// Runs the first stage.
@@ -37,7 +38,6 @@ class grammar_trainer {
   grammar_training_options options_;
   training_progress report_;
   grammar_model model_;
-  std::vector<training_example> keyword_examples_;
   std::vector<training_example> field_examples_;
 };
 

@@ -29,12 +29,12 @@ class network_generator {
   }
 
   grammar::labelled_protocol capture() {
-    const auto count = to_unsigned(10 * std::pow(25, random_.uniform()));
-    auto flows = several(random_.small(30), [&] {
+    const auto count = to_unsigned(10 * std::pow(25, std::pow(random_.uniform(), 0.6)));
+    auto flows = several(random_.chance(0.4) ? 4 + random_.small(100) : random_.small(30), [&] {
       return sender{random_(), random_.uniform() * 1000};
     });
     const bool is_one_way = random_.chance(0.2);
-    const auto skew = random_.pick({0.6, 1.2, 2.0});
+    const auto skew = random_.pick({0.6, 0.6, 1.2, 1.2, 2.0, 2.0, 2.0, 3.0});
     const auto switch_chance = random_.pick({0.05, 0.2, 1.0});
     // In some protocols a host always sends the same type, or the types come in bursts.
     const auto habit_chance = random_.pick({0.0, 0.0, 0.0, 0.0, 0.5, 0.5, 0.9});
@@ -129,7 +129,9 @@ class network_generator {
   void choose_types() {
     const auto nature = random_.uniform();
     const auto shared = bodies_.body();
-    const auto alike_chance = random_.pick({0.0, 0.2, 0.6});
+    // Types often share a body, because in most real protocols other bytes explain more of the layout
+    // than the keyword does.
+    const auto alike_chance = random_.pick({0.0, 0.2, 0.6, 0.6, 0.9, 1.0});
     const auto plain_body = [&] {
       return nature < 0.04 ? bodies_.ber() : random_.chance(alike_chance) ? shared : bodies_.body();
     };

@@ -88,6 +88,7 @@ std::string model_card(const grammar_model& model, const grammar_training_option
        "and rules.\n"
        "- Bytes that never change do not show where their fields begin. The cuts there follow "
        "habit.\n"
+       "- Only the network for fields learns from labelled protocols.\n"
        "- Text is cut by rules, not by the networks.\n"});
 }
 

@@ -96,6 +96,7 @@ class teacher final : public model_predictor {
       example.targets.push_back(is_eligible ? static_cast<float>(1 + gain) : unknown_target);
       odds.push_back(static_cast<float>(300 * gain * (1 - noise * random_->uniform())));
     }
+    if (round.groups.group_count() == 1 && random_->chance(0.3)) return careless_odds(round);
     return odds;
   }
 
@@ -127,6 +128,18 @@ class teacher final : public model_predictor {
   std::vector<training_example> examples;
 
  private:
+  /// Draws a candidate with few groups at random, the more often the more it explains. The next round
+  /// then teaches how to go on after a mistake. The numbers were chosen by hand.
+  std::vector<float> careless_odds(const keyword_round& round) {
+    std::vector<float> odds;
+    for (std::size_t i = 0; i < round.candidates.size(); ++i) {
+      const auto groups = round.candidates[i].groups.group_count();
+      const auto appeal = 1 + 20 * random_->uniform() * (0.3 + round.evidence[i].relative_gain);
+      odds.push_back(groups > 0 && groups < 12 ? static_cast<float>(appeal) : -300);
+    }
+    return odds;
+  }
+
   static bool is_unanimous(const column_prediction& column) {
     const auto is_clear = [](float ratio) { return ratio < 0.04F || ratio > 0.96F; };
     return is_clear(column.boundary) && std::ranges::all_of(column.width, is_clear) &&
@@ -203,7 +216,7 @@ void keyword_loss_gradient(std::span<const float> targets, std::span<float> outp
   for (std::size_t i = 0; i < targets.size(); ++i) expected_gain += predicted[i] * (targets[i] - 1);
   for (std::size_t i = 0; i < targets.size(); ++i)
     outputs[i] = static_cast<float>(predicted[i] - wanted[i] -
-                                    4 * predicted[i] * (targets[i] - 1 - expected_gain));
+                                    8 * predicted[i] * (targets[i] - 1 - expected_gain));
 }
 
 // Binary cross-entropy, in which the boundary weighs most.

@@ -94,6 +94,18 @@ TEST(device_formats, a_hint_is_taken_as_true_in_the_types_that_have_its_bytes) {
   EXPECT_EQ(field_of(inferred, 1, 5).number.factor, 0.1);
 }
 
+TEST(device_formats, a_length_ends_at_a_hint_for_the_zeros_before_it) {
+  std::vector<payload> messages;
+  for (unsigned i = 0; i < 40; ++i)
+    messages.push_back(big(1 + i % 9, 4) + payload(1 + i % 9, static_cast<std::uint8_t>(128 + i)));
+  auto group = group_of(messages);
+  group.hints = {{.name = "version", .offset = 0, .width = 2}};
+  const auto inferred = infer(group);
+  EXPECT_EQ(field_of(inferred, 0, 0).name, "version");
+  EXPECT_EQ(field_of(inferred, 0, 1).kind, field_kind::length);
+  EXPECT_EQ(field_of(inferred, 0, 1).size.bytes, 2U);
+}
+
 TEST(device_formats, a_hint_that_only_renames_a_field_keeps_its_byte_order) {
   auto group = group_of(battery_messages());
   group.hints = {{.name = "cell", .inferred_name = "number_4", .keeps_notation = true},

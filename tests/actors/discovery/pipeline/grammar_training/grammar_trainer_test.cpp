@@ -88,6 +88,15 @@ TEST(cross_validation, a_protocol_is_scored_by_a_model_that_has_not_seen_it) {
   EXPECT_EQ(scored[0].scores.fms, evaluate_model(without_first, first).scores.fms);
 }
 
+TEST(fine_tuning, changes_only_the_network_for_fields) {
+  const auto labelled = spread_messages(made_up::device_protocol(1), 10);
+  const grammar_trainer trainer({.made_up = 10}, {});
+  const auto before = trainer.fine_tuned({});
+  const auto after = trainer.fine_tuned(std::array{&labelled});
+  EXPECT_EQ(after.keywords, before.keywords);
+  EXPECT_NE(after.fields, before.fields);
+}
+
 TEST(v_measure, is_one_for_the_same_groups_and_zero_for_independent_ones) {
   const partition halves(std::array{0U, 0U, 1U, 1U});
   EXPECT_DOUBLE_EQ(v_measure(halves, partition(std::array{5U, 5U, 2U, 2U})), 1);
