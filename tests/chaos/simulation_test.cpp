@@ -20,6 +20,14 @@ const char* const rough =
     "  - {fault: clock_skew, target: \"n2/\"}\n"
     "  - {fault: node_crash, every: 2s}\n";
 
+void expect_no_violations(const scenario& played, std::uint64_t last_seed) {
+  for (std::uint64_t seed = 1; seed <= last_seed; ++seed) {
+    const auto result = simulate(played, {.seed = seed});
+    EXPECT_TRUE(result.report.violations.empty())
+        << "seed " << seed << ": " << result.report.violations.front().text;
+  }
+}
+
 TEST(a_simulation, with_the_same_seed_has_the_same_events) {
   const auto scenario = scenario_of(rough);
   const auto first = simulate(scenario, {.seed = 5});
@@ -94,11 +102,7 @@ TEST(found_by_simulation, a_delayed_answer_does_not_claim_to_be_in_time) {
       "about: pause\nnodes: 2\nload: {rate: 200/s, forwarded: 20%}\n"
       "time: {before: 2s, during: 5s, after: 4s}\nfaults:\n"
       "  - {fault: pause, every: 1s, lasts: 300ms}\n");
-  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
-    const auto result = simulate(scenario, {.seed = seed});
-    EXPECT_TRUE(result.report.violations.empty())
-        << "seed " << seed << ": " << result.report.violations.front().text;
-  }
+  expect_no_violations(scenario, 5);
 }
 
 TEST(found_by_simulation, an_answer_of_another_request_never_reaches_a_caller) {
@@ -122,22 +126,14 @@ TEST(found_by_simulation, a_clock_that_changes_its_rate_leaves_no_job_behind) {
       "time: {before: 1s, during: 6s, after: 4s}\nexpect: {good: 90%}\nfaults:\n"
       "  - {fault: clock_skew, drift: 0.5, every: 700ms, lasts: 350ms}\n"
       "  - {fault: loss, share: 5%}\n");
-  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
-    const auto result = simulate(scenario, {.seed = seed});
-    EXPECT_TRUE(result.report.violations.empty())
-        << "seed " << seed << ": " << result.report.violations.front().text;
-  }
+  expect_no_violations(scenario, 10);
 }
 
 TEST(found_by_simulation, a_stage_that_is_busy_for_other_coordinators_is_not_unresponsive) {
   const auto scenario = scenario_of(
       "about: bursts\nload: {rate: 100/s}\ntime: {before: 1s, during: 1s, after: 1s}\n"
       "config: {discovery.coordinators: 3}\ndrills: [overload, flights, callers]\n");
-  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
-    const auto result = simulate(scenario, {.seed = seed});
-    EXPECT_TRUE(result.report.violations.empty())
-        << "seed " << seed << ": " << result.report.violations.front().text;
-  }
+  expect_no_violations(scenario, 10);
 }
 
 TEST(found_by_simulation, entries_from_a_paused_node_may_be_older_by_the_time_of_the_request) {
@@ -147,22 +143,14 @@ TEST(found_by_simulation, entries_from_a_paused_node_may_be_older_by_the_time_of
       "faults:\n"
       "  - {fault: node_crash, target: \"n1/*\", from: 200ms, until: 210ms, down: 500ms}\n"
       "  - {fault: pause, target: \"n2/*\", from: 500ms, until: 1s, lasts: 500ms}\n");
-  for (std::uint64_t seed = 1; seed <= 3; ++seed) {
-    const auto result = simulate(scenario, {.seed = seed});
-    EXPECT_TRUE(result.report.violations.empty())
-        << "seed " << seed << ": " << result.report.violations.front().text;
-  }
+  expect_no_violations(scenario, 3);
 }
 
 TEST(found_by_simulation, the_requests_that_die_with_a_router_may_open_a_breaker) {
   const auto scenario = scenario_of(
       "about: routers die\nload: {rate: 100/s}\ntime: {before: 1s, during: 1s, after: 1s}\n"
       "config: {breaker.minimum_calls: 2}\ndrills: [kill, kill, kill, kill, kill, kill]\n");
-  for (std::uint64_t seed = 1; seed <= 6; ++seed) {
-    const auto result = simulate(scenario, {.seed = seed});
-    EXPECT_TRUE(result.report.violations.empty())
-        << "seed " << seed << ": " << result.report.violations.front().text;
-  }
+  expect_no_violations(scenario, 6);
 }
 
 TEST(found_by_simulation, state_for_the_next_incarnation_survives_the_death_of_the_supervisor) {

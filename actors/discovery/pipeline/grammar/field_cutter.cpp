@@ -119,7 +119,7 @@ void field_cutter::cut_header(std::span<const field_hint> hints) {
     widen(length, run, columns);
     force_field(columns, length.offset, length.width);
   }
-  force_hints();
+  force_hints();  // Where a hint overlaps a length, the hint holds.
   std::uint32_t offset = 0;
   for (auto& described : describe(run, columns, lengths)) {
     const auto width = described.size.bytes;
@@ -205,7 +205,8 @@ const field* field_cutter::known_field(const column_run& run, std::uint32_t offs
 std::vector<field> field_cutter::describe(const column_run& run,
                                           std::span<const column_prediction> columns,
                                           std::span<const length_field> lengths) {
-  // A single message shows no variation, so its limit is higher. docs/format-inference.md has the reasons.
+  // A single message shows no variation, so its limit is higher. The other limit was chosen
+  // as docs/format-inference.md says.
   const auto cuts = choose_cuts(with_cautious_boundaries(columns, run.scopes),
                                 run.scopes.size() == 1 ? 0.5F : 0.48F);
   std::vector<field> fields;

@@ -66,9 +66,9 @@ grammar_trainer::grammar_trainer(grammar_training_options options, training_prog
              random);
     round_weights(net);
   };
-  std::vector<training_example> choices;
+  std::vector<training_example> type_examples;
   train(
-      "message types", model_.keywords, choices,
+      "message types", model_.keywords, type_examples,
       [&](const auto& protocol) { return keyword_examples(protocol, random); },
       keyword_loss_gradient, options_.made_up / 4, 0.2);
   train(
