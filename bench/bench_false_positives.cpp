@@ -10,6 +10,7 @@
 
 #include "actors/discovery/pipeline/grammar/ber_shape.hpp"
 #include "actors/discovery/pipeline/grammar/embedded_content.hpp"
+#include "actors/discovery/pipeline/grammar/field_evidence.hpp"
 #include "actors/discovery/pipeline/grammar/grammar.hpp"
 #include "actors/discovery/pipeline/grammar/item_lists.hpp"
 #include "actors/discovery/pipeline/grammar/message_frame.hpp"
@@ -40,6 +41,12 @@ traffic_group noise(rng& random, bool is_skewed) {
   return group;
 }
 
+bool has_ipv6_address(const scope& message) {
+  for (std::size_t offset = 0; offset < message.size(); ++offset)
+    if (begins_with_ipv6(message.bytes.subspan(offset))) return true;
+  return false;
+}
+
 std::map<std::string, bool> findings_in(const traffic_group& group, const grammar_model& model) {
   const work_context work{.effort = quality_mode::accurate};
   const auto samples = choose_samples(group, work);
@@ -66,12 +73,13 @@ std::map<std::string, bool> findings_in(const traffic_group& group, const gramma
       {"text up to a zero", find_terminated_text(all).has_value()},
       {"Protobuf, CBOR, MessagePack, deflate, XOR key", find_embedded_content(all).has_value()},
       {"hex text, escapes", find_hex_text(all) || find_escaping(all)},
+      {"IPv6 address at any offset", std::ranges::any_of(all, has_ipv6_address)},
       {"several types", inferred.types.size() > 1},
       {"several fields", inferred.types.front().elements.size() > 1},
       {"a field: signed or BCD",
        has_field([](const field& leaf) { return leaf.number != number_format{}; })}};
   using enum field_kind;
-  for (const auto kind : {sequence, timestamp, real, text, ipv4, id, flags})
+  for (const auto kind : {sequence, timestamp, real, text, ipv4, ipv6, id, flags})
     found[std::string("a field: ").append(to_string(kind))] =
         has_field([&](const field& leaf) { return leaf.kind == kind; });
   return found;

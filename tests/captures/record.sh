@@ -247,6 +247,15 @@ coturn_relay() {
   stop_capture stun
 }
 
+modbus_gateway() {
+  /usr/bin/python3 "$here/modbus_rtu.py" serve 15020 >"$work/log" 2>&1 &
+  server=$!
+  wait_for listens tcp 15020
+  start_capture modbus_rtu 15020
+  /usr/bin/python3 "$here/modbus_rtu.py" poll 15020
+  stop_capture modbus_rtu
+}
+
 missing=
 need tcpdump tcpdump
 need redis-server redis-server
@@ -261,12 +270,14 @@ need snmpwalk snmp
 need memcached memcached
 need chronyd chrony
 need turnserver coturn
+[ -d /usr/lib/python3/dist-packages/pymodbus ] ||
+  missing="$missing python3-pymodbus python3-serial-asyncio"
 [ -d /usr/lib/postgresql ] || missing="$missing postgresql"
 # shellcheck disable=SC2086  # a list of packages
 [ -z "$missing" ] || install_packages $missing
 
 [ $# -gt 0 ] || set -- redis mosquitto_broker nginx_web bind_dns snmp_agent memcached_store postgres_database \
-  chrony_time coturn_relay
+  chrony_time coturn_relay modbus_gateway
 for name in "$@"; do
   "$name"
 done

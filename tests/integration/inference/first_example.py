@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Checks that the first report in README.md is what its command prints, and that the hints beside it do what it says."""
+"""Checks that the first report in README.md is what its command prints, that it agrees with the specification
+of its protocol, and that the hint beside it does what it says."""
 import argparse
 import pathlib
 import re
@@ -21,8 +22,24 @@ command, shown = re.search(r"^\$ \./dev run (discover .*?)\n.*?^(Message types\n
 report = report_of(shlex.split(command))
 assert shown in report, f"README.md does not show this report:\n{report}"
 
-hints = shlex.split(re.search(r"`(--hint .*?)`", readme).group(1))
-report = report_of(shlex.split(command) + hints)
-header = re.findall(r"^ +(\d) +(\d) +(\w+)", re.search(r"^Every message.*?\n\n", report, re.M | re.S).group(), re.M)
-# Modbus Messaging on TCP/IP Implementation Guide V1.0b, section 3.1.3, and the function code.
-assert header[1:] == [("2", "2", "protocol"), ("4", "2", "length"), ("6", "1", "unit"), ("7", "1", "type")], report
+
+
+def fields_in(report, heading):
+    """Returns the offset and the reading of each row in the table below a heading."""
+    table = re.search(rf"^{heading}.*?(?:\n\n|\Z)", report, re.M | re.S).group()
+    return re.findall(r"^ +(\+?\d|end-\d) +(?:\d|rest) +\w+ +(\w+(?: [bl]e)?)", table, re.M)
+
+
+# MODBUS over Serial Line V1.02, section 2.5.1, and MODBUS Application Protocol V1.1b3, sections 6.3, 6.4 and 6.6.
+two_words = [("2", "u16 be"), ("4", "u16 be")]
+registers = [("2", "u8"), ("3", "list"), ("+0", "u16 be")]
+types = {"type_03_request": two_words, "type_03_answer": registers, "type_04_request": two_words,
+         "type_04_answer": registers, "type_06_request": two_words, "type_06_answer": two_words}
+assert {name: fields_in(report, name) for name in re.findall(r"^type_\w+", report, re.M)} == types, report
+assert fields_in(report, "Every message") == [("0", "u8"), ("1", "u8"), ("2", "bytes"), ("end-2", "u16 le")], report
+assert "CRC-16/MODBUS of all bytes but the last 2" in report, report
+
+hint = shlex.split(re.search(r"`(--hint .*?)`", readme).group(1))
+report = report_of(["discover", "tests/captures/modbus_poll.pcap", *hint])
+# Modbus Messaging on TCP/IP Implementation Guide V1.0b, section 3.1.3.
+assert re.search(r"^ +2 +2 +protocol .*\n +4 +2 +length ", report, re.M), report

@@ -3,6 +3,7 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <cmath>
 #include <map>
 #include <set>
 #include <string_view>
@@ -47,9 +48,8 @@ body body_builder::build_message(scope_list scopes, std::vector<pinned_field> pi
     pinned_end =
         std::max(pinned_end, std::min(context_.cutter.header_size(), min_size(draft.remaining)));
   // No part of varying size may begin before a pinned field.
-  const auto max_run = context_.max_columns / 4;
   std::ranges::stable_sort(pins_, {}, &pinned_field::offset);
-  auto end = std::min(pinned_end, max_run);
+  auto end = std::min(pinned_end, context_.max_run_columns());
   for (const auto& pin : pins_)
     if (pin.offset < end && end < pin.offset + pin.description.size.bytes) end = pin.offset;
   add_columns(draft, end);
@@ -249,8 +249,21 @@ bool body_builder::try_opaque_part(body_draft& draft) {
   return true;
 }
 
+/// Returns how many columns one run may have. Rare layouts get less of what is left of the budget, so
+/// that their long tails do not take the first fields from those that come later. The numbers were
+/// chosen as docs/format-inference.md says.
+std::uint32_t body_builder::granted_columns(std::size_t scope_count) const {
+  constexpr double min_columns = 48;
+  const auto remaining_columns = context_.max_columns - static_cast<double>(cut_columns_);
+  const double budget_fraction =
+      std::min(0.5F, std::sqrt(fraction(scope_count, context_.samples.size())));
+  return std::min(
+      context_.max_run_columns(),
+      static_cast<std::uint32_t>(std::max(min_columns, budget_fraction * remaining_columns)));
+}
+
 void body_builder::add_column_part(body_draft& draft) {
-  const auto max_columns = context_.max_columns / 8;  // what lies behind them in one run is opaque
+  const auto max_columns = granted_columns(draft.remaining.size());  // what lies behind is opaque
   const auto size = std::min(min_size(draft.remaining), max_columns);
   const auto scopes_before = draft.remaining;
   const auto first_field = draft.elements.size();

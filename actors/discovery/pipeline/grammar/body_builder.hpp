@@ -28,6 +28,9 @@ struct builder_context {
   bool can_read_sizes = true;
   /// After so many columns in all, further bodies stay opaque. Each column takes about 6 us.
   std::uint32_t max_columns = 0;
+
+  /// The columns that may be cut at once.
+  [[nodiscard]] std::uint32_t max_run_columns() const { return max_columns / 4; }
 };
 
 /// Builds the elements of a body (a message, an item, a value) from its scopes, the byte ranges
@@ -78,6 +81,7 @@ class body_builder {
   bool try_record_part(body_draft& draft);
   bool try_selected_part(body_draft& draft);
   void add_choice(body_draft& draft, const scope_list& scopes_before, const placed_field& key);
+  [[nodiscard]] std::uint32_t granted_columns(std::size_t scope_count) const;
   void add_column_part(body_draft& draft);
   bool try_choice_part(body_draft& draft, const scope_list& scopes_before, std::size_t first_field);
 

@@ -25,7 +25,17 @@ std::vector<std::uint64_t> values_at(std::span<const bytes_view> messages,
   return values;
 }
 
+/// Whether the first two bytes at the position, and the byte before them, are zero in all messages.
+bool begins_in_padding(std::span<const bytes_view> messages, const checksum_position& position) {
+  return std::ranges::all_of(messages, [&](bytes_view message) {
+    const auto offset = position.offset_in(message.size());
+    return !offset || (*offset > 0 && std::ranges::count(message.subspan(*offset - 1, 3), 0) == 3);
+  });
+}
+
 bool may_be_checksum(std::span<const bytes_view> messages, const checksum_position& position) {
+  // A sum of 16 bits behind padding would also pass as the much rarer one of 32 bits.
+  if (position.bits() == 32 && begins_in_padding(messages, position)) return false;
   auto values = values_at(messages, position);
   if (values.size() * 4 < messages.size() * 3) return false;
   // Where the last byte is the XOR of all others, a counter is the XOR of all others too.

@@ -2,12 +2,29 @@
 
 #include <algorithm>
 
+#include "actors/discovery/pipeline/grammar/field_evidence.hpp"
+
 namespace troupe::grammar {
 
 void force_field(std::span<column_prediction> columns, std::uint32_t offset, std::uint32_t width) {
   constexpr float certain = 100;  // outweighs all probabilities nearby
   for (auto index = offset; index <= offset + width && index < columns.size(); ++index)
     columns[index].boundary = index == offset || index == offset + width ? certain : -certain;
+}
+
+void favour_ipv6_addresses(std::span<column_prediction> columns, std::span<const scope> scopes) {
+  constexpr std::size_t max_voters = 8;  // bounds the time
+  const auto subset = subsample(scopes, max_voters);
+  const auto vote = fraction(1, subset.size());
+  for (const auto& scope : subset) {
+    for (std::size_t offset = 0; offset + ipv6_bytes <= columns.size(); ++offset) {
+      if (!begins_with_ipv6(scope.bytes.subspan(offset))) continue;
+      const auto end = offset + ipv6_bytes;
+      columns[offset].boundary += vote;
+      for (auto& inner : columns.subspan(offset + 1, ipv6_bytes - 1)) inner.boundary -= vote;
+      if (end < columns.size()) columns[end].boundary += vote;
+    }
+  }
 }
 
 std::vector<std::uint32_t> choose_cuts(std::span<const column_prediction> columns,
@@ -35,30 +52,6 @@ std::vector<std::uint32_t> choose_cuts(std::span<const column_prediction> column
   while (cuts.back() > 0) cuts.push_back(previous[cuts.back()]);
   std::ranges::reverse(cuts);
   return cuts;
-}
-
-std::vector<column_prediction> with_cautious_boundaries(std::span<const column_prediction> columns,
-                                                        std::span<const scope> scopes) {
-  // These values were chosen as docs/format-inference.md says.
-  constexpr float usual_density = 0.35F;  // boundaries per column
-  constexpr float prior_columns = 4;
-  constexpr float density_weight = 0.4F;
-  constexpr float constant_penalty = 0.12F;
-  const auto is_constant = [&](std::size_t offset) {
-    return scopes.size() > 1 && std::ranges::all_of(scopes, [&](const scope& scope) {
-             return scope.bytes[offset] == scopes.front().bytes[offset];
-           });
-  };
-  float boundaries = prior_columns * usual_density;
-  for (std::size_t offset = 1; offset < columns.size(); ++offset)
-    boundaries += std::clamp(columns[offset].boundary, 0.0F, 1.0F);
-  const auto density = boundaries / (prior_columns + static_cast<float>(columns.size()) - 1);
-  std::vector<column_prediction> cautious(columns.begin(), columns.end());
-  for (std::size_t offset = 1; offset < columns.size(); ++offset)
-    cautious[offset].boundary -=
-        density_weight * (density - usual_density) +
-        constant_penalty * indicator(is_constant(offset - 1) && is_constant(offset));
-  return cautious;
 }
 
 meaning_prediction meaning_of(std::span<const column_prediction> columns) {

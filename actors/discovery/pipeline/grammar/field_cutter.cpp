@@ -174,7 +174,9 @@ std::vector<column_prediction> field_cutter::predict(const column_run& run,
           std::ranges::count(keywords_, keyword{keyword::source::bytes, (*offset)++, 1}) > 0);
     }
   }
-  return model_.predict_columns(scopes, samples_, evidence);
+  auto columns = model_.predict_columns(scopes, samples_, evidence);
+  favour_ipv6_addresses(columns, scopes);
+  return columns;
 }
 
 const field* field_cutter::known_field(const column_run& run, std::uint32_t offset,
@@ -205,10 +207,7 @@ const field* field_cutter::known_field(const column_run& run, std::uint32_t offs
 std::vector<field> field_cutter::describe(const column_run& run,
                                           std::span<const column_prediction> columns,
                                           std::span<const length_field> lengths) {
-  // A single message shows no variation, so its limit is higher. The other limit was chosen
-  // as docs/format-inference.md says.
-  const auto cuts = choose_cuts(with_cautious_boundaries(columns, run.scopes),
-                                run.scopes.size() == 1 ? 0.5F : 0.48F);
+  const auto cuts = choose_cuts(columns, 0.5F);
   std::vector<field> fields;
   for (std::size_t i = 0; i + 1 < cuts.size(); ++i) {
     const auto offset = cuts[i];

@@ -56,7 +56,7 @@ class field_classifier {
   }
 
   field classify() {
-    if (values_.empty() || is_clock() || is_constant() || is_text() || is_address() ||
+    if (values_.empty() || is_clock() || is_constant() || is_text() || is_ipv4() || is_ipv6() ||
         is_sequence() || is_real() || is_seen_once() || is_id() || is_flags() || is_enumeration())
       return out_;
     classify_as(width_ <= 8 ? field_kind::number : field_kind::opaque, 0.7, variety_text());
@@ -126,7 +126,19 @@ class field_classifier {
                        concat({"printable in ", ratio_text(text, values_.size()), " messages"}));
   }
 
-  bool is_address() {
+  /// An address in half of the messages is enough: unused ones are zero, and not all forms are recognised.
+  bool is_ipv6() {
+    if (width_ != ipv6_bytes) return false;
+    const auto addresses = static_cast<std::size_t>(std::ranges::count_if(
+        values_, [](const scope& value) { return begins_with_ipv6(value.bytes); }));
+    if (addresses * 2 < values_.size()) return false;
+    if (distinct_ > 1) out_.meaning = concat({std::to_string(distinct_), " different addresses"});
+    return classify_as(field_kind::ipv6, 0.9,
+                       concat({"has the form of an IPv6 address in ",
+                               ratio_text(addresses, values_.size()), " messages"}));
+  }
+
+  bool is_ipv4() {
     if (width_ != 4 || distinct_ < 2) return false;
     auto evidence = ipv4_evidence(values_, samples_, 0);
     if (!evidence) return false;

@@ -1,5 +1,6 @@
 #include "actors/discovery/pipeline/grammar/field_evidence.hpp"
 
+#include <algorithm>
 #include <bitset>
 #include <cstddef>
 #include <set>
@@ -14,7 +15,43 @@ bool is_private(std::uint32_t address) {
   return address >> 16U == 0xc0a8U || address >> 20U == 0xac1U;
 }
 
+bool are_zeros(bytes_view bytes) {
+  return std::ranges::all_of(bytes, [](auto byte) { return byte == 0; });
+}
+
+/// Whether two bytes begin one of the large blocks in IANA's registry of global IPv6 addresses, or a
+/// unique local address (RFC 4193).
+bool is_common_prefix(unsigned prefix) {
+  const auto block = prefix >> 4U;
+  return prefix == 0x2001 || prefix == 0x2003 || prefix == 0x2620 || block == 0x240 ||
+         block == 0x260 || block == 0x280 || block == 0x2a0 || prefix >> 8U == 0xfd;
+}
+
+/// Whether the address ends in a MAC address with ff fe in its middle. Small negative numbers have these
+/// two bytes too, but among many others that are 00 or ff.
+bool has_eui64(bytes_view address) {
+  const auto is_filler = [](auto byte) { return byte == 0 || byte == 0xff; };
+  return address[11] == 0xff && address[12] == 0xfe &&
+         std::ranges::count_if(address.first(ipv6_bytes), is_filler) <= 5;
+}
+
 }  // namespace
+
+// The forms are those of RFC 4291 (sections 2.5.6 and 2.7, appendix A) and RFC 3849.
+bool begins_with_ipv6(bytes_view bytes) {
+  if (bytes.size() < ipv6_bytes) return false;
+  const auto prefix = bytes[0] * 256U + bytes[1];
+  const auto ends_in_number = [&](std::size_t first_zero, std::size_t zeros) {
+    return are_zeros(bytes.subspan(first_zero, zeros)) && bytes[ipv6_bytes - 1] != 0;
+  };
+  if (prefix == 0xfe80) return ends_in_number(2, 6);  // link-local
+  if (prefix == 0xff02) return ends_in_number(2, 9);  // multicast
+  // Zeros prove nothing behind other prefixes: 26 03 also begins a date in BCD, and 28 09 is 234.4 V.
+  if (prefix == 0x2001 &&
+      ((bytes[2] == 0x0d && bytes[3] == 0xb8) || ends_in_number(2, 10) || ends_in_number(8, 6)))
+    return true;
+  return is_common_prefix(prefix) && has_eui64(bytes);
+}
 
 bool is_bcd(std::span<const scope> values) {
   // A binary digit is at most 9 with a chance of 5/8, and 16 of them with one of 0.0005.

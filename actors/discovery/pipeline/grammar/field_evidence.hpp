@@ -10,6 +10,12 @@
 
 namespace troupe::grammar {
 
+inline constexpr std::uint32_t ipv6_bytes = 16;
+
+/// Whether the bytes begin with an IPv6 address of a form that other data hardly ever has: link-local,
+/// multicast, made from a MAC address, or in 2001::/16 with a run of zeros or for documentation.
+[[nodiscard]] bool begins_with_ipv6(bytes_view bytes);
+
 /// Whether the values of a field, one scope each, are binary-coded decimal: all digits are at most 9,
 /// and they cross from 9 to 10 so often that a binary number would have shown a digit above 9.
 [[nodiscard]] bool is_bcd(std::span<const scope> values);

@@ -15,7 +15,7 @@ namespace troupe::grammar {
 
 namespace {
 
-// These limits, except `max_columns`, come from the prototype study on the 29 labelled protocols
+// These limits, except `max_columns` and `min_entropy`, come from the prototype study on the 29 labelled protocols
 // (docs/format-inference.md). The others in this file are chosen by hand; no
 // measurement is recorded.
 constexpr std::uint32_t min_columns = 24;
@@ -26,7 +26,8 @@ constexpr double max_divergence_long = 0.25;  // the same for tails of at least 
 constexpr std::uint32_t long_tail = 512;
 constexpr double odd_divergence = 0.35;  // nats; a column with more is odd
 constexpr double max_odd_ratio = 0.03;   // fraction of odd columns
-constexpr double min_entropy = 1.0;      // nats; constant areas are not payload
+// In nats. Constant areas are not payload, but quiet audio is, and its bytes are of two classes only.
+constexpr double min_entropy = 0.5;
 constexpr double max_zero_ratio = 0.45;  // fraction of zero bytes
 
 using class_histogram = std::array<double, byte_class_count>;

@@ -107,6 +107,13 @@ class hex_encoder {
     leaf.number.written =
         is_bcd && !is_reversed ? number_format::digits::decimal : number_format::digits::hex;
     for (auto& value : leaf.values) value.bytes = digits(value.bytes);
+    if (leaf.meaning.empty() && leaf.measures &&
+        leaf.measures->covered == length_relation::covers::rest) {
+      const auto bias = leaf.measures->bias;
+      leaf.meaning = "number of the decoded bytes behind it";
+      if (bias != 0)
+        leaf.meaning += concat({bias > 0 ? ", minus " : ", plus ", std::to_string(std::abs(bias))});
+    }
     if (leaf.meaning.empty() && leaf.values.empty() && leaf.minimum && leaf.maximum)
       leaf.meaning = concat({std::to_string(*leaf.minimum), " to ", std::to_string(*leaf.maximum)});
     // The validator would read these from the characters.

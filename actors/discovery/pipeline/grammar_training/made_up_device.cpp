@@ -140,6 +140,7 @@ std::vector<topic> choose_topics(chooser& random, bool is_polled, std::uint32_t 
   readings_maker bodies(random);
   const auto count = 1 + random.below(random.pick({3U, 7U}));
   const auto pair_chance = is_polled ? 0.88 : random.pick({0.0, 0.6, 0.6});
+  const bool has_registers = is_polled && random.chance(0.2);
   const auto first_code = random.pick({0U, 0U, 1U, 1U, 0x10U, 0x20U, 0x41U});
   const auto code_step = answer_step == 1 ? 2 : random.pick({1U, 2U});
   std::set<std::uint32_t> taken;
@@ -154,6 +155,12 @@ std::vector<topic> choose_topics(chooser& random, bool is_polled, std::uint32_t 
     halves[0].first = free_code(first_code);
     halves[1].first =
         answer_step == unrelated_code ? 0x80 + free_code(0) : halves[0].first + answer_step;
+    if (has_registers && random.chance(0.6)) {
+      const auto [request, answer] = bodies.register_exchange();
+      halves[0].second = request;
+      halves[1].second = answer;
+      continue;
+    }
     halves[is_polled ? 1 : 0].second = bodies.report(&halves == topics.data());
     if (random.chance(pair_chance)) halves[is_polled ? 0 : 1].second = bodies.short_body();
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 
 namespace troupe::made_up {
 
@@ -13,6 +14,14 @@ double largest(std::uint32_t width) { return std::pow(256.0, std::min(width, 4U)
 
 /// Returns a version, a code, a timer or a limit, as people choose them.
 std::uint64_t chosen_value(chooser& random, std::uint32_t width) {
+  if (width > 1 && random.chance(0.1)) {
+    // The bytes of a version or a code are often chosen one by one.
+    std::uint64_t value = 0;
+    for (std::uint32_t i = 0; i < std::min(width, 4U); ++i)
+      value = value << 8U | random.pick({0U, 1U, random.small(8), random.small(8), 0x80U,
+                                         1U << random.below(8), random.small(255)});
+    return value;
+  }
   if (random.chance(width == 1 ? 0.75 : 0.55))
     return random.small(std::min(largest(width), random.pick({4.0, 12.0, 40.0, 300.0})));
   if (random.chance(width == 1 ? 0.3 : 0.5))
@@ -29,6 +38,10 @@ writer constant_field(chooser& random, std::uint32_t width) {
 }
 
 writer enumeration_field(chooser& random, std::uint32_t width) {
+  if (width > 1 && random.chance(0.3))
+    return [width, values = random.clustered_numbers(1 + random.small(16))](message_writer& out) {
+      out.number(values[out.random.zipf(values.size(), 0.7)], width, "enum");
+    };
   const auto values = several(1 + random.small(6), [&] {
     return random.chance(0.15) ? 0 : chosen_value(random, std::min(width, 2U));
   });
@@ -97,9 +110,11 @@ writer session_field(chooser& random, std::uint32_t width) {
   const bool is_random = random.chance(width > 1 ? 0.5 : 0.1);
   const auto values = several(1 + random.small(10),
                               [&] { return is_random ? random() : chosen_value(random, width); });
+  const bool by_record = random.chance(0.35);
   return [=, by_side = random.chance(0.4)](message_writer& out) {
-    out.number(values[out.per_sender(key + (by_side && out.is_answer ? 1 : 0)) % values.size()],
-               width, is_random ? "id" : "uint");
+    const auto own_key =
+        key + (by_side && out.is_answer ? 1 : 0) + (by_record ? 2 * out.record : 0);
+    out.number(values[out.per_sender(own_key) % values.size()], width, is_random ? "id" : "uint");
   };
 }
 
@@ -114,6 +129,25 @@ writer rare_field(chooser& random, std::uint32_t width) {
   return [=, chance = random.pick({0.02, 0.1, 0.3})](message_writer& out) {
     out.number(out.random.chance(chance) ? value : 0, width, "uint");
   };
+}
+
+writer plain_number(habits& style, std::uint32_t width) {
+  auto& random = style.random;
+  if (random.chance(style.constant_ratio))
+    return random.chance(0.45) ? zero_field(random, width) : constant_field(random, width);
+  const bool is_wide = width > 2;
+  const auto make =
+      random.weighted<writer (*)(chooser&, std::uint32_t)>({{is_wide ? 6 : 16, enumeration_field},
+                                                            {is_wide ? 3 : 10, flags_field},
+                                                            {6, request_id_field},
+                                                            {7, counter_field},
+                                                            {7, measurement_field},
+                                                            {is_wide ? 14 : 8, magnitude_field},
+                                                            {width > 1 ? 5 : 1, noise_field},
+                                                            {16, session_field},
+                                                            {5, rare_field},
+                                                            {5, side_field}});
+  return make(random, width);
 }
 
 writer clock_field(habits& style) {
@@ -232,26 +266,30 @@ habits::habits(chooser& source)
                                                       {4, 4, 4, 8}})),
       special_ratio(random.pick({0.0, 0.05, 0.15, 0.3})),
       constant_ratio(random.pick({0.1, 0.25, 0.4, 0.6})),
+      implementation_defined_ratio(random.pick({0.0, 0.2, 0.5})),
+      opposite_order_ratio(random.pick({0.0, 0.0, 0.05, 0.2})),
+      stray_chance(random.pick({0.0, 0.0, 0.0, 0.01, 0.03})),
       is_aligned(random.chance(0.65)),
       addresses(several(random.small(3), [&] { return address_set(random); })) {}
 
 writer number_field(habits& style, std::uint32_t width) {
+  constexpr std::uint64_t implementations = 5;
   auto& random = style.random;
-  if (random.chance(style.constant_ratio))
-    return random.chance(0.45) ? zero_field(random, width) : constant_field(random, width);
-  const bool is_wide = width > 2;
-  const auto make =
-      random.weighted<writer (*)(chooser&, std::uint32_t)>({{is_wide ? 6 : 16, enumeration_field},
-                                                            {is_wide ? 3 : 10, flags_field},
-                                                            {6, request_id_field},
-                                                            {7, counter_field},
-                                                            {7, measurement_field},
-                                                            {is_wide ? 14 : 8, magnitude_field},
-                                                            {width > 1 ? 5 : 1, noise_field},
-                                                            {16, session_field},
-                                                            {5, rare_field},
-                                                            {5, side_field}});
-  return make(random, width);
+  const auto variants =
+      several(random.chance(style.implementation_defined_ratio) ? random.pick({2U, 2U, 3U}) : 1,
+              [&] { return plain_number(style, width); });
+  const auto variant_by_implementation =
+      several(implementations, [&] { return random.zipf(variants.size(), 1); });
+  const bool is_opposite = random.chance(style.opposite_order_ratio);
+  return [=, stray_chance = style.stray_chance](message_writer& out) {
+    const auto order = std::exchange(out.order, is_opposite ? opposite(out.order) : out.order);
+    if (out.random.chance(stray_chance))
+      out.number(out.random.chance(0.5) ? out.random() : chosen_value(out.random, width), width,
+                 "uint");
+    else
+      variants[variant_by_implementation[out.from.id % implementations]](out);
+    out.order = order;
+  };
 }
 
 writer special_field(habits& style) {

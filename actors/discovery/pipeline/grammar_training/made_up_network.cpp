@@ -58,6 +58,14 @@ class network_generator {
     std::string name;
   };
 
+  writer magic_field(std::uint32_t size) {
+    const auto magic =
+        random_.chance(0.6) ? random_.bytes(size) : (random_.name() + "PX").substr(0, size);
+    return [=, stray_chance = style_.stray_chance](message_writer& out) {
+      out.put(out.random.chance(stray_chance) ? out.random.bytes(size) : magic, "bytes");
+    };
+  }
+
   /// The header's fields get a rank each, and are then sorted by it.
   void choose_header() {
     struct part {
@@ -72,17 +80,25 @@ class network_generator {
     const auto narrow = std::ranges::min(style_.widths) == 1 || random_.chance(0.5)
                             ? random_.pick({1U, 1U, 1U, 1U, 2U})
                             : std::ranges::min(style_.widths);
-    if (const auto size = random_.pick({1U, 2U, 2U, 3U, 4U, 4U}); random_.chance(0.25))
-      add(0, 0.2, size,
-          constant_bytes(random_.chance(0.6) ? random_.bytes(size)
-                                             : (random_.name() + "PX").substr(0, size)));
+    if (const auto size = random_.pick({1U, 2U, 2U, 3U, 4U, 4U}); random_.chance(0.25)) {
+      const auto range = random_.pick({0.2, 0.2, 1.2});
+      add(0, range, size, magic_field(size));
+    }
     if (random_.chance(0.5)) add(0.1, 0.3, narrow, constant_number(random_.small(6), narrow));
-    const auto code_width = random_.chance(0.8) ? narrow : 2;
+    const auto code_width = random_.chance(0.7) ? narrow : 2;
+    // The upper byte of a wide code may tell a group of types.
+    const auto groups = several(random_.chance(0.6) ? 1 + random_.small(4) : 0, [&] {
+      return random_.pick({0U, 1U, random_.small(8), 0x80U, random_.small(255)});
+    });
+    const auto group_size = random_.pick({1U, 2U, 4U});
     const bool has_two_codes = random_.chance(0.12);
     add(0.2, random_.pick({0.4, 0.4, 2.0}), has_two_codes ? 2 * code_width : code_width,
         [=, this](message_writer& out) {
           if (has_two_codes) out.number(code_ / 4, code_width, "enum");
-          out.number(has_two_codes ? code_ % 4 : code_, code_width, "enum");
+          const auto whole_code =
+              groups.empty() ? code_
+                             : code_ % 256 + 256 * groups[code_ / group_size % groups.size()];
+          out.number(has_two_codes ? code_ % 4 : whole_code, code_width, "enum");
         });
     if (const auto width = random_.pick({1U, 2U, 2U, 2U, 2U, 2U, 2U, 4U, 4U, 3U});
         random_.chance(0.65))

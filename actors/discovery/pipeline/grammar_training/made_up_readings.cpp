@@ -72,6 +72,17 @@ writer setting(chooser& random) {
                   1, "uint");
 }
 
+/// An address, a channel or a value to set, which differs from command to command.
+writer parameter(chooser& random) {
+  const auto width = random.pick({1U, 2U, 2U});
+  const auto count = 1 + random.small(16);
+  const auto max = random.pick({12, width == 1 ? 200 : 6000});
+  const auto values = width == 2 && random.chance(0.4)
+                          ? random.clustered_numbers(count)
+                          : several(count, [&] { return random.small(max); });
+  return [=](message_writer& out) { out.number(out.random.pick(values), width, "uint"); };
+}
+
 writer status_field(chooser& random) {
   const auto base = random.pick({0U, 1U, 1U, 4U, 0x40U});
   switch (random.below(6)) {
@@ -240,7 +251,31 @@ writer readings_maker::report(bool is_most_frequent) {
   return random_.chance(0.7) ? identity(random_) : serial_number(random_);
 }
 
+std::array<writer, 2> readings_maker::register_exchange() {
+  const auto addresses = random_.clustered_numbers(1 + random_.small(8));
+  const auto blocks = several(addresses.size(), [&] {
+    return several(random_.small(12), [&] { return measurement(random_, 2, false); });
+  });
+  const auto key = random_();
+  const auto request = [=, width = random_.pick({1U, 2U, 2U})](message_writer& out) {
+    const auto index = out.random.below(blocks.size());
+    out.state(key, 0) = static_cast<double>(index);
+    out.number(addresses[index], 2, "uint");
+    out.number(blocks[index].size(), width, "count");
+  };
+  const auto answer = [=, repeats_address = random_.chance(0.3),
+                       unit = random_.pick({1U, 2U, 2U})](message_writer& out) {
+    const auto index = to_unsigned(out.state(key, 0));
+    if (repeats_address) out.number(addresses[index], 2, "uint");
+    out.number(blocks[index].size() * unit, 1, "count");
+    for (const auto& value : blocks[index]) value(out);
+  };
+  return {request, answer};
+}
+
 writer readings_maker::short_body() {
+  if (random_.chance(0.3))
+    return in_sequence(several(random_.pick({1U, 2U, 2U, 3U}), [&] { return parameter(random_); }));
   return in_sequence(several(random_.pick({0U, 0U, 0U, 1U, 1U, 2U}), [&] {
     const auto width = random_.pick({1U, 1U, 2U});
     return constant_number(random_.small(width == 1 ? 8 : 4000) - 1, width);

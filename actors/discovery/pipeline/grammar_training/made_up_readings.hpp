@@ -1,5 +1,7 @@
 #pragma once
 
+#include <array>
+
 #include "actors/discovery/pipeline/grammar_training/message_writer.hpp"
 
 namespace troupe::made_up {
@@ -14,6 +16,9 @@ class readings_maker {
 
   /// Returns a question or an acknowledgement, which is empty or short.
   [[nodiscard]] writer short_body();
+
+  /// Returns a request for a block of registers, and the answer with their values.
+  [[nodiscard]] std::array<writer, 2> register_exchange();
 
  private:
   [[nodiscard]] std::vector<writer> some_measurements(std::size_t max_count);

@@ -18,6 +18,16 @@ std::uint32_t chooser::small(double max) {
   return static_cast<std::uint32_t>(std::pow(std::min(max, 4e9) + 1, uniform()));
 }
 
+std::vector<std::uint32_t> chooser::clustered_numbers(std::size_t count) {
+  const auto upper_bytes = several(small(4), [&] {
+    return chance(0.5) ? small(255) - 1 : static_cast<std::uint32_t>(below(256));
+  });
+  return several(count, [&] {
+    const auto upper = pick(upper_bytes);
+    return 256 * upper + small(256) - 1;
+  });
+}
+
 std::string chooser::bytes(std::size_t count) {
   std::string out(count, '\0');
   for (auto& byte : out) byte = static_cast<char>(below(256));

@@ -46,6 +46,9 @@ class chooser : public rng {
   std::uint32_t small(double max);
   /// Returns a number of about the normal distribution.
   double normal() { return 2 * (uniform() + uniform() + uniform()) - 3; }
+  /// Returns numbers of 16 bits that share a few upper bytes, as the addresses of registers and the
+  /// codes of commands do.
+  std::vector<std::uint32_t> clustered_numbers(std::size_t count);
   std::string bytes(std::size_t count);
   /// Returns a name such as "pump-north12".
   std::string name(std::size_t max_size = 24);

@@ -42,6 +42,21 @@ TEST(checksum_search, every_checksum_of_the_catalogue_is_found_by_name_in_both_b
   }
 }
 
+TEST(checksum_search, a_sum_of_16_bits_does_not_take_the_padding_before_it_for_its_upper_half) {
+  std::mt19937_64 random(3);
+  const parser::checksum_function sum({.kind = algorithm::sum, .bits = 16});
+  for (const auto& [zeros, bits] : {std::pair{2U, 32U}, {3U, 16U}, {9U, 16U}}) {
+    std::vector<payload> messages;
+    while (messages.size() < 20) {
+      const auto data = payload{0x68} + noise(random, 8) + payload(zeros, 0);
+      messages.push_back(data + big(sum(data), 2));
+    }
+    const auto found = search(messages);
+    ASSERT_TRUE(found) << zeros;
+    EXPECT_EQ(found->rule.bits, bits) << zeros;
+  }
+}
+
 TEST(checksum_search, unknown_polynomials_and_initial_values_are_solved_for) {
   for (std::uint64_t seed = 0; seed < 24; ++seed) {
     std::mt19937_64 random(seed);

@@ -145,6 +145,14 @@ TEST(opaque_tails, encrypted_bytes_behind_a_header_begin_where_the_header_ends) 
   EXPECT_EQ(find_opaque_tail(traffic.scopes), std::optional<std::uint32_t>(6));
 }
 
+TEST(opaque_tails, quiet_audio_is_a_payload_although_it_has_only_two_values) {
+  std::mt19937_64 random(4);
+  std::vector<payload> payloads(40, payload{1, 0, 0, 64, 2, 0});
+  for (auto& message : payloads)
+    for (int i = 0; i < 160; ++i) message.push_back(random() % 2 == 0 ? 0x55 : 0xd5);  // G.711
+  EXPECT_EQ(find_opaque_tail(synthetic_traffic(payloads).scopes), std::optional<std::uint32_t>(6));
+}
+
 TEST(opaque_tails, a_random_tail_is_found_in_a_single_message) {
   std::mt19937_64 random(5);
   const synthetic_traffic traffic({payload{1, 0, 0, 64, 2, 0} + noise(random, 96)});

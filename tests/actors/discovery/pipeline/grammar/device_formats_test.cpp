@@ -64,6 +64,17 @@ TEST(device_formats, hexadecimal_text_has_the_fields_of_its_bytes) {
   expect_guarded(as_hex_text(battery_messages()), 10);
 }
 
+TEST(device_formats, a_length_in_hexadecimal_text_says_what_it_counts) {
+  const auto inferred = infer(group_of(as_hex_text(battery_messages())));
+  const auto& elements = inferred.types.front().elements;
+  const auto length = std::ranges::find_if(elements, [](const element& part) {
+    return std::get<field>(part.node).kind == field_kind::length;
+  });
+  ASSERT_NE(length, elements.end());
+  EXPECT_EQ(std::get<field>(length->node).meaning,
+            "number of the decoded bytes behind it, minus 3");
+}
+
 TEST(device_formats, escapes_are_replaced_before_fields_are_read) {
   const auto group = group_of(with_escapes(battery_messages()));
   const auto inferred = infer(group);

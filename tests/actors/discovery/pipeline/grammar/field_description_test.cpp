@@ -1,5 +1,6 @@
 #include "actors/discovery/pipeline/grammar/field_description.hpp"
 
+#include <arpa/inet.h>
 #include <gtest/gtest.h>
 
 #include "actors/discovery/pipeline/grammar/field_evidence.hpp"
@@ -37,6 +38,37 @@ TEST(field_kinds, an_id_is_recognised_in_more_messages_than_are_checked) {
   const synthetic_traffic traffic(payloads, true);
   EXPECT_EQ(describe_field(traffic.scopes, traffic.samples, 0, 4, byte_order::big).kind,
             field_kind::id);
+}
+
+payload ipv6_address(const char* text) {
+  payload bytes(ipv6_bytes);
+  EXPECT_EQ(inet_pton(AF_INET6, text, bytes.data()), 1) << text;
+  return bytes;
+}
+
+TEST(field_kinds, ipv6_addresses_are_recognised_by_forms_that_numbers_do_not_have) {
+  for (const auto* text :
+       {"fe80::1", "fe80::8c1e:77d2:9a41:5b03", "ff02::1:2", "2001:db8:1:2:3:4:5:6",
+        "2a02:810d:9340:2ca4:211:22ff:fe33:4455", "2001:4860:4860::8888", "2001::eeff:a"})
+    EXPECT_TRUE(begins_with_ipv6(ipv6_address(text))) << text;
+  // These are also what small numbers between zeros, a date in BCD and signed readings look like.
+  for (const auto* text : {"::", "::1", "fe80::", "fe80:0:0:1::1", "2a00::1", "2400:0:100::100",
+                           "fd00::5", "2603:1409:3012:105::928", "fd00:100:ff:ff00:200:1ff:fe00:3"})
+    EXPECT_FALSE(begins_with_ipv6(ipv6_address(text))) << text;
+  const auto address = ipv6_address("fe80::1");
+  EXPECT_FALSE(begins_with_ipv6(std::span(address).first(ipv6_bytes - 1)));
+}
+
+TEST(field_kinds, a_field_is_an_ipv6_address_if_half_of_its_values_are_recognised) {
+  std::vector payloads{ipv6_address("fe80::1"), ipv6_address("fe80::2"), ipv6_address("::"),
+                       ipv6_address("::")};
+  const auto kind = [&] {
+    const synthetic_traffic traffic(payloads);
+    return describe_field(traffic.scopes, traffic.samples, 0, ipv6_bytes, byte_order::big).kind;
+  };
+  EXPECT_EQ(kind(), field_kind::ipv6);
+  payloads.push_back(ipv6_address("::"));
+  EXPECT_NE(kind(), field_kind::ipv6);
 }
 
 /// Returns the chance of a new value for a field of one byte, by the flow and the value of each

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "actors/discovery/pipeline/formats/refine.hpp"
+#include "actors/discovery/pipeline/grammar/body_builder.hpp"
 #include "actors/discovery/pipeline/grammar/item_lists.hpp"
 #include "actors/discovery/pipeline/grammar/length_fields.hpp"
 #include "actors/discovery/pipeline/grammar/message_types.hpp"
@@ -44,6 +45,25 @@ TEST(length_fields, each_layer_has_a_length_field_and_further_ones_need_three_si
     const auto found = find_length_fields(synthetic_traffic(payloads).scopes, 0.95, 2);
     ASSERT_EQ(found.size(), sizes == 3 ? 2U : 1U);
     EXPECT_TRUE(std::ranges::any_of(found, [](const auto& field) { return field.offset == 1; }));
+  }
+}
+
+TEST(body_builder, long_messages_of_rare_types_leave_columns_for_the_types_behind_them) {
+  constexpr std::size_t frequent_messages = 200;
+  constexpr std::size_t rare_types = 14;  // with two messages each
+  std::vector<payload> payloads(frequent_messages + 2 * rare_types);
+  for (std::uint64_t value = 0; auto& message : payloads)
+    while (message.size() < 400) message = message + big(++value % 251, 4);
+  const synthetic_traffic traffic(payloads);
+  const message_frame frame(traffic.samples, {});
+  model_predictor model(*shipped_grammar());
+  field_cutter cutter(traffic.samples, frame, {}, {}, model, quality_mode::balanced);
+  const builder_context context{.samples = traffic.samples, .cutter = cutter, .max_columns = 1280};
+  body_builder builder(context);
+  for (std::size_t begin = 0, end = frequent_messages; begin < payloads.size();
+       begin = end, end += 2) {
+    const auto scopes = std::span(traffic.scopes).subspan(begin, end - begin);
+    EXPECT_GT(builder.build_message({scopes.begin(), scopes.end()}, {}).size(), 4U) << begin;
   }
 }
 

@@ -69,24 +69,23 @@ TEST(matrix_product, agrees_with_eigen_for_blocks_and_transposes_of_any_size) {
   }
 }
 
-TEST(cuts, a_boundary_is_less_likely_between_constant_bytes_and_among_many_others) {
-  const std::array<std::uint8_t, 4> first{1, 2, 3, 4};
-  const std::array<std::uint8_t, 4> second{1, 2, 9, 4};
-  std::vector<scope> scopes(2);
-  scopes[0].bytes = first;
-  scopes[1].bytes = second;
-  std::vector<column_prediction> columns(4);
-  for (auto& column : columns) column.boundary = 0.35F;
-  const auto cautious = with_cautious_boundaries(columns, scopes);
-  EXPECT_NEAR(cautious[1].boundary, 0.23F, 1e-6);
-  EXPECT_NEAR(cautious[2].boundary, 0.35F, 1e-6);
-  EXPECT_NEAR(cautious[3].boundary, 0.35F, 1e-6);
-  EXPECT_NEAR(with_cautious_boundaries(columns, std::span(scopes).first(1))[1].boundary, 0.35F,
-              1e-6);
-  columns[3].boundary = 1;
-  EXPECT_LT(with_cautious_boundaries(columns, scopes)[2].boundary, 0.32F);
-  columns[3].boundary = 0;
-  EXPECT_GT(with_cautious_boundaries(columns, scopes)[2].boundary, 0.36F);
+TEST(cuts, an_ipv6_address_stays_whole_if_most_scopes_have_it) {
+  const std::array<std::uint8_t, 19> address{7, 0xfe, 0x80, 0, 0, 0, 0, 0, 0, 0,
+                                             0, 0,    0,    0, 0, 0, 1, 7, 7};
+  const std::array<std::uint8_t, 19> zeros{};
+  const auto cuts_of = [&](std::size_t address_count, std::size_t size) {
+    std::vector<scope> scopes(4);
+    for (std::size_t i = 0; i < scopes.size(); ++i)
+      scopes[i].bytes = i < address_count ? address : zeros;
+    std::vector<column_prediction> columns(size);
+    columns[9].boundary = 0.9F;
+    favour_ipv6_addresses(columns, scopes);
+    return choose_cuts(columns, 0.5F);
+  };
+  EXPECT_EQ(cuts_of(3, 19), (offsets{0, 1, 17, 19}));
+  EXPECT_EQ(cuts_of(1, 19), (offsets{0, 9, 19}));
+  EXPECT_EQ(cuts_of(4, 17), (offsets{0, 1, 17})) << "it ends with the columns";
+  EXPECT_EQ(cuts_of(4, 16), (offsets{0, 9, 16})) << "its last byte is not among the columns";
 }
 
 TEST(cuts, a_field_begins_where_the_probability_exceeds_the_limit) {
