@@ -121,7 +121,7 @@ bool body_builder::add_optional_part(body_draft& draft) {
   rest.size.kind = size_rule::method::rest;
   rest.item = build(std::move(draft.remaining), draft.depth + 1, draft.role);
   rest.confidence = 0.3;
-  rest.evidence.push_back("only some messages go on here");
+  rest.evidence.emplace_back("only some messages go on here");
   draft.elements.push_back({std::move(rest)});
   draft.finished = true;
   return true;
@@ -148,7 +148,7 @@ bool body_builder::try_chain_part(body_draft& draft) {
   for (auto& scope : draft.remaining) scope = drop_front(scope, read_chain(scope.bytes).size);
   name_chain chain;
   chain.confidence = 0.9;
-  chain.evidence.push_back("labels with their lengths, ended by zero or a pointer");
+  chain.evidence.emplace_back("labels with their lengths, ended by zero or a pointer");
   draft.elements.push_back({std::move(chain)});
   return true;
 }

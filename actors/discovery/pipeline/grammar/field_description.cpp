@@ -315,7 +315,7 @@ field describe_rest(std::span<const scope> scopes) {
   out.size.kind = size_rule::method::rest;
   out.kind = bytes > 0 && text * 10 > bytes * 9 ? field_kind::text : field_kind::opaque;
   out.confidence = 0.3;
-  out.evidence.push_back("what is left of the message");
+  out.evidence.emplace_back("what is left of the message");
   return out;
 }
 

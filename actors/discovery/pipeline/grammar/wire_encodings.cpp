@@ -99,6 +99,18 @@ class hex_encoder {
     return hex;
   }
 
+  /// Returns in words what a field loses by the encoding: what it counts, or else its range.
+  static std::string decoded_meaning(const field& leaf) {
+    if (leaf.measures && leaf.measures->covered == length_relation::covers::rest) {
+      std::string counted = "number of the decoded bytes behind it";
+      const auto bias = leaf.measures->bias;
+      if (bias == 0) return counted;
+      return concat({counted, bias > 0 ? ", minus " : ", plus ", std::to_string(std::abs(bias))});
+    }
+    if (!leaf.values.empty() || !leaf.minimum || !leaf.maximum) return {};
+    return concat({std::to_string(*leaf.minimum), " to ", std::to_string(*leaf.maximum)});
+  }
+
   void encode(field& leaf) const {
     leaf.size.bytes *= 2;
     const bool is_bcd = leaf.number.written == number_format::digits::bcd;
@@ -107,15 +119,7 @@ class hex_encoder {
     leaf.number.written =
         is_bcd && !is_reversed ? number_format::digits::decimal : number_format::digits::hex;
     for (auto& value : leaf.values) value.bytes = digits(value.bytes);
-    if (leaf.meaning.empty() && leaf.measures &&
-        leaf.measures->covered == length_relation::covers::rest) {
-      const auto bias = leaf.measures->bias;
-      leaf.meaning = "number of the decoded bytes behind it";
-      if (bias != 0)
-        leaf.meaning += concat({bias > 0 ? ", minus " : ", plus ", std::to_string(std::abs(bias))});
-    }
-    if (leaf.meaning.empty() && leaf.values.empty() && leaf.minimum && leaf.maximum)
-      leaf.meaning = concat({std::to_string(*leaf.minimum), " to ", std::to_string(*leaf.maximum)});
+    if (leaf.meaning.empty()) leaf.meaning = decoded_meaning(leaf);
     // The validator would read these from the characters.
     leaf.minimum = leaf.maximum = std::nullopt;
     leaf.measures.reset();

@@ -155,14 +155,12 @@ std::vector<topic> choose_topics(chooser& random, bool is_polled, std::uint32_t 
     halves[0].first = free_code(first_code);
     halves[1].first =
         answer_step == unrelated_code ? 0x80 + free_code(0) : halves[0].first + answer_step;
-    if (has_registers && random.chance(0.6)) {
-      const auto [request, answer] = bodies.register_exchange();
-      halves[0].second = request;
-      halves[1].second = answer;
-      continue;
-    }
-    halves[is_polled ? 1 : 0].second = bodies.report(&halves == topics.data());
-    if (random.chance(pair_chance)) halves[is_polled ? 0 : 1].second = bodies.short_body();
+    const auto [first, second] =
+        has_registers && random.chance(0.6)
+            ? bodies.register_exchange()
+            : bodies.report_exchange(is_polled, &halves == topics.data(), pair_chance);
+    halves[0].second = first;
+    halves[1].second = second;
   }
   return topics;
 }

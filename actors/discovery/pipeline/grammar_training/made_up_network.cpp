@@ -58,6 +58,12 @@ class network_generator {
     std::string name;
   };
 
+  struct header_part {
+    double rank;
+    std::uint32_t width;
+    writer write;
+  };
+
   writer magic_field(std::uint32_t size) {
     const auto magic =
         random_.chance(0.6) ? random_.bytes(size) : (random_.name() + "PX").substr(0, size);
@@ -66,14 +72,30 @@ class network_generator {
     };
   }
 
+  /// Returns the size in bytes and the writer of the one or two fields that tell the type.
+  std::pair<std::uint32_t, writer> code_field(std::uint32_t usual_width) {
+    const auto width = random_.chance(0.7) ? usual_width : 2;
+    // The upper byte of a wide code may tell a group of types.
+    const auto groups = several(random_.chance(0.6) ? 1 + random_.small(4) : 0, [&] {
+      return random_.pick({0U, 1U, random_.small(8), 0x80U, random_.small(255)});
+    });
+    const auto group_size = random_.pick({1U, 2U, 4U});
+    if (random_.chance(0.12))
+      return {2 * width, [=, this](message_writer& out) {
+                out.number(code_ / 4, width, "enum");
+                out.number(code_ % 4, width, "enum");
+              }};
+    return {width, [=, this](message_writer& out) {
+              out.number(groups.empty()
+                             ? code_
+                             : code_ % 256 + 256 * groups[code_ / group_size % groups.size()],
+                         width, "enum");
+            }};
+  }
+
   /// The header's fields get a rank each, and are then sorted by it.
   void choose_header() {
-    struct part {
-      double rank;
-      std::uint32_t width;
-      writer write;
-    };
-    std::vector<part> parts;
+    std::vector<header_part> parts;
     const auto add = [&](double earliest, double range, std::uint32_t width, writer write) {
       parts.push_back({earliest + range * random_.uniform(), width, std::move(write)});
     };
@@ -85,21 +107,8 @@ class network_generator {
       add(0, range, size, magic_field(size));
     }
     if (random_.chance(0.5)) add(0.1, 0.3, narrow, constant_number(random_.small(6), narrow));
-    const auto code_width = random_.chance(0.7) ? narrow : 2;
-    // The upper byte of a wide code may tell a group of types.
-    const auto groups = several(random_.chance(0.6) ? 1 + random_.small(4) : 0, [&] {
-      return random_.pick({0U, 1U, random_.small(8), 0x80U, random_.small(255)});
-    });
-    const auto group_size = random_.pick({1U, 2U, 4U});
-    const bool has_two_codes = random_.chance(0.12);
-    add(0.2, random_.pick({0.4, 0.4, 2.0}), has_two_codes ? 2 * code_width : code_width,
-        [=, this](message_writer& out) {
-          if (has_two_codes) out.number(code_ / 4, code_width, "enum");
-          const auto whole_code =
-              groups.empty() ? code_
-                             : code_ % 256 + 256 * groups[code_ / group_size % groups.size()];
-          out.number(has_two_codes ? code_ % 4 : whole_code, code_width, "enum");
-        });
+    const auto [code_bytes, write_code] = code_field(narrow);
+    add(0.2, random_.pick({0.4, 0.4, 2.0}), code_bytes, write_code);
     if (const auto width = random_.pick({1U, 2U, 2U, 2U, 2U, 2U, 2U, 4U, 4U, 3U});
         random_.chance(0.65))
       add(0.2, 1, width,
@@ -118,7 +127,11 @@ class network_generator {
       random_.chance(0.12) ? add(0.9, 1, 4, special_field(style_))
                            : add(0.25 + 0.08 * width, 1.3, width, number_field(style_, width));
     }
-    std::ranges::sort(parts, {}, &part::rank);
+    arrange_header(std::move(parts));
+  }
+
+  void arrange_header(std::vector<header_part> parts) {
+    std::ranges::sort(parts, {}, &header_part::rank);
     parts.push_back({0, random_.pick({2U, 4U, 4U}), constant_bytes("")});
     for (std::uint32_t offset = 0; const auto& [rank, width, write] : parts) {
       for (; style_.is_aligned && width != 3 && offset % std::min(width, 4U) != 0;

@@ -251,26 +251,34 @@ writer readings_maker::report(bool is_most_frequent) {
   return random_.chance(0.7) ? identity(random_) : serial_number(random_);
 }
 
+std::array<writer, 2> readings_maker::report_exchange(bool is_polled, bool is_most_frequent,
+                                                      double pair_chance) {
+  std::array<writer, 2> bodies{report(is_most_frequent), nullptr};
+  if (random_.chance(pair_chance)) bodies[1] = short_body();
+  if (is_polled) std::swap(bodies[0], bodies[1]);
+  return bodies;
+}
+
 std::array<writer, 2> readings_maker::register_exchange() {
   const auto addresses = random_.clustered_numbers(1 + random_.small(8));
   const auto blocks = several(addresses.size(), [&] {
     return several(random_.small(12), [&] { return measurement(random_, 2, false); });
   });
   const auto key = random_();
-  const auto request = [=, width = random_.pick({1U, 2U, 2U})](message_writer& out) {
+  writer request = [=, width = random_.pick({1U, 2U, 2U})](message_writer& out) {
     const auto index = out.random.below(blocks.size());
     out.state(key, 0) = static_cast<double>(index);
     out.number(addresses[index], 2, "uint");
     out.number(blocks[index].size(), width, "count");
   };
-  const auto answer = [=, repeats_address = random_.chance(0.3),
-                       unit = random_.pick({1U, 2U, 2U})](message_writer& out) {
+  writer answer = [=, repeats_address = random_.chance(0.3),
+                   unit = random_.pick({1U, 2U, 2U})](message_writer& out) {
     const auto index = to_unsigned(out.state(key, 0));
     if (repeats_address) out.number(addresses[index], 2, "uint");
     out.number(blocks[index].size() * unit, 1, "count");
     for (const auto& value : blocks[index]) value(out);
   };
-  return {request, answer};
+  return {std::move(request), std::move(answer)};
 }
 
 writer readings_maker::short_body() {

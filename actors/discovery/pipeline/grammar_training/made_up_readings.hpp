@@ -11,16 +11,21 @@ class readings_maker {
  public:
   explicit readings_maker(chooser& random);
 
+  /// Returns the bodies of a report and, with `pair_chance`, of its question or acknowledgement, in the order
+  /// in which they are sent. A missing one is an empty writer.
+  [[nodiscard]] std::array<writer, 2> report_exchange(bool is_polled, bool is_most_frequent,
+                                                      double pair_chance);
+
+  /// Returns a request for a block of registers, and the answer with their values.
+  [[nodiscard]] std::array<writer, 2> register_exchange();
+
+ private:
   /// Returns what a device reports. Its most frequent message nearly always has measurements.
   [[nodiscard]] writer report(bool is_most_frequent);
 
   /// Returns a question or an acknowledgement, which is empty or short.
   [[nodiscard]] writer short_body();
 
-  /// Returns a request for a block of registers, and the answer with their values.
-  [[nodiscard]] std::array<writer, 2> register_exchange();
-
- private:
   [[nodiscard]] std::vector<writer> some_measurements(std::size_t max_count);
   [[nodiscard]] writer readings();
   [[nodiscard]] writer records();
