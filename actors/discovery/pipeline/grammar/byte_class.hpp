@@ -2,7 +2,9 @@
 
 #include <troupe/support/text.hpp>
 
+#include <algorithm>
 #include <cstdint>
+#include <span>
 
 namespace troupe::grammar {
 
@@ -15,6 +17,10 @@ inline constexpr std::uint32_t byte_class_count = 5;
 [[nodiscard]] constexpr std::uint32_t byte_class_of(std::uint8_t byte) noexcept {
   return (byte > 0 ? 1U : 0U) + (byte >= 0x20 ? 1U : 0U) + (byte >= 0x7f ? 1U : 0U) +
          (byte == 0xff ? 1U : 0U);
+}
+
+[[nodiscard]] inline bool are_zeros(std::span<const std::uint8_t> bytes) {
+  return std::ranges::all_of(bytes, [](auto byte) { return byte == 0; });
 }
 
 }  // namespace troupe::grammar

@@ -4,6 +4,7 @@
 #include <array>
 #include <set>
 
+#include "actors/discovery/pipeline/grammar/byte_class.hpp"
 #include "actors/discovery/pipeline/parser/checksums.hpp"
 
 namespace troupe::grammar {
@@ -29,7 +30,7 @@ std::vector<std::uint64_t> values_at(std::span<const bytes_view> messages,
 bool begins_in_padding(std::span<const bytes_view> messages, const checksum_position& position) {
   return std::ranges::all_of(messages, [&](bytes_view message) {
     const auto offset = position.offset_in(message.size());
-    return !offset || (*offset > 0 && std::ranges::count(message.subspan(*offset - 1, 3), 0) == 3);
+    return !offset || (*offset > 0 && are_zeros(message.subspan(*offset - 1, 3)));
   });
 }
 

@@ -207,7 +207,8 @@ const field* field_cutter::known_field(const column_run& run, std::uint32_t offs
 std::vector<field> field_cutter::describe(const column_run& run,
                                           std::span<const column_prediction> columns,
                                           std::span<const length_field> lengths) {
-  const auto cuts = choose_cuts(columns, 0.5F);
+  constexpr float min_probability = 0.5F;  // docs/format-inference.md says how it was chosen
+  const auto cuts = choose_cuts(columns, min_probability);
   std::vector<field> fields;
   for (std::size_t i = 0; i + 1 < cuts.size(); ++i) {
     const auto offset = cuts[i];

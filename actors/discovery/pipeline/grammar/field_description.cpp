@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/discovery/pipeline/grammar/byte_class.hpp"
 #include "actors/discovery/pipeline/grammar/clocks.hpp"
 #include "actors/discovery/pipeline/grammar/field_evidence.hpp"
 #include "actors/discovery/pipeline/grammar/value_coverage.hpp"
@@ -32,8 +33,7 @@ constexpr float very_likely = 0.75F;
 
 bool is_padded_text(const scope& value) {
   const auto end = std::ranges::find(value.bytes, 0);
-  return std::all_of(value.bytes.begin(), end, is_text_byte) &&
-         std::all_of(end, value.bytes.end(), [](auto byte) { return byte == 0; });
+  return std::all_of(value.bytes.begin(), end, is_text_byte) && are_zeros({end, value.bytes.end()});
 }
 
 class field_classifier {

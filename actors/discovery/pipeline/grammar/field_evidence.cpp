@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <set>
 
+#include "actors/discovery/pipeline/grammar/byte_class.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
 
 namespace troupe::grammar {
@@ -15,13 +16,9 @@ bool is_private(std::uint32_t address) {
   return address >> 16U == 0xc0a8U || address >> 20U == 0xac1U;
 }
 
-bool are_zeros(bytes_view bytes) {
-  return std::ranges::all_of(bytes, [](auto byte) { return byte == 0; });
-}
-
 /// Whether two bytes begin one of the large blocks in IANA's registry of global IPv6 addresses, or a
 /// unique local address (RFC 4193).
-bool is_common_prefix(unsigned prefix) {
+bool is_common_ipv6_prefix(unsigned prefix) {
   const auto block = prefix >> 4U;
   return prefix == 0x2001 || prefix == 0x2003 || prefix == 0x2620 || block == 0x240 ||
          block == 0x260 || block == 0x280 || block == 0x2a0 || prefix >> 8U == 0xfd;
@@ -41,16 +38,17 @@ bool has_eui64(bytes_view address) {
 bool begins_with_ipv6(bytes_view bytes) {
   if (bytes.size() < ipv6_bytes) return false;
   const auto prefix = bytes[0] * 256U + bytes[1];
-  const auto ends_in_number = [&](std::size_t first_zero, std::size_t zeros) {
+  // The last byte must not be zero, since padding also has such runs.
+  const auto has_zero_run = [&](std::size_t first_zero, std::size_t zeros) {
     return are_zeros(bytes.subspan(first_zero, zeros)) && bytes[ipv6_bytes - 1] != 0;
   };
-  if (prefix == 0xfe80) return ends_in_number(2, 6);  // link-local
-  if (prefix == 0xff02) return ends_in_number(2, 9);  // multicast
+  if (prefix == 0xfe80) return has_zero_run(2, 6);  // link-local
+  if (prefix == 0xff02) return has_zero_run(2, 9);  // multicast
   // Zeros prove nothing behind other prefixes: 26 03 also begins a date in BCD, and 28 09 is 234.4 V.
   if (prefix == 0x2001 &&
-      ((bytes[2] == 0x0d && bytes[3] == 0xb8) || ends_in_number(2, 10) || ends_in_number(8, 6)))
+      ((bytes[2] == 0x0d && bytes[3] == 0xb8) || has_zero_run(2, 10) || has_zero_run(8, 6)))
     return true;
-  return is_common_prefix(prefix) && has_eui64(bytes);
+  return is_common_ipv6_prefix(prefix) && has_eui64(bytes);
 }
 
 bool is_bcd(std::span<const scope> values) {

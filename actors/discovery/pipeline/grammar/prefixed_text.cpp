@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "actors/discovery/pipeline/grammar/byte_class.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
 
 namespace troupe::grammar {
@@ -34,9 +35,7 @@ bool is_length(bytes_view bytes, std::size_t length_offset, std::size_t begin,
 }
 
 bool has_zeros_before(bytes_view bytes, std::size_t end, std::size_t count) {
-  if (end < count) return false;
-  const auto before = bytes.subspan(end - count, count);
-  return std::ranges::all_of(before, [](auto byte) { return byte == 0; });
+  return end >= count && are_zeros(bytes.subspan(end - count, count));
 }
 
 void count_run(bytes_view bytes, std::size_t begin, std::size_t run_bytes, prefix_counts& counts) {

@@ -16,9 +16,8 @@ struct habits {
   std::vector<std::uint32_t> widths;  // of numbers; a frequent one stands there several times
   double special_ratio;               // of the fields that are no plain numbers
   double constant_ratio;  // of the numbers that a short capture shows with one value only
-  double
-      implementation_defined_ratio;  // of the numbers that implementations fill in different ways
-  double opposite_order_ratio;       // of the numbers in the other byte order
+  double implementation_defined_ratio;  // of the numbers that hosts fill in different ways
+  double opposite_order_ratio;          // of the numbers in the other byte order
   double stray_chance;  // that a number has a value outside of its rule, as from a fuzzer
   bool is_aligned;
   std::vector<std::vector<std::string>> addresses;  // sets of hosts, which recur in several fields
