@@ -19,7 +19,6 @@ target_link_libraries(bench_simulator PRIVATE troupe_simulation)
 
 # Measures the cores without the runtime.
 troupe_program(bench_resilience SOURCES bench_resilience.cpp LIBRARIES troupe_core_resilience troupe_bench_support)
-# This is not a troupe_program, because it counts allocations with an allocator of its own.
-troupe_executable(bench_inference_cost SOURCES bench_inference_cost.cpp
+troupe_program(bench_inference_cost SOURCES bench_inference_cost.cpp
   LIBRARIES troupe_core_ingest troupe_core_grammar troupe_core_parser troupe_core_statistics troupe_bench_support)
 troupe_program(bench_false_positives SOURCES bench_false_positives.cpp LIBRARIES troupe_core_grammar)

@@ -4,17 +4,17 @@
 //   bench_inference_cost [FILE]    a capture or JSONL file; the default is DNS-like traffic
 //   bench_inference_cost FILE...   quantiles over several protocols
 //
-// Statistics, grammar and parser run as functions on one thread. Each row is the median of at least
-// five runs.
+// Statistics, grammar and parser run as functions on one thread, with the allocator of the product. A time
+// is the median of at least five runs. The heap is counted in a run of its own, since counting takes time.
 
-#include <malloc.h>
+#include <gperftools/malloc_hook.h>
+#include <gperftools/tcmalloc.h>
 
 #include <algorithm>
 #include <array>
 #include <cstdio>
 #include <cstdlib>
 #include <ctime>
-#include <new>
 #include <string>
 #include <vector>
 
@@ -24,34 +24,6 @@
 #include "actors/discovery/pipeline/parser/parse_all.hpp"
 #include "actors/discovery/pipeline/statistics/statistics.hpp"
 #include "bench/support/traffic.hpp"
-
-namespace {
-
-// Every allocation of this program is counted to find the peak. The program has only one thread.
-std::size_t in_use = 0;
-std::size_t peak = 0;
-
-void* counted_allocation(std::size_t size) {
-  void* block = std::malloc(size == 0 ? 1 : size);
-  if (block == nullptr) throw std::bad_alloc();
-  in_use += malloc_usable_size(block);
-  peak = std::max(peak, in_use);
-  return block;
-}
-
-void counted_free(void* block) noexcept {
-  in_use -= malloc_usable_size(block);
-  std::free(block);
-}
-
-}  // namespace
-
-void* operator new(std::size_t size) { return counted_allocation(size); }
-void* operator new[](std::size_t size) { return counted_allocation(size); }
-void operator delete(void* block) noexcept { counted_free(block); }
-void operator delete[](void* block) noexcept { counted_free(block); }
-void operator delete(void* block, std::size_t) noexcept { counted_free(block); }
-void operator delete[](void* block, std::size_t) noexcept { counted_free(block); }
 
 namespace troupe::bench {
 namespace {
@@ -68,31 +40,49 @@ double cpu_seconds() {
 struct cost {
   double seconds = 0;
   std::size_t bytes = 0;  // heap usage in addition to the messages
-  std::uint64_t parsed = 0;
 };
 
-cost measure_once(const traffic_group& group, const work_context& work,
-                  const grammar::grammar_model& model) {
-  const auto bytes_before = in_use;
-  peak = in_use;
-  const auto start = cpu_seconds();
-  const auto inferred_format =
-      grammar::infer_format(group, statistics::compute_statistics(group, work), work, model);
-  const auto report = parser::parse_all(inferred_format, group, work);
-  return {cpu_seconds() - start, peak - bytes_before, report.parsed};
+// The allocator's hooks take no argument of ours. The program has only one thread.
+std::ptrdiff_t bytes_in_use = 0;
+std::ptrdiff_t peak_bytes = 0;
+
+std::ptrdiff_t size_of_block(const void* block) {
+  return static_cast<std::ptrdiff_t>(tc_malloc_size(const_cast<void*>(block)));
+}
+
+void count_allocation(const void* block, std::size_t) {
+  bytes_in_use += size_of_block(block);
+  peak_bytes = std::max(peak_bytes, bytes_in_use);
+}
+
+void count_release(const void* block) { bytes_in_use -= size_of_block(block); }
+
+std::size_t peak_heap_bytes(auto function) {
+  bytes_in_use = peak_bytes = 0;
+  MallocHook::AddNewHook(count_allocation);
+  MallocHook::AddDeleteHook(count_release);
+  function();
+  MallocHook::RemoveNewHook(count_allocation);
+  MallocHook::RemoveDeleteHook(count_release);
+  return static_cast<std::size_t>(peak_bytes);
 }
 
 cost median_cost(const traffic_group& group, const work_context& work,
                  const grammar::grammar_model& model) {
-  std::vector<cost> runs;
+  const auto infer_and_parse = [&] {
+    const auto inferred_format =
+        grammar::infer_format(group, statistics::compute_statistics(group, work), work, model);
+    static_cast<void>(parser::parse_all(inferred_format, group, work));
+  };
+  std::vector<double> times;
   double spent = 0;
-  while (runs.size() < min_runs || spent < min_seconds_per_row) {
-    runs.push_back(measure_once(group, work, model));
-    spent += runs.back().seconds;
+  while (times.size() < min_runs || spent < min_seconds_per_row) {
+    const auto start = cpu_seconds();
+    infer_and_parse();
+    spent += times.emplace_back(cpu_seconds() - start);
   }
-  std::sort(runs.begin(), runs.end(),
-            [](const cost& a, const cost& b) { return a.seconds < b.seconds; });
-  return runs[runs.size() / 2];
+  std::ranges::sort(times);
+  return {times[times.size() / 2], peak_heap_bytes(infer_and_parse)};
 }
 
 /// Copies the group with only its first `count` messages.

@@ -75,7 +75,7 @@ void add_grammar(CLI::App& train, chosen_command& chosen) {
   auto& grammar =
       *train.add_subcommand("grammar", "The networks that find message types and fields");
   grammar.footer(
-      "It learns from protocols that it makes up, in about 5 minutes and 2.5 GB. Then it learns\n"
+      "It learns from protocols that it makes up, in about 10 minutes and 2.5 GB. Then it learns\n"
       "fields from FOLDER. The message types in FOLDER are only used for the scores.\n"
       "FOLDER has one file of labelled messages for each protocol, *.jsonl or *.jsonl.gz, one\n"
       "message a line:\n"

@@ -22,7 +22,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     return 0;
   }
   const auto& model = *read;
-  for (const auto weight : model.fields.weights) must(std::abs(weight) <= grammar::max_weight);
+  for (const auto& net : model.fields)
+    for (const auto weight : net.weights) must(std::abs(weight) <= grammar::max_weight);
   const auto again = grammar::decode_grammar_model(grammar::encode_grammar_model(model));
   must(again && *again == model);
   return 0;

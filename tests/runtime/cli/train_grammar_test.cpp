@@ -51,7 +51,7 @@ TEST_F(train_grammar, the_same_folder_and_seed_give_the_same_files) {
   const auto second = results_.path("b.model");
   const auto outcome = train({"--output", first, "--seed", "7", "--name", "words 1"});
   ASSERT_EQ(outcome.code, exit_code::done) << outcome.err;
-  EXPECT_TRUE(contains(outcome.out, "fields: 10 of 10 steps")) << outcome.out;
+  EXPECT_TRUE(contains(outcome.out, "fields, network 4 of 4: 10 of 10 steps")) << outcome.out;
   EXPECT_TRUE(contains(outcome.out, ", in training |")) << outcome.out;
   ASSERT_EQ(train({"--output", second, "--seed", "7", "--name", "words 1"}).code, exit_code::done);
   EXPECT_EQ(content_of(first), content_of(second));

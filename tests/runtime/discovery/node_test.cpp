@@ -66,7 +66,7 @@ TEST(node, another_grammar_model_changes_the_model_version) {
   const auto before = configured_node_parts(settings).model_version;
   EXPECT_EQ(configured_node_parts(settings).model_version, before);
   auto model = *test::shipped_grammar();
-  model.fields.weights[3] += 0.001F;  // the name of the model stays the same
+  model.fields.back().weights[3] += 0.001F;  // the name of the model stays the same
   settings.models.grammar = testing::TempDir() + std::to_string(getpid()) + "_grammar.model";
   std::ofstream(settings.models.grammar) << grammar::encode_grammar_model(model);
   EXPECT_NE(configured_node_parts(settings).model_version, before);

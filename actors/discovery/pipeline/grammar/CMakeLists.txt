@@ -1,5 +1,5 @@
 troupe_discovery_core(grammar
-  SOURCES ber_shape.cpp body_builder.cpp body_builder_lists.cpp byte_marks.cpp checksum_position.cpp
+  SOURCES ber_shape.cpp body_builder.cpp body_builder_lists.cpp byte_marks.cpp checksum_examples.cpp checksum_position.cpp
     checksum_search.cpp choices.cpp clocks.cpp column_evidence.cpp columns.cpp crc_algebra.cpp cuts.cpp
     embedded_content.cpp few_messages.cpp field_cutter.cpp field_description.cpp field_evidence.cpp grammar.cpp
     grammar_model.cpp item_lists.cpp keyword_evidence.cpp keywords.cpp length_fields.cpp matrix_product.cpp message_body.cpp
@@ -10,4 +10,4 @@ troupe_discovery_core(grammar
     nlohmann_json::nlohmann_json ZLIB::ZLIB)
 # Their local names are also those of other files, so they are not compiled in a group with them.
 set_source_files_properties(text_shape.cpp ber_shape.cpp record_lists.cpp item_lists.cpp choices.cpp opaque_tail.cpp network.cpp
-  matrix_product.cpp  PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  matrix_product.cpp predictor.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -5,8 +5,6 @@
 #include <algorithm>
 
 #include "actors/discovery/pipeline/grammar/clocks.hpp"
-#include "actors/discovery/pipeline/grammar/item_lists.hpp"
-#include "actors/discovery/pipeline/grammar/name_chains.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
 
 namespace troupe::grammar {
@@ -15,11 +13,18 @@ namespace {
 
 constexpr std::uint32_t ngram_table_bits = 12;
 
-std::uint32_t word_at(bytes_view bytes, std::size_t offset, byte_order order = byte_order::big) {
+std::uint32_t word_at(bytes_view bytes, std::size_t offset, byte_order order) {
   return static_cast<std::uint32_t>(parser::read_number(bytes.subspan(offset, 4), order));
 }
 
-std::size_t slot_of(std::uint32_t ngram) { return ngram * 0x9e3779b1U >> (32 - ngram_table_bits); }
+std::uint32_t ngram_at(bytes_view bytes, std::size_t offset, std::size_t width) {
+  return static_cast<std::uint32_t>(
+      parser::read_number(bytes.subspan(offset, width), byte_order::big));
+}
+
+std::size_t slot_of(std::uint32_t ngram, std::size_t width_index) {
+  return width_index << ngram_table_bits | ngram * 0x9e3779b1U >> (32 - ngram_table_bits);
+}
 
 /// Whether an address of a private network, a mask, a multicast group or a usual IPv6 prefix begins so.
 bool is_usual_address(std::uint32_t word) {
@@ -27,6 +32,13 @@ bool is_usual_address(std::uint32_t word) {
   return prefix == 0xc0a8 || prefix >> 4U == 0xac1 || (prefix >> 8U == 10 && word % 256 != 0) ||
          prefix == 0xe000 || prefix == 0xfe80 || prefix == 0x2001 || prefix == 0xff02 ||
          word == 0xffffff00;
+}
+
+void add_weighted(recurrence& sum, const recurrence& added, float weight) {
+  sum.at_several_offsets += weight * added.at_several_offsets;
+  sum.at_even_and_odd_offsets += weight * added.at_even_and_odd_offsets;
+  sum.after_different_bytes += weight * added.after_different_bytes;
+  sum.before_different_bytes += weight * added.before_different_bytes;
 }
 
 /// Adds the marks of one scope, times `weight`.
@@ -37,17 +49,20 @@ struct scope_marker {
 
   /// Returns the length of the run of matching bytes from each offset on.
   template <class Matches>
-  std::vector<std::uint32_t> mark_runs(std::array<float, 2> byte_marks::*run,
-                                       Matches matches) const {
+  [[nodiscard]] std::vector<std::uint32_t> runs_ahead(Matches matches) const {
     std::vector<std::uint32_t> ahead(std::min(bytes.size(), marks.size() + 256) + 1);
     for (auto offset = ahead.size() - 1; offset-- > 0;)
       ahead[offset] = matches(bytes[offset]) ? ahead[offset + 1] + 1 : 0;
+    return ahead;
+  }
+
+  void mark_runs(std::array<float, 2> byte_marks::*run,
+                 std::span<const std::uint32_t> ahead) const {
     for (std::uint32_t offset = 0, behind = 0; offset < marks.size(); ++offset) {
       (marks[offset].*run)[0] += weight * (1 - nearness(ahead[offset], 8));
       (marks[offset].*run)[1] += weight * (1 - nearness(behind, 8));
       behind = ahead[offset] > 0 ? behind + 1 : 0;
     }
-    return ahead;
   }
 
   void mark_length(std::size_t offset, std::size_t width_index,
@@ -72,7 +87,8 @@ struct scope_marker {
     for (std::size_t offset = 0; offset < marks.size() && offset + 4 <= bytes.size(); ++offset) {
       auto& out = marks[offset];
       out.date += weight * indicator(begins_with_date(bytes.subspan(offset)));
-      out.ip_address += weight * indicator(is_usual_address(word_at(bytes, offset)));
+      out.ip_address +=
+          weight * indicator(is_usual_address(word_at(bytes, offset, byte_order::big)));
       for (const auto order : {0U, 1U}) {
         const auto word = word_at(bytes, offset, static_cast<byte_order>(order));
         const auto exponent = word >> 23U & 0xffU;
@@ -80,30 +96,6 @@ struct scope_marker {
         out.real[order] +=
             weight * indicator(exponent >= 120 && exponent <= 144);  // 0.01 to 260,000
       }
-    }
-  }
-
-  void mark_chains() const {
-    for (std::size_t offset = 0; offset < marks.size(); ++offset) {
-      const auto found = read_chain(bytes.subspan(offset));
-      if (found.labels < 2) continue;
-      for (const auto last = std::min(offset + found.size, marks.size()) - 1; offset < last;)
-        marks[++offset].in_name_chain += weight;
-    }
-  }
-
-  void mark_items() const {
-    const auto shape = guess_item_list(bytes);
-    if (!shape) return;
-    const auto strength = weight * (1 - nearness(shape->score, 12));
-    const auto mark = [&](std::size_t offset, std::size_t part) {
-      if (offset < marks.size()) marks[offset].item[part] += strength;
-    };
-    for (const auto& item : read_items(*shape, bytes).value_or(std::vector<item_extent>{})) {
-      mark(item.begin, 0);
-      mark(item.begin + shape->type_width, 1);
-      for (auto offset = item.value_begin; offset < item.value_end; ++offset)
-        mark(offset, offset == item.value_begin ? 2 : 3);
     }
   }
 
@@ -119,34 +111,64 @@ struct scope_marker {
             weight * indicator(increments(samples, own.sample_index, offset, true));
       const auto recurs = ngrams.recurs(message, offset++);
       for (std::size_t i = 0; i < recurs.size(); ++i)
-        out.recurs[i] += weight * indicator(recurs[i]);
+        add_weighted(out.recurs[i], recurs[i], weight);
     }
   }
 };
 
 }  // namespace
 
-ngram_contexts::ngram_contexts(std::span<const scope> messages) : table_(1U << ngram_table_bits) {
+ngram_contexts::ngram_contexts(std::span<const scope> messages)
+    : table_(ngram_widths.size() << ngram_table_bits) {
   for (const auto& message : subsample(messages, 48)) {
-    const auto bytes = message.bytes;
-    for (std::size_t offset = 1; offset + 4 <= std::min<std::size_t>(bytes.size(), 200); ++offset) {
-      const auto ngram = word_at(bytes, offset);
-      const std::array context{static_cast<std::uint8_t>(offset), bytes[offset - 1],
-                               bytes[(offset + 4) % bytes.size()]};
-      auto& known = table_[slot_of(ngram)];
-      if (known.ngram == 0) known = {ngram, context, {}};
-      if (known.ngram != ngram) continue;
-      for (std::size_t i = 0; i < context.size(); ++i)
-        known.varies[i] |= context[i] != known.first_context[i];
-    }
+    static_assert(ngram_widths.size() == 3);
+    add<0>(message.bytes);
+    add<1>(message.bytes);
+    add<2>(message.bytes);
   }
 }
 
-std::array<bool, 3> ngram_contexts::recurs(bytes_view message, std::size_t offset) const {
-  if (offset + 4 > message.size()) return {};
-  const auto ngram = word_at(message, offset);
-  const auto& known = table_[slot_of(ngram)];
-  return known.ngram == ngram && known.varies[0] ? known.varies : std::array<bool, 3>{};
+template <std::size_t WidthIndex>
+void ngram_contexts::add(bytes_view message) {
+  constexpr auto width = ngram_widths[WidthIndex];
+  const auto end = std::min<std::size_t>(message.size(), 200);  // An offset must fit into a byte.
+  for (std::uint32_t offset = 1; offset + width <= end; ++offset) {
+    const auto ngram = ngram_at(message, offset, width);
+    const std::uint32_t before = message[offset - 1];
+    // The first byte stands in for the end of the message, since it is mostly the same in all.
+    const std::uint32_t behind =
+        offset + width < message.size() ? message[offset + width] : message[0];
+    const auto context = offset | before << 8U | behind << 16U;
+    auto& known = table_[slot_of(ngram, WidthIndex)];
+    if (known.first_context == 0) known = {ngram, context, 0};
+    if (known.ngram == ngram) known.varying_bits |= context ^ known.first_context;
+  }
+}
+
+template <std::size_t WidthIndex>
+recurrence ngram_contexts::recurrence_of(bytes_view message, std::size_t offset) const {
+  constexpr auto width = ngram_widths[WidthIndex];
+  if (offset + width > message.size()) return {};
+  const auto ngram = ngram_at(message, offset, width);
+  const auto& known = table_[slot_of(ngram, WidthIndex)];
+  constexpr std::uint32_t offset_bits = 0xff;
+  constexpr std::uint32_t parity_bit = 1;
+  constexpr std::uint32_t before_bits = 0xff00;
+  constexpr std::uint32_t behind_bits = 0xff0000;
+  const bool recurs = known.ngram == ngram && (known.varying_bits & offset_bits) != 0;
+  const auto varying_bits = known.varying_bits * (recurs ? 1U : 0U);
+  const auto varies = [&](std::uint32_t bits) {
+    return static_cast<float>(std::min(varying_bits & bits, 1U));
+  };
+  return {.at_several_offsets = varies(offset_bits),
+          .at_even_and_odd_offsets = varies(parity_bit),
+          .after_different_bytes = varies(before_bits),
+          .before_different_bytes = varies(behind_bits)};
+}
+
+recurrences ngram_contexts::recurs(bytes_view message, std::size_t offset) const {
+  return {recurrence_of<0>(message, offset), recurrence_of<1>(message, offset),
+          recurrence_of<2>(message, offset)};
 }
 
 bool increments(const sample_list& samples, std::uint32_t sample_index, std::size_t offset,
@@ -172,19 +194,15 @@ std::vector<byte_marks> mark_bytes(std::span<const scope> scopes, const sample_l
   const auto subset = subsample(scopes.subspan(scopes.size() > 2 ? 1 : 0), size > 64 ? 3 : 6);
   for (const auto& scope : subset) {
     const scope_marker marker{marks, scope.bytes, fraction(1, subset.size())};
-    marker.mark_runs(&byte_marks::zero_run, [](auto byte) { return byte == 0; });
-    const auto text_ahead =
-        marker.mark_runs(&byte_marks::text_run, [](auto byte) { return is_printable(byte); });
+    marker.mark_runs(&byte_marks::zero_run, marker.runs_ahead([](auto byte) { return byte == 0; }));
+    const auto text_ahead = marker.runs_ahead([](auto byte) { return is_printable(byte); });
+    marker.mark_runs(&byte_marks::text_run, text_ahead);
     for (std::size_t offset = 0; offset < size; ++offset)
       for (const auto width_index : {0U, 1U, 2U})
         marker.mark_length(offset, width_index, text_ahead);
     marker.mark_words();
-    marker.mark_chains();
     marker.mark_context(scope, samples, ngrams);
   }
-  const auto few = subsample(subset, 2);
-  for (const auto& scope : few)
-    scope_marker{marks, scope.bytes, fraction(1, few.size())}.mark_items();
   return marks;
 }
 

@@ -10,6 +10,20 @@
 
 namespace troupe::grammar {
 
+/// The sizes in bytes of the runs whose surroundings are remembered.
+inline constexpr std::array<std::size_t, 3> ngram_widths{1, 2, 4};
+
+/// Where a run of bytes occurs in all messages. Everything is 0 for a run that has only one offset.
+struct recurrence {
+  float at_several_offsets = 0;
+  float at_even_and_odd_offsets = 0;
+  float after_different_bytes = 0;
+  float before_different_bytes = 0;
+};
+
+/// One entry for each of `ngram_widths`.
+using recurrences = std::array<recurrence, ngram_widths.size()>;
+
 /// What single messages show at a byte, as the mean over some scopes.
 struct byte_marks {
   std::array<float, 2> text_run{};  // its length from here on, and up to here
@@ -18,34 +32,38 @@ struct byte_marks {
   std::array<float, 3> gives_text{};  // such a number gives the size of the text behind it
   float counted_text_begins = 0;
   float counted_text_ended = 0;
-  float in_name_chain = 0;
-  std::array<float, 4> item{};  // the type, length or value of a list's item begins; inside a value
   float date = 0;
   by_byte_order epoch{};
   by_byte_order real{};
   float ip_address = 0;
   std::array<float, 2> increments{};  // a counter at this distance from the start, or from the end
-  // The four bytes from here on also occur at other offsets, after other bytes, before other bytes.
-  std::array<float, 3> recurs{};
+  recurrences recurs{};               // of the bytes from here on
 };
 
-/// Remembers in which surroundings runs of four bytes occur. A run that recurs between different
+/// Remembers in which surroundings short runs of bytes occur. A run that recurs between different
 /// neighbours is a word of the protocol (Z. Harris, "From Phoneme to Morpheme", 1955).
 class ngram_contexts {
  public:
   explicit ngram_contexts(std::span<const scope> messages);
 
-  /// Returns `byte_marks::recurs` of a message at `offset`.
-  [[nodiscard]] std::array<bool, 3> recurs(bytes_view message, std::size_t offset) const;
+  /// Describes the runs that begin at `offset` of a message.
+  [[nodiscard]] recurrences recurs(bytes_view message, std::size_t offset) const;
 
  private:
+  /// A context has the offset in its lowest byte, then the byte before the run and the byte behind it.
   struct entry {
     std::uint32_t ngram = 0;
-    std::array<std::uint8_t, 3> first_context{};  // offset, byte before, byte behind
-    std::array<bool, 3> varies{};
+    std::uint32_t first_context = 0;  // 0 means that the slot is free
+    std::uint32_t varying_bits = 0;   // of the contexts
   };
 
-  std::vector<entry> table_;  // by hash; the first n-gram keeps its slot
+  /// The width is a template parameter because these two run for every byte.
+  template <std::size_t WidthIndex>
+  void add(bytes_view message);
+  template <std::size_t WidthIndex>
+  [[nodiscard]] recurrence recurrence_of(bytes_view message, std::size_t offset) const;
+
+  std::vector<entry> table_;  // by width and hash; the first n-gram keeps its slot
 };
 
 /// Whether the byte at `offset` is one more than in a recent message, and new except for the message

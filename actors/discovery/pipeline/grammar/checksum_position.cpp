@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <set>
+#include <utility>
 
 #include "actors/discovery/pipeline/grammar/byte_class.hpp"
 #include "actors/discovery/pipeline/parser/checksums.hpp"
@@ -44,17 +45,17 @@ bool may_be_checksum(std::span<const bytes_view> messages, const checksum_positi
   for (std::size_t i = 1; i < values.size(); ++i)
     increments += values[i] - values[i - 1] == 1 ? 1U : 0U;
   if (!position.in_trailer && increments * 3 > values.size()) return false;
-  std::ranges::sort(values);
-  const auto distinct = values.size() - std::ranges::unique(values).size();
-  return distinct >= std::max<std::size_t>(3, values.size() / 6);
+  // So few different values are needed that a search is faster than sorting.
+  const auto min_distinct = std::max<std::size_t>(3, values.size() / 6);
+  auto distinct_end = values.begin();
+  for (const auto value : values) {
+    if (std::find(values.begin(), distinct_end, value) == distinct_end) *distinct_end++ = value;
+    if (std::cmp_equal(distinct_end - values.begin(), min_distinct)) return true;
+  }
+  return false;
 }
 
 }  // namespace
-
-std::optional<std::uint32_t> checksum_position::offset_in(std::size_t size) const {
-  if (size < distance + (in_trailer ? 1 : width)) return std::nullopt;
-  return in_trailer ? static_cast<std::uint32_t>(size) - distance : distance;
-}
 
 std::uint32_t end_mark_size(std::span<const bytes_view> messages) {
   std::uint32_t size = 0;

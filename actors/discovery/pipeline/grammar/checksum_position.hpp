@@ -17,7 +17,10 @@ struct checksum_position {
   checksum_relation::encoding written = checksum_relation::encoding::binary;
 
   /// Returns its offset in a message of `size` bytes, or `nullopt` if the message is too short.
-  [[nodiscard]] std::optional<std::uint32_t> offset_in(std::size_t size) const;
+  [[nodiscard]] std::optional<std::uint32_t> offset_in(std::size_t size) const {
+    if (size < distance + (in_trailer ? 1 : width)) return std::nullopt;
+    return in_trailer ? static_cast<std::uint32_t>(size) - distance : distance;
+  }
   [[nodiscard]] std::uint32_t bits() const {
     return (written == checksum_relation::encoding::hex ? 4 : 8) * width;
   }

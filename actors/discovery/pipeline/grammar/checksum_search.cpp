@@ -9,6 +9,7 @@
 #include <set>
 #include <tuple>
 
+#include "actors/discovery/pipeline/grammar/checksum_examples.hpp"
 #include "actors/discovery/pipeline/grammar/crc_algebra.hpp"
 #include "actors/discovery/pipeline/grammar/entropy.hpp"
 #include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
@@ -24,71 +25,15 @@ constexpr std::size_t max_examples = 40;
 constexpr std::uint32_t max_skipped_bytes = 12;  // before the range of a checksum in a trailer
 /// About 2^14 rules of the catalogue are tried, and a false find may have a chance of 2^-12.
 constexpr double min_evidence_bits = 26;
-constexpr std::array both_orders{byte_order::big, byte_order::little};
-
-/// The messages as a checksum at one position sees them, the shortest first.
-class checksum_examples {
- public:
-  checksum_examples(std::span<const bytes_view> messages, const checksum_position& checksum)
-      : position(checksum) {
-    examples_.reserve(messages.size());
-    for (const auto message : messages) {
-      const auto offset = position.offset_in(message.size());
-      if (!offset) continue;
-      const auto stored = [&](byte_order order) {
-        return parser::stored_checksum(position.written, message.subspan(*offset, position.width),
-                                       order);
-      };
-      if (!stored(byte_order::big)) continue;
-      auto& added = examples_.emplace_back();
-      added.bytes = as_text(message);
-      std::fill_n(added.bytes.begin() + *offset, position.width, '\0');
-      for (const auto order : both_orders)
-        added.stored[static_cast<std::size_t>(order)] = static_cast<std::uint32_t>(*stored(order));
-    }
-  }
-
-  [[nodiscard]] std::size_t size() const { return examples_.size(); }
-
-  /// A rule is first tried on these two examples, so that one damaged message does not hide it.
-  [[nodiscard]] std::array<std::size_t, 2> screening_indices() const {
-    return {size() / 4, size() * 2 / 3};
-  }
-
-  [[nodiscard]] codeword get(std::size_t index, const checksum_relation& range,
-                             byte_order order) const {
-    auto bytes = as_bytes(examples_[index].bytes);
-    bytes = bytes.first(bytes.size() - std::min<std::size_t>(bytes.size(), range.skip_at_end));
-    return {bytes.subspan(std::min<std::size_t>(bytes.size(), range.from)),
-            examples_[index].stored[static_cast<std::size_t>(order)]};
-  }
-
-  /// Whether each byte of the checksum varies about as much as those of a CRC do.
-  [[nodiscard]] bool looks_like_crc() const {
-    for (std::uint32_t shift = 0; shift < position.bits(); shift += 8) {
-      std::bitset<256> values;
-      for (const auto& entry : examples_) values.set(entry.stored[0] >> shift & 0xffU);
-      if (values.count() < std::max<std::size_t>(2, size() / 5)) return false;
-    }
-    return true;
-  }
-
-  checksum_position position;
-
- private:
-  struct example {
-    std::string bytes;                      // with zeros in the place of the checksum
-    std::array<std::uint32_t, 2> stored{};  // by byte order
-  };
-
-  std::vector<example> examples_;
-};
 
 struct byte_range {
   std::uint32_t from = 0;
   std::uint32_t skip_at_end = 0;
 };
 
+constexpr std::size_t max_ranges = max_skipped_bytes + 4;
+
+/// Returns at most `max_ranges` ranges.
 std::vector<byte_range> likely_ranges(const checksum_position& position, std::uint32_t end_mark) {
   std::vector<byte_range> ranges;
   if (position.in_trailer) {
@@ -120,11 +65,32 @@ bool is_copy(const codeword& example) {
   });
 }
 
+/// A copy of a field, or its complement, would pass as the sum of bytes that are constant otherwise.
+/// `is_plain` means a rule of the catalogue in a trailer.
+bool varies_too_little(std::span<const codeword> matches, bool is_sum, bool is_plain) {
+  const auto varying = varying_columns(matches);
+  if (varying < 2 && std::ranges::all_of(matches, is_copy)) return true;
+  return is_sum && varying < (is_plain ? 1U : 3U);
+}
+
+/// A checksum usually stands in the trailer, unless it is that of the Internet protocols.
+bool is_at_usual_position(const checksum_relation& rule, const checksum_position& position) {
+  return position.in_trailer != (rule.kind == algorithm::internet);
+}
+
+/// Where all bytes add up to a constant, each of them is the checksum of all others. The real one
+/// varies most, and stands at the usual position.
+bool is_term_of_constant_sum(const checksum_relation& rule, const checksum_position& position) {
+  return !is_at_usual_position(rule, position) && rule.bits == 8 && rule.kind != algorithm::crc &&
+         rule.from <= position.distance &&
+         (rule.kind != algorithm::sum || rule.negated || rule.final_xor != 0);
+}
+
 class checksum_search {
  public:
   checksum_search(std::vector<bytes_view> messages, const work_context& work)
       : messages_(std::move(messages)), stop_(work.stop) {
-    // A byte takes about 2 ns.
+    // A byte takes 1 to 2 ns.
     constexpr std::array<std::int64_t, 3> bytes_by_effort{50'000, 200'000, 4'000'000};
     stage_budget_ = bytes_by_effort.at(static_cast<std::size_t>(work.effort));
     constexpr std::int64_t passes_for_catalogue = 4000;  // rules times ranges, in a trailer
@@ -171,14 +137,16 @@ class checksum_search {
     const auto bits = examples.position.bits();
     const bool looks_like_crc = examples.looks_like_crc();
     if (bits == 8 && looks_like_crc) try_short_polynomials(examples);
+    const bool may_be_sum = examples.position.in_trailer && bits <= 16;
+    const auto orders = std::span(both_orders).first(std::min(bits / 8, 2U));
     for (const auto& range : ranges_) {
-      for (const auto order : std::span(both_orders).first(bits == 8 ? 1 : 2)) {
+      for (const auto order : orders) {
         if (is_exhausted()) return;
         const found_checksum candidate{
             examples.position,
             order,
             {.from = range.from, .skip_at_end = range.skip_at_end, .bits = bits}};
-        if (examples.position.in_trailer && bits <= 16) solve_sums(examples, candidate);
+        if (may_be_sum) solve_sums(examples, candidate);
         if (looks_like_crc) solve_crcs(examples, candidate);
       }
     }
@@ -260,25 +228,38 @@ class checksum_search {
 
   void try_ranges(const checksum_examples& examples, checksum_relation rule, double free_bits) {
     if (is_exhausted()) return;
+    const auto range_count = free_bits > 0 && !examples.position.in_trailer ? 1 : ranges_.size();
+    const auto fitting = screen(examples, rule, std::span(ranges_).first(range_count));
+    for (std::size_t i = 0; i < range_count; ++i) {
+      rule.from = ranges_[i].from;
+      rule.skip_at_end = ranges_[i].skip_at_end;
+      for (const auto order : both_orders)
+        if (fitting[i][static_cast<std::size_t>(order)])
+          verify(examples, {examples.position, order, rule}, free_bits);
+    }
+  }
+
+  /// Returns, by range and byte order, whether the rule fits one of the screening examples.
+  std::array<std::array<bool, 2>, max_ranges> screen(const checksum_examples& examples,
+                                                     const checksum_relation& rule,
+                                                     std::span<const byte_range> ranges) {
     const parser::checksum_function compute(rule);
     const bool is_slow = rule.polynomial != 0;  // sums take several bytes at a time
-    const auto range_count = free_bits > 0 && !examples.position.in_trailer ? 1 : ranges_.size();
-    for (const auto& range : std::span(ranges_).first(range_count)) {
-      rule.from = range.from;
-      rule.skip_at_end = range.skip_at_end;
-      std::bitset<2> fits;  // by byte order
-      for (const auto index : examples.screening_indices()) {
-        const auto example = examples.get(index, rule, byte_order::big);
-        if (example.covered.empty()) continue;
-        const auto value = compute(example.covered);
-        spend(8 + example.covered.size() / (is_slow ? 1 : 4));
-        if (value == example.checksum) fits.set(0);
-        if (rule.bits > 8 && value == examples.get(index, rule, byte_order::little).checksum)
-          fits.set(1);
+    std::array<std::array<bool, 2>, max_ranges> fitting{};
+    std::array<bytes_view, max_ranges> covered;
+    std::array<std::uint32_t, max_ranges> values{};
+    for (const auto index : examples.screening_indices()) {
+      for (std::size_t i = 0; i < ranges.size(); ++i)
+        covered[i] = examples.covered(index, ranges[i].from, ranges[i].skip_at_end);
+      compute.compute_each(std::span(covered).first(ranges.size()), values);
+      for (std::size_t i = 0; i < ranges.size(); ++i) {
+        if (covered[i].empty()) continue;
+        spend(8 + covered[i].size() / (is_slow ? 1 : 4));
+        fitting[i][0] |= values[i] == examples.stored(index, byte_order::big);
+        fitting[i][1] |= values[i] == examples.stored(index, byte_order::little) && rule.bits > 8;
       }
-      if (fits[0]) verify(examples, {examples.position, byte_order::big, rule}, free_bits);
-      if (fits[1]) verify(examples, {examples.position, byte_order::little, rule}, free_bits);
     }
+    return fitting;
   }
 
   /// Checks a candidate in all examples and keeps it if it is the best so far. `free_bits` is the
@@ -298,12 +279,8 @@ class checksum_search {
         return;
       }
     }
-    // A copy of a field, or its complement, would pass as the sum of bytes that are constant otherwise.
     const bool is_sum = rule.kind != algorithm::crc;
-    const bool is_plain = free_bits == 0 && examples.position.in_trailer;
-    const auto varying = varying_columns(matches);
-    if (varying < 2 && std::ranges::all_of(matches, is_copy)) return;
-    if (is_sum && varying < (is_plain ? 1U : 3U)) return;
+    if (varies_too_little(matches, is_sum, free_bits == 0 && examples.position.in_trailer)) return;
     const auto bits_to_name_misses =
         static_cast<double>(examples.size()) *
         entropy_bits(n_log_n(matches.size()) + n_log_n(examples.size() - matches.size()),
@@ -312,12 +289,8 @@ class checksum_search {
     if (value_count * (is_sum ? 8 : rule.bits) - free_bits - bits_to_name_misses <
         min_evidence_bits)
       return;
-    // Where all bytes add up to a constant, each of them is the checksum of all others. The real one
-    // varies most, and stands in the trailer unless it is that of the Internet protocols.
-    const bool is_usual = examples.position.in_trailer != (rule.kind == algorithm::internet);
-    if (!is_usual && rule.bits == 8 && is_sum && rule.from <= examples.position.distance &&
-        (rule.kind != algorithm::sum || rule.negated || rule.final_xor != 0))
-      return;
+    if (is_term_of_constant_sum(rule, examples.position)) return;
+    const bool is_usual = is_at_usual_position(rule, examples.position);
     const std::tuple rank{matches.size(),
                           rule.bits - free_bits + std::log2(value_count) + (is_usual ? 0.4 : 0)};
     if (best_ && rank <= best_rank_) return;

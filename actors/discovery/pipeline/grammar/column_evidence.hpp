@@ -11,7 +11,7 @@ namespace troupe::grammar {
 /// What a run of columns is a part of.
 enum class part_role : std::uint8_t { header, message, item_type, item_value, record };
 
-/// The input of the field network for one column.
+/// The input of a field network for one column.
 struct column_evidence {
   column own;
   column in_all_types;  // at the same offset of all messages; zero behind a part of varying size
@@ -42,10 +42,10 @@ struct meaning_prediction {
   float enumeration = 0;
 };
 
-/// The widths, in bytes, that the field network predicts.
+/// The widths, in bytes, that a field network predicts.
 inline constexpr std::array<std::uint32_t, 6> usual_widths{1, 2, 4, 6, 8, 16};
 
-/// The output of the field network for one column, as probabilities.
+/// The output of a field network for one column, as probabilities.
 struct column_prediction {
   float boundary = 0;                              // a field begins here
   std::array<float, usual_widths.size()> width{};  // a field of this width begins here

@@ -28,6 +28,11 @@ std::size_t differences(bytes_view left, bytes_view right) {
   return count + (left.size() != right.size() ? 2 : 0);
 }
 
+std::size_t distance_between(const scope& left, const scope& right, bool is_same_flow) {
+  return differences(left.bytes, right.bytes) + (is_same_flow ? 0 : 2) +
+         (left.begin != right.begin ? 1 : 0);
+}
+
 column_row row_of(std::span<const scope> scopes, const sample_list& samples, std::size_t index) {
   constexpr std::size_t recent_scopes = 5;
   const auto& own = scopes[index];
@@ -43,9 +48,7 @@ column_row row_of(std::span<const scope> scopes, const sample_list& samples, std
     if (row.in_stream.empty() && other.flow == origin.flow && other.dir == origin.dir)
       row.in_stream = earlier.bytes;
     if (back > recent_scopes) continue;
-    const auto distance = differences(own.bytes, earlier.bytes) +
-                          (other.flow != origin.flow ? 2 : 0) +
-                          (earlier.begin != own.begin ? 1 : 0);
+    const auto distance = distance_between(own, earlier, other.flow == origin.flow);
     if (distance >= min_distance) continue;
     min_distance = distance;
     row.similar = earlier.bytes;
@@ -55,8 +58,10 @@ column_row row_of(std::span<const scope> scopes, const sample_list& samples, std
 }
 
 std::size_t fine_class_of(std::uint32_t byte) {
-  if (byte < 32) return byte < 2 ? byte : byte <= 4 ? 2 : 3;
-  if (byte >= 127) return byte < 192 ? 7 : byte < 255 ? 8 : 9;
+  if (byte < 2) return byte;
+  if (byte < 32) return byte <= 4 ? 2 : 3;
+  if (byte == 255) return 9;
+  if (byte >= 127) return byte < 192 ? 7 : 8;
   if (byte >= '0' && byte <= '9') return 5;
   return (byte | 32U) >= 'a' && (byte | 32U) <= 'z' ? 6 : 4;
 }
@@ -99,22 +104,41 @@ column_steps describe_steps(std::span<const column_row> rows, bytes_view column_
   return out;
 }
 
-void describe_values(column& out, std::span<const column_row> rows, std::uint32_t offset) {
+struct value_count {
+  std::uint8_t value = 0;
+  std::uint16_t count = 0;
+};
+
+/// Writes the different values of a column to `out`, as they first occur.
+void count_values(std::vector<value_count>& out, std::span<const column_row> rows,
+                  std::uint32_t offset) {
+  const auto first = rows.front().bytes[offset];
+  out.assign(1, {first, static_cast<std::uint16_t>(rows.size())});
+  // Most columns are constant, and clearing the table would take longer than the rest.
+  if (std::ranges::all_of(rows, [&](const auto& row) { return row.bytes[offset] == first; }))
+    return;
   std::array<std::uint16_t, 256> counts{};
-  for (const auto& row : rows) ++counts[row.bytes[offset]];
-  const unsigned first = rows.front().bytes[offset];
+  out.resize(rows.size());
+  std::size_t distinct = 0;
+  for (const auto& row : rows) {
+    out[distinct].value = row.bytes[offset];
+    distinct += counts[row.bytes[offset]]++ == 0 ? 1U : 0U;
+  }
+  out.resize(distinct);
+  for (auto& [value, count] : out) count = counts[value];
+}
+
+void describe_values(column& out, std::span<const value_count> values, std::size_t row_count) {
+  const unsigned first = values.front().value;
   auto [low, high] = std::pair{first, first};
   unsigned varying = 0;
   double logs = 0;
-  for (const auto& row : rows) {
-    const unsigned value = row.bytes[offset];
-    const auto count = std::exchange(counts[value], 0);
-    if (count == 0) continue;
-    const auto weight = fraction(count, rows.size());
+  for (const auto& [byte, count] : values) {
+    const unsigned value = byte;
+    const auto weight = fraction(count, row_count);
     logs += n_log_n(count);
     out.classes[fine_class_of(value)] += weight;
     out.most_frequent = std::max(out.most_frequent, weight);
-    out.distinct += 1;
     out.mean += weight * fraction(value, 255);
     out.value_bits += weight * fraction(std::bit_width(value), 8);
     out.set_bits += weight * fraction(std::popcount(value), 8);
@@ -123,11 +147,11 @@ void describe_values(column& out, std::span<const column_row> rows, std::uint32_
     low = std::min(low, value);
     high = std::max(high, value);
   }
-  out.log_count = log_scale(rows.size() - 1, 8);
-  out.entropy = fraction(entropy_bits(logs, rows.size()), 8);
+  out.log_count = log_scale(row_count - 1, 8);
+  out.entropy = fraction(entropy_bits(logs, row_count), 8);
   out.variety = fraction(out.entropy, out.log_count);
-  out.is_constant = indicator(varying == 0 && rows.size() > 1);
-  out.distinct = log_scale(out.distinct - 1, 6);
+  out.is_constant = indicator(varying == 0 && row_count > 1);
+  out.distinct = log_scale(values.size() - 1, 6);
   out.varying_bits = fraction(std::popcount(varying), 8);
   out.log_range = log_scale(high - low, 8);
 }
@@ -151,6 +175,8 @@ void describe_pair(column& out, const column& left, std::span<const column_row> 
   std::array<int, 2> low{};
   std::array<int, 2> high{};
   int equal = 0;
+  // In two constant columns, one row speaks for all.
+  if (out.is_constant > 0 && left.is_constant > 0) rows = rows.first(1);
   for (const auto& row : rows) {
     ++zeros[(row.bytes[offset - 1] != 0 ? 2U : 0U) + (row.bytes[offset] != 0 ? 1U : 0U)];
     equal += row.bytes[offset - 1] == row.bytes[offset] ? 1 : 0;
@@ -215,12 +241,16 @@ std::vector<column> describe_columns(std::span<const scope> scopes, const sample
   rows.reserve(scopes.size());
   for (std::size_t i = 0; i < scopes.size(); ++i) rows.push_back(row_of(scopes, samples, i));
   std::vector<column> columns(end);
+  std::vector<value_count> values;
+  const auto common_size = min_size(scopes);
   for (std::uint32_t offset = 0; offset < end; ++offset) {
-    std::erase_if(rows, [&](const column_row& row) { return offset >= row.bytes.size(); });
+    if (offset >= common_size)
+      std::erase_if(rows, [&](const column_row& row) { return offset >= row.bytes.size(); });
     if (rows.empty()) break;
     auto& out = columns[offset];
     out.present = fraction(rows.size(), scopes.size());
-    describe_values(out, rows, offset);
+    count_values(values, rows, offset);
+    describe_values(out, values, rows.size());
     if (offset > 0) describe_pair(out, columns[offset - 1], rows, offset);
     describe_relations(out, rows, offset);
     out.follows_time = {follows_time(rows, offset, byte_order::big),

@@ -19,19 +19,22 @@ std::optional<std::uint32_t> message_offset(const column_run& run) {
                                              : std::nullopt;
 }
 
+/// Returns the probability that the length has boundaries at both ends and none inside.
+float probability_as_field(const length_field& length, std::span<const column_prediction> columns) {
+  const auto boundary = [&](std::uint32_t offset) {
+    return offset == 0 || offset == columns.size()
+               ? 1.0F
+               : std::clamp(columns[offset].boundary, 0.001F, 0.999F);
+  };
+  auto product = boundary(length.offset) * boundary(length.offset + length.width);
+  for (std::uint32_t inner = 1; inner < length.width; ++inner)
+    product *= 1 - boundary(length.offset + inner);
+  return product;
+}
+
 /// Adds the zeros beside a length to it, if the predicted boundaries make them its upper bytes.
 void widen(length_field& length, const column_run& run,
            std::span<const column_prediction> columns) {
-  const auto boundary = [&](std::uint32_t offset) {
-    return offset == 0 || offset == run.size ? 1.0F
-                                             : std::clamp(columns[offset].boundary, 0.001F, 0.999F);
-  };
-  const auto probability = [&](const length_field& field) {
-    auto product = boundary(field.offset) * boundary(field.offset + field.width);
-    for (std::uint32_t inner = 1; inner < field.width; ++inner)
-      product *= 1 - boundary(field.offset + inner);
-    return product;
-  };
   const auto proven = length;
   for (const auto width : {2U, 3U, 4U, 8U}) {
     for (const auto order : {byte_order::big, byte_order::little}) {
@@ -40,7 +43,7 @@ void widen(length_field& length, const column_run& run,
       wider.order = order;
       if (order == byte_order::big) wider.offset -= width - proven.width;
       if (wider.offset > proven.offset || wider.offset + width > run.size) continue;
-      if (probability(wider) > probability(length) &&
+      if (probability_as_field(wider, columns) > probability_as_field(length, columns) &&
           measured_ratio(wider, run.scopes) >= measured_ratio(proven, run.scopes))
         length = wider;
     }
@@ -237,20 +240,18 @@ std::vector<field> field_cutter::describe(const column_run& run,
   return fields;
 }
 
-std::vector<field> field_cutter::cut(const column_run& whole_run) {
-  const auto scopes = subsample_runs(whole_run.scopes, max_scopes_);
-  auto run = whole_run;
-  run.scopes = scopes;
-  auto lengths = lengths_in(run);
-  auto columns = predict(run, lengths);
+/// Overrides the predictions with the shared header, the lengths and the pins; of two that overlap, the
+/// later one holds. The lengths are widened by their upper zeros.
+void field_cutter::force_known_fields(const column_run& run, std::span<length_field> lengths,
+                                      std::span<column_prediction> columns) const {
   const auto begin = message_offset(run);
   const auto force = [&](std::span<const pinned_field> pins) {
     for (const auto& [offset, description] : pins)
       if (begin && offset >= *begin) force_field(columns, offset - *begin, description.size.bytes);
   };
-  for (std::uint32_t index = 0; begin && index < run.size && *begin + index < header_size();
-       ++index)
-    columns[index] = header_columns_[*begin + index];
+  if (begin && *begin < header_size())
+    std::copy_n(header_columns_.begin() + *begin, std::min(run.size, header_size() - *begin),
+                columns.begin());
   force(header_fields_);
   // A length must not take the zeros of a hint for its upper bytes.
   for (const auto& pin : run.pins)
@@ -260,6 +261,16 @@ std::vector<field> field_cutter::cut(const column_run& whole_run) {
     force_field(columns, length.offset, length.width);
   }
   force(run.pins);
+}
+
+std::vector<field> field_cutter::cut(const column_run& whole_run) {
+  const auto scopes = subsample_runs(whole_run.scopes, max_scopes_);
+  auto run = whole_run;
+  run.scopes = scopes;
+  auto lengths = lengths_in(run);
+  auto columns = predict(run, lengths);
+  force_known_fields(run, lengths, columns);
+  const auto begin = message_offset(run);
   const bool is_known_end = (begin && *begin + run.size <= header_size()) ||
                             std::ranges::any_of(lengths, [&](const auto& length) {
                               return length.offset + length.width == run.size;

@@ -52,6 +52,8 @@ class field_cutter {
   [[nodiscard]] std::vector<length_field> lengths_in(const column_run& run) const;
   [[nodiscard]] std::vector<column_prediction> predict(const column_run& run,
                                                        std::span<const length_field> lengths);
+  void force_known_fields(const column_run& run, std::span<length_field> lengths,
+                          std::span<column_prediction> columns) const;
   [[nodiscard]] std::vector<field> describe(const column_run& run,
                                             std::span<const column_prediction> columns,
                                             std::span<const length_field> lengths);

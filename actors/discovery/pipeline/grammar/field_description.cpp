@@ -36,32 +36,42 @@ bool is_padded_text(const scope& value) {
   return std::all_of(value.bytes.begin(), end, is_text_byte) && are_zeros({end, value.bytes.end()});
 }
 
+/// Returns the different numbers in ascending order.
+std::vector<std::uint64_t> distinct_numbers(std::vector<std::uint64_t> numbers) {
+  // Most fields seldom change, so little is left to sort after the first step.
+  numbers.erase(std::unique(numbers.begin(), numbers.end()), numbers.end());
+  std::ranges::sort(numbers);
+  numbers.erase(std::unique(numbers.begin(), numbers.end()), numbers.end());
+  return numbers;
+}
+
 class field_classifier {
  public:
   field_classifier(scope_list values, const sample_list& samples, std::uint32_t width,
                    const meaning_prediction& predicted)
-      : values_(std::move(values)),
-        samples_(samples),
-        width_(width),
-        predicted_(predicted),
-        distinct_(distinct_contents(values_, max_described_scopes)) {
+      : values_(std::move(values)), samples_(samples), width_(width), predicted_(predicted) {
     out_.size.bytes = width;
-    if (width > 8 || values_.empty()) return;
+    if (width > 8 || values_.empty()) {
+      distinct_ = distinct_contents(values_, max_described_scopes);
+      return;
+    }
     if (width > 1 && predicted.little_endian > likely) out_.order = byte_order::little;
     numbers_.reserve(values_.size());
     for (const auto& value : values_)
       numbers_.push_back(parser::read_number(value.bytes, out_.order));
-    out_.minimum = std::ranges::min(numbers_);
-    out_.maximum = std::ranges::max(numbers_);
+    const auto sorted = distinct_numbers(numbers_);
+    distinct_ = sorted.size();
+    out_.minimum = sorted.front();
+    out_.maximum = sorted.back();
   }
 
-  field classify() {
+  field classify() && {
     if (values_.empty() || is_clock() || is_constant() || is_text() || is_ipv4() || is_ipv6() ||
         is_sequence() || is_real() || is_seen_once() || is_id() || is_flags() || is_enumeration())
-      return out_;
+      return std::move(out_);
     classify_as(width_ <= 8 ? field_kind::number : field_kind::opaque, 0.7, variety_text());
     if (width_ <= 8) set_notation();
-    return out_;
+    return std::move(out_);
   }
 
  private:
@@ -149,10 +159,11 @@ class field_classifier {
 
   bool is_clock() {
     const bool is_predicted = predicted_.timestamp > likely;
-    if (!is_predicted && distinct_ < 6) return false;
+    const bool is_possible =
+        distinct_ >= 6 && predicted_.sequence < likely && predicted_.timestamp > 0.02F;
+    if (!is_predicted && !is_possible) return false;
     auto clock = read_clock(values_, samples_, out_.order);
-    if (clock && (is_predicted || (clock->follows_capture && predicted_.sequence < likely &&
-                                   predicted_.timestamp > 0.02F))) {
+    if (clock && (is_predicted || clock->follows_capture)) {
       out_.meaning = std::move(clock->meaning);
       return clock->follows_capture
                  ? classify_as(field_kind::timestamp, 0.95, "advances as the capture time does")
@@ -196,10 +207,10 @@ class field_classifier {
     return classify_as(field_kind::enumeration, 0.7, variety_text());
   }
 
-  /// A sequence grows by the same step in most messages of a flow and direction. If several types or
-  /// devices take turns, it only continues a recent value.
-  bool is_sequence() {
-    if (width_ > 8) return false;
+  bool is_sequence() { return width_ <= 8 && (has_regular_step() || continues_recent_values()); }
+
+  /// A sequence grows by the same step in most messages of a flow and direction.
+  bool has_regular_step() {
     std::pmr::monotonic_buffer_resource memory;
     std::pmr::map<std::uint64_t, std::uint64_t> last_of_stream(&memory);
     std::pmr::map<std::uint64_t, std::size_t> steps(&memory);
@@ -219,6 +230,11 @@ class field_classifier {
                          concat({"grows by ", std::to_string(step), " in ",
                                  ratio_text(count, pairs), " steps of a flow"}));
     }
+    return false;
+  }
+
+  /// If several types or devices take turns, a sequence only continues a recent value.
+  bool continues_recent_values() {
     if (predicted_.sequence < likely) return false;
     const auto counting =
         static_cast<std::size_t>(std::ranges::count_if(values_, [&](const scope& value) {
@@ -257,7 +273,7 @@ class field_classifier {
   const sample_list& samples_;
   std::uint32_t width_;
   meaning_prediction predicted_;
-  std::size_t distinct_;
+  std::size_t distinct_ = 0;
   std::vector<std::uint64_t> numbers_;  // by value; empty if the field has more than 8 bytes
   field out_;
 };

@@ -1,5 +1,7 @@
 #include "actors/discovery/pipeline/grammar/field_evidence.hpp"
 
+#include <arpa/inet.h>
+
 #include <algorithm>
 #include <bitset>
 #include <cstddef>
@@ -108,27 +110,9 @@ std::optional<std::string> ipv4_evidence(std::span<const scope> scopes, const sa
 }
 
 std::uint32_t ipv4_of(const std::string& endpoint) {
-  std::uint32_t address = 0;
-  std::uint32_t part = 0;
-  int dots = 0;
-  int digits = 0;
-  for (const char character : endpoint) {
-    if (character == ':') break;
-    if (character == '.') {
-      if (digits == 0) return 0;
-      address = address << 8U | part;
-      part = 0;
-      digits = 0;
-      ++dots;
-    } else if (character >= '0' && character <= '9' && digits < 3) {
-      part = part * 10 + static_cast<std::uint32_t>(character - '0');
-      ++digits;
-      if (part > 255) return 0;
-    } else {
-      return 0;
-    }
-  }
-  return dots == 3 && digits > 0 ? address << 8U | part : 0;
+  in_addr address{};
+  const auto host = endpoint.substr(0, endpoint.find(':'));
+  return inet_pton(AF_INET, host.c_str(), &address) == 1 ? ntohl(address.s_addr) : 0;
 }
 
 }  // namespace troupe::grammar

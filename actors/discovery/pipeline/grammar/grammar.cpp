@@ -44,6 +44,12 @@ double confidence_of(const body& elements) {
   return count > 0 ? sum / count : 0;
 }
 
+/// Returns for how many columns all networks are asked. The header and the frequent types come first, and
+/// more columns gained nothing (docs/format-inference.md).
+std::size_t ensemble_columns(const work_context& work) {
+  return work.effort == quality_mode::accurate ? 1024 : 0;
+}
+
 /// Infers the types of a group's messages and their bodies.
 class inference {
  public:
@@ -233,7 +239,7 @@ format infer_format(const traffic_group& group, const work_context& work, predic
 
 format infer_format(const traffic_group& group, const traffic_statistics& stats,
                     const work_context& work, const grammar_model& model) {
-  model_predictor networks(model);
+  model_predictor networks(model, ensemble_columns(work));
   auto found = infer_format(group, work, networks);
   for (const auto& evidence : stats.content_evidence)
     found.evidence.push_back("content: " + evidence);
@@ -242,7 +248,7 @@ format infer_format(const traffic_group& group, const traffic_statistics& stats,
 
 message_type infer_single_type(const traffic_group& group, const work_context& work,
                                const grammar_model& model, const format& stored) {
-  model_predictor networks(model);
+  model_predictor networks(model, ensemble_columns(work));
   return std::move(inference(work, networks, frame_of(stored)).run(group).types.front());
 }
 

@@ -19,6 +19,7 @@ namespace {
 
 constexpr std::string_view layout_prefix = "troupe grammar model ";
 constexpr std::string_view name_prefix = "name ";
+constexpr std::string_view fields_prefix = "fields ";
 constexpr std::string_view weight_prefix = "weights ";
 constexpr std::string_view hash_prefix = "xxh3 ";
 constexpr std::size_t max_name_bytes = 100;
@@ -46,11 +47,14 @@ class line_reader {
     return line.substr(prefix.size());
   }
 
-  void reject(std::string reason) {
+  void reject(std::string_view reason) {
     rejection_ = {errc::bad_input, "grammar model, line " + std::to_string(line_number_) + ": "};
     rejection_.text.append(reason);
   }
 
+  [[nodiscard]] bool continues_with(std::string_view prefix) const {
+    return text_.substr(offset_).starts_with(prefix);
+  }
   [[nodiscard]] std::size_t offset() const { return offset_; }
   [[nodiscard]] bool at_end() const { return offset_ == text_.size(); }
   [[nodiscard]] const error& rejection() const { return rejection_; }
@@ -144,21 +148,22 @@ std::string encode_grammar_model(const grammar_model& model) {
   std::string out(layout_prefix);
   out.append(std::to_string(grammar_model_layout)).append("\n");
   out.append(name_prefix).append(model.name).append("\n");
-  out.append(network_text("keywords ", model.keywords))
-      .append(network_text("fields ", model.fields));
+  out.append(network_text("keywords ", model.keywords));
+  for (const auto& net : model.fields) out.append(network_text(fields_prefix, net));
   const auto hash = hash_of(out);
   return out.append(hash_prefix).append(hash).append("\n");
 }
 
 result<grammar_model> decode_grammar_model(std::string_view text) {
   line_reader reader(text);
-  grammar_model out{
-      {},
-      {.inputs = feature_count<keyword_evidence>, .outputs = 1},
-      {.inputs = feature_count<column_evidence>, .outputs = feature_count<column_prediction>}};
-  if (!read_head(reader, out.name) || !read_network(reader, "keywords ", out.keywords) ||
-      !read_network(reader, "fields ", out.fields))
+  grammar_model out{{}, {.inputs = feature_count<keyword_evidence>, .outputs = 1}, {}};
+  if (!read_head(reader, out.name) || !read_network(reader, "keywords ", out.keywords))
     return reader.rejection();
+  do {
+    out.fields.push_back(
+        {.inputs = feature_count<column_evidence>, .outputs = feature_count<column_prediction>});
+    if (!read_network(reader, fields_prefix, out.fields.back())) return reader.rejection();
+  } while (reader.continues_with(fields_prefix));
   if (!read_hash(reader, text.substr(0, reader.offset()))) return reader.rejection();
   if (!reader.at_end()) {
     reader.reject("there are bytes behind this last line");

@@ -5,6 +5,8 @@
 #include <set>
 #include <string>
 
+#include "actors/discovery/pipeline/parser/numbers.hpp"
+
 namespace troupe::grammar {
 
 namespace {
@@ -21,25 +23,25 @@ constexpr std::uint8_t end_mark = 255;
 constexpr double min_score = 8.0;
 constexpr double min_evidence = 4.0;  // nats; a chance of less than 2 in 100
 
+/// Adds the shape with both meanings of its length, and with and without padding.
+void add_variants(std::vector<item_list>& shapes, item_list shape, bool quick) {
+  for (const bool length_includes_header : {false, true}) {
+    shape.length_includes_header = length_includes_header;
+    for (const auto align : {1U, 4U}) {
+      shape.align = align;
+      if (!quick || align == 1) shapes.push_back(shape);
+    }
+  }
+}
+
 std::vector<item_list> all_shapes(bool quick) {
   std::vector<item_list> out;
   for (const auto type_width : {0U, 1U, 2U}) {
     for (const auto length_width : {1U, 2U, 4U}) {
-      for (const auto order : {byte_order::big, byte_order::little}) {
-        if ((length_width == 1 || quick) && order == byte_order::little) continue;
-        for (const bool length_includes_header : {false, true}) {
-          for (const auto align : {1U, 4U}) {
-            if (quick && align > 1) continue;
-            item_list shape;
-            shape.type_width = type_width;
-            shape.length_width = length_width;
-            shape.order = order;
-            shape.length_includes_header = length_includes_header;
-            shape.align = align;
-            out.push_back(shape);
-          }
-        }
-      }
+      item_list shape{.type_width = type_width, .length_width = length_width};
+      add_variants(out, shape, quick);
+      shape.order = byte_order::little;
+      if (length_width > 1 && !quick) add_variants(out, shape, quick);
     }
   }
   item_list marked;
@@ -61,12 +63,8 @@ inline item_bounds bounds_of(const item_list& shape, bytes_view bytes, std::uint
   const std::uint64_t size = bytes.size();
   const std::uint64_t value_begin = std::uint64_t{offset} + shape.header_size();
   if (value_begin > size) return {};
-  const auto* digits = bytes.data() + offset + shape.type_width;
-  std::uint64_t length = 0;
-  for (std::uint32_t i = 0; i < shape.length_width; ++i) {
-    const auto digit = shape.order == byte_order::big ? i : shape.length_width - 1 - i;
-    length = length << 8U | digits[digit];
-  }
+  auto length = parser::read_number(bytes.subspan(offset + shape.type_width, shape.length_width),
+                                    shape.order);
   if (shape.length_includes_header) {
     if (length < shape.header_size()) return {};
     length -= shape.header_size();
@@ -81,7 +79,7 @@ inline item_bounds bounds_of(const item_list& shape, bytes_view bytes, std::uint
 
 /// `mark_reaching` for shapes without `has_marks`. These are all but one and take most of the time,
 /// so width and order are template parameters.
-template <std::uint32_t width, byte_order order>
+template <std::uint32_t Width, byte_order Order>
 void mark_plain(const item_list& shape, bytes_view bytes, std::vector<std::uint8_t>& reaches_end) {
   const std::uint64_t size = bytes.size();
   const std::uint64_t header = shape.header_size();
@@ -92,8 +90,8 @@ void mark_plain(const item_list& shape, bytes_view bytes, std::vector<std::uint8
   const std::uint64_t align_mask = shape.align - 1;  // `align` is a power of two
   for (auto offset = size < header ? 0 : size - header + 1; offset-- > 0;) {
     std::uint64_t length = 0;
-    for (std::uint32_t i = 0; i < width; ++i) {
-      length = length << 8U | digits[offset + (order == byte_order::big ? i : width - 1 - i)];
+    for (std::uint32_t i = 0; i < Width; ++i) {
+      length = length << 8U | digits[offset + (Order == byte_order::big ? i : Width - 1 - i)];
     }
     const auto end = offset + ((uncounted_header + length + align_mask) & ~align_mask);
     // An offset is not marked yet, so an item that does not fit can take its own mark.
@@ -101,35 +99,32 @@ void mark_plain(const item_list& shape, bytes_view bytes, std::vector<std::uint8
   }
 }
 
-/// Marks every offset from which items fill the bytes to their end.
+/// `mark_reaching` for shapes with `has_marks`.
+void mark_with_end_marks(const item_list& shape, bytes_view bytes,
+                         std::vector<std::uint8_t>& reaches_end) {
+  for (auto offset = static_cast<std::uint32_t>(bytes.size()); offset-- > 0;) {
+    if (bytes[offset] == end_mark) {
+      reaches_end[offset] = 1;
+    } else if (bytes[offset] == pad_mark) {
+      reaches_end[offset] = reaches_end[offset + 1];
+    } else if (const auto end = bounds_of(shape, bytes, offset).end; end != no_item) {
+      reaches_end[offset] = reaches_end[end];
+    }
+  }
+}
+
+/// Marks every offset from which items fill the bytes to their end. The shape is one of `all_shapes`.
 void mark_reaching(const item_list& shape, bytes_view bytes,
                    std::vector<std::uint8_t>& reaches_end) {
-  const auto size = static_cast<std::uint32_t>(bytes.size());
-  reaches_end.assign(size + 1, 0);
-  reaches_end[size] = 1;
-  const bool big = shape.order == byte_order::big;
-  if (!shape.has_marks) {
-    switch (shape.length_width) {
-      case 1: return mark_plain<1, byte_order::big>(shape, bytes, reaches_end);
-      case 2:
-        return big ? mark_plain<2, byte_order::big>(shape, bytes, reaches_end)
-                   : mark_plain<2, byte_order::little>(shape, bytes, reaches_end);
-      case 4:
-        return big ? mark_plain<4, byte_order::big>(shape, bytes, reaches_end)
-                   : mark_plain<4, byte_order::little>(shape, bytes, reaches_end);
-      default: break;
-    }
-  }
-  for (auto offset = size; offset-- > 0;) {
-    if (shape.has_marks && bytes[offset] == end_mark) {
-      reaches_end[offset] = 1;
-    } else if (shape.has_marks && bytes[offset] == pad_mark) {
-      reaches_end[offset] = reaches_end[offset + 1];
-    } else {
-      const auto end = bounds_of(shape, bytes, offset).end;
-      if (end != no_item) reaches_end[offset] = reaches_end[end];
-    }
-  }
+  using enum byte_order;
+  reaches_end.assign(bytes.size() + 1, 0);
+  reaches_end.back() = 1;
+  if (shape.has_marks) return mark_with_end_marks(shape, bytes, reaches_end);
+  if (shape.length_width == 1) return mark_plain<1, big>(shape, bytes, reaches_end);
+  const bool is_big = shape.order == big;
+  if (shape.length_width == 2)
+    return (is_big ? mark_plain<2, big> : mark_plain<2, little>)(shape, bytes, reaches_end);
+  (is_big ? mark_plain<4, big> : mark_plain<4, little>)(shape, bytes, reaches_end);
 }
 
 /// What the scopes show about a list that begins at one offset.
@@ -137,46 +132,68 @@ struct list_tally {
   std::size_t scopes = 0;
   std::size_t reached = 0;
   std::size_t items = 0;
-  std::size_t filled = 0;                             // items with a value
-  std::set<std::string> types = {};                   // type bytes of the items
-  std::set<std::vector<std::uint32_t>> layouts = {};  // offsets of a scope's items
+  std::size_t filled = 0;                              // items with a value
+  std::vector<std::uint64_t> types = {};               // of the items
+  std::vector<std::vector<item_extent>> layouts = {};  // the items of each scope that was reached
 };
 
 void add_scope(const item_list& shape, const scope& scope, list_tally& tally) {
   ++tally.scopes;
-  const auto items = read_items(shape, scope.bytes);
+  auto items = read_items(shape, scope.bytes);
   if (!items) return;
   ++tally.reached;
-  std::vector<std::uint32_t> layout;
   for (const auto& item : *items) {
-    layout.push_back(item.begin);
     ++tally.items;
     if (item.value_end > item.value_begin) ++tally.filled;
-    const auto type = scope.bytes.subspan(item.begin, shape.type_width);
-    tally.types.emplace(type.begin(), type.end());
+    tally.types.push_back(
+        parser::read_number(scope.bytes.subspan(item.begin, shape.type_width), shape.order));
   }
-  tally.layouts.insert(std::move(layout));
+  tally.layouts.push_back(std::move(*items));
+}
+
+/// Returns the number of scopes whose items begin at other offsets than in all earlier ones.
+std::size_t distinct_layouts(const list_tally& tally) {
+  std::size_t count = 0;
+  for (auto layout = tally.layouts.begin(); layout != tally.layouts.end(); ++layout) {
+    const auto is_same = [&](const auto& earlier) {
+      return std::ranges::equal(earlier, *layout, {}, &item_extent::begin, &item_extent::begin);
+    };
+    count += std::none_of(tally.layouts.begin(), layout, is_same) ? 1U : 0U;
+  }
+  return count;
+}
+
+/// Returns the fraction of all offsets of all scopes from which items reach the end.
+double reaching_ratio(const item_list& shape, std::span<const scope> scopes) {
+  std::vector<std::uint8_t> reaches_end;
+  std::size_t offsets = 0;
+  std::size_t reaching = 0;
+  for (const auto& scope : scopes) {
+    mark_reaching(shape, scope.bytes, reaches_end);
+    offsets += scope.size();
+    reaching += static_cast<std::size_t>(std::count(reaches_end.begin(), reaches_end.end() - 1, 1));
+  }
+  return offsets == 0 ? 1 : static_cast<double>(reaching) / static_cast<double>(offsets);
 }
 
 /// Scores a list by the number of its items, its improbability, its coverage, the repetition of
-/// types and an early start. `chance` is the fraction of all offsets from which items reach the
-/// end.
-std::optional<item_list> score_list(item_list shape, std::span<const scope> scopes, double chance) {
+/// types and an early start.
+std::optional<item_list> score_list(item_list shape, std::span<const scope> scopes) {
   list_tally tally;
   for (const auto& scope : scopes) add_scope(shape, scope, tally);
   if (tally.items == 0) return std::nullopt;
   const auto items = static_cast<double>(tally.items);
   shape.coverage = static_cast<double>(tally.reached) / static_cast<double>(tally.scopes);
   shape.mean_items = items / static_cast<double>(tally.reached);
-  const double repetition =
-      shape.type_width == 0 ? 0 : 1 - static_cast<double>(tally.types.size()) / items;
-  const double evidence =
-      -std::log(std::max(chance, 1e-3)) * static_cast<double>(tally.layouts.size());
   if (shape.coverage < 0.95 || shape.mean_items < 1.5 ||
-      static_cast<double>(tally.filled) < 0.6 * items ||
-      (shape.type_width > 0 && repetition < 0.4) || evidence < min_evidence) {
+      static_cast<double>(tally.filled) < 0.6 * items)
     return std::nullopt;
-  }
+  const auto type_count = std::set(tally.types.begin(), tally.types.end()).size();
+  const double repetition = shape.type_width == 0 ? 0 : 1 - static_cast<double>(type_count) / items;
+  if (shape.type_width > 0 && repetition < 0.4) return std::nullopt;
+  const double evidence = -std::log(std::max(reaching_ratio(shape, scopes), 1e-3)) *
+                          static_cast<double>(distinct_layouts(tally));
+  if (evidence < min_evidence) return std::nullopt;
   shape.score = 2 * std::log(1 + shape.mean_items) + 0.15 * std::min(evidence, 40.0) +
                 3 * shape.coverage + 2 * repetition - 0.02 * shape.begin;
   if (shape.score < min_score) return std::nullopt;
@@ -194,7 +211,7 @@ class list_search {
       const auto begin = find_first_begin(shape);
       if (!begin) continue;
       shape.begin = *begin;
-      const auto scored = score_list(shape, scopes_, reaching_ratio(shape));
+      const auto scored = score_list(shape, scopes_);
       if (scored && (!found || scored->score > found->score)) found = scored;
     }
     return found;
@@ -210,31 +227,16 @@ class list_search {
     if (max_size_ < 2 * shape.header_size()) return std::nullopt;
     const auto last = std::min({min_size_, last_begin, max_size_ - 2 * shape.header_size()});
     missed_.assign(last + 1, 0);
+    std::uint32_t first = 0;  // The offsets before it are ruled out, and need no marks any more.
     for (const auto& scope : scopes_) {
-      mark_reaching(shape, scope.bytes, reaches_end_);
-      std::uint8_t min_missed = 255;
-      for (const auto* reaches = reaches_end_.data(); auto& missed : missed_) {
+      mark_reaching(shape, scope.bytes.subspan(first), reaches_end_);
+      for (const auto* reaches = reaches_end_.data();
+           auto& missed : std::span(missed_).subspan(first))
         missed = static_cast<std::uint8_t>(missed + 1 - *reaches++);
-        min_missed = std::min(min_missed, missed);
-      }
-      if (min_missed > max_missed) return std::nullopt;
+      while (first <= last && missed_[first] > max_missed) ++first;
+      if (first > last) return std::nullopt;
     }
-    const auto found =
-        std::ranges::find_if(missed_, [&](auto count) { return count <= max_missed; });
-    return static_cast<std::uint32_t>(found - missed_.begin());
-  }
-
-  /// Returns the fraction of all offsets of all scopes from which items reach the end.
-  [[nodiscard]] double reaching_ratio(const item_list& shape) {
-    std::size_t offsets = 0;
-    std::size_t reaching = 0;
-    for (const auto& scope : scopes_) {
-      mark_reaching(shape, scope.bytes, reaches_end_);
-      offsets += scope.size();
-      reaching +=
-          static_cast<std::size_t>(std::count(reaches_end_.begin(), reaches_end_.end() - 1, 1));
-    }
-    return offsets == 0 ? 1 : static_cast<double>(reaching) / static_cast<double>(offsets);
+    return first;
   }
 
   std::span<const scope> scopes_;
@@ -278,30 +280,6 @@ std::optional<std::vector<item_extent>> read_items(const item_list& shape, bytes
     offset = item->end;
   }
   return out;
-}
-
-std::optional<item_list> guess_item_list(bytes_view bytes) {
-  std::optional<item_list> best;
-  if (bytes.size() < 6 || bytes.size() > 512) return best;
-  static const auto shapes = all_shapes(false);
-  std::vector<int> item_counts(bytes.size() +
-                               1);  // from each offset to the end; -1 if it is missed
-  for (auto shape : shapes) {
-    if (shape.type_width == 0 || shape.has_marks || shape.length_width > 2 ||
-        (shape.align > 1 && shape.length_width == 1))
-      continue;
-    for (shape.begin = static_cast<std::uint32_t>(bytes.size()); shape.begin-- > 0;) {
-      const auto [value_end, end] = bounds_of(shape, bytes, shape.begin);
-      auto& count = item_counts[shape.begin] = -1;
-      if (end == no_item || item_counts[end] < 0 ||
-          (bytes[shape.begin] | bytes[shape.begin + shape.type_width - 1]) == 0)
-        continue;
-      count = item_counts[end] + (value_end > shape.begin + shape.header_size() ? 1 : 0);
-      shape.score = count * (shape.length_width == 1 ? 1.5 : 4);
-      if (count >= 2 && (!best || shape.score > best->score)) best = shape;
-    }
-  }
-  return best;
 }
 
 bool fits_known_list(const item_list& shape, std::span<const scope> scopes) {

@@ -54,10 +54,6 @@ struct collected_items {
 [[nodiscard]] std::optional<item_list> find_item_list(std::span<const scope> scopes,
                                                       bool quick = false);
 
-/// Returns the likeliest list of two or more items in a single scope. It proves nothing, and serves
-/// as evidence only. Its `score` is about the bits by which it beats chance.
-[[nodiscard]] std::optional<item_list> guess_item_list(bytes_view bytes);
-
 /// Returns whether a list found in other scopes also fills all these, with at least 1.5 items in
 /// each on average.
 [[nodiscard]] bool fits_known_list(const item_list& shape, std::span<const scope> scopes);

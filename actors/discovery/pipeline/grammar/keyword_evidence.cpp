@@ -44,17 +44,32 @@ float fixed_by_flow(const partition& values, const partition& flows) {
   return std::max(0.0F, fraction(within - anywhere, 1 - anywhere));
 }
 
+/// Returns the fraction of the neighbouring bodies of one flow that have different values.
+float changes_in_flow(const partition& values, std::span<const scope> bodies,
+                      const sample_list& samples) {
+  int steps = 0;
+  int changes = 0;
+  for (std::size_t i = 1; i < bodies.size(); ++i) {
+    if (samples[bodies[i].sample_index].flow != samples[bodies[i - 1].sample_index].flow) continue;
+    ++steps;
+    changes += values.group_of[i] != values.group_of[i - 1] ? 1 : 0;
+  }
+  return fraction(changes, steps);
+}
+
 /// Returns the largest fraction of the bodies, of at least four sizes, in which the byte is a length.
 float gives_size(std::span<const scope> bodies, std::uint32_t offset) {
   std::array<std::bitset<256>, 256> values{};  // by the difference to the size
+  std::array<int, 256> distinct{};
   std::array<int, 256> counts{};
   int best = 0;
   for (const auto& body : bodies) {
     if (offset >= body.size()) continue;
     const auto difference = (body.size() - body.bytes[offset]) % 256;
     ++counts[difference];
-    if (values[difference].set(body.bytes[offset]).count() >= 4)
-      best = std::max(best, counts[difference]);
+    if (!values[difference][body.bytes[offset]]) ++distinct[difference];
+    values[difference].set(body.bytes[offset]);
+    if (distinct[difference] >= 4) best = std::max(best, counts[difference]);
   }
   return fraction(best, bodies.size());
 }
@@ -71,10 +86,13 @@ class compared_pair {
                                      std::max(left.size(), right.size())),
               .same_flow = indicator(first.flow == second.flow),
               .same_direction = indicator(first.dir == second.dir)};
+    int same_bytes = 0;
+    int same_classes = 0;
     for (std::uint32_t i = 0; i < size_; ++i) {
-      same_bytes_[i + 1] = same_bytes_[i] + indicator(left.bytes[i] == right.bytes[i]);
-      same_classes_[i + 1] = same_classes_[i] + indicator(byte_class_of(left.bytes[i]) ==
-                                                          byte_class_of(right.bytes[i]));
+      same_bytes += left.bytes[i] == right.bytes[i] ? 1 : 0;
+      same_classes += byte_class_of(left.bytes[i]) == byte_class_of(right.bytes[i]) ? 1 : 0;
+      same_bytes_[i + 1] = static_cast<std::uint8_t>(same_bytes);
+      same_classes_[i + 1] = static_cast<std::uint8_t>(same_classes);
     }
   }
 
@@ -97,8 +115,8 @@ class compared_pair {
 
   std::uint32_t size_;
   likeness whole_;
-  std::array<float, max_bytes + 1> same_bytes_{};  // before each offset
-  std::array<float, max_bytes + 1> same_classes_{};
+  std::array<std::uint8_t, max_bytes + 1> same_bytes_{};  // before each offset
+  std::array<std::uint8_t, max_bytes + 1> same_classes_{};
 };
 
 void take_mean(likeness& sum, std::size_t all_pairs) {
@@ -162,14 +180,7 @@ void keyword_rounds::add_byte(std::uint32_t offset, std::optional<std::uint32_t>
   });
   out.is_in_frame = indicator(frame_.explains(offset) || is_length ||
                               (tree_begin && offset >= *tree_begin && out.is_ber_tag < 0.5F));
-  int steps = 0;
-  for (std::size_t i = 1; i < bodies_.size(); ++i) {
-    if (samples_[bodies_[i].sample_index].flow != samples_[bodies_[i - 1].sample_index].flow)
-      continue;
-    ++steps;
-    out.changes_in_flow += indicator(values.group_of[i] != values.group_of[i - 1]);
-  }
-  out.changes_in_flow = fraction(out.changes_in_flow, steps);
+  out.changes_in_flow = changes_in_flow(values, bodies_, samples_);
   first_.candidates.push_back({{keyword::source::bytes, offset, 1}, std::move(values)});
 }
 
@@ -199,6 +210,9 @@ void keyword_rounds::describe_split(keyword_evidence& out, const partition& grou
 void keyword_rounds::compare_pairs(keyword_round& round) const {
   std::vector<std::vector<std::size_t>> members(round.groups.group_count());
   for (std::size_t i = 0; i < bodies_.size(); ++i) members[round.groups.group_of[i]].push_back(i);
+  std::vector<std::size_t> eligible;
+  for (std::size_t i = 0; i < round.candidates.size(); ++i)
+    if (round.candidates[i].groups.group_count() > 0) eligible.push_back(i);
   rng random(bodies_.size());
   const auto pair_count = std::min<std::size_t>(4 * bodies_.size(), 256);
   for (std::size_t pair = 0; pair < pair_count; ++pair) {
@@ -207,12 +221,11 @@ void keyword_rounds::compare_pairs(keyword_round& round) const {
     const auto right = group[random.below(group.size())];
     if (left == right) continue;
     const compared_pair compared(bodies_[left], bodies_[right], samples_);
-    for (std::size_t i = 0; i < round.candidates.size(); ++i) {
+    for (const auto i : eligible) {
       const auto& [key, split, gain] = round.candidates[i];
-      if (split.group_count() > 0)
-        compared.add_to(
-            round.evidence[i].pairs[split.group_of[left] == split.group_of[right] ? 1 : 0],
-            key.offset);
+      compared.add_to(
+          round.evidence[i].pairs[split.group_of[left] == split.group_of[right] ? 1 : 0],
+          key.offset);
     }
   }
   for (auto& evidence : round.evidence)

@@ -46,6 +46,29 @@ bool changes_nothing(const keyword_candidate& candidate, const keyword_evidence&
          entropy_after >= entropy_before - rounding_error;
 }
 
+/// Returns the index of the likeliest candidate, or `nullopt` if it is likelier that the keywords are
+/// complete. Excluded candidates have the log-odds of minus infinity.
+std::optional<std::size_t> best_candidate(std::span<const keyword_candidate> candidates,
+                                          std::span<const float> log_odds) {
+  const auto gives_same_groups = [&](std::size_t left, std::size_t right) {
+    return !std::isinf(log_odds[left]) && !std::isinf(log_odds[right]) &&
+           candidates[left].groups.group_of == candidates[right].groups.group_of;
+  };
+  // Several bytes may give the same groups. They then share the probability of these.
+  std::vector<std::pair<double, float>> ranks;
+  for (std::size_t i = 0; i < candidates.size(); ++i) {
+    auto& odds_of_groups = ranks.emplace_back(0, log_odds[i]).first;
+    for (std::size_t other = 0; other < candidates.size(); ++other)
+      if (gives_same_groups(i, other)) odds_of_groups += std::exp(double{log_odds[other]});
+  }
+  const auto best = static_cast<std::size_t>(std::ranges::max_element(ranks) - ranks.begin());
+  if (!(ranks[best].first > 1)) return std::nullopt;
+  // Of bytes that give the same groups, the first is the keyword, and the others follow from it.
+  for (std::size_t i = 0; i < best && candidates[best].key.from == keyword::source::bytes; ++i)
+    if (gives_same_groups(i, best)) return i;
+  return best;
+}
+
 /// Returns a filter for a last keyword `length` that sets apart only the shortest messages.
 last_keyword_filter shortest_of_each_type(const sample_list& samples,
                                           std::span<const keyword> keywords) {
@@ -128,27 +151,13 @@ keyword_choice choose_keywords(const sample_list& samples, const message_frame& 
     auto round = rounds.prepare(out.keywords, groups);
     auto odds = model.rate_keywords(round);
     for (std::size_t i = 0; i < odds.size(); ++i)
-      if (reaches_trailer(round.candidates[i].key, frame) ||
+      if (round.candidates[i].groups.group_count() == 0 ||
+          reaches_trailer(round.candidates[i].key, frame) ||
           changes_nothing(round.candidates[i], round.evidence[i]))
         odds[i] = -std::numeric_limits<float>::infinity();
-    // Several bytes may give the same groups. They then share the probability of these.
-    std::map<std::vector<std::uint32_t>, double> odds_of_groups;
-    for (std::size_t i = 0; i < odds.size(); ++i)
-      odds_of_groups[round.candidates[i].groups.group_of] += std::exp(double{odds[i]});
-    odds_of_groups[{}] = 0;
-    const auto rank = [&](std::size_t i) {
-      return std::pair{odds_of_groups[round.candidates[i].groups.group_of], odds[i]};
-    };
-    std::size_t best = 0;
-    for (std::size_t i = 1; i < odds.size(); ++i)
-      if (rank(i) > rank(best)) best = i;
-    if (!(rank(best).first > 1)) break;
-    // Of bytes that give the same groups, the first is the keyword, and the others follow from it.
-    for (auto i = best; i-- > 0 && round.candidates[best].key.from == keyword::source::bytes;)
-      if (!std::isinf(odds[i]) &&
-          round.candidates[i].groups.group_of == round.candidates[best].groups.group_of)
-        best = i;
-    auto& chosen = round.candidates[best];
+    const auto best = best_candidate(round.candidates, odds);
+    if (!best) break;
+    auto& chosen = round.candidates[*best];
     out.keywords.push_back(chosen.key);
     out.evidence.push_back(evidence_for(chosen));
     if (chosen.key.from == keyword::source::length)

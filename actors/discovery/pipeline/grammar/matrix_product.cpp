@@ -8,33 +8,46 @@ namespace troupe::grammar {
 namespace {
 
 using Eigen::Index;
-constexpr Index tile_rows = 8;
-using tile_column [[gnu::vector_size(tile_rows * sizeof(float))]] = float;
+constexpr Index vector_rows = 8;
+using row_vector [[gnu::vector_size(vector_rows * sizeof(float))]] = float;
 
-/// Adds the product's columns from `first` on, `Width` at a time and the rest in narrower tiles. The sums
-/// of a tile stay in registers.
-template <Index Width>
+/// Adds the product in `Height` vectors from `row` on and in the columns from `first` on, `Width` at a
+/// time and the rest in narrower tiles. The sums of a tile stay in the 16 registers.
+template <Index Height, Index Width>
 [[gnu::target("avx2,fma")]] void add_tiles(Eigen::Ref<Eigen::MatrixXf>& sum,
                                            const Eigen::Ref<const Eigen::MatrixXf>& left,
-                                           const strided_matrix& right, Index first) {
+                                           const strided_matrix& right, Index row, Index first) {
   for (; first + Width <= sum.cols(); first += Width) {
-    for (Index row = 0; row < sum.rows(); row += tile_rows) {
-      // NOLINTNEXTLINE(modernize-avoid-c-arrays): a template argument would lose the vector attribute
-      tile_column tile[static_cast<std::size_t>(Width)]{};
-      for (Index inner = 0; inner < left.cols(); ++inner) {
-        tile_column factors;
-        std::memcpy(&factors, &left.coeffRef(row, inner), sizeof factors);
-        for (Index i = 0; i < Width; ++i) tile[i] += factors * right.coeff(inner, first + i);
-      }
-      for (Index i = 0; i < Width; ++i) {
-        tile_column values;
-        std::memcpy(&values, &sum.coeffRef(row, first + i), sizeof values);
-        values += tile[i];
-        std::memcpy(&sum.coeffRef(row, first + i), &values, sizeof values);
+    // NOLINTNEXTLINE(modernize-avoid-c-arrays): a template argument would lose the vector attribute
+    row_vector tile[static_cast<std::size_t>(Height * Width)]{};
+    for (Index inner = 0; inner < left.cols(); ++inner) {
+      for (Index part = 0; part < Height; ++part) {
+        row_vector factors;
+        std::memcpy(&factors, &left.coeffRef(row + part * vector_rows, inner), sizeof factors);
+        asm("" : "+x"(factors));  // Without this, GCC loads them again for each column.
+        for (Index i = 0; i < Width; ++i)
+          tile[i * Height + part] += factors * right.coeff(inner, first + i);
       }
     }
+#pragma GCC unroll 16  // A variable index would keep the tile in memory.
+    for (Index i = 0; i < Height * Width; ++i) {
+      float* target = &sum.coeffRef(row + i % Height * vector_rows, first + i / Height);
+      row_vector values;
+      std::memcpy(&values, target, sizeof values);
+      values += tile[i];
+      std::memcpy(target, &values, sizeof values);
+    }
   }
-  if constexpr (Width > 1) add_tiles<Width - 1>(sum, left, right, first);
+  if constexpr (Width > 1) add_tiles<Height, Width - 1>(sum, left, right, row, first);
+}
+
+/// Adds the product's rows from `row` on, `Height` vectors at a time and the rest in lower tiles.
+template <Index Height>
+void add_rows(Eigen::Ref<Eigen::MatrixXf>& sum, const Eigen::Ref<const Eigen::MatrixXf>& left,
+              const strided_matrix& right, Index row) {
+  for (; row + Height * vector_rows <= sum.rows(); row += Height * vector_rows)
+    add_tiles<Height, 10 / Height>(sum, left, right, row, 0);
+  if constexpr (Height > 1) add_rows<Height - 1>(sum, left, right, row);
 }
 
 }  // namespace
@@ -43,9 +56,9 @@ template <Index Width>
 void add_product(Eigen::Ref<Eigen::MatrixXf> sum, const Eigen::Ref<const Eigen::MatrixXf>& left,
                  const strided_matrix& right) {
 #if defined(__x86_64__)
-  if (sum.rows() % tile_rows == 0 && __builtin_cpu_supports("avx2") != 0 &&
+  if (sum.rows() % vector_rows == 0 && __builtin_cpu_supports("avx2") != 0 &&
       __builtin_cpu_supports("fma") != 0)
-    return add_tiles<8>(sum, left, right, 0);
+    return add_rows<5>(sum, left, right, 0);
 #endif
   sum.noalias() += left * right;
 }

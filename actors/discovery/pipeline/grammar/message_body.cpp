@@ -19,12 +19,12 @@ void reserve_at_end(element& part, std::uint32_t bytes) {
     wrapper.item = {part};
     part.node = std::move(wrapper);
   }
+  // A list with an end mark is followed by its padding, which takes the rest.
+  if (const auto* items = std::get_if<list>(&part.node); items != nullptr && items->end_mark)
+    return;
   std::visit(
       [&](auto& node) {
         if constexpr (requires { node.size; }) {
-          // A list with an end mark is followed by its padding, which takes the rest.
-          if constexpr (requires { node.end_mark; })
-            if (node.end_mark) return;
           if (node.size.kind == size_rule::method::inlined)
             node.size.kind = size_rule::method::rest;
           if (node.size.kind == size_rule::method::rest) node.size.bytes += bytes;
@@ -61,25 +61,35 @@ std::string_view stem_of(const element& element) {
   return leaf != nullptr ? to_string(leaf->kind) : stems.at(element.node.index());
 }
 
+/// Appends the element's index to its name until no earlier element has that name.
+void disambiguate(std::string& name, std::size_t index, std::set<std::string>& taken) {
+  while (!taken.insert(name).second) name += concat({"_", std::to_string(index)});
+}
+
+void name_body(body& elements, std::string_view suffix, std::span<const field_hint> hints);
+
+void name_inner_bodies(element& outer, std::string_view suffix, std::span<const field_hint> hints) {
+  if (auto* items = std::get_if<list>(&outer.node))
+    name_body(items->item, suffix.empty() ? "_of_item" : suffix, hints);
+  if (auto* picked = std::get_if<choice>(&outer.node)) {
+    for (auto& [key, inner] : picked->cases) name_body(inner, concat({"_if_", to_hex(key)}), hints);
+    name_body(picked->otherwise, picked->cases.empty() ? suffix : "_else", hints);
+  }
+}
+
 void name_body(body& elements, std::string_view suffix, std::span<const field_hint> hints) {
   std::set<std::string> inferred_names;
-  std::set<std::string> taken;
+  std::set<std::string> names_after_hints;
   for (std::size_t i = 0; i < elements.size(); ++i) {
     auto& node = elements[i].node;
     auto& name = *std::visit([](auto& named) { return &named.name; }, node);
     if (name.empty()) name = concat({stem_of(elements[i]), "_", std::to_string(i), suffix});
-    while (!inferred_names.insert(name).second) name += concat({"_", std::to_string(i)});
+    disambiguate(name, i, inferred_names);
     const auto hint = std::ranges::find(hints, name, &field_hint::inferred_name);
     if (auto* leaf = std::get_if<field>(&node); leaf != nullptr && hint != hints.end())
       apply_hint(*leaf, *hint);
-    while (!taken.insert(name).second) name += concat({"_", std::to_string(i)});
-    if (auto* items = std::get_if<list>(&node))
-      name_body(items->item, suffix.empty() ? "_of_item" : suffix, hints);
-    if (auto* picked = std::get_if<choice>(&node)) {
-      for (auto& [key, inner] : picked->cases)
-        name_body(inner, concat({"_if_", to_hex(key)}), hints);
-      name_body(picked->otherwise, picked->cases.empty() ? suffix : "_else", hints);
-    }
+    if (!hints.empty()) disambiguate(name, i, names_after_hints);
+    name_inner_bodies(elements[i], suffix, hints);
   }
 }
 

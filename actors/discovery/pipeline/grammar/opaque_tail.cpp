@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <functional>
 #include <numbers>
 #include <numeric>
 #include <vector>
@@ -174,15 +175,14 @@ std::optional<std::uint32_t> find_opaque_tail(std::span<const scope> scopes) {
   const auto end = populated_end(columns, subset.size());
   if (end < min_columns) return std::nullopt;
   class_histogram pool{};
-  for (std::uint32_t index = end; index-- > end - min_columns + 1;) {
-    for (std::size_t byte_class = 0; byte_class < byte_class_count; ++byte_class)
-      pool[byte_class] += columns[index].counts[byte_class];
-  }
+  const auto add_to_pool = [&](std::uint32_t index) {
+    std::ranges::transform(pool, columns[index].counts, pool.begin(), std::plus{});
+  };
+  for (auto index = end - min_columns + 1; index < end; ++index) add_to_pool(index);
   std::optional<std::uint32_t> found;
   std::uint32_t misses = 0;
   for (auto begin = end - min_columns + 1; begin-- > 0 && misses < 2 * min_columns;) {
-    for (std::size_t byte_class = 0; byte_class < byte_class_count; ++byte_class)
-      pool[byte_class] += columns[begin].counts[byte_class];
+    add_to_pool(begin);
     const auto tail = std::span(columns).subspan(begin, end - begin);
     if (is_homogeneous(tail, pool, end == max_columns && max_size(subset) >= long_tail)) {
       found = begin;

@@ -12,6 +12,8 @@ namespace troupe::grammar {
 
 namespace {
 
+constexpr std::size_t properties_at_once = 4;
+
 double sum_of_n_log_n(std::span<const std::uint32_t> counts) {
   double sum = 0;
   for (const auto count : counts) sum += n_log_n(count);
@@ -20,19 +22,19 @@ double sum_of_n_log_n(std::span<const std::uint32_t> counts) {
 
 }  // namespace
 
-partition::partition(std::span<const std::uint32_t> values) {
-  if (values.empty()) return;
-  std::vector<std::uint16_t> group_number(std::ranges::max(values) +
-                                          std::size_t{1});  // the group plus 1
-  group_of.resize(values.size());
+partition::partition(std::vector<std::uint32_t> values) : group_of(std::move(values)) {
+  std::uint32_t max_value = 0;
+  for (const auto value : group_of) max_value = std::max(max_value, value);
+  std::vector<std::uint16_t> number_by_value(max_value + std::size_t{1});  // the group plus 1
+  group_sizes.resize(std::min(group_of.size(), number_by_value.size()));
   std::uint16_t groups = 0;
-  for (std::size_t i = 0; i < values.size(); ++i) {
-    auto& number = group_number[values[i]];
+  for (auto& group : group_of) {
+    auto& number = number_by_value[group];
     if (number == 0) number = ++groups;
-    group_of[i] = number - 1U;
+    group = number - 1U;
+    ++group_sizes[group];
   }
   group_sizes.resize(groups);
-  for (const auto group : group_of) ++group_sizes[group];
 }
 
 double partition::entropy() const {
@@ -43,11 +45,11 @@ partition intersect(const partition& left, const partition& right) {
   auto pairs = right.group_of;
   for (std::size_t i = 0; i < pairs.size(); ++i)
     pairs[i] += left.group_of[i] * static_cast<std::uint32_t>(right.group_count());
-  return partition(pairs);
+  return partition(std::move(pairs));
 }
 
 layout_description::layout_description(std::span<const scope> scopes) {
-  for (std::uint32_t offset = 0; offset < std::min(max_size(scopes), 32U); ++offset) {
+  for (std::uint32_t offset = 0, end = std::min(max_size(scopes), 32U); offset < end; ++offset) {
     const auto class_at = [&](const scope& scope) {
       return offset < scope.size() ? byte_class_of(scope.bytes[offset]) : byte_class_count;
     };
@@ -60,11 +62,14 @@ layout_description::layout_description(std::span<const scope> scopes) {
   std::erase_if(properties_, [](const property& entry) { return entry.values.group_count() < 2; });
   for (const auto& entry : properties_)
     total_nats_ += entry.values.entropy() * std::numbers::ln2 * static_cast<double>(scopes.size());
-  cell_offsets_.resize(scopes.size() * properties_.size());
-  for (std::size_t index = 0; index < properties_.size(); ++index) {
-    const auto& values = properties_[index].values;
+  const auto padded_count =
+      (properties_.size() + properties_at_once - 1) / properties_at_once * properties_at_once;
+  cell_offsets_.resize(scopes.size() * padded_count);
+  for (std::size_t index = 0; index < padded_count; ++index) {
+    const auto& values = properties_[std::min(index, properties_.size() - 1)].values;
+    const auto lane = index % properties_at_once;
     for (std::size_t i = 0; i < scopes.size(); ++i)
-      cell_offsets_[i * properties_.size() + index] =
+      cell_offsets_[(index - lane) * scopes.size() + i * properties_at_once + lane] =
           static_cast<std::uint32_t>(row_size_ + values.group_of[i]);
     row_size_ += values.group_count();
   }
@@ -77,12 +82,17 @@ std::vector<double> layout_description::costs(const partition& groups) const {
   const auto count = groups.group_of.size();
   std::vector<std::uint32_t> cells(groups.group_count() * row_size_);
   std::vector<double> nats(properties_.size(), sum_of_n_log_n(groups.group_sizes));
-  // The properties of a message have different cells, so their counts need not wait for each other.
-  for (std::size_t i = 0; i < count; ++i) {
-    auto* row = cells.data() + groups.group_of[i] * row_size_;
-    const auto* offsets = cell_offsets_.data() + i * nats.size();
-    for (std::size_t index = 0; index < nats.size(); ++index)
-      nats[index] += added_nats_[row[offsets[index]]++];
+  // A count and a sum have to wait for those of the message before. So several properties, whose
+  // cells are different, are taken side by side.
+  for (std::size_t first = 0; first < nats.size(); first += properties_at_once) {
+    std::array<double, properties_at_once> sums{};
+    sums.fill(nats[first]);
+    const auto* offsets = cell_offsets_.data() + first * count;
+    for (const auto group : groups.group_of) {
+      auto* row = cells.data() + group * row_size_;
+      for (auto& sum : sums) sum += added_nats_[row[*offsets++]++];
+    }
+    std::copy_n(sums.begin(), std::min(sums.size(), nats.size() - first), &nats[first]);
   }
   return nats;
 }

@@ -13,7 +13,7 @@ namespace troupe::grammar {
 struct partition {
   partition() = default;
   /// Messages with the same value form a group.
-  explicit partition(std::span<const std::uint32_t> values);
+  explicit partition(std::vector<std::uint32_t> values);
 
   [[nodiscard]] std::size_t group_count() const { return group_sizes.size(); }
   [[nodiscard]] double entropy() const;  // bits
@@ -24,10 +24,10 @@ struct partition {
 
 template <class ValueOf>
 [[nodiscard]] partition partition_by(std::span<const scope> scopes, ValueOf value_of) {
-  std::vector<std::uint32_t> values;
-  values.reserve(scopes.size());
-  for (const auto& scope : scopes) values.push_back(static_cast<std::uint32_t>(value_of(scope)));
-  return partition(values);
+  std::vector<std::uint32_t> values(scopes.size());
+  for (std::size_t i = 0; i < scopes.size(); ++i)
+    values[i] = static_cast<std::uint32_t>(value_of(scopes[i]));
+  return partition(std::move(values));
 }
 
 /// Returns the groups of the messages that are together in both partitions.
@@ -59,7 +59,9 @@ class layout_description {
   double total_nats_ = 0;
   // The table of `costs` has a row for each group, and a column for each value of each property.
   std::size_t row_size_ = 0;
-  std::vector<std::uint32_t> cell_offsets_;  // within a row, by scope and property
+  // Offsets within a row, by block of properties, scope and property of the block. The last block is
+  // filled up with copies of the last property.
+  std::vector<std::uint32_t> cell_offsets_;
   std::vector<double> added_nats_;  // Entry n is the cost of adding a scope to a cell that holds n.
 };
 

@@ -1,6 +1,8 @@
 #include "actors/discovery/pipeline/grammar/predictor.hpp"
 
-#include <bit>
+#include <Eigen/Core>
+
+#include <algorithm>
 
 namespace troupe::grammar {
 
@@ -12,13 +14,15 @@ std::vector<float> model_predictor::rate_keywords(const keyword_round& round) {
 std::vector<column_prediction> model_predictor::predict_columns(
     std::span<const scope>, const sample_list&, std::span<const column_evidence> evidence) {
   const std::array lengths{static_cast<std::uint32_t>(evidence.size())};
-  const network_pass pass(model_.fields, as_floats(evidence), lengths);
-  std::vector<column_prediction> predictions;
-  predictions.reserve(evidence.size());
-  for (auto output = pass.outputs().begin(); output != pass.outputs().end();) {
-    std::array<float, feature_count<column_prediction>> probabilities{};
-    for (auto& probability : probabilities) probability = probability_of(*output++);
-    predictions.push_back(std::bit_cast<column_prediction>(probabilities));
+  const auto count = evidence.size() <= ensemble_columns_left_ ? model_.fields.size() : 1;
+  ensemble_columns_left_ -= std::min(evidence.size(), ensemble_columns_left_);
+  std::vector<column_prediction> predictions(evidence.size());
+  Eigen::Map<Eigen::ArrayXf> means(reinterpret_cast<float*>(predictions.data()),
+                                   std::ssize(predictions) * feature_count<column_prediction>);
+  for (const auto& net : std::span(model_.fields).first(count)) {
+    const network_pass pass(net, as_floats(evidence), lengths);
+    const Eigen::Map<const Eigen::ArrayXf> log_odds(pass.outputs().data(), means.size());
+    means += fraction(1, count) / (1 + (-log_odds).exp());
   }
   return predictions;
 }

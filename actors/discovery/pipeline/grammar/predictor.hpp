@@ -26,7 +26,10 @@ class predictor : public interface {
 /// Answers with the networks of a model, which must outlive it.
 class model_predictor : public predictor {
  public:
-  explicit model_predictor(const grammar_model& model) : model_(model) {}
+  /// Runs of columns get the mean prediction of all networks for fields as long as all runs so far have
+  /// at most `ensemble_columns` columns together. Then only the first network answers, which is faster.
+  explicit model_predictor(const grammar_model& model, std::size_t ensemble_columns = 0)
+      : model_(model), ensemble_columns_left_(ensemble_columns) {}
 
   std::vector<float> rate_keywords(const keyword_round& round) override;
   std::vector<column_prediction> predict_columns(
@@ -35,6 +38,7 @@ class model_predictor : public predictor {
 
  private:
   const grammar_model& model_;
+  std::size_t ensemble_columns_left_;
 };
 
 }  // namespace troupe::grammar

@@ -4,7 +4,6 @@
 #include <map>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include <troupe/discovery/format.hpp>
@@ -32,10 +31,24 @@ class value_coverage {
   [[nodiscard]] std::vector<known_value> by_frequency() const;
 
  private:
-  using message_of_flow = std::pair<std::uint32_t, std::uint32_t>;
+  /// Messages, as runs of neighbours that belong to one flow.
+  struct message_runs {
+    /// Returns false if the message is the one that was added last.
+    bool add(std::uint32_t flow, std::uint32_t message);
+    /// Returns the number of messages of each flow.
+    [[nodiscard]] std::vector<std::uint32_t> sizes_of_flows() const;
 
-  std::map<std::string, std::vector<message_of_flow>, std::less<>> messages_by_value_;
-  std::vector<message_of_flow> messages_;
+    struct run {
+      std::uint32_t flow = 0;
+      std::uint32_t messages = 0;
+    };
+    std::vector<run> runs;
+    std::uint32_t last_message = 0;
+    std::size_t count = 0;
+  };
+
+  std::map<std::string, message_runs, std::less<>> messages_by_value_;
+  message_runs messages_;
   bool has_several_values_ = false;  // whether some message has several values
 };
 

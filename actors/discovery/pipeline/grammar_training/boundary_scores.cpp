@@ -27,6 +27,18 @@ struct tally {
 
 double squared(double value) { return value * value; }
 
+/// Returns the distance from `boundary` to the nearest offset of `found` within [from, to].
+std::optional<std::uint32_t> nearest_distance(const offsets& found, std::uint32_t boundary,
+                                              std::uint32_t from, std::uint32_t to) {
+  std::optional<std::uint32_t> nearest;
+  for (auto candidate = std::ranges::lower_bound(found, from);
+       candidate != found.end() && *candidate <= to; ++candidate) {
+    const auto distance = *candidate < boundary ? boundary - *candidate : *candidate - boundary;
+    nearest = std::min(nearest.value_or(distance), distance);
+  }
+  return nearest;
+}
+
 /// Returns the Format Match Score of one message with true boundaries R and inferred boundaries I:
 ///
 ///   exp(-((|R| - |I|) / |R|)^2) / |R| * sum over r in R of exp(-(d_r / 2)^2)
@@ -42,13 +54,8 @@ double match_score(const offsets& truth, const offsets& found, std::uint32_t siz
     const auto right = i + 1 < truth.size() ? truth[i + 1] : size;
     const auto from = boundary - left > 1 ? left + (boundary - left) / 2 : boundary;
     const auto to = right - boundary > 1 ? boundary - 1 + (right - boundary) / 2 : boundary;
-    std::optional<std::uint32_t> nearest;
-    for (auto candidate = std::ranges::lower_bound(found, from);
-         candidate != found.end() && *candidate <= to; ++candidate) {
-      const auto distance = *candidate < boundary ? boundary - *candidate : *candidate - boundary;
-      nearest = std::min(nearest.value_or(distance), distance);
-    }
-    if (nearest) sum += std::exp(-squared(*nearest / 2.0));
+    if (const auto nearest = nearest_distance(found, boundary, from, to))
+      sum += std::exp(-squared(*nearest / 2.0));
   }
   return std::exp(-squared((true_count - static_cast<double>(found.size())) / true_count)) * sum /
          true_count;
@@ -91,7 +98,7 @@ partition true_types(const labelled_protocol& truth, std::span<const std::uint32
   for (const auto index : messages)
     values.push_back(
         numbers.try_emplace(truth.types[index], std::min(numbers.size(), max_types)).first->second);
-  return partition(values);
+  return partition(std::move(values));
 }
 
 double v_measure(const partition& truth, const partition& found) {
@@ -114,14 +121,14 @@ boundary_scores score_boundaries(const format& found, const labelled_protocol& t
       if (leaf.offset > 0 && leaf.offset < message.size) boundaries.push_back(leaf.offset);
     }
     std::ranges::sort(boundaries);
-    boundaries.erase(std::ranges::unique(boundaries).begin(), boundaries.end());
+    boundaries.erase(std::unique(boundaries.begin(), boundaries.end()), boundaries.end());
     score_message(all, truth.fields[i], boundaries, message.size);
   }
   return {.f1 = ratio(2 * all.correct, 2 * all.correct + all.wrong + all.missed),
           .false_rate = ratio(all.wrong, all.free_offsets),
           .fms = ratio(all.fms, all.scored_messages),
           .perfection = ratio(all.perfect, all.fields),
-          .v_measure = v_measure(true_types(truth, indices), partition(found_types))};
+          .v_measure = v_measure(true_types(truth, indices), partition(std::move(found_types)))};
 }
 
 }  // namespace troupe::grammar

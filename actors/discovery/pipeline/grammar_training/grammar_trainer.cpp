@@ -31,6 +31,9 @@ void round_weights(network& net) {
     weight = std::clamp(std::round(weight * 1e4F) / 1e4F, -max_weight, max_weight);
 }
 
+/// The mean of several networks errs less than one, and each further network gains less (decision 24).
+constexpr std::size_t field_network_count = 4;
+
 }  // namespace
 
 grammar_trainer::grammar_trainer(grammar_training_options options, training_progress report)
@@ -38,43 +41,50 @@ grammar_trainer::grammar_trainer(grammar_training_options options, training_prog
       report_(std::move(report)),
       model_{options_.name,
              {.inputs = feature_count<keyword_evidence>, .channels = 32, .layers = 2, .outputs = 1},
-             {.inputs = feature_count<column_evidence>,
-              .channels = 40,
-              .layers = 5,
-              .outputs = feature_count<column_prediction>}} {
+             {}} {
   rng random(options_.seed);
-  const auto train = [&](std::string_view subject, network& net,
-                         std::vector<training_example>& examples, auto examples_of,
-                         loss_gradient loss, std::uint32_t steps, double dropout) {
-    for (std::uint32_t index = 1; index <= options_.made_up; ++index) {
-      append(examples, examples_of(index % 3 != 0 ? made_up::network_protocol(random())
-                                                  : made_up::device_protocol(random())));
-      if (index % 4000 == 0 || index == options_.made_up)
-        announce(
-            concat({subject, ": ", ratio_text(index, options_.made_up), " made-up protocols"}));
-    }
-    initialise(net, random);
-    const auto on_progress = [&](std::uint32_t done) {
-      announce(concat({subject, ": ", ratio_text(done, steps), " steps"}));
-    };
-    optimise(net, std::array{set_of(examples, 1)}, loss,
-             {.steps = steps,
-              .rate = 0.004,
-              .decay = 0.05,
-              .input_dropout = dropout,
-              .on_progress = on_progress},
-             random);
-    round_weights(net);
+  const auto keyword_examples_of = [&](const labelled_protocol& protocol) {
+    return keyword_examples(protocol, random);
   };
-  std::vector<training_example> type_examples;
-  train(
-      "message types", model_.keywords, type_examples,
-      [&](const auto& protocol) { return keyword_examples(protocol, random); },
-      keyword_loss_gradient, options_.made_up / 4, 0.2);
-  train(
-      "fields", model_.fields, field_examples_,
-      [&](const auto& protocol) { return field_examples(protocol, model_); }, field_loss_gradient,
-      options_.made_up, 0.1);
+  train("message types", model_.keywords,
+        made_up_examples("message types", keyword_examples_of, random), keyword_loss_gradient,
+        {.steps = options_.made_up / 4, .input_dropout = 0.2}, random);
+  field_examples_ = made_up_examples(
+      "fields", [&](const auto& protocol) { return field_examples(protocol, model_); }, random);
+  model_.fields.assign(field_network_count, {.inputs = feature_count<column_evidence>,
+                                             .channels = 40,
+                                             .layers = 5,
+                                             .outputs = feature_count<column_prediction>});
+  for (std::size_t index = 0; index < field_network_count; ++index)
+    train(concat({"fields, network ", ratio_text(index + 1, field_network_count)}),
+          model_.fields[index], field_examples_, field_loss_gradient,
+          {.steps = options_.made_up, .input_dropout = 0.1}, random);
+}
+
+std::vector<training_example> grammar_trainer::made_up_examples(std::string_view subject,
+                                                                const example_source& examples_of,
+                                                                rng& random) const {
+  std::vector<training_example> examples;
+  for (std::uint32_t index = 1; index <= options_.made_up; ++index) {
+    append(examples, examples_of(index % 3 != 0 ? made_up::network_protocol(random())
+                                                : made_up::device_protocol(random())));
+    if (index % 4000 == 0 || index == options_.made_up)
+      announce(concat({subject, ": ", ratio_text(index, options_.made_up), " made-up protocols"}));
+  }
+  return examples;
+}
+
+void grammar_trainer::train(std::string_view subject, network& net,
+                            const std::vector<training_example>& examples, loss_gradient loss,
+                            optimizer_options schedule, rng& random) const {
+  schedule.rate = 0.004;
+  schedule.decay = 0.05;
+  schedule.on_progress = [&](std::uint32_t done) {
+    announce(concat({subject, ": ", ratio_text(done, schedule.steps), " steps"}));
+  };
+  initialise(net, random);
+  optimise(net, std::array{set_of(examples, 1)}, loss, schedule, random);
+  round_weights(net);
 }
 
 grammar_model grammar_trainer::fine_tuned(
@@ -92,14 +102,12 @@ grammar_model grammar_trainer::fine_tuned(
     }
   }
   const auto count = static_cast<std::uint32_t>(protocols.size());
-  optimise(model.fields, std::array{set_of(field_examples_, 1), set_of(fields, 1)},
-           field_loss_gradient, {.steps = 8 * count, .rate = 0.0004, .input_dropout = 0.05},
-           random);
-  // The mean of the weights before and after does better on other protocols
-  // (Wortsman et al., CVPR 2022).
-  for (std::size_t i = 0; i < model.fields.weights.size(); ++i)
-    model.fields.weights[i] = (model.fields.weights[i] + model_.fields.weights[i]) / 2;
-  round_weights(model.fields);
+  const std::array sets{set_of(field_examples_, 1), set_of(fields, 1)};
+  for (auto& net : model.fields) {
+    optimise(net, sets, field_loss_gradient,
+             {.steps = 8 * count, .rate = 0.0004, .input_dropout = 0.05}, random);
+    round_weights(net);
+  }
   return model;
 }
 

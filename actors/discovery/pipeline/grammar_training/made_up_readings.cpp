@@ -4,6 +4,8 @@
 #include <cmath>
 #include <ctime>
 
+// The analyser of clang 14 takes a std::function that is passed on for a leak.
+// NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks)
 namespace troupe::made_up {
 
 namespace {
@@ -14,14 +16,18 @@ double between_magnitudes(chooser& random, double low, double high) {
   return low * std::pow(high / low, random.uniform());
 }
 
+/// Returns the usual size of a measured value of `width` bytes.
+double usual_size(chooser& random, std::uint32_t width) {
+  if (width == 1) return between_magnitudes(random, 8, random.pick({90, 90, 200}));
+  const double low = width == 2 ? random.pick({30, 150}) : random.pick({1e3, 3e6});
+  const double high = width == 2 ? random.pick({1000, 6000, 20000}) : random.pick({6e7, 6e7, 9e8});
+  return between_magnitudes(random, low, high);
+}
+
 /// A value that walks slowly, or is noisy around its mean.
 writer measurement(chooser& random, std::uint32_t width, bool is_float) {
   const auto key = random();
-  const double low = width == 1 ? 8 : width == 2 ? random.pick({30, 150}) : random.pick({1e3, 3e6});
-  const double high = width == 1   ? random.pick({90, 90, 200})
-                      : width == 2 ? random.pick({1000, 6000, 20000})
-                                   : random.pick({6e7, 6e7, 9e8});
-  const auto size = between_magnitudes(random, low, high);
+  const auto size = usual_size(random, width);
   const auto mean = width > 1 && random.chance(0.12) ? 0.1 * size : size;
   const auto spread = size * (mean < size ? 0.5 : random.pick({0.005, 0.1, 0.2, 0.25}));
   const auto step = static_cast<int>(
@@ -32,9 +38,12 @@ writer measurement(chooser& random, std::uint32_t width, bool is_float) {
   const auto move_chance = random.pick({0.4, 0.7, 0.7, 1.0});
   return [=, divisor = random.pick({10, 10, 10, 100, 4, 7})](message_writer& out) {
     auto& state = out.state(key, std::round(mean + spread * out.random.normal()));
-    auto value = state + (is_noise || out.random.chance(move_chance)
-                              ? out.random.between(-step, step) * (is_noise ? 3 : 1)
-                              : 0);
+    auto value = state;
+    if (is_noise) {
+      value += 3 * out.random.between(-step, step);
+    } else if (out.random.chance(move_chance)) {
+      value += out.random.between(-step, step);
+    }
     if (mean == size) value = std::abs(value);
     if (!is_noise) state = value;
     if (is_float) return out.real(value / divisor, 4);
@@ -291,3 +300,4 @@ writer readings_maker::short_body() {
 }
 
 }  // namespace troupe::made_up
+// NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)

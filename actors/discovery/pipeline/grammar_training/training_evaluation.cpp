@@ -69,27 +69,30 @@ std::string score_table(std::span<const scored_protocol> rows) {
 std::string model_card(const grammar_model& model, const grammar_training_options& options,
                        std::span<const labelled_protocol* const> learnt_from,
                        const std::string& figures) {
-  return concat(
-      {"# ", model.name,
-       "\n\nTwo networks of the grammar stage. One chooses the bytes that tell the type of a "
-       "message (",
-       std::to_string(model.keywords.weights.size()),
-       " weights).\nThe other says where fields begin and what they mean (",
-       std::to_string(model.fields.weights.size()),
-       " weights).\n\n## Training\n\n`troupe train grammar --seed ", std::to_string(options.seed),
-       " --made-up ", std::to_string(options.made_up), "` with ",
-       std::to_string(learnt_from.size()), " labelled protocols", learnt_from.empty() ? "" : ": ",
-       join(learnt_from, ", ", [](const auto* protocol) { return protocol->traffic.name; }),
-       ".\n\n## Figures\n\nThese are scores of field boundaries and, as V, of message types. F1@12 "
-       "is from 12 messages.\n",
-       figures,
-       "\n## Limits\n\n"
-       "- A fold leaves a protocol out of the training, but not out of the design of the evidence "
-       "and rules.\n"
-       "- Bytes that never change do not show where their fields begin. The cuts there follow "
-       "habit.\n"
-       "- Only the network for fields learns from labelled protocols.\n"
-       "- Text is cut by rules, not by the networks.\n"});
+  const auto networks = concat(
+      {"The networks of the grammar stage. One chooses the bytes that tell the type of a message (",
+       std::to_string(model.keywords.weights.size()), " weights).\nThe other ",
+       std::to_string(model.fields.size()), " say where fields begin and what they mean (",
+       std::to_string(model.fields.front().weights.size()), " weights each). ",
+       "ACCURATE takes their mean for the header and the frequent types. ",
+       "Otherwise the first one answers."});
+  const auto training = concat(
+      {"`troupe train grammar --seed ", std::to_string(options.seed), " --made-up ",
+       std::to_string(options.made_up), "` with ", std::to_string(learnt_from.size()),
+       " labelled protocols", learnt_from.empty() ? "" : ": ",
+       join(learnt_from, ", ", [](const auto* protocol) { return protocol->traffic.name; }), "."});
+  constexpr std::string_view legend =
+      "These are scores of field boundaries and, as V, of message types. F1@12 is from 12 "
+      "messages.\n";
+  constexpr std::string_view limits =
+      "- A fold leaves a protocol out of the training, but not out of the design of the evidence "
+      "and rules.\n"
+      "- Bytes that never change do not show where their fields begin. The cuts there follow "
+      "habit.\n"
+      "- Only the networks for fields learn from labelled protocols.\n"
+      "- Text is cut by rules, not by the networks.\n";
+  return concat({"# ", model.name, "\n\n", networks, "\n\n## Training\n\n", training,
+                 "\n\n## Figures\n\n", legend, figures, "\n## Limits\n\n", limits});
 }
 
 }  // namespace troupe::grammar

@@ -4,10 +4,7 @@
 
 #include <algorithm>
 #include <functional>
-#include <numeric>
 #include <string>
-
-#include "actors/discovery/pipeline/parser/numbers.hpp"
 
 namespace troupe::parser {
 
@@ -17,16 +14,35 @@ std::uint32_t shifted_left(const checksum_relation& rule, std::uint32_t value) {
   return (value << 1U & all_ones(rule.bits)) ^ (value >> (rule.bits - 1)) * rule.polynomial;
 }
 
+/// Returns the sums of the bytes at even and at odd offsets.
+std::array<std::uint64_t, 2> even_and_odd_sums(std::span<const std::uint8_t> bytes) {
+  // Within a block the sums fit into 16 bits, so that the compiler adds many bytes at a time.
+  constexpr std::size_t block_size = 512;
+  std::array<std::uint64_t, 2> sums{bytes.size() % 2 == 1 ? bytes.back() : 0U, 0};
+  for (std::size_t begin = 0; begin < bytes.size(); begin += block_size) {
+    const auto block = bytes.subspan(begin, std::min(block_size, bytes.size() - begin));
+    std::uint16_t even = 0;
+    std::uint16_t odd = 0;
+    for (std::size_t pair = 0; pair < block.size() / 2; ++pair) {
+      even = static_cast<std::uint16_t>(even + block[2 * pair]);
+      odd = static_cast<std::uint16_t>(odd + block[2 * pair + 1]);
+    }
+    sums[0] += even;
+    sums[1] += odd;
+  }
+  return sums;
+}
+
 std::uint32_t plain_sum(const checksum_relation& rule, std::span<const std::uint8_t> bytes) {
   const std::uint64_t modulus = rule.modulus != 0 ? rule.modulus : std::uint64_t{1} << rule.bits;
-  const auto sum = std::accumulate(bytes.begin(), bytes.end(), std::uint64_t{rule.init}) % modulus;
+  const auto [even, odd] = even_and_odd_sums(bytes);
+  const auto sum = (rule.init + even + odd) % modulus;
   return static_cast<std::uint32_t>(rule.negated && sum != 0 ? modulus - sum : sum);
 }
 
 std::uint32_t internet_sum(std::span<const std::uint8_t> bytes) {
-  std::uint64_t sum = 0;
-  for (std::size_t i = 0; i < bytes.size(); ++i)
-    sum += std::uint64_t{bytes[i]} << (i % 2 == 0 ? 8U : 0U);
+  const auto [even, odd] = even_and_odd_sums(bytes);
+  auto sum = 256 * even + odd;
   while (sum > 0xffff) sum = (sum & 0xffffU) + (sum >> 16U);
   return static_cast<std::uint32_t>(sum ^ 0xffffU);
 }
@@ -42,12 +58,30 @@ std::uint32_t running_sums(const checksum_relation& rule, std::span<const std::u
   return static_cast<std::uint32_t>(high % rule.modulus << rule.bits / 2 | low % rule.modulus);
 }
 
+/// Applies `step` to the bytes of each input. A step has to wait for the one before, so several inputs
+/// in one loop take hardly longer than one.
+template <std::size_t Count>
+std::array<std::uint32_t, Count> fold_side_by_side(
+    std::span<const std::span<const std::uint8_t>, Count> inputs, std::uint32_t initial,
+    auto step) {
+  auto common_size = inputs.front().size();
+  for (const auto input : inputs) common_size = std::min(common_size, input.size());
+  std::array<std::uint32_t, Count> values{};
+  values.fill(initial);
+  for (std::size_t offset = 0; offset < common_size; ++offset)
+    for (std::size_t i = 0; i < Count; ++i) values[i] = step(values[i], inputs[i][offset]);
+  for (std::size_t i = 0; i < Count; ++i)
+    for (const auto byte : inputs[i].subspan(common_size)) values[i] = step(values[i], byte);
+  return values;
+}
+
 }  // namespace
 
 std::uint32_t reflect(std::uint32_t value, std::uint32_t bits) noexcept {
-  std::uint32_t reflected = 0;
-  for (std::uint32_t bit = 0; bit < bits; ++bit) reflected = reflected << 1U | (value >> bit & 1U);
-  return reflected;
+  value = (value & 0x55555555U) << 1U | (value >> 1U & 0x55555555U);
+  value = (value & 0x33333333U) << 2U | (value >> 2U & 0x33333333U);
+  value = (value & 0x0f0f0f0fU) << 4U | (value >> 4U & 0x0f0f0f0fU);
+  return __builtin_bswap32(value) >> (32 - bits);
 }
 
 bool is_computable(const checksum_relation& rule) noexcept {
@@ -61,13 +95,15 @@ bool is_computable(const checksum_relation& rule) noexcept {
 }
 
 checksum_function::checksum_function(const checksum_relation& rule) noexcept
-    : rule_(rule), initial_register_(rule.reflected ? reflect(rule.init, rule.bits) : rule.init) {
+    : rule_(rule),
+      initial_register_(rule.reflected ? reflect(rule.init, rule.bits)
+                                       : rule.init << unused_low_bits()) {
   if (rule.kind != checksum_relation::algorithm::crc) return;
   // The table is linear, so the entries of single bits give all others.
   const auto polynomial = rule.reflected ? reflect(rule.polynomial, rule.bits) : rule.polynomial;
   auto remainder = polynomial;
   for (std::uint32_t bit = 0; bit < 8; ++bit) {
-    table_[rule.reflected ? 128U >> bit : 1U << bit] = remainder;
+    table_[rule.reflected ? 128U >> bit : 1U << bit] = remainder << unused_low_bits();
     remainder = rule.reflected ? remainder >> 1U ^ (remainder & 1U) * polynomial
                                : shifted_left(rule, remainder);
   }
@@ -77,15 +113,30 @@ checksum_function::checksum_function(const checksum_relation& rule) noexcept
   }
 }
 
-std::uint32_t checksum_function::crc(std::span<const std::uint8_t> bytes) const noexcept {
-  auto value = initial_register_;
-  if (rule_.reflected) {
-    for (const auto byte : bytes) value = value >> 8U ^ table_[(value ^ byte) & 0xffU];
-  } else {
-    for (const auto byte : bytes)
-      value = value << 8U ^ table_[(value >> (rule_.bits - 8) ^ byte) & 0xffU];
-  }
-  return value & all_ones(rule_.bits);
+template <std::size_t Count>
+std::array<std::uint32_t, Count> checksum_function::crcs(
+    std::span<const std::span<const std::uint8_t>, Count> inputs) const noexcept {
+  auto values = rule_.reflected
+                    ? fold_side_by_side(inputs, initial_register_,
+                                        [&](std::uint32_t value, std::uint8_t byte) {
+                                          return value >> 8U ^ table_[(value ^ byte) & 0xffU];
+                                        })
+                    : fold_side_by_side(inputs, initial_register_,
+                                        [&](std::uint32_t value, std::uint8_t byte) {
+                                          return value << 8U ^ table_[value >> 24U ^ byte];
+                                        });
+  for (auto& value : values) value >>= unused_low_bits();
+  return values;
+}
+
+void checksum_function::compute_each(std::span<const std::span<const std::uint8_t>> inputs,
+                                     std::span<std::uint32_t> checksums) const noexcept {
+  constexpr std::size_t group_size = 4;
+  std::size_t index = 0;
+  while (rule_.kind == checksum_relation::algorithm::crc && index + group_size <= inputs.size())
+    for (const auto value : crcs(inputs.subspan(index).first<group_size>()))
+      checksums[index++] = value ^ rule_.final_xor;
+  for (; index < inputs.size(); ++index) checksums[index] = (*this)(inputs[index]);
 }
 
 std::uint32_t checksum_function::operator()(std::span<const std::uint8_t> bytes) const noexcept {
@@ -96,7 +147,7 @@ std::uint32_t checksum_function::operator()(std::span<const std::uint8_t> bytes)
     case algorithm::exclusive_or:
       for (const auto byte : bytes) value ^= byte;
       break;
-    case algorithm::crc: value = crc(bytes); break;
+    case algorithm::crc: value = crcs<1>(std::array{bytes}).front(); break;
     case algorithm::shift:
       for (const auto byte : bytes) value = shifted_left(rule_, value) ^ byte;
       break;
@@ -119,15 +170,6 @@ std::optional<std::uint32_t> expected_checksum(const checksum_relation& rule,
   if (is_text) covered = decode_hex(as_bytes(*covered));
   if (!covered) return std::nullopt;
   return checksum_function(rule)(as_bytes(*covered));
-}
-
-std::optional<std::uint64_t> stored_checksum(checksum_relation::encoding written,
-                                             std::span<const std::uint8_t> bytes,
-                                             byte_order order) {
-  if (written == checksum_relation::encoding::binary) return read_number(bytes, order);
-  if (written == checksum_relation::encoding::bcd) return read_bcd(bytes, order);
-  const auto decoded = decode_hex(bytes);
-  return decoded ? std::optional(read_number(as_bytes(*decoded), order)) : std::nullopt;
 }
 
 }  // namespace troupe::parser

@@ -12,6 +12,10 @@ namespace troupe::parser {
 /// Reads up to 8 bytes as an unsigned integer. Further bytes are ignored. Without bytes it is 0.
 [[nodiscard]] constexpr std::uint64_t read_number(std::span<const std::uint8_t> bytes,
                                                   byte_order order) noexcept {
+  // Most numbers are so short, and a loop of a varying length costs more than they do.
+  if (bytes.size() == 1) return bytes[0];
+  if (bytes.size() == 2)
+    return order == byte_order::big ? bytes[0] * 256U + bytes[1] : bytes[1] * 256U + bytes[0];
   if (bytes.size() > 8) bytes = bytes.first(8);
   std::uint64_t value = 0;
   for (std::size_t i = 0; i < bytes.size(); ++i) {

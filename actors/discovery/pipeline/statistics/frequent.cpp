@@ -3,6 +3,7 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <set>
 
@@ -109,17 +110,16 @@ void collect_runs(bytes_view bytes, std::vector<std::string>& out, std::set<std:
   }
 }
 
-}  // namespace
-
-std::vector<ngram> frequent_strings(const traffic_group& group,
-                                    std::span<const std::uint32_t> sample,
-                                    const work_context& work) {
-  const std::size_t budget = work.effort == quality_mode::fast       ? 4096
-                             : work.effort == quality_mode::balanced ? 8192
-                                                                     : 65536;
+gram_counter count_grams(const traffic_group& group, std::span<const std::uint32_t> sample,
+                         const work_context& work) {
+  const auto budget =
+      std::array<std::size_t, 3>{4096, 8192, 65536}.at(static_cast<std::size_t>(work.effort));
   const auto bytes_per_message =
       std::max<std::size_t>(64, budget / std::max<std::size_t>(1, sample.size()));
-  gram_counter grams(budget);
+  std::size_t available = 0;
+  for (const auto index : sample)
+    available += std::min<std::size_t>(group.messages[index].size, bytes_per_message);
+  gram_counter grams(std::min(budget, available));
   std::size_t used = 0;
   for (const auto index : sample) {
     const auto bytes = group.payload(group.messages[index]);
@@ -131,6 +131,15 @@ std::vector<ngram> frequent_strings(const traffic_group& group,
     used += end;
     if (used >= budget || work.stop.stop_requested()) break;
   }
+  return grams;
+}
+
+}  // namespace
+
+std::vector<ngram> frequent_strings(const traffic_group& group,
+                                    std::span<const std::uint32_t> sample,
+                                    const work_context& work) {
+  const auto grams = count_grams(group, sample, work);
   const auto min_seen = std::max<std::uint32_t>(2, static_cast<std::uint32_t>(sample.size() / 16));
   std::vector<gram_counter::slot> common;
   for (const auto& slot : grams.slots()) {

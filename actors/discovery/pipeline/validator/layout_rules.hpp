@@ -22,8 +22,12 @@ class layout_rules {
   explicit layout_rules(const format& format);
 
   [[nodiscard]] bool is_settled(std::uint32_t type) const { return settled_[type]; }
+  /// Whether nearly all messages are one BER tree and nothing else, and so many that this must also hold
+  /// for rare and unknown types.
+  [[nodiscard]] bool expects_only_trees() const { return expects_only_trees_; }
 
  private:
+  bool expects_only_trees_ = false;
   std::vector<bool> settled_;
 };
 

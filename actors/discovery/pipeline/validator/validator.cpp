@@ -88,9 +88,9 @@ class group_validator {
 
  private:
   /// Returns whether the message must fit the layout of its type. For an unknown type, this is so
-  /// if no new types are expected.
+  /// if no new types are expected, or if messages are expected to be a BER tree.
   [[nodiscard]] bool is_settled() const {
-    if (!tree_.type.known) return types_are_known_;
+    if (!tree_.type.known) return types_are_known_ || layouts_.expects_only_trees();
     return layouts_.is_settled(tree_.type.type);
   }
 

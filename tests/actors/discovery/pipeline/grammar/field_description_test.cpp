@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
 
+#include "actors/discovery/pipeline/grammar/byte_marks.hpp"
 #include "actors/discovery/pipeline/grammar/field_evidence.hpp"
 #include "actors/discovery/pipeline/grammar/message_ends_counter.hpp"
 #include "tests/actors/discovery/pipeline/grammar/synthetic_traffic.hpp"
@@ -181,6 +182,20 @@ TEST(field_kinds, the_number_of_items_before_a_list_is_a_count) {
     }
   }
   EXPECT_EQ(counts, found.types.size());
+}
+
+TEST(ngram_contexts, a_run_at_several_offsets_tells_on_which_side_its_neighbours_differ) {
+  // The pair a1 a2 stands at the offsets 1 and 3, after different bytes and always before b0.
+  const synthetic_traffic traffic(
+      {payload{1, 0xa1, 0xa2, 0xb0, 2, 3}, payload{4, 5, 6, 0xa1, 0xa2, 0xb0}}, true);
+  const ngram_contexts contexts(traffic.scopes);
+  const auto pair_at = [&](std::size_t offset) {
+    return std::bit_cast<std::array<float, 4>>(contexts.recurs(traffic.scopes[0].bytes, offset)[1]);
+  };
+  EXPECT_EQ(pair_at(1), (std::array<float, 4>{1, 0, 1, 0}));
+  EXPECT_EQ(pair_at(2), (std::array<float, 4>{1, 0, 0, 1}));
+  EXPECT_EQ(pair_at(3), (std::array<float, 4>{})) << "b0 02 has one offset";
+  EXPECT_EQ(pair_at(5), (std::array<float, 4>{})) << "the message ends";
 }
 
 TEST(meanings, endpoints_without_an_ipv4_address_give_zero) {

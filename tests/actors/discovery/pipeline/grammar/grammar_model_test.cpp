@@ -13,12 +13,12 @@ namespace troupe::grammar {
 namespace {
 
 grammar_model some_model() {
-  grammar_model out{"some name 7",
-                    {feature_count<keyword_evidence>, 1, 1, 1},
-                    {feature_count<column_evidence>, 1, 1, feature_count<column_prediction>}};
-  for (auto* net : {&out.keywords, &out.fields}) net->weights.assign(net->weight_count(), 1);
+  const network fields{feature_count<column_evidence>, 1, 1, feature_count<column_prediction>};
+  grammar_model out{"some name 7", {feature_count<keyword_evidence>, 1, 1, 1}, {fields, fields}};
+  for (auto* net : {&out.keywords, &out.fields.front(), &out.fields.back()})
+    net->weights.assign(net->weight_count(), 1);
   out.keywords.weights[1] = -0.125F;
-  out.fields.weights.back() = 1.0F / 3;
+  out.fields.back().weights.back() = 1.0F / 3;
   return out;
 }
 
@@ -53,8 +53,8 @@ TEST(grammar_model, truncated_text_and_changed_bytes_are_rejected_with_their_lin
 TEST(grammar_model, a_rejection_says_what_is_wrong_in_which_line) {
   const auto text = encode_grammar_model(some_model());
   EXPECT_TRUE(contains(rejection_text(""), "line 1: expected \"troupe grammar model ...\""));
-  EXPECT_TRUE(contains(rejection_text(replaced(text, "model 2", "model 1")),
-                       "line 1: layout 1, this program reads 2: train the model again"));
+  EXPECT_TRUE(contains(rejection_text(replaced(text, "model 3", "model 2")),
+                       "line 1: layout 2, this program reads 3: train the model again"));
   EXPECT_TRUE(contains(rejection_text(replaced(text, "some name 7", "")),
                        "line 2: a name has 1 to 100 bytes"));
   EXPECT_TRUE(contains(rejection_text(replaced(text, "keywords 1 1", "keywords 2 1")),
@@ -67,6 +67,29 @@ TEST(grammar_model, a_rejection_says_what_is_wrong_in_which_line) {
   }
   EXPECT_TRUE(contains(rejection_text(replaced(text, "some name 7", "some name 8")), "damaged"));
   EXPECT_TRUE(contains(rejection_text(text + "\n"), "behind this last line"));
+}
+
+TEST(grammar_model, a_model_without_a_network_for_fields_is_rejected) {
+  auto model = some_model();
+  model.fields.clear();
+  EXPECT_TRUE(contains(rejection_text(encode_grammar_model(model)), "line 5: expected \"fields "));
+}
+
+TEST(model_predictor, only_runs_within_the_ensemble_columns_get_the_mean_of_all_networks) {
+  auto model = some_model();
+  // With zeros in all other places, the output is the bias: probabilities of 1/2 and 1.
+  for (auto& net : model.fields) std::ranges::fill(net.weights, 0);
+  model.fields.back().weights.end()[-std::ptrdiff_t{feature_count<column_prediction>}] = max_weight;
+  const auto boundary_of = [](model_predictor& predictor, std::size_t columns) {
+    return predictor.predict_columns({}, {}, std::vector<column_evidence>(columns)).back().boundary;
+  };
+  model_predictor exact(model, 5);
+  EXPECT_FLOAT_EQ(boundary_of(exact, 3), 0.75F);
+  EXPECT_FLOAT_EQ(boundary_of(exact, 2), 0.75F);
+  EXPECT_FLOAT_EQ(boundary_of(exact, 1), 0.5F);
+  model_predictor too_few(model, 5);
+  EXPECT_FLOAT_EQ(boundary_of(too_few, 6), 0.5F);
+  EXPECT_FLOAT_EQ(boundary_of(too_few, 1), 0.5F);
 }
 
 TEST(grammar_model, a_name_is_one_line_of_1_to_100_bytes) {

@@ -98,10 +98,10 @@ TEST(fine_tuning, changes_only_the_network_for_fields) {
 }
 
 TEST(v_measure, is_one_for_the_same_groups_and_zero_for_independent_ones) {
-  const partition halves(std::array{0U, 0U, 1U, 1U});
-  EXPECT_DOUBLE_EQ(v_measure(halves, partition(std::array{5U, 5U, 2U, 2U})), 1);
-  EXPECT_NEAR(v_measure(halves, partition(std::array{0U, 1U, 0U, 1U})), 0, 1e-12);
-  EXPECT_NEAR(v_measure(halves, partition(std::array{0U, 1U, 2U, 3U})), 2.0 / 3, 1e-12);
+  const partition halves(std::vector{0U, 0U, 1U, 1U});
+  EXPECT_DOUBLE_EQ(v_measure(halves, partition(std::vector{5U, 5U, 2U, 2U})), 1);
+  EXPECT_NEAR(v_measure(halves, partition(std::vector{0U, 1U, 0U, 1U})), 0, 1e-12);
+  EXPECT_NEAR(v_measure(halves, partition(std::vector{0U, 1U, 2U, 3U})), 2.0 / 3, 1e-12);
 }
 
 }  // namespace

@@ -55,6 +55,29 @@ TEST(validator, a_new_size_of_a_tree_is_not_a_new_layout) {
   EXPECT_EQ(verdict_on(format, {"62 02 01"}, basic), "valid");
 }
 
+TEST(validator, where_every_type_is_a_tree_a_message_of_an_unknown_type_must_be_one_too) {
+  // With 33 messages the chance of something else is 1 in 34, just below the limit.
+  auto format = two_types(type_of_one_byte(32), type_of_one_byte(1));
+  for (auto& type : format.types)
+    type.elements = {{ber_tree{.name = "tree", .confidence = 0, .evidence = {}}}};
+  EXPECT_EQ(verdict_on(format, {"04 01 05"}, basic), "valid");
+  EXPECT_EQ(verdict_on(format, {"04 02 05"}, basic),
+            "0 2 basic tree[0].value: its length says 2 bytes, 1 are left");
+  EXPECT_NE(verdict_on(format, {"62 02 05"}, basic), "valid") << "the rare type";
+  format.types[0].seen = 31;
+  EXPECT_EQ(verdict_on(format, {"04 02 05"}, basic), "valid");
+  EXPECT_EQ(verdict_on(format, {"62 02 05"}, basic), "valid");
+}
+
+TEST(validator, a_rare_type_without_a_tree_counts_against_expecting_only_trees) {
+  // With 66 messages, one of them no tree, the chance of something else is 2 in 67.
+  auto format = two_types(type_of_one_byte(65), type_of_one_byte(1));
+  format.types[0].elements = {{ber_tree{.name = "tree", .confidence = 0, .evidence = {}}}};
+  EXPECT_NE(verdict_on(format, {"04 02 05"}, basic), "valid");
+  format.types[0].seen = 64;
+  EXPECT_EQ(verdict_on(format, {"04 02 05"}, basic), "valid");
+}
+
 /// Returns a format whose types are selected by the first word. New codes are expected, each with
 /// three digits.
 format codes(std::uint64_t seen) {

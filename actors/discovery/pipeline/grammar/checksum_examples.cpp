@@ -1,0 +1,41 @@
+#include "actors/discovery/pipeline/grammar/checksum_examples.hpp"
+
+#include <bitset>
+
+#include "actors/discovery/pipeline/parser/checksums.hpp"
+
+namespace troupe::grammar {
+
+checksum_examples::checksum_examples(std::span<const bytes_view> messages,
+                                     const checksum_position& checksum)
+    : position(checksum) {
+  std::size_t total_bytes = 0;
+  for (const auto message : messages) total_bytes += message.size();
+  bytes_.reserve(total_bytes);
+  examples_.reserve(messages.size());
+  for (const auto message : messages) {
+    const auto offset = position.offset_in(message.size());
+    if (!offset) continue;
+    const auto digits = message.subspan(*offset, position.width);
+    const auto big = parser::stored_checksum(position.written, digits, byte_order::big);
+    const auto little = parser::stored_checksum(position.written, digits, byte_order::little);
+    if (!big || !little) continue;
+    const auto begin = bytes_.size();
+    examples_.push_back({begin,
+                         message.size(),
+                         {static_cast<std::uint32_t>(*big), static_cast<std::uint32_t>(*little)}});
+    bytes_.insert(bytes_.end(), message.begin(), message.end());
+    std::ranges::fill(std::span(bytes_).subspan(begin + *offset, position.width), 0);
+  }
+}
+
+bool checksum_examples::looks_like_crc() const {
+  for (std::uint32_t shift = 0; shift < position.bits(); shift += 8) {
+    std::bitset<256> values;
+    for (const auto& entry : examples_) values.set(entry.stored[0] >> shift & 0xffU);
+    if (values.count() < std::max<std::size_t>(2, size() / 5)) return false;
+  }
+  return true;
+}
+
+}  // namespace troupe::grammar
