@@ -44,8 +44,7 @@ std::string relation_text(const length_relation& relation, const body& enclosing
       text = "number of items in " + name_in(enclosing, relation.target);
       break;
   }
-  if (relation.bias != 0)
-    text += (relation.bias > 0 ? ", minus " : ", plus ") + std::to_string(std::abs(relation.bias));
+  text += parser::length_bias_text(relation.bias);
   return relation.unit == 1 ? text : text + ", divided by " + std::to_string(relation.unit);
 }
 

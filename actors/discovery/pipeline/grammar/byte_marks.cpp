@@ -155,12 +155,11 @@ recurrence ngram_contexts::recurrence_of(bytes_view message, std::size_t offset)
   constexpr std::uint32_t parity_bit = 1;
   constexpr std::uint32_t before_bits = 0xff00;
   constexpr std::uint32_t behind_bits = 0xff0000;
-  const bool recurs = known.ngram == ngram && (known.varying_bits & offset_bits) != 0;
-  const auto varying_bits = known.varying_bits * (recurs ? 1U : 0U);
+  if (known.ngram != ngram || (known.varying_bits & offset_bits) == 0) return {};
   const auto varies = [&](std::uint32_t bits) {
-    return static_cast<float>(std::min(varying_bits & bits, 1U));
+    return indicator((known.varying_bits & bits) != 0);
   };
-  return {.at_several_offsets = varies(offset_bits),
+  return {.at_several_offsets = 1,
           .at_even_and_odd_offsets = varies(parity_bit),
           .after_different_bytes = varies(before_bits),
           .before_different_bytes = varies(behind_bits)};

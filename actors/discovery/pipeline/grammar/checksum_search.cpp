@@ -66,11 +66,10 @@ bool is_copy(const codeword& example) {
 }
 
 /// A copy of a field, or its complement, would pass as the sum of bytes that are constant otherwise.
-/// `is_plain` means a rule of the catalogue in a trailer.
-bool varies_too_little(std::span<const codeword> matches, bool is_sum, bool is_plain) {
+bool varies_too_little(std::span<const codeword> matches, bool is_sum, bool is_catalogued_trailer) {
   const auto varying = varying_columns(matches);
   if (varying < 2 && std::ranges::all_of(matches, is_copy)) return true;
-  return is_sum && varying < (is_plain ? 1U : 3U);
+  return is_sum && varying < (is_catalogued_trailer ? 1U : 3U);
 }
 
 /// A checksum usually stands in the trailer, unless it is that of the Internet protocols.
@@ -250,7 +249,7 @@ class checksum_search {
     std::array<std::uint32_t, max_ranges> values{};
     for (const auto index : examples.screening_indices()) {
       for (std::size_t i = 0; i < ranges.size(); ++i)
-        covered[i] = examples.covered(index, ranges[i].from, ranges[i].skip_at_end);
+        covered.at(i) = examples.covered(index, ranges[i].from, ranges[i].skip_at_end);
       compute.compute_each(std::span(covered).first(ranges.size()), values);
       for (std::size_t i = 0; i < ranges.size(); ++i) {
         if (covered[i].empty()) continue;

@@ -131,8 +131,8 @@ class clock_chooser {
 
 bool begins_with_date(bytes_view bytes) {
   if (bytes.size() < 6 || std::ranges::max(bytes.first(6)) > 0x59) return false;
-  if (std::ranges::count(bytes.first(6), 0) > 3)
-    return false;  // Year, month and day are never zero.
+  // Year, month and day are never zero.
+  if (std::ranges::count(bytes.first(6), 0) > 3) return false;
   return std::ranges::any_of(date_layouts, [&](const auto& layout) {
     return read_date(bytes, layout, false) || read_date(bytes, layout, true);
   });

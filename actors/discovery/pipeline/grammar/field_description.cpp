@@ -159,9 +159,9 @@ class field_classifier {
 
   bool is_clock() {
     const bool is_predicted = predicted_.timestamp > likely;
-    const bool is_possible =
+    const bool may_follow_capture =
         distinct_ >= 6 && predicted_.sequence < likely && predicted_.timestamp > 0.02F;
-    if (!is_predicted && !is_possible) return false;
+    if (!is_predicted && !may_follow_capture) return false;
     auto clock = read_clock(values_, samples_, out_.order);
     if (clock && (is_predicted || clock->follows_capture)) {
       out_.meaning = std::move(clock->meaning);

@@ -45,7 +45,7 @@ double confidence_of(const body& elements) {
 }
 
 /// Returns for how many columns all networks are asked. The header and the frequent types come first, and
-/// more columns gained nothing (docs/format-inference.md).
+/// more columns gained hardly anything (decision 24).
 std::size_t ensemble_columns(const work_context& work) {
   return work.effort == quality_mode::accurate ? 1024 : 0;
 }

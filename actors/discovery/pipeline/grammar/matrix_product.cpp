@@ -9,6 +9,8 @@ namespace {
 
 using Eigen::Index;
 constexpr Index vector_rows = 8;
+constexpr Index tile_vectors = 10;  // Six registers remain for the factors.
+constexpr Index max_height = 5;     // vectors; the networks for fields have 40 rows
 using row_vector [[gnu::vector_size(vector_rows * sizeof(float))]] = float;
 
 /// Adds the product in `Height` vectors from `row` on and in the columns from `first` on, `Width` at a
@@ -46,7 +48,7 @@ template <Index Height>
 void add_rows(Eigen::Ref<Eigen::MatrixXf>& sum, const Eigen::Ref<const Eigen::MatrixXf>& left,
               const strided_matrix& right, Index row) {
   for (; row + Height * vector_rows <= sum.rows(); row += Height * vector_rows)
-    add_tiles<Height, 10 / Height>(sum, left, right, row, 0);
+    add_tiles<Height, tile_vectors / Height>(sum, left, right, row, 0);
   if constexpr (Height > 1) add_rows<Height - 1>(sum, left, right, row);
 }
 
@@ -58,7 +60,7 @@ void add_product(Eigen::Ref<Eigen::MatrixXf> sum, const Eigen::Ref<const Eigen::
 #if defined(__x86_64__)
   if (sum.rows() % vector_rows == 0 && __builtin_cpu_supports("avx2") != 0 &&
       __builtin_cpu_supports("fma") != 0)
-    return add_rows<5>(sum, left, right, 0);
+    return add_rows<max_height>(sum, left, right, 0);
 #endif
   sum.noalias() += left * right;
 }

@@ -101,12 +101,9 @@ class hex_encoder {
 
   /// Returns in words what a field loses by the encoding: what it counts, or else its range.
   static std::string decoded_meaning(const field& leaf) {
-    if (leaf.measures && leaf.measures->covered == length_relation::covers::rest) {
-      std::string counted = "number of the decoded bytes behind it";
-      const auto bias = leaf.measures->bias;
-      if (bias == 0) return counted;
-      return concat({counted, bias > 0 ? ", minus " : ", plus ", std::to_string(std::abs(bias))});
-    }
+    if (leaf.measures && leaf.measures->covered == length_relation::covers::rest)
+      return concat(
+          {"number of the decoded bytes behind it", parser::length_bias_text(leaf.measures->bias)});
     if (!leaf.values.empty() || !leaf.minimum || !leaf.maximum) return {};
     return concat({std::to_string(*leaf.minimum), " to ", std::to_string(*leaf.maximum)});
   }

@@ -8,8 +8,6 @@
 #include "actors/discovery/pipeline/grammar_training/made_up_protocols.hpp"
 #include "actors/discovery/pipeline/parser/checksums.hpp"
 
-// The analyser of clang 14 takes a std::function that is passed on for a leak.
-// NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks)
 namespace troupe::made_up {
 
 namespace {
@@ -110,6 +108,7 @@ class network_generator {
     }
     if (random_.chance(0.5)) add(0.1, 0.3, narrow, constant_number(random_.small(6), narrow));
     const auto [code_bytes, write_code] = code_field(narrow);
+    // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): clang 14 loses track of a std::function
     add(0.2, random_.pick({0.4, 0.4, 2.0}), code_bytes, write_code);
     if (const auto width = random_.pick({1U, 2U, 2U, 2U, 2U, 2U, 2U, 4U, 4U, 3U});
         random_.chance(0.65))
@@ -256,4 +255,3 @@ grammar::labelled_protocol network_protocol(std::uint64_t seed) {
 }
 
 }  // namespace troupe::made_up
-// NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)

@@ -64,6 +64,11 @@ std::optional<double> read_quantity(std::span<const std::uint8_t> bytes, field_k
   return number.factor * *value + number.bias;
 }
 
+std::string length_bias_text(std::int64_t bias) {
+  if (bias == 0) return {};
+  return (bias > 0 ? ", minus " : ", plus ") + std::to_string(std::abs(bias));
+}
+
 std::string scale_text(const number_format& number) {
   constexpr int digits = 9;
   std::string text;

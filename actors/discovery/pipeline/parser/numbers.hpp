@@ -45,6 +45,10 @@ namespace troupe::parser {
                                                   field_kind kind, byte_order order,
                                                   const number_format& number);
 
+/// Returns what follows the words for the bytes that a length counts: ", minus 3" for a bias of 3,
+/// ", plus 3" for -3, and "" for 0.
+[[nodiscard]] std::string length_bias_text(std::int64_t bias);
+
 /// Returns factor and bias as a person would write them: "/10", "*0.3 -40", or "" for 1 and 0.
 [[nodiscard]] std::string scale_text(const number_format& number);
 

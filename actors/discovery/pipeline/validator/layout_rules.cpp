@@ -35,10 +35,6 @@ double chance_of_new_layout(const message_type& type) {
 }  // namespace
 
 layout_rules::layout_rules(const format& format) : settled_(format.types.size(), false) {
-  std::vector<std::size_t> order(format.types.size());
-  std::iota(order.begin(), order.end(), std::size_t{0});
-  std::ranges::stable_sort(order, {},
-                           [&](std::size_t i) { return chance_of_new_layout(format.types[i]); });
   std::uint64_t total = 0;
   std::uint64_t other_than_trees = 0;
   for (const auto& type : format.types) {
@@ -50,6 +46,10 @@ layout_rules::layout_rules(const format& format) : settled_(format.types.size(),
     expects_only_trees_ = true;
     return;
   }
+  std::vector<std::size_t> order(format.types.size());
+  std::iota(order.begin(), order.end(), std::size_t{0});
+  std::ranges::stable_sort(order, {},
+                           [&](std::size_t i) { return chance_of_new_layout(format.types[i]); });
   double rejected = 0;
   for (const auto i : order) {
     rejected += chance_of_new_layout(format.types[i]) * static_cast<double>(format.types[i].seen);

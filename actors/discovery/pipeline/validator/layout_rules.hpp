@@ -13,7 +13,8 @@ namespace troupe::validator {
 /// It counts the sizes that occurred once, because a new size may be a new layout. It counts none
 /// if the layout has a BER tree or text, which take any size. The types with the smallest
 /// probability are settled first, as long as no more than `max_rejected_ratio` of all messages are
-/// expected to be rejected although they are genuine.
+/// expected to be rejected although they are genuine. If nearly all messages are BER trees, the types
+/// have one layout, so their messages count together and all of these types are settled.
 class layout_rules {
  public:
   /// Chosen by measurement on 29 protocols, see "Messages held back" in docs/format-inference.md.

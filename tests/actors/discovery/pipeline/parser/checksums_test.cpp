@@ -39,6 +39,17 @@ TEST(checksums, the_internet_checksum_agrees_with_the_example_of_rfc_1071) {
   EXPECT_EQ(checksum_function({.kind = algorithm::internet, .bits = 16})(bytes), 0x220dU);
 }
 
+TEST(checksums, sums_of_long_inputs_lose_no_carry) {
+  for (const auto size : {511U, 512U, 513U, 514U, 515U, 1025U, 70'001U}) {
+    const std::vector<std::uint8_t> bytes(size, 0xff);
+    EXPECT_EQ(checksum_function({.kind = algorithm::sum, .bits = 32})(bytes), 255 * size) << size;
+    // Words of ffff add up to ffff, and a last single byte counts as ff00.
+    EXPECT_EQ(checksum_function({.kind = algorithm::internet, .bits = 16})(bytes),
+              size % 2 == 0 ? 0U : 0xffU)
+        << size;
+  }
+}
+
 TEST(checksums, the_field_counts_as_zero_and_a_range_beyond_the_message_is_empty) {
   const std::vector<std::uint8_t> bytes{1, 2, 4, 8, 16};
   EXPECT_EQ(expected_checksum({.from = 1, .skip_at_end = 1}, bytes, 2, 1), 10U);
