@@ -16,6 +16,7 @@
 #include <cstdlib>
 #include <ctime>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include <troupe/discovery/capture.hpp>
@@ -140,7 +141,7 @@ void run(const traffic_group_ptr& captured_group) {
   }
 }
 
-/// Prints quantiles of the CPU time over the files that have enough messages.
+/// Prints quantiles of the CPU time over the files that have enough messages. The last row takes all files.
 void summarise(std::span<char*> paths) {
   const auto model = shipped_grammar();
   std::vector<traffic_group_ptr> groups;
@@ -148,21 +149,23 @@ void summarise(std::span<char*> paths) {
   std::printf(
       "| messages | mode | protocols | p50 ms | p90 ms | max ms | max MiB "
       "|\n|---|---|---|---|---|---|---|\n");
-  for (const auto& [count, mode] : {std::pair{100U, quality_mode::fast},
-                                    {100U, quality_mode::balanced},
-                                    {1'000U, quality_mode::accurate}}) {
+  for (const auto& [min_count, count, mode] : {std::tuple{100U, 100U, quality_mode::fast},
+                                               {100U, 100U, quality_mode::balanced},
+                                               {1'000U, 1'000U, quality_mode::accurate},
+                                               {1U, 1'000U, quality_mode::accurate}}) {
     std::vector<double> times;
     std::size_t bytes = 0;
     for (const auto& group : groups) {
-      if (group->messages.size() < count) continue;
+      if (group->messages.size() < min_count) continue;
       const auto measured = median_cost(first_messages(*group, count), {mode, 1, {}}, model);
       times.push_back(measured.seconds * 1e3);
       bytes = std::max(bytes, measured.bytes);
     }
     if (times.empty()) continue;
     std::ranges::sort(times);
-    std::printf("| %u | %s | %zu | %.1f | %.1f | %.1f | %.1f |\n", count, to_string(mode).data(),
-                times.size(), times[times.size() / 2], times[times.size() * 9 / 10], times.back(),
+    std::printf("| %s%u | %s | %zu | %.1f | %.1f | %.1f | %.1f |\n",
+                min_count < count ? "up to " : "", count, to_string(mode).data(), times.size(),
+                times[times.size() / 2], times[times.size() * 9 / 10], times.back(),
                 static_cast<double>(bytes) / (1 << 20));
   }
 }

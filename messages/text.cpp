@@ -67,7 +67,10 @@ bool equal_ignoring_case(std::string_view a, std::string_view b) noexcept {
 }
 
 std::string concat(std::initializer_list<std::string_view> parts) {
+  std::size_t size = 0;
+  for (const auto part : parts) size += part.size();
   std::string text;
+  text.reserve(size);
   for (const auto part : parts) text += part;
   return text;
 }

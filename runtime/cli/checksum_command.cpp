@@ -135,6 +135,7 @@ exit_code answer_checksum(const checksum_request& request, console& io) {
 
 void add_checksum_command(CLI::App& program, chosen_command& chosen) {
   auto request = std::make_shared<checksum_request>();
+  request->thorough_checksum_search = true;
   auto& command = *program.add_subcommand(
       "checksum", "Find the checksum of messages, with code that computes it");
   command.footer(

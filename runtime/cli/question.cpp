@@ -65,8 +65,10 @@ result<format> infer_for_question(const traffic_group& group, const question_req
   if (!settings) return settings.error();
   const auto model = detail::configured_grammar_model(settings->values);
   if (!model) return model.error();
-  return grammar::infer_format(group, {}, {quality_mode::accurate, settings->values.node.seed, {}},
-                               **model);
+  const work_context work{.effort = quality_mode::accurate,
+                          .seed = settings->values.node.seed,
+                          .thorough_checksum_search = request.thorough_checksum_search};
+  return grammar::infer_format(group, {}, work, **model);
 }
 
 exit_code reject_question(console& io, const error& reason) {

@@ -19,6 +19,7 @@ struct question_request {
   std::string format = "text";
   std::string hints_file;  // to which the answers are appended
   settings_request settings;
+  bool thorough_checksum_search = false;
 };
 
 void add_question_options(CLI::App& command, question_request& request, bool gives_hints);
@@ -27,7 +28,7 @@ void add_question_options(CLI::App& command, question_request& request, bool giv
 [[nodiscard]] result<traffic_group_ptr> read_group(const std::string& path, const std::string& name,
                                                    console& io);
 
-/// Infers the format that `troupe discover` would show.
+/// Infers the format that `troupe discover` would show, unless a thorough search finds a checksum.
 [[nodiscard]] result<format> infer_for_question(const traffic_group& group,
                                                 const question_request& request, const console& io);
 

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "actors/discovery/pipeline/parser/checksums.hpp"
 #include "tests/actors/discovery/pipeline/grammar/device_traffic.hpp"
 #include "tests/runtime/cli/cli_run.hpp"
 #include "tests/support/contains.hpp"
@@ -30,6 +31,19 @@ TEST_F(question_commands, checksum_names_the_rule_and_the_lines_in_which_it_fail
                            "def checksum(data)", "uint32_t checksum("})
     EXPECT_TRUE(contains(outcome.out, part)) << part << '\n' << outcome.out;
   EXPECT_EQ(run_cli({"checksum", log_of("few.hex", {{1, 2, 3}})}).code, exit_code::not_found);
+}
+
+TEST_F(question_commands, checksum_solves_for_an_unknown_polynomial_in_long_messages) {
+  const parser::checksum_function unknown(
+      {.kind = checksum_relation::algorithm::crc, .bits = 16, .polynomial = 0x2d4b});
+  std::mt19937_64 random(1);
+  std::vector<test::payload> messages;
+  while (messages.size() < 16) {
+    auto& message = messages.emplace_back(test::noise(random, 600 + messages.size() % 2));
+    std::ranges::copy(test::big(unknown(message), 2), std::back_inserter(message));
+  }
+  const auto outcome = run_cli({"checksum", log_of("long.hex", messages)});
+  EXPECT_TRUE(contains(outcome.out, "polynomial 0x2d4b")) << outcome.out << outcome.err;
 }
 
 TEST_F(question_commands, a_located_value_gets_its_name_in_the_report_and_in_all_exports) {

@@ -1,6 +1,6 @@
 troupe_discovery_core(grammar
   SOURCES ber_shape.cpp body_builder.cpp body_builder_lists.cpp byte_marks.cpp checksum_examples.cpp checksum_position.cpp
-    checksum_search.cpp choices.cpp clocks.cpp column_evidence.cpp columns.cpp crc_algebra.cpp cuts.cpp
+    checksum_screen.cpp checksum_search.cpp choices.cpp clocks.cpp column_evidence.cpp columns.cpp crc_algebra.cpp cuts.cpp
     embedded_content.cpp few_messages.cpp field_cutter.cpp field_description.cpp field_evidence.cpp grammar.cpp
     grammar_model.cpp item_lists.cpp keyword_evidence.cpp keywords.cpp length_fields.cpp matrix_product.cpp message_body.cpp
     message_ends_counter.cpp message_frame.cpp message_types.cpp name_chains.cpp network.cpp opaque_tail.cpp

@@ -34,12 +34,14 @@ class checksum_examples {
     const auto end = entry.size - std::min<std::size_t>(entry.size, skip_at_end);
     return bytes_view(bytes_).subspan(entry.begin, end).subspan(std::min<std::size_t>(end, from));
   }
-  [[nodiscard]] std::uint32_t stored(std::size_t index, byte_order order) const {
-    return examples_[index].stored[static_cast<std::size_t>(order)];
+  /// Returns the checksum of an example, read in each of `both_orders`.
+  [[nodiscard]] std::array<std::uint32_t, 2> stored(std::size_t index) const {
+    return examples_[index].stored;
   }
   [[nodiscard]] codeword get(std::size_t index, const checksum_relation& range,
                              byte_order order) const {
-    return {covered(index, range.from, range.skip_at_end), stored(index, order)};
+    return {covered(index, range.from, range.skip_at_end),
+            stored(index)[static_cast<std::size_t>(order)]};
   }
 
   /// Whether each byte of the checksum varies about as much as those of a CRC do.

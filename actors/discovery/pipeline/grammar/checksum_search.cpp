@@ -9,7 +9,7 @@
 #include <set>
 #include <tuple>
 
-#include "actors/discovery/pipeline/grammar/checksum_examples.hpp"
+#include "actors/discovery/pipeline/grammar/checksum_screen.hpp"
 #include "actors/discovery/pipeline/grammar/crc_algebra.hpp"
 #include "actors/discovery/pipeline/grammar/entropy.hpp"
 #include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
@@ -26,14 +26,7 @@ constexpr std::uint32_t max_skipped_bytes = 12;  // before the range of a checks
 /// About 2^14 rules of the catalogue are tried, and a false find may have a chance of 2^-12.
 constexpr double min_evidence_bits = 26;
 
-struct byte_range {
-  std::uint32_t from = 0;
-  std::uint32_t skip_at_end = 0;
-};
-
-constexpr std::size_t max_ranges = max_skipped_bytes + 4;
-
-/// Returns at most `max_ranges` ranges.
+/// Returns at most `checksum_screen::max_ranges` ranges.
 std::vector<byte_range> likely_ranges(const checksum_position& position, std::uint32_t end_mark) {
   std::vector<byte_range> ranges;
   if (position.in_trailer) {
@@ -57,6 +50,12 @@ std::size_t varying_columns(std::span<const codeword> examples) {
     for (std::size_t offset = 0; offset < example.covered.size(); ++offset)
       if (example.covered[offset] != longest[offset]) varies.set(offset % varies.size());
   return varies.count();
+}
+
+/// Whether two neighbours have the same size. Only such codewords tell anything about a polynomial.
+bool have_equal_sizes(std::span<const codeword> codewords) {
+  const auto size_of = [](const codeword& word) { return word.covered.size(); };
+  return std::ranges::adjacent_find(codewords, {}, size_of) != codewords.end();
 }
 
 bool is_copy(const codeword& example) {
@@ -91,7 +90,10 @@ class checksum_search {
       : messages_(std::move(messages)), stop_(work.stop) {
     // A byte takes 1 to 2 ns.
     constexpr std::array<std::int64_t, 3> bytes_by_effort{50'000, 200'000, 4'000'000};
-    stage_budget_ = bytes_by_effort.at(static_cast<std::size_t>(work.effort));
+    constexpr std::int64_t thorough_bytes = 400'000'000;
+    stage_budget_ = work.thorough_checksum_search
+                        ? thorough_bytes
+                        : bytes_by_effort.at(static_cast<std::size_t>(work.effort));
     constexpr std::int64_t passes_for_catalogue = 4000;  // rules times ranges, in a trailer
     if (work.effort == quality_mode::accurate && !messages_.empty())
       stage_budget_ += passes_for_catalogue * std::ssize(messages_[messages_.size() / 2]);
@@ -126,10 +128,11 @@ class checksum_search {
   }
 
   void try_catalogue(const checksum_examples& examples, bool crcs) {
+    const checksum_screen screen(examples, ranges_);
     for (const auto& entry : parser::checksum_catalogue())
       if (entry.rule.bits == examples.position.bits() &&
           (entry.rule.kind == algorithm::crc) == crcs)
-        try_ranges(examples, entry.rule, 0);
+        try_ranges(screen, entry.rule, 0);
   }
 
   void try_unknown(const checksum_examples& examples) {
@@ -155,11 +158,13 @@ class checksum_search {
   void try_short_polynomials(const checksum_examples& examples) {
     constexpr double free_bits =
         6;  // there are 2^6 times more of these rules than in the catalogue
+    const checksum_screen screen(
+        examples, std::span(ranges_).first(examples.position.in_trailer ? ranges_.size() : 1));
     for (std::uint32_t polynomial = 3; polynomial < 256; polynomial += 2) {
       for (const auto init : {0U, 0xffU}) {
         for (const auto& [kind, reflected] :
              {std::pair{algorithm::crc, false}, {algorithm::crc, true}, {algorithm::shift, false}})
-          try_ranges(examples,
+          try_ranges(screen,
                      {.kind = kind, .polynomial = polynomial, .init = init, .reflected = reflected},
                      free_bits);
       }
@@ -185,6 +190,9 @@ class checksum_search {
 
   void solve_crcs(const checksum_examples& examples, found_checksum candidate) {
     constexpr std::size_t max_solved_bytes = 2048;  // Euclid's algorithm takes quadratic time
+    // The budget is charged for a message of the median size. But where only long messages have equal sizes,
+    // the algorithm works on these, so its steps have a limit of their own.
+    if (euclid_steps_ > 2 * stage_budget_) return;
     auto& rule = candidate.rule;
     rule.kind = algorithm::crc;
     std::vector<codeword> codewords;
@@ -193,15 +201,17 @@ class checksum_search {
     std::erase_if(codewords,
                   [](const codeword& word) { return word.covered.size() > max_solved_bytes; });
     if (codewords.empty()) return;
+    const auto middle = codewords.size() / 2;
+    const bool first_half_counts = have_equal_sizes(std::span(codewords).first(middle + 1));
     for (const bool reflected : {false, true}) {
       rule.reflected = reflected;
-      const auto size = codewords[codewords.size() / 2].covered.size();
+      const auto size = codewords[middle].covered.size();
       spend(size * (size + 100));
-      auto polynomial = solve_polynomial(codewords, rule.bits, reflected);
+      auto polynomial = solve_polynomial(codewords, rule.bits, reflected, euclid_steps_);
       // A damaged message among the first ones spoils the common divisor.
-      if (!polynomial)
-        polynomial = solve_polynomial(std::span(codewords).subspan(codewords.size() / 2), rule.bits,
-                                      reflected);
+      if (!polynomial && first_half_counts)
+        polynomial = solve_polynomial(std::span(codewords).subspan(middle), rule.bits, reflected,
+                                      euclid_steps_);
       // The polynomial x^n + 1 only says that the field is the XOR or a copy of other bytes.
       if (!polynomial || *polynomial == 1) continue;
       rule.polynomial = *polynomial;
@@ -217,7 +227,7 @@ class checksum_search {
     const auto ones = parser::all_ones(rule.bits);
     for (const auto usual : {0U, ones}) {
       rule.final_xor = usual;
-      rule.init = solve_init(rule, example);
+      rule.init = crc_rewinder(rule).solve_init(example);
       verify(examples, candidate, (rule.init == 0 || rule.init == ones ? 1 : 2) * rule.bits);
       rule.init = usual;
       rule.final_xor ^= parser::checksum_function(rule)(example.covered) ^ example.checksum;
@@ -225,40 +235,18 @@ class checksum_search {
     }
   }
 
-  void try_ranges(const checksum_examples& examples, checksum_relation rule, double free_bits) {
+  void try_ranges(const checksum_screen& screen, checksum_relation rule, double free_bits) {
     if (is_exhausted()) return;
-    const auto range_count = free_bits > 0 && !examples.position.in_trailer ? 1 : ranges_.size();
-    const auto fitting = screen(examples, rule, std::span(ranges_).first(range_count));
-    for (std::size_t i = 0; i < range_count; ++i) {
-      rule.from = ranges_[i].from;
-      rule.skip_at_end = ranges_[i].skip_at_end;
+    spend(screen.cost_of(rule));
+    const auto fitting = screen.try_rule(rule);
+    if (fitting[0].none() && fitting[1].none()) return;
+    for (std::size_t i = 0; i < screen.ranges().size(); ++i) {
+      rule.from = screen.ranges()[i].from;
+      rule.skip_at_end = screen.ranges()[i].skip_at_end;
       for (const auto order : both_orders)
-        if (fitting[i][static_cast<std::size_t>(order)])
-          verify(examples, {examples.position, order, rule}, free_bits);
+        if (fitting[static_cast<std::size_t>(order)][i])
+          verify(screen.examples(), {screen.examples().position, order, rule}, free_bits);
     }
-  }
-
-  /// Returns, by range and byte order, whether the rule fits one of the screening examples.
-  std::array<std::array<bool, 2>, max_ranges> screen(const checksum_examples& examples,
-                                                     const checksum_relation& rule,
-                                                     std::span<const byte_range> ranges) {
-    const parser::checksum_function compute(rule);
-    const bool is_slow = rule.polynomial != 0;  // sums take several bytes at a time
-    std::array<std::array<bool, 2>, max_ranges> fitting{};
-    std::array<bytes_view, max_ranges> covered;
-    std::array<std::uint32_t, max_ranges> values{};
-    for (const auto index : examples.screening_indices()) {
-      for (std::size_t i = 0; i < ranges.size(); ++i)
-        covered.at(i) = examples.covered(index, ranges[i].from, ranges[i].skip_at_end);
-      compute.compute_each(std::span(covered).first(ranges.size()), values);
-      for (std::size_t i = 0; i < ranges.size(); ++i) {
-        if (covered[i].empty()) continue;
-        spend(8 + covered[i].size() / (is_slow ? 1 : 4));
-        fitting[i][0] |= values[i] == examples.stored(index, byte_order::big);
-        fitting[i][1] |= values[i] == examples.stored(index, byte_order::little) && rule.bits > 8;
-      }
-    }
-    return fitting;
   }
 
   /// Checks a candidate in all examples and keeps it if it is the best so far. `free_bits` is the
@@ -302,6 +290,7 @@ class checksum_search {
   std::stop_token stop_;
   std::int64_t stage_budget_ = 0;  // bytes
   std::int64_t budget_bytes_ = 0;
+  std::int64_t euclid_steps_ = 0;
   std::vector<byte_range> ranges_;  // of the position that is being tried
   std::optional<found_checksum> best_;
   std::tuple<std::size_t, double> best_rank_;  // matching examples, and then plausibility

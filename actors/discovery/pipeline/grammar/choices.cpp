@@ -54,7 +54,7 @@ std::optional<std::uint32_t> find_selecting_byte(std::span<const scope> scopes) 
     const auto groups =
         partition_by(subset, [&](const scope& scope) { return scope.bytes[offset]; });
     if (groups.group_count() < 2 || groups.group_count() > subset.size() / 3) continue;
-    if (const auto gain = layout.gain(costs, groups, offset); gain > best_gain) {
+    if (const auto gain = layout.gain(costs, layout.costs(groups), offset); gain > best_gain) {
       best_gain = gain;
       best = offset;
     }

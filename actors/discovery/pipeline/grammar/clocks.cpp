@@ -74,6 +74,7 @@ class clock_chooser {
   void consider(std::string_view name, bool is_date,
                 const std::function<std::optional<double>(bytes_view)>& read) {
     std::vector<std::pair<double, double>> times;  // of the clock and of the capture
+    times.reserve(values_.size());
     std::size_t invalid = 0;
     for (const auto& value : values_) {
       const auto seconds = read(value.bytes);

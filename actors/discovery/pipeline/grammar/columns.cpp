@@ -22,10 +22,10 @@ struct column_row {
 };
 
 std::size_t differences(bytes_view left, bytes_view right) {
-  std::size_t count = 0;
+  std::uint8_t count = left.size() != right.size() ? 2 : 0;
   for (std::size_t i = 0; i < std::min<std::size_t>({left.size(), right.size(), 24}); ++i)
-    count += left[i] != right[i] ? 1U : 0U;
-  return count + (left.size() != right.size() ? 2 : 0);
+    if (left[i] != right[i]) ++count;
+  return count;
 }
 
 std::size_t distance_between(const scope& left, const scope& right, bool is_same_flow) {
@@ -57,7 +57,7 @@ column_row row_of(std::span<const scope> scopes, const sample_list& samples, std
   return row;
 }
 
-std::size_t fine_class_of(std::uint32_t byte) {
+constexpr std::size_t fine_class_of(std::uint32_t byte) {
   if (byte < 2) return byte;
   if (byte < 32) return byte <= 4 ? 2 : 3;
   if (byte == 255) return 9;
@@ -65,6 +65,26 @@ std::size_t fine_class_of(std::uint32_t byte) {
   if (byte >= '0' && byte <= '9') return 5;
   return (byte | 32U) >= 'a' && (byte | 32U) <= 'z' ? 6 : 4;
 }
+
+/// The features of `column` for a column with only one value.
+struct value_features {
+  std::size_t fine_class = 0;
+  float mean = 0;
+  float value_bits = 0;
+  float set_bits = 0;
+  float is_bcd = 0;
+};
+
+constexpr auto features_by_value = [] {
+  std::array<value_features, 256> table{};
+  for (unsigned value = 0; value < table.size(); ++value)
+    table[value] = {.fine_class = fine_class_of(value),
+                    .mean = fraction(value, 255),
+                    .value_bits = fraction(std::bit_width(value), 8),
+                    .set_bits = fraction(std::popcount(value), 8),
+                    .is_bcd = indicator(value < 0xa0 && value % 16 < 10)};
+  return table;
+}();
 
 /// Returns how the bytes at `offset` - 1 and `offset` differ as a big-endian and a little-endian number.
 std::array<int, 2> pair_differences(bytes_view now, bytes_view before, std::uint32_t offset) {
@@ -90,7 +110,7 @@ column_steps describe_steps(std::span<const column_row> rows, bytes_view column_
     out.changes += 1;
     out.adds_one += indicator(step == 1);
     out.rises += indicator(step > 0);
-    out.step_bits += fraction(std::bit_width(static_cast<unsigned>(std::abs(step))), 8);
+    out.step_bits += features_by_value[static_cast<unsigned>(std::abs(step))].value_bits;
     if (!left_changed) continue;
     out.left_follows += 1;
     const auto pairs = pair_differences(row.bytes, before, offset);
@@ -137,12 +157,13 @@ void describe_values(column& out, std::span<const value_count> values, std::size
     const unsigned value = byte;
     const auto weight = fraction(count, row_count);
     logs += n_log_n(count);
-    out.classes[fine_class_of(value)] += weight;
+    const auto& features = features_by_value[value];
+    out.classes[features.fine_class] += weight;
     out.most_frequent = std::max(out.most_frequent, weight);
-    out.mean += weight * fraction(value, 255);
-    out.value_bits += weight * fraction(std::bit_width(value), 8);
-    out.set_bits += weight * fraction(std::popcount(value), 8);
-    out.is_bcd += weight * indicator(value < 0xa0 && value % 16 < 10);
+    out.mean += weight * features.mean;
+    out.value_bits += weight * features.value_bits;
+    out.set_bits += weight * features.set_bits;
+    out.is_bcd += weight * features.is_bcd;
     varying |= value ^ first;
     low = std::min(low, value);
     high = std::max(high, value);
@@ -152,7 +173,7 @@ void describe_values(column& out, std::span<const value_count> values, std::size
   out.variety = fraction(out.entropy, out.log_count);
   out.is_constant = indicator(varying == 0 && row_count > 1);
   out.distinct = log_scale(values.size() - 1, 6);
-  out.varying_bits = fraction(std::popcount(varying), 8);
+  out.varying_bits = features_by_value[varying].set_bits;
   out.log_range = log_scale(high - low, 8);
 }
 
@@ -197,22 +218,25 @@ void describe_pair(column& out, const column& left, std::span<const column_row> 
 
 void describe_relations(column& out, std::span<const column_row> rows, std::uint32_t offset) {
   int answers = 0;
+  int echoes = 0;
   int size_changes = 0;
+  int fitting_changes = 0;
   auto before = rows.back().bytes;
   for (const auto& row : rows) {
     if (offset < row.request.size()) {
       ++answers;
-      out.echoes += indicator(row.request[offset] == row.bytes[offset]);
+      echoes += row.request[offset] == row.bytes[offset] ? 1 : 0;
     }
     if (row.bytes.size() != before.size()) {
       ++size_changes;
-      out.follows_size += indicator(
-          (row.bytes.size() - before.size() - row.bytes[offset] + before[offset]) % 256 == 0);
+      const auto unexplained =
+          row.bytes.size() - before.size() - row.bytes[offset] + before[offset];
+      fitting_changes += unexplained % 256 == 0 ? 1 : 0;
     }
     before = row.bytes;
   }
-  out.echoes = fraction(out.echoes, answers);
-  out.follows_size = fraction(out.follows_size, size_changes);
+  out.echoes = fraction(echoes, answers);
+  out.follows_size = fraction(fitting_changes, size_changes);
 }
 
 float follows_time(std::span<const column_row> rows, std::uint32_t offset, byte_order order) {

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <array>
+#include <bitset>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -19,11 +21,34 @@ struct codeword {
 /// Returns the polynomial of a CRC of `bits` bits, without its highest bit. In the difference of two
 /// codewords of one size, the initial value and the final XOR cancel out, so the polynomial divides
 /// all such differences. `nullopt` means that their greatest common divisor has another degree.
-/// Codewords of one size must be neighbours.
+/// Codewords of one size must be neighbours. The work, which is quadratic in their size, is added to `steps`;
+/// a step takes 1 to 2 ns.
 [[nodiscard]] std::optional<std::uint32_t> solve_polynomial(std::span<const codeword> examples,
-                                                            std::uint32_t bits, bool reflected);
+                                                            std::uint32_t bits, bool reflected,
+                                                            std::int64_t& steps);
 
-/// Returns the initial value with which the CRC `rule` fits the example. The polynomial must be odd.
-[[nodiscard]] std::uint32_t solve_init(const checksum_relation& rule, const codeword& example);
+/// Runs the register of a CRC backwards, from a checksum to the value that it had before the bytes.
+class crc_rewinder {
+ public:
+  /// The polynomial must be odd. The range and the encoding of the rule are left to the caller.
+  explicit crc_rewinder(const checksum_relation& rule);
+
+  /// Returns the initial value with which the rule would fit the example.
+  [[nodiscard]] std::uint32_t solve_init(const codeword& example) const;
+
+  /// Returns for each of two checksums the offsets below 32 from which on the bytes have that checksum. One
+  /// pass finds them all, and the second checksum takes hardly any time. An empty rest does not count.
+  [[nodiscard]] std::array<std::bitset<32>, 2> fitting_starts(
+      bytes_view bytes, std::array<std::uint32_t, 2> checksums) const;
+
+ private:
+  [[nodiscard]] std::uint32_t last_register(std::uint32_t checksum) const;
+  [[nodiscard]] std::uint32_t register_before(std::uint32_t value, std::uint8_t byte) const;
+
+  checksum_relation rule_;
+  std::span<const std::uint8_t, 256> fed_bytes_;  // each byte as it enters the register
+  std::array<std::uint32_t, 256>
+      table_{};  // what the lowest byte of the register was eight steps earlier
+};
 
 }  // namespace troupe::grammar

@@ -48,7 +48,9 @@ std::vector<std::uint32_t> choose_cuts(std::span<const column_prediction> column
     if (end < size) scores[end] += columns[end].boundary - min_probability;
     if (scores[end] > scores[best_earlier]) best_earlier = end;
   }
-  std::vector<std::uint32_t> cuts{size};
+  std::vector<std::uint32_t> cuts;
+  cuts.reserve(size + 1);
+  cuts.push_back(size);
   while (cuts.back() > 0) cuts.push_back(previous[cuts.back()]);
   std::ranges::reverse(cuts);
   return cuts;

@@ -32,6 +32,7 @@ using by_byte_order = std::array<float, 2>;
 
 /// Maps 0 to 0, and 2^bits and more to 1.
 [[nodiscard]] float log_scale(auto value, float bits) {
+  if (value == 0) return 0;  // This is the usual case, and a logarithm takes long.
   return std::min(1.0F, std::log2(1 + static_cast<float>(value)) / bits);
 }
 

@@ -213,6 +213,7 @@ std::vector<field> field_cutter::describe(const column_run& run,
   constexpr float min_probability = 0.5F;  // docs/format-inference.md says how it was chosen
   const auto cuts = choose_cuts(columns, min_probability);
   std::vector<field> fields;
+  fields.reserve(cuts.size() - 1);
   for (std::size_t i = 0; i + 1 < cuts.size(); ++i) {
     const auto offset = cuts[i];
     const auto width = cuts[i + 1] - offset;

@@ -89,8 +89,14 @@ class field_classifier {
 
   void list_values() {
     value_coverage coverage;
-    for (const auto& value : values_)
-      coverage.add(as_text(value.bytes), samples_[value.sample_index].flow, value.sample_index);
+    for (std::size_t i = 0; i < values_.size(); ++i) {
+      const auto message = values_[i].sample_index;
+      if (i > 0 && (distinct_ == 1 || (!numbers_.empty() && numbers_[i] == numbers_[i - 1]))) {
+        coverage.add_last_value(samples_[message].flow, message);
+      } else {
+        coverage.add(as_text(values_[i].bytes), samples_[message].flow, message);
+      }
+    }
     out_.values = coverage.by_frequency();
     out_.unlisted = coverage.chance_of_new();
   }
@@ -215,16 +221,21 @@ class field_classifier {
     std::pmr::map<std::uint64_t, std::uint64_t> last_of_stream(&memory);
     std::pmr::map<std::uint64_t, std::size_t> steps(&memory);
     const auto mask = ~std::uint64_t{0} >> (64 - 8 * width_);
-    for (std::size_t i = 0; i < values_.size(); ++i) {
+    const std::size_t min_tenths = predicted_.sequence > 0.1F ? 7 : 9;
+    for (std::size_t i = 0, irregular = 0; i < values_.size(); ++i) {
       const auto& origin = samples_[values_[i].sample_index];
       const auto [entry, is_first] =
           last_of_stream.try_emplace(statistics::stream_of(origin.flow, origin.dir), numbers_[i]);
       const auto step = (numbers_[i] - std::exchange(entry->second, numbers_[i])) & mask;
-      if (step > 0 && step <= 4096) ++steps[step];
+      if (step > 0 && step <= 4096) {
+        ++steps[step];
+      } else if (!is_first && ++irregular * 10 > values_.size() * (10 - min_tenths)) {
+        return false;
+      }
     }
     const auto pairs = values_.size() - last_of_stream.size();
     for (const auto& [step, count] : steps) {
-      if (pairs < 6 || count * 10 < pairs * (predicted_.sequence > 0.1F ? 7 : 9)) continue;
+      if (pairs < 6 || count * 10 < pairs * min_tenths) continue;
       out_.step = static_cast<std::int64_t>(step);
       return classify_as(field_kind::sequence, 0.9,
                          concat({"grows by ", std::to_string(step), " in ",

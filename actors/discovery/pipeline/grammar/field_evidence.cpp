@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <bitset>
 #include <cstddef>
-#include <set>
 
 #include "actors/discovery/pipeline/grammar/byte_class.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
@@ -90,18 +89,19 @@ std::optional<std::string> ipv4_evidence(std::span<const scope> scopes, const sa
   std::size_t nonzero = 0;
   std::size_t flow_addresses = 0;
   std::size_t private_addresses = 0;
-  std::set<std::uint32_t> values;
+  std::uint32_t first_value = 0;
+  bool varies = false;
   for (const auto& scope : scopes) {
     const auto value = static_cast<std::uint32_t>(
         parser::read_number(scope.bytes.subspan(offset, 4), byte_order::big));
     if (value == 0) continue;
-    ++nonzero;
+    if (nonzero++ == 0) first_value = value;
     const auto& origin = samples[scope.sample_index];
     flow_addresses += value == origin.client || value == origin.server ? 1U : 0U;
     private_addresses += is_private(value) ? 1U : 0U;
-    values.insert(value);
+    varies |= value != first_value;
   }
-  if (nonzero < 4 || values.size() < 2) return std::nullopt;
+  if (nonzero < 4 || !varies) return std::nullopt;
   if (flow_addresses * 2 >= nonzero)
     return ratio_text(flow_addresses, nonzero) + " are an address of the flow's own ends";
   if (private_addresses * 10 >= nonzero * 9)

@@ -36,6 +36,7 @@ void add_variants(std::vector<item_list>& shapes, item_list shape, bool quick) {
 
 std::vector<item_list> all_shapes(bool quick) {
   std::vector<item_list> out;
+  out.reserve(64);
   for (const auto type_width : {0U, 1U, 2U}) {
     for (const auto length_width : {1U, 2U, 4U}) {
       item_list shape{.type_width = type_width, .length_width = length_width};
@@ -127,40 +128,63 @@ void mark_reaching(const item_list& shape, bytes_view bytes,
   (is_big ? mark_plain<4, big> : mark_plain<4, little>)(shape, bytes, reaches_end);
 }
 
-/// What the scopes show about a list that begins at one offset.
-struct list_tally {
-  std::size_t scopes = 0;
-  std::size_t reached = 0;
-  std::size_t items = 0;
-  std::size_t filled = 0;                              // items with a value
-  std::vector<std::uint64_t> types = {};               // of the items
-  std::vector<std::vector<item_extent>> layouts = {};  // the items of each scope that was reached
-};
-
-void add_scope(const item_list& shape, const scope& scope, list_tally& tally) {
-  ++tally.scopes;
-  auto items = read_items(shape, scope.bytes);
-  if (!items) return;
-  ++tally.reached;
-  for (const auto& item : *items) {
-    ++tally.items;
-    if (item.value_end > item.value_begin) ++tally.filled;
-    tally.types.push_back(
-        parser::read_number(scope.bytes.subspan(item.begin, shape.type_width), shape.order));
+/// Calls `visit` for the items from `shape.begin` on, and returns whether they end with `bytes` or an end
+/// mark.
+bool for_each_item(const item_list& shape, bytes_view bytes, auto visit) {
+  for (std::uint32_t offset = shape.begin; offset < bytes.size();) {
+    if (shape.has_marks && bytes[offset] == end_mark) break;
+    if (shape.has_marks && bytes[offset] == pad_mark) {
+      ++offset;
+      continue;
+    }
+    const auto item = read_item(shape, bytes, offset);
+    if (!item) return false;
+    visit(*item);
+    offset = item->end;
   }
-  tally.layouts.push_back(std::move(*items));
+  return true;
 }
 
-/// Returns the number of scopes whose items begin at other offsets than in all earlier ones.
-std::size_t distinct_layouts(const list_tally& tally) {
-  std::size_t count = 0;
-  for (auto layout = tally.layouts.begin(); layout != tally.layouts.end(); ++layout) {
-    const auto is_same = [&](const auto& earlier) {
-      return std::ranges::equal(earlier, *layout, {}, &item_extent::begin, &item_extent::begin);
+/// The items of those scopes that a list fills to their end.
+struct list_tally {
+  std::size_t reached = 0;  // scopes
+  std::size_t items = 0;
+  std::size_t filled = 0;  // items with a value
+};
+
+list_tally count_items(const item_list& shape, std::span<const scope> scopes) {
+  list_tally tally;
+  for (const auto& scope : scopes) {
+    auto with_scope = tally;
+    ++with_scope.reached;
+    const auto count = [&](const item_extent& item) {
+      ++with_scope.items;
+      if (item.value_end > item.value_begin) ++with_scope.filled;
     };
-    count += std::none_of(tally.layouts.begin(), layout, is_same) ? 1U : 0U;
+    if (scope.size() >= shape.begin && for_each_item(shape, scope.bytes, count)) tally = with_scope;
   }
-  return count;
+  return tally;
+}
+
+/// The different values in those scopes that a list fills to their end.
+struct list_variety {
+  std::set<std::uint64_t> types;
+  std::set<std::vector<std::uint32_t>> layouts;  // the offsets at which the items of a scope begin
+};
+
+list_variety variety_of(const item_list& shape, std::span<const scope> scopes) {
+  list_variety variety;
+  std::vector<std::uint32_t> begins;
+  for (const auto& scope : scopes) {
+    begins.clear();
+    const auto add = [&](const item_extent& item) { begins.push_back(item.begin); };
+    if (!for_each_item(shape, scope.bytes, add)) continue;
+    variety.layouts.insert(begins);
+    for (const auto begin : begins)
+      variety.types.insert(
+          parser::read_number(scope.bytes.subspan(begin, shape.type_width), shape.order));
+  }
+  return variety;
 }
 
 /// Returns the fraction of all offsets of all scopes from which items reach the end.
@@ -179,20 +203,20 @@ double reaching_ratio(const item_list& shape, std::span<const scope> scopes) {
 /// Scores a list by the number of its items, its improbability, its coverage, the repetition of
 /// types and an early start.
 std::optional<item_list> score_list(item_list shape, std::span<const scope> scopes) {
-  list_tally tally;
-  for (const auto& scope : scopes) add_scope(shape, scope, tally);
+  const auto tally = count_items(shape, scopes);
   if (tally.items == 0) return std::nullopt;
   const auto items = static_cast<double>(tally.items);
-  shape.coverage = static_cast<double>(tally.reached) / static_cast<double>(tally.scopes);
+  shape.coverage = static_cast<double>(tally.reached) / static_cast<double>(scopes.size());
   shape.mean_items = items / static_cast<double>(tally.reached);
   if (shape.coverage < 0.95 || shape.mean_items < 1.5 ||
       static_cast<double>(tally.filled) < 0.6 * items)
     return std::nullopt;
-  const auto type_count = std::set(tally.types.begin(), tally.types.end()).size();
-  const double repetition = shape.type_width == 0 ? 0 : 1 - static_cast<double>(type_count) / items;
+  const auto [types, layouts] = variety_of(shape, scopes);
+  const double repetition =
+      shape.type_width == 0 ? 0 : 1 - static_cast<double>(types.size()) / items;
   if (shape.type_width > 0 && repetition < 0.4) return std::nullopt;
   const double evidence = -std::log(std::max(reaching_ratio(shape, scopes), 1e-3)) *
-                          static_cast<double>(distinct_layouts(tally));
+                          static_cast<double>(layouts.size());
   if (evidence < min_evidence) return std::nullopt;
   shape.score = 2 * std::log(1 + shape.mean_items) + 0.15 * std::min(evidence, 40.0) +
                 3 * shape.coverage + 2 * repetition - 0.02 * shape.begin;
@@ -200,10 +224,39 @@ std::optional<item_list> score_list(item_list shape, std::span<const scope> scop
   return shape;
 }
 
+/// Finds out quickly whether any item ends where a scope ends. Without such an item there is no list.
+class last_item_filter {
+ public:
+  explicit last_item_filter(bytes_view bytes) : bytes_(bytes) {
+    // A last length counts the bytes from its lowest byte on, apart from a header and padding.
+    constexpr std::size_t max_uncounted = 4 + 3;  // the widest length and the longest padding
+    constexpr std::size_t max_added = 2 + 3;      // the widest type and the upper bytes of a length
+    lowest_bytes_.reserve(16);
+    for (std::uint32_t offset = 0; offset < bytes.size(); ++offset)
+      if ((bytes[offset] + max_uncounted - (bytes.size() - offset)) % 256 <=
+          max_uncounted + max_added)
+        lowest_bytes_.push_back(offset);
+  }
+
+  /// The shape is one of `all_shapes` and has no marks.
+  [[nodiscard]] bool has_last_item(const item_list& shape) const {
+    const auto before = shape.order == byte_order::big ? shape.header_size() - 1 : shape.type_width;
+    return std::ranges::any_of(lowest_bytes_, [&](std::uint32_t offset) {
+      return offset >= before && bounds_of(shape, bytes_, offset - before).end == bytes_.size();
+    });
+  }
+
+ private:
+  bytes_view bytes_;
+  std::vector<std::uint32_t> lowest_bytes_;  // the offsets at which that of a last length may stand
+};
+
 class list_search {
  public:
   explicit list_search(std::span<const scope> scopes)
-      : scopes_(scopes), min_size_(min_size(scopes)), max_size_(max_size(scopes)) {}
+      : scopes_(scopes), min_size_(min_size(scopes)), max_size_(max_size(scopes)) {
+    filters_.reserve(scopes.size());
+  }
 
   std::optional<item_list> find_best(bool quick) {
     std::optional<item_list> found;
@@ -226,6 +279,10 @@ class list_search {
     // this check the empty rest of the scopes would always be a list.
     if (max_size_ < 2 * shape.header_size()) return std::nullopt;
     const auto last = std::min({min_size_, last_begin, max_size_ - 2 * shape.header_size()});
+    // Without last items, only the end of the shortest scopes is left, where their lists are empty.
+    if (!shape.has_marks && lacks_last_items(shape, max_missed))
+      return last == min_size_ && fills_from(shape, last, max_missed) ? std::optional(last)
+                                                                      : std::nullopt;
     missed_.assign(last + 1, 0);
     std::uint32_t first = 0;  // The offsets before it are ruled out, and need no marks any more.
     for (const auto& scope : scopes_) {
@@ -239,9 +296,29 @@ class list_search {
     return first;
   }
 
+  /// Returns whether more than `max_missed` scopes lack an item that ends with them.
+  bool lacks_last_items(const item_list& shape, std::size_t max_missed) {
+    for (std::size_t i = 0, missed = 0; i < scopes_.size(); ++i) {
+      if (i == filters_.size()) filters_.emplace_back(scopes_[i].bytes);
+      if (!filters_[i].has_last_item(shape) && ++missed > max_missed) return true;
+    }
+    return false;
+  }
+
+  /// Returns whether items from `begin` on fill all scopes but `max_missed`.
+  [[nodiscard]] bool fills_from(item_list shape, std::uint32_t begin,
+                                std::size_t max_missed) const {
+    shape.begin = begin;
+    std::size_t missed = 0;
+    return std::ranges::all_of(scopes_, [&](const scope& scope) {
+      return for_each_item(shape, scope.bytes, [](const item_extent&) {}) || ++missed <= max_missed;
+    });
+  }
+
   std::span<const scope> scopes_;
   std::uint32_t min_size_ = 0;
   std::uint32_t max_size_ = 0;
+  std::vector<last_item_filter> filters_;  // of the first scopes, as far as they were needed
   std::vector<std::uint8_t> reaches_end_;
   std::vector<std::uint8_t> missed_;  // by begin: scopes whose end is not reached, at most 24
 };
@@ -267,30 +344,14 @@ std::optional<item_extent> read_item(const item_list& shape, bytes_view bytes,
 
 std::optional<std::vector<item_extent>> read_items(const item_list& shape, bytes_view bytes) {
   std::vector<item_extent> out;
-  std::uint32_t offset = shape.begin;
-  while (offset < bytes.size()) {
-    if (shape.has_marks && bytes[offset] == end_mark) return out;
-    if (shape.has_marks && bytes[offset] == pad_mark) {
-      ++offset;
-      continue;
-    }
-    const auto item = read_item(shape, bytes, offset);
-    if (!item) return std::nullopt;
-    out.push_back(*item);
-    offset = item->end;
-  }
+  if (!for_each_item(shape, bytes, [&](const item_extent& item) { out.push_back(item); }))
+    return std::nullopt;
   return out;
 }
 
 bool fits_known_list(const item_list& shape, std::span<const scope> scopes) {
-  std::size_t items = 0;
-  for (const auto& scope : scopes) {
-    if (scope.size() < shape.begin) return false;
-    const auto found = read_items(shape, scope.bytes);
-    if (!found) return false;
-    items += found->size();
-  }
-  return items * 2 >= scopes.size() * 3;
+  const auto tally = count_items(shape, scopes);
+  return tally.reached == scopes.size() && tally.items * 2 >= scopes.size() * 3;
 }
 
 bool same_shape(const item_list& left, const item_list& right) {
@@ -300,17 +361,10 @@ bool same_shape(const item_list& left, const item_list& right) {
 }
 
 bool fits_known_shape(const item_list& shape, std::span<const scope> scopes) {
-  std::size_t items = 0;
-  std::size_t filled = 0;
-  for (const auto& scope : scopes) {
-    const auto found = scope.size() < shape.begin ? std::nullopt : read_items(shape, scope.bytes);
-    if (!found) return false;
-    items += found->size();
-    filled += static_cast<std::size_t>(std::ranges::count_if(
-        *found, [](const item_extent& item) { return item.value_end > item.value_begin; }));
-  }
+  const auto tally = count_items(shape, scopes);
   const std::size_t min_items = shape.begin == 0 && shape.length_width > 1 ? 1 : 2;
-  return items >= min_items * scopes.size() && filled * 10 >= items * 6;
+  return tally.reached == scopes.size() && tally.items >= min_items * scopes.size() &&
+         tally.filled * 10 >= tally.items * 6;
 }
 
 std::optional<item_list> find_item_list(std::span<const scope> scopes, bool quick) {

@@ -104,14 +104,21 @@ class compared_pair {
     sum.size_ratio += whole_.size_ratio;
     sum.same_flow += whole_.same_flow;
     sum.same_direction += whole_.same_direction;
-    sum.same_bytes_before += fraction(same_bytes_[before], before);
-    sum.same_bytes_behind += fraction(same_bytes_[size_] - same_bytes_[behind], size_ - behind);
-    sum.same_classes_behind +=
-        fraction(same_classes_[size_] - same_classes_[behind], size_ - behind);
+    sum.same_bytes_before += fractions[before][same_bytes_[before]];
+    const auto& of_rest = fractions[size_ - behind];
+    sum.same_bytes_behind += of_rest[std::size_t{same_bytes_[size_]} - same_bytes_[behind]];
+    sum.same_classes_behind += of_rest[std::size_t{same_classes_[size_]} - same_classes_[behind]];
   }
 
  private:
   static constexpr std::uint32_t max_bytes = 56;
+  // By whole and part. Each round needs some ten thousand of them.
+  static constexpr auto fractions = [] {
+    std::array<std::array<float, max_bytes + 1>, max_bytes + 1> table{};
+    for (std::size_t whole = 0; whole <= max_bytes; ++whole)
+      for (std::size_t part = 0; part <= whole; ++part) table[whole][part] = fraction(part, whole);
+    return table;
+  }();
 
   std::uint32_t size_;
   likeness whole_;
@@ -210,9 +217,18 @@ void keyword_rounds::describe_split(keyword_evidence& out, const partition& grou
 void keyword_rounds::compare_pairs(keyword_round& round) const {
   std::vector<std::vector<std::size_t>> members(round.groups.group_count());
   for (std::size_t i = 0; i < bodies_.size(); ++i) members[round.groups.group_of[i]].push_back(i);
-  std::vector<std::size_t> eligible;
-  for (std::size_t i = 0; i < round.candidates.size(); ++i)
-    if (round.candidates[i].groups.group_count() > 0) eligible.push_back(i);
+  struct eligible_candidate {
+    std::span<const std::uint32_t> group_of;
+    std::uint32_t offset;
+    std::span<likeness, 2> sums;
+  };
+  std::vector<eligible_candidate> eligible;
+  for (std::size_t i = 0; const auto& [key, split, gain] : round.candidates) {
+    if (split.group_count() > 0)
+      eligible.push_back({split.group_of, key.offset, round.evidence[i].pairs});
+    ++i;
+  }
+  if (eligible.empty()) return;
   rng random(bodies_.size());
   const auto pair_count = std::min<std::size_t>(4 * bodies_.size(), 256);
   for (std::size_t pair = 0; pair < pair_count; ++pair) {
@@ -221,12 +237,8 @@ void keyword_rounds::compare_pairs(keyword_round& round) const {
     const auto right = group[random.below(group.size())];
     if (left == right) continue;
     const compared_pair compared(bodies_[left], bodies_[right], samples_);
-    for (const auto i : eligible) {
-      const auto& [key, split, gain] = round.candidates[i];
-      compared.add_to(
-          round.evidence[i].pairs[split.group_of[left] == split.group_of[right] ? 1 : 0],
-          key.offset);
-    }
+    for (const auto& [group_of, offset, sums] : eligible)
+      compared.add_to(sums[group_of[left] == group_of[right] ? 1 : 0], offset);
   }
   for (auto& evidence : round.evidence)
     for (auto& sum : evidence.pairs) take_mean(sum, pair_count);
@@ -243,6 +255,7 @@ keyword_round keyword_rounds::prepare(std::span<const keyword> chosen,
   const std::array groups_beside{intersect(round.groups, sizes_).entropy(),
                                  intersect(round.groups, directions_).entropy()};
   double max_gain = 0;
+  std::vector<std::vector<double>> split_costs(round.candidates.size());
   for (std::size_t i = 0; i < round.candidates.size(); ++i) {
     auto& candidate = round.candidates[i];
     auto& out = round.evidence[i];
@@ -255,12 +268,14 @@ keyword_round keyword_rounds::prepare(std::span<const keyword> chosen,
       continue;
     describe_split(out, round.groups, split, groups_beside);
     out.implies_groups = fraction(values.entropy(), split.entropy());
-    out.repeats_earlier_byte =
-        indicator(std::ranges::any_of(round.candidates, [&](const auto& other) {
-          return &other < &candidate && other.groups.group_of == split.group_of;
-        }));
-    candidate.gain = layout_.gain(
-        costs, split, out.source[0] > 0 ? std::optional(candidate.key.offset) : std::nullopt);
+    std::size_t first_alike = 0;
+    while (first_alike < i && round.candidates[first_alike].groups.group_of != split.group_of)
+      ++first_alike;
+    out.repeats_earlier_byte = indicator(first_alike < i);
+    if (first_alike == i) split_costs[i] = layout_.costs(split);
+    candidate.gain =
+        layout_.gain(costs, split_costs[first_alike],
+                     out.source[0] > 0 ? std::optional(candidate.key.offset) : std::nullopt);
     candidate.groups = std::move(split);
     max_gain = std::max(max_gain, candidate.gain);
   }

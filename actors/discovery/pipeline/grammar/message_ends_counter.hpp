@@ -2,7 +2,6 @@
 
 #include <cstdint>
 #include <map>
-#include <string>
 
 #include <troupe/discovery/format.hpp>
 #include "actors/discovery/pipeline/grammar/scopes.hpp"
@@ -18,8 +17,8 @@ class message_ends_counter {
  private:
   std::uint64_t seen_ = 0;
   std::uint64_t only_text_ = 0;
-  std::map<std::string, std::uint64_t> last_byte_;
-  std::map<std::string, std::uint64_t> last_two_;
+  std::map<std::uint32_t, std::uint64_t> last_byte_;  // by `packed_tail`
+  std::map<std::uint32_t, std::uint64_t> last_two_;
   std::map<std::uint32_t, std::uint64_t> sizes_;
   known_size min_size_;
   known_size max_size_;

@@ -30,23 +30,33 @@ matrix_view weights_of(const network& net, std::uint32_t step, Index width) {
   return {&net.weights[net.first_weight(step)], rows_of(net, step), width};
 }
 
-/// Returns b for each position. It is stored behind W.
-std::vector<float> repeated_bias(const matrix_view& weights, Index positions) {
-  const float* bias = weights.data() + weights.size();
-  std::vector<float> values;
-  values.reserve(static_cast<std::size_t>(weights.rows() * positions));
-  for (Index i = 0; i < positions; ++i) values.insert(values.end(), bias, bias + weights.rows());
+/// Returns b of a step. It is stored behind W.
+Eigen::Map<const Eigen::VectorXf> bias_of(const matrix_view& weights) {
+  return {weights.data() + weights.size(), weights.rows()};
+}
+
+/// Returns relu(W x + b) of the input step.
+std::vector<float> apply_input_step(const network& net, const matrix_view& input) {
+  const auto weights = weights_of(net, 0, input.rows());
+  const auto products = stacked_products(weights, input);
+  std::vector<float> values(static_cast<std::size_t>(products.size()));
+  Eigen::Map<MatrixXf> output(values.data(), products.rows(), products.cols());
+  for (Index i = 0; i < output.cols(); ++i)
+    output.col(i) = (bias_of(weights) + products.col(i)).cwiseMax(0.0F);
   return values;
 }
 
-/// Returns W x + b of the input step or the output step.
-std::vector<float> apply_step(const network& net, std::uint32_t step, const matrix_view& input) {
-  const auto weights = weights_of(net, step, input.rows());
-  auto values = repeated_bias(weights, input.cols());
-  Eigen::Map<MatrixXf> output(values.data(), weights.rows(), input.cols());
-  add_product(output, weights, strided(input));
+/// Returns W h + b of the output step.
+std::vector<float> apply_output_step(const network& net, const matrix_view& hidden) {
+  const auto weights = weights_of(net, net.layers + 1, hidden.rows());
+  std::vector<float> values(static_cast<std::size_t>(weights.rows() * hidden.cols()));
+  Eigen::Map<MatrixXf> output(values.data(), weights.rows(), hidden.cols());
+  output.colwise() = bias_of(weights);
+  add_product(output, weights, strided(hidden));
   return values;
 }
+
+Index dilation_of(std::uint32_t layer) { return Index{1} << layer % 5; }
 
 /// Writes the derivative by the weights of one step into the zeros of `gradient`. Returns the derivative by the
 /// step's input, except for step 0.
@@ -68,7 +78,7 @@ MatrixXf derive_step(const network& net, std::uint32_t step, const matrix_view& 
 /// left neighbours, in this layer, of those from `right` on.
 template <class Visit>
 void for_each_neighbour(std::span<const std::uint32_t> lengths, std::uint32_t layer, Visit visit) {
-  const Index dilation = Index{1} << layer % 5;
+  const auto dilation = dilation_of(layer);
   Index begin = 0;
   for (const Index length : lengths) {
     if (length > dilation) visit(begin, begin + dilation, length - dilation);
@@ -76,20 +86,34 @@ void for_each_neighbour(std::span<const std::uint32_t> lengths, std::uint32_t la
   }
 }
 
-/// Returns W [h-d, h, h+d] + b of a layer.
-std::vector<float> convolve(const network& net, std::uint32_t layer, const matrix_view& hidden,
-                            std::span<const std::uint32_t> lengths) {
+/// Returns h + relu(W [h-d, h, h+d] + b) of a layer.
+std::vector<float> apply_layer(const network& net, std::uint32_t layer, const matrix_view& hidden,
+                               std::span<const std::uint32_t> lengths) {
   const auto channels = hidden.rows();
+  const auto dilation = dilation_of(layer);
   const auto weights = weights_of(net, layer + 1, 3 * channels);
-  auto values = repeated_bias(weights, hidden.cols());
+  const auto products = stacked_products(weights, hidden);
+  const float* bias = bias_of(weights).data();
+  const Eigen::VectorXf zeros = Eigen::VectorXf::Zero(channels);
+  std::vector<float> values(static_cast<std::size_t>(hidden.size()));
   Eigen::Map<MatrixXf> output(values.data(), channels, hidden.cols());
-  add_product(output, weights.middleCols(channels, channels), strided(hidden));
-  for_each_neighbour(lengths, layer, [&](Index left, Index right, Index count) {
-    add_product(output.middleCols(right, count), weights.leftCols(channels),
-                strided(hidden.middleCols(left, count)));
-    add_product(output.middleCols(left, count), weights.rightCols(channels),
-                strided(hidden.middleCols(right, count)));
-  });
+  Index begin = 0;
+  for (const Index length : lengths) {
+    const auto product = [&](Index block, Index position) {
+      const bool is_inside = position >= begin && position < begin + length;
+      return is_inside ? &products(block * channels, position) : zeros.data();
+    };
+    for (Index i = begin; i < begin + length; ++i) {
+      const float* left = product(0, i - dilation);
+      const float* own = product(1, i);
+      const float* right = product(2, i + dilation);
+      for (Index row = 0; row < channels; ++row) {
+        const float before = hidden(row, i);
+        output(row, i) = std::max(before + (bias[row] + own[row] + left[row] + right[row]), before);
+      }
+    }
+    begin += length;
+  }
   return values;
 }
 
@@ -117,16 +141,11 @@ std::size_t network::first_weight(std::uint32_t step) const {
 network_pass::network_pass(const network& net, std::span<const float> inputs,
                            std::span<const std::uint32_t> lengths)
     : net_(net), inputs_(inputs), lengths_(lengths) {
-  hidden_.push_back(apply_step(net, 0, view_of(inputs, net.inputs)));
-  for (auto& value : hidden_.back()) value = std::max(value, 0.0F);
-  for (std::uint32_t layer = 0; layer < net.layers; ++layer) {
-    const auto& before = hidden_.back();
-    auto after = convolve(net, layer, view_of(before, net.channels), lengths);
-    for (std::size_t i = 0; i < after.size(); ++i)
-      after[i] = std::max(before[i] + after[i], before[i]);
-    hidden_.push_back(std::move(after));
-  }
-  outputs_ = apply_step(net, net.layers + 1, view_of(hidden_.back(), net.channels));
+  hidden_.reserve(net.layers + std::size_t{1});
+  hidden_.push_back(apply_input_step(net, view_of(inputs, net.inputs)));
+  for (std::uint32_t layer = 0; layer < net.layers; ++layer)
+    hidden_.push_back(apply_layer(net, layer, view_of(hidden_.back(), net.channels), lengths));
+  outputs_ = apply_output_step(net, view_of(hidden_.back(), net.channels));
 }
 
 std::vector<float> network_pass::gradient(std::span<const float> output_gradient) const {

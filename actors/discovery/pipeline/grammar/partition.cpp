@@ -23,9 +23,10 @@ double sum_of_n_log_n(std::span<const std::uint32_t> counts) {
 }  // namespace
 
 partition::partition(std::vector<std::uint32_t> values) : group_of(std::move(values)) {
-  std::uint32_t max_value = 0;
-  for (const auto value : group_of) max_value = std::max(max_value, value);
-  std::vector<std::uint16_t> number_by_value(max_value + std::size_t{1});  // the group plus 1
+  std::uint32_t used_bits =
+      0;  // These bound the values, and are faster to find than their maximum.
+  for (const auto value : group_of) used_bits |= value;
+  std::vector<std::uint16_t> number_by_value(used_bits + std::size_t{1});  // the group plus 1
   group_sizes.resize(std::min(group_of.size(), number_by_value.size()));
   std::uint16_t groups = 0;
   for (auto& group : group_of) {
@@ -49,24 +50,29 @@ partition intersect(const partition& left, const partition& right) {
 }
 
 layout_description::layout_description(std::span<const scope> scopes) {
+  std::vector<partition> distinct;
+  const auto add_property = [&](partition values, std::optional<std::uint32_t> offset) {
+    if (values.group_count() < 2) return;
+    total_nats_ += values.entropy() * std::numbers::ln2 * static_cast<double>(scopes.size());
+    const auto same = std::ranges::find(distinct, values.group_of, &partition::group_of);
+    properties_.push_back({static_cast<std::size_t>(same - distinct.begin()), offset});
+    if (same == distinct.end()) distinct.push_back(std::move(values));
+  };
   for (std::uint32_t offset = 0, end = std::min(max_size(scopes), 32U); offset < end; ++offset) {
     const auto class_at = [&](const scope& scope) {
       return offset < scope.size() ? byte_class_of(scope.bytes[offset]) : byte_class_count;
     };
-    properties_.push_back({partition_by(scopes, class_at), offset});
+    add_property(partition_by(scopes, class_at), offset);
   }
-  properties_.push_back(
-      {partition_by(scopes, [](const scope& scope) { return scope.size() % 4096; }), {}});
-  properties_.push_back(
-      {partition_by(scopes, [](const scope& scope) { return std::bit_width(scope.size()); }), {}});
-  std::erase_if(properties_, [](const property& entry) { return entry.values.group_count() < 2; });
-  for (const auto& entry : properties_)
-    total_nats_ += entry.values.entropy() * std::numbers::ln2 * static_cast<double>(scopes.size());
+  add_property(partition_by(scopes, [](const scope& scope) { return scope.size() % 4096; }), {});
+  add_property(
+      partition_by(scopes, [](const scope& scope) { return std::bit_width(scope.size()); }), {});
+  cost_count_ = distinct.size();
   const auto padded_count =
-      (properties_.size() + properties_at_once - 1) / properties_at_once * properties_at_once;
+      (cost_count_ + properties_at_once - 1) / properties_at_once * properties_at_once;
   cell_offsets_.resize(scopes.size() * padded_count);
   for (std::size_t index = 0; index < padded_count; ++index) {
-    const auto& values = properties_[std::min(index, properties_.size() - 1)].values;
+    const auto& values = distinct[std::min(index, cost_count_ - 1)];
     const auto lane = index % properties_at_once;
     for (std::size_t i = 0; i < scopes.size(); ++i)
       cell_offsets_[(index - lane) * scopes.size() + i * properties_at_once + lane] =
@@ -81,7 +87,7 @@ layout_description::layout_description(std::span<const scope> scopes) {
 std::vector<double> layout_description::costs(const partition& groups) const {
   const auto count = groups.group_of.size();
   std::vector<std::uint32_t> cells(groups.group_count() * row_size_);
-  std::vector<double> nats(properties_.size(), sum_of_n_log_n(groups.group_sizes));
+  std::vector<double> nats(cost_count_, sum_of_n_log_n(groups.group_sizes));
   // A count and a sum have to wait for those of the message before. So several properties, whose
   // cells are different, are taken side by side.
   for (std::size_t first = 0; first < nats.size(); first += properties_at_once) {
@@ -97,14 +103,13 @@ std::vector<double> layout_description::costs(const partition& groups) const {
   return nats;
 }
 
-double layout_description::gain(std::span<const double> costs_before, const partition& groups,
+double layout_description::gain(std::span<const double> costs_before,
+                                std::span<const double> costs_after,
                                 std::optional<std::uint32_t> own_offset) const {
-  const auto costs_after = costs(groups);
   double saved = 0;
-  for (std::size_t i = 0; i < properties_.size(); ++i) {
-    const auto offset = properties_[i].offset;
+  for (const auto& [cost_index, offset] : properties_) {
     if (offset && own_offset && *offset + 2 >= *own_offset && *offset <= *own_offset + 2) continue;
-    saved += std::max(0.0, costs_before[i] - costs_after[i]);
+    saved += std::max(0.0, costs_before[cost_index] - costs_after[cost_index]);
   }
   return saved > 0 ? saved / total_nats_ : 0;
 }

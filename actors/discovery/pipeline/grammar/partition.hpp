@@ -40,22 +40,24 @@ class layout_description {
  public:
   explicit layout_description(std::span<const scope> scopes);
 
-  /// Returns the nats that each varying property of the layout takes if the groups are known.
-  /// `groups` must be a partition of the scopes of the constructor.
+  /// Returns the nats that each varying property of the layout takes if the groups are known. Properties
+  /// that divide the scopes alike share one entry. `groups` must be a partition of the scopes of the constructor.
   [[nodiscard]] std::vector<double> costs(const partition& groups) const;
 
-  /// Returns what `groups` save compared with `costs_before`, as a fraction of the whole description. The bytes
+  /// Returns what is saved between two results of `costs`, as a fraction of the whole description. The bytes
   /// around `own_offset` do not count, since they may belong to the field that makes the groups.
-  [[nodiscard]] double gain(std::span<const double> costs_before, const partition& groups,
+  [[nodiscard]] double gain(std::span<const double> costs_before,
+                            std::span<const double> costs_after,
                             std::optional<std::uint32_t> own_offset) const;
 
  private:
   struct property {
-    partition values;
+    std::size_t cost_index = 0;
     std::optional<std::uint32_t> offset;
   };
 
   std::vector<property> properties_;
+  std::size_t cost_count_ = 0;
   double total_nats_ = 0;
   // The table of `costs` has a row for each group, and a column for each value of each property.
   std::size_t row_size_ = 0;

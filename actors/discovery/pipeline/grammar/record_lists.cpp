@@ -1,7 +1,5 @@
 #include "actors/discovery/pipeline/grammar/record_lists.hpp"
 
-#include <troupe/support/text.hpp>
-
 #include <algorithm>
 #include <array>
 #include <cmath>
@@ -27,11 +25,13 @@ constexpr std::size_t class_count = 6;
 using class_histogram = std::array<double, class_count>;
 
 std::size_t class_of(std::uint8_t byte) {
-  if (byte == 0) return 0;
-  if (byte < 0x08) return 1;
-  if (byte < 0x20) return 2;
-  if (is_printable(byte)) return 3;
-  return byte < 0xff ? 4 : 5;
+  static constexpr auto classes = [] {
+    std::array<std::uint8_t, 256> table{};
+    for (const auto first_of_class : {1U, 0x08U, 0x20U, 0x7fU, 0xffU})
+      for (auto value = first_of_class; value < table.size(); ++value) ++table[value];
+    return table;
+  }();
+  return classes[byte];
 }
 
 /// Returns the nats to describe these classes, including their frequencies (half a logarithm each).
@@ -66,6 +66,18 @@ record_histograms histograms_of(std::span<const scope> scopes, std::uint32_t beg
   for (const auto& position : out.positions)
     std::ranges::transform(out.all, position, out.all.begin(), std::plus{});
   return out;
+}
+
+/// Takes the first record of each scope out of the histograms. The records begin at `begin`.
+void remove_first_records(record_histograms& records, std::span<const scope> scopes,
+                          std::uint32_t begin) {
+  for (const auto& scope : scopes) {
+    for (auto offset = begin; auto& position : records.positions) {
+      const auto byte_class = class_of(scope.bytes[offset++]);
+      position[byte_class] -= 1;
+      records.all[byte_class] -= 1;
+    }
+  }
 }
 
 double cost_of(const record_histograms& records) {
@@ -144,8 +156,10 @@ std::optional<record_list> find_records(std::span<const scope> scopes) {
   const auto columns = column_costs(subset, end);
   std::optional<record_list> found;
   double min_cost = std::numeric_limits<double>::max();
-  for (auto begin = *sizes.begin() % step; begin <= end; begin += step) {
-    const auto records = histograms_of(subset, begin, step);
+  const auto first_begin = *sizes.begin() % step;
+  auto records = histograms_of(subset, first_begin, step);
+  for (auto begin = first_begin; begin <= end; begin += step) {
+    if (begin > first_begin) remove_first_records(records, subset, begin - step);
     const double record_cost = cost_of(records);
     if (record_cost > max_cost_ratio * cost_of(records.all)) continue;
     const double cost =

@@ -22,7 +22,7 @@ class tag_search {
       current_.begin = begin;
       steps_left_ = 150;
       if (!begins_with_few_tags()) continue;
-      extend(0, 0);
+      extend(0, {begin}, 0);
     }
     return best_;
   }
@@ -34,8 +34,7 @@ class tag_search {
     std::bitset<256> tags = {};
   };
 
-  [[nodiscard]] walk walk_items(const scope& scope) const {
-    walk out{current_.begin};
+  [[nodiscard]] walk walk_items(const scope& scope, walk out) const {
     while (out.end < scope.size() && current_.widths[scope.bytes[out.end]] > 0) {
       const auto tag = scope.bytes[out.end];
       out.end += out.tags[tag] ? scope.size() + 1 : 1U + current_.widths[tag];
@@ -51,16 +50,18 @@ class tag_search {
     return !first_tags[0] && first_tags.count() > 1 && first_tags.count() <= 6;
   }
 
-  void extend(std::size_t first_scope, std::size_t tag_count) {
+  /// Goes on in the scope `first_scope` from where `walked` has come to.
+  void extend(std::size_t first_scope, const walk& walked, std::size_t tag_count) {
     for (auto index = first_scope; index < scopes_.size(); ++index) {
       const auto& scope = scopes_[index];
-      const auto end = walk_items(scope).end;
+      const auto reached = walk_items(scope, index == first_scope ? walked : walk{current_.begin});
+      const auto end = reached.end;
       if (end == scope.size()) continue;
       if (end > scope.size() || scope.bytes[end] == 0 || tag_count + 1 >= best_tag_count_ ||
           --steps_left_ < 0)
         return;
       auto& width = current_.widths[scope.bytes[end]];
-      for (width = 1; width <= 5; ++width) extend(index, tag_count + 1);
+      for (width = 1; width <= 5; ++width) extend(index, reached, tag_count + 1);
       width = 0;
       return;
     }
@@ -71,7 +72,7 @@ class tag_search {
     std::unordered_set<std::bitset<256>> tag_sets;
     std::size_t items = 0;  // of the different sets
     for (const auto& scope : scopes_)
-      if (const auto tags = walk_items(scope).tags; tag_sets.insert(tags).second)
+      if (const auto tags = walk_items(scope, {current_.begin}).tags; tag_sets.insert(tags).second)
         items += tags.count();
     if (tag_sets.size() < std::max<std::size_t>(3, tag_count - 1) || items < 2 * tag_count) return;
     best_ = current_;

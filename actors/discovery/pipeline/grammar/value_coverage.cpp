@@ -9,6 +9,7 @@ namespace troupe::grammar {
 
 bool value_coverage::message_runs::add(std::uint32_t flow, std::uint32_t message) {
   if (runs.empty() || runs.back().flow != flow) {
+    if (runs.empty()) runs.reserve(16);
     runs.push_back({flow, 0});
   } else if (message == last_message) {
     return false;
@@ -20,6 +21,7 @@ bool value_coverage::message_runs::add(std::uint32_t flow, std::uint32_t message
 }
 
 std::vector<std::uint32_t> value_coverage::message_runs::sizes_of_flows() const {
+  if (runs.size() == 1) return {runs.front().messages};
   auto sorted = runs;
   std::ranges::sort(sorted, {}, &run::flow);
   std::vector<std::uint32_t> sizes;
@@ -32,10 +34,17 @@ std::vector<std::uint32_t> value_coverage::message_runs::sizes_of_flows() const 
 }
 
 void value_coverage::add(std::string_view value, std::uint32_t flow, std::uint32_t message) {
-  auto known = messages_by_value_.lower_bound(value);
-  if (known == messages_by_value_.end() || known->first != value)
-    known = messages_by_value_.try_emplace(known, std::string(value));
-  const bool is_new_value = known->second.add(flow, message);
+  auto known = index_by_value_.lower_bound(value);
+  if (known == index_by_value_.end() || known->first != value) {
+    known = index_by_value_.try_emplace(known, std::string(value), values_.size());
+    values_.emplace_back();
+  }
+  last_index_ = known->second;
+  add_last_value(flow, message);
+}
+
+void value_coverage::add_last_value(std::uint32_t flow, std::uint32_t message) {
+  const bool is_new_value = values_[last_index_].add(flow, message);
   const bool is_new_message = messages_.add(flow, message);
   has_several_values_ = has_several_values_ || (is_new_value && !is_new_message);
 }
@@ -47,7 +56,7 @@ double value_coverage::chance_of_new() const {
   std::uint64_t single_flow_values = 0;             // values that only one flow has
   std::set<std::uint32_t> flows_with_own_value;     // flows with such a value
   std::set<std::uint32_t> messages_with_own_value;  // messages with a value that no other has
-  for (const auto& [bytes, messages] : messages_by_value_) {
+  for (const auto& messages : values_) {
     const auto flow_count = messages.count == messages_.count ? flows.size()
                             : messages.runs.size() == 1       ? 1
                                                               : messages.sizes_of_flows().size();
@@ -72,8 +81,8 @@ double value_coverage::chance_of_new() const {
 
 std::vector<known_value> value_coverage::by_frequency() const {
   std::vector<known_value> out;
-  for (const auto& [bytes, messages] : messages_by_value_) out.push_back({bytes, messages.count});
-  std::ranges::stable_sort(out, std::greater{}, &known_value::seen);
+  for (const auto& [bytes, index] : index_by_value_) out.push_back({bytes, values_[index].count});
+  if (out.size() > 1) std::ranges::stable_sort(out, std::greater{}, &known_value::seen);
   return out;
 }
 

@@ -16,6 +16,8 @@ class value_coverage {
  public:
   /// The values of one message must be added one after the other.
   void add(std::string_view value, std::uint32_t flow, std::uint32_t message);
+  /// Does the same for the value of the last call of `add`, without searching it.
+  void add_last_value(std::uint32_t flow, std::uint32_t message);
 
   /// Returns the chance that the next message has a value that was never seen. Messages of one flow
   /// say little about other flows: a session id, for example, is the same in all messages of its
@@ -47,7 +49,9 @@ class value_coverage {
     std::size_t count = 0;
   };
 
-  std::map<std::string, message_runs, std::less<>> messages_by_value_;
+  std::map<std::string, std::size_t, std::less<>> index_by_value_;
+  std::vector<message_runs> values_;  // the messages of each value
+  std::size_t last_index_ = 0;
   message_runs messages_;
   bool has_several_values_ = false;  // whether some message has several values
 };

@@ -3,7 +3,6 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
-#include <functional>
 #include <string>
 
 namespace troupe::parser {
@@ -58,31 +57,7 @@ std::uint32_t running_sums(const checksum_relation& rule, std::span<const std::u
   return static_cast<std::uint32_t>(high % rule.modulus << rule.bits / 2 | low % rule.modulus);
 }
 
-/// Applies `step` to the bytes of each input. A step has to wait for the one before, so several inputs
-/// in one loop take hardly longer than one.
-template <std::size_t Count>
-std::array<std::uint32_t, Count> fold_side_by_side(
-    std::span<const std::span<const std::uint8_t>, Count> inputs, std::uint32_t initial,
-    auto step) {
-  auto common_size = inputs.front().size();
-  for (const auto input : inputs) common_size = std::min(common_size, input.size());
-  std::array<std::uint32_t, Count> values{};
-  values.fill(initial);
-  for (std::size_t offset = 0; offset < common_size; ++offset)
-    for (std::size_t i = 0; i < Count; ++i) values[i] = step(values[i], inputs[i][offset]);
-  for (std::size_t i = 0; i < Count; ++i)
-    for (const auto byte : inputs[i].subspan(common_size)) values[i] = step(values[i], byte);
-  return values;
-}
-
 }  // namespace
-
-std::uint32_t reflect(std::uint32_t value, std::uint32_t bits) noexcept {
-  value = (value & 0x55555555U) << 1U | (value >> 1U & 0x55555555U);
-  value = (value & 0x33333333U) << 2U | (value >> 2U & 0x33333333U);
-  value = (value & 0x0f0f0f0fU) << 4U | (value >> 4U & 0x0f0f0f0fU);
-  return __builtin_bswap32(value) >> (32 - bits);
-}
 
 bool is_computable(const checksum_relation& rule) noexcept {
   using enum checksum_relation::algorithm;
@@ -113,30 +88,14 @@ checksum_function::checksum_function(const checksum_relation& rule) noexcept
   }
 }
 
-template <std::size_t Count>
-std::array<std::uint32_t, Count> checksum_function::crcs(
-    std::span<const std::span<const std::uint8_t>, Count> inputs) const noexcept {
-  auto values = rule_.reflected
-                    ? fold_side_by_side(inputs, initial_register_,
-                                        [&](std::uint32_t value, std::uint8_t byte) {
-                                          return value >> 8U ^ table_[(value ^ byte) & 0xffU];
-                                        })
-                    : fold_side_by_side(inputs, initial_register_,
-                                        [&](std::uint32_t value, std::uint8_t byte) {
-                                          return value << 8U ^ table_[value >> 24U ^ byte];
-                                        });
-  for (auto& value : values) value >>= unused_low_bits();
-  return values;
-}
-
-void checksum_function::compute_each(std::span<const std::span<const std::uint8_t>> inputs,
-                                     std::span<std::uint32_t> checksums) const noexcept {
-  constexpr std::size_t group_size = 4;
-  std::size_t index = 0;
-  while (rule_.kind == checksum_relation::algorithm::crc && index + group_size <= inputs.size())
-    for (const auto value : crcs(inputs.subspan(index).first<group_size>()))
-      checksums[index++] = value ^ rule_.final_xor;
-  for (; index < inputs.size(); ++index) checksums[index] = (*this)(inputs[index]);
+std::uint32_t checksum_function::crc(std::span<const std::uint8_t> bytes) const noexcept {
+  auto value = initial_register_;
+  if (rule_.reflected) {
+    for (const auto byte : bytes) value = value >> 8U ^ table_[(value ^ byte) & 0xffU];
+  } else {
+    for (const auto byte : bytes) value = value << 8U ^ table_[value >> 24U ^ byte];
+  }
+  return value >> unused_low_bits();
 }
 
 std::uint32_t checksum_function::operator()(std::span<const std::uint8_t> bytes) const noexcept {
@@ -147,7 +106,7 @@ std::uint32_t checksum_function::operator()(std::span<const std::uint8_t> bytes)
     case algorithm::exclusive_or:
       for (const auto byte : bytes) value ^= byte;
       break;
-    case algorithm::crc: value = crcs<1>(std::array{bytes}).front(); break;
+    case algorithm::crc: value = crc(bytes); break;
     case algorithm::shift:
       for (const auto byte : bytes) value = shifted_left(rule_, value) ^ byte;
       break;
@@ -170,6 +129,13 @@ std::optional<std::uint32_t> expected_checksum(const checksum_relation& rule,
   if (is_text) covered = decode_hex(as_bytes(*covered));
   if (!covered) return std::nullopt;
   return checksum_function(rule)(as_bytes(*covered));
+}
+
+std::optional<std::uint64_t> stored_digits(checksum_relation::encoding written,
+                                           std::span<const std::uint8_t> bytes, byte_order order) {
+  if (written == checksum_relation::encoding::bcd) return read_bcd(bytes, order);
+  const auto decoded = decode_hex(bytes);
+  return decoded ? std::optional(read_number(as_bytes(*decoded), order)) : std::nullopt;
 }
 
 }  // namespace troupe::parser

@@ -18,7 +18,12 @@ namespace troupe::parser {
 }
 
 /// Returns the lowest `bits` bits of `value` in the opposite order, for 1 to 32 bits.
-[[nodiscard]] std::uint32_t reflect(std::uint32_t value, std::uint32_t bits) noexcept;
+[[nodiscard]] constexpr std::uint32_t reflect(std::uint32_t value, std::uint32_t bits) noexcept {
+  value = (value & 0x55555555U) << 1U | (value >> 1U & 0x55555555U);
+  value = (value & 0x33333333U) << 2U | (value >> 2U & 0x33333333U);
+  value = (value & 0x0f0f0f0fU) << 4U | (value >> 4U & 0x0f0f0f0fU);
+  return __builtin_bswap32(value) >> (32 - bits);
+}
 
 /// Whether the parameters fit their algorithm. All other functions require this.
 [[nodiscard]] bool is_computable(const checksum_relation& rule) noexcept;
@@ -30,20 +35,14 @@ class checksum_function {
   explicit checksum_function(const checksum_relation& rule) noexcept;
 
   [[nodiscard]] std::uint32_t operator()(std::span<const std::uint8_t> bytes) const noexcept;
-  /// Writes the checksum of each input to the same index of `checksums`. For a CRC and neighbouring inputs
-  /// of similar sizes, this is about three times as fast as single calls.
-  void compute_each(std::span<const std::span<const std::uint8_t>> inputs,
-                    std::span<std::uint32_t> checksums) const noexcept;
 
  private:
   /// The register of a CRC that is not reflected stands in the upper bits of its word.
   [[nodiscard]] std::uint32_t unused_low_bits() const noexcept {
     return rule_.reflected ? 0 : 32 - rule_.bits;
   }
-  /// Returns the CRCs before their final XOR.
-  template <std::size_t Count>
-  [[nodiscard]] std::array<std::uint32_t, Count> crcs(
-      std::span<const std::span<const std::uint8_t>, Count> inputs) const noexcept;
+  /// Returns the CRC before its final XOR.
+  [[nodiscard]] std::uint32_t crc(std::span<const std::uint8_t> bytes) const noexcept;
 
   checksum_relation rule_;
   std::uint32_t initial_register_;          // of a CRC
@@ -56,14 +55,19 @@ class checksum_function {
                                                              std::span<const std::uint8_t> message,
                                                              std::size_t offset, std::size_t size);
 
+/// `stored_checksum` for the encodings other than binary.
+[[nodiscard]] std::optional<std::uint64_t> stored_digits(checksum_relation::encoding written,
+                                                         std::span<const std::uint8_t> bytes,
+                                                         byte_order order);
+
 /// Returns the value that the bytes of a checksum field have, or `nullopt` if they are not digits
 /// of the encoding.
 [[nodiscard]] inline std::optional<std::uint64_t> stored_checksum(
     checksum_relation::encoding written, std::span<const std::uint8_t> bytes, byte_order order) {
   if (written == checksum_relation::encoding::binary) return read_number(bytes, order);
-  if (written == checksum_relation::encoding::bcd) return read_bcd(bytes, order);
-  const auto decoded = decode_hex(bytes);
-  return decoded ? std::optional(read_number(as_bytes(*decoded), order)) : std::nullopt;
+  const auto value = stored_digits(written, bytes, order);
+  if (!value) return std::nullopt;
+  return *value;
 }
 
 }  // namespace troupe::parser

@@ -52,8 +52,10 @@ class format_checker {
     require(depth <= format_limit::depth, path, "bodies are nested too deep");
     element_count_ += elements.size();
     require(element_count_ <= format_limit::elements, path, "the format has too many elements");
+    auto element_path = path + ", element ";
+    const auto prefix_size = element_path.size();
     for (std::size_t i = 0; i < elements.size() && problem_.empty(); ++i) {
-      const auto element_path = path + ", element " + std::to_string(i);
+      element_path.erase(prefix_size).append(std::to_string(i));
       std::visit(
           [&](const auto& node) { this->check_node(node, elements, i, element_path, depth); },
           elements[i].node);

@@ -16,6 +16,11 @@ namespace troupe::parser {
   if (bytes.size() == 1) return bytes[0];
   if (bytes.size() == 2)
     return order == byte_order::big ? bytes[0] * 256U + bytes[1] : bytes[1] * 256U + bytes[0];
+  if (bytes.size() == 4) {
+    const std::uint32_t big =
+        bytes[0] * 0x1000000U | bytes[1] * 0x10000U | bytes[2] * 0x100U | bytes[3];
+    return order == byte_order::big ? big : __builtin_bswap32(big);
+  }
   if (bytes.size() > 8) bytes = bytes.first(8);
   std::uint64_t value = 0;
   for (std::size_t i = 0; i < bytes.size(); ++i) {

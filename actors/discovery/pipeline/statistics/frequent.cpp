@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstddef>
 #include <set>
 
@@ -27,54 +28,54 @@ std::uint32_t gram_at(bytes_view bytes, std::size_t offset) {
 /// is not counted.
 class gram_counter {
  public:
-  struct slot {
+  struct entry {
     std::uint32_t gram = 0;
     std::uint32_t seen = 0;
     std::uint32_t message = 0;  // of the first occurrence
     std::uint32_t offset = 0;
   };
 
-  explicit gram_counter(std::size_t expected) {
-    std::size_t size = 1024;
-    while (size < expected * 2) size *= 2;
-    slots_.resize(size);
-  }
+  explicit gram_counter(std::size_t expected)
+      : slots_(std::bit_ceil(std::max<std::size_t>(1024, expected * 2))), entries_(1) {}
 
   void add(std::uint32_t gram, std::uint32_t message, std::size_t offset) {
-    auto& entry = slots_[find(gram)];
-    if (entry.seen == 0)
-      entry = {.gram = gram,
-               .seen = 0,
-               .message = message,
-               .offset = static_cast<std::uint32_t>(offset)};
-    if (entry.gram == gram) ++entry.seen;
+    auto& slot = slots_[find(gram)];
+    if (slot == free_slot) {
+      slot = static_cast<std::uint32_t>(entries_.size());
+      entries_.push_back({gram, 0, message, static_cast<std::uint32_t>(offset)});
+    }
+    if (entries_[slot].gram == gram) ++entries_[slot].seen;
   }
 
   [[nodiscard]] std::uint32_t seen(std::uint32_t gram) const {
-    const auto& entry = slots_[find(gram)];
-    return entry.gram == gram ? entry.seen : 0;
+    const auto& found = entries_[slots_[find(gram)]];
+    return found.gram == gram ? found.seen : 0;
   }
 
-  [[nodiscard]] const std::vector<slot>& slots() const { return slots_; }
+  [[nodiscard]] std::span<const entry> entries() const { return std::span(entries_).subspan(1); }
 
  private:
+  static constexpr std::uint32_t free_slot = 0;  // The first entry stays empty.
+
   [[nodiscard]] std::size_t find(std::uint32_t gram) const {
     const auto mask = slots_.size() - 1;
     auto index = (gram * 0x9e3779b1U >> 7U) & mask;
-    for (int attempt = 0; attempt < 16 && slots_[index].seen != 0 && slots_[index].gram != gram;
+    for (int attempt = 0;
+         attempt < 16 && slots_[index] != free_slot && entries_[slots_[index]].gram != gram;
          ++attempt) {
       index = (index + 1) & mask;
     }
     return index;
   }
 
-  std::vector<slot> slots_;
+  std::vector<std::uint32_t> slots_;  // indices of entries, since most slots stay free
+  std::vector<entry> entries_;
 };
 
 bool is_repeated_byte(std::uint32_t gram) { return gram == (gram & 0xffU) * 0x01010101U; }
 
 /// Extends a 4-gram to both sides as long as the next 4-gram occurs nearly as often.
-ngram extended(const gram_counter& grams, bytes_view bytes, const gram_counter::slot& start) {
+ngram extended(const gram_counter& grams, bytes_view bytes, const gram_counter::entry& start) {
   const auto min_seen = start.seen - start.seen / 8;
   auto first = std::size_t{start.offset};
   auto end = first + gram_bytes;
@@ -141,17 +142,17 @@ std::vector<ngram> frequent_strings(const traffic_group& group,
                                     const work_context& work) {
   const auto grams = count_grams(group, sample, work);
   const auto min_seen = std::max<std::uint32_t>(2, static_cast<std::uint32_t>(sample.size() / 16));
-  std::vector<gram_counter::slot> common;
-  for (const auto& slot : grams.slots()) {
-    if (slot.seen >= min_seen) common.push_back(slot);
+  std::vector<gram_counter::entry> common;
+  for (const auto& entry : grams.entries()) {
+    if (entry.seen >= min_seen) common.push_back(entry);
   }
   std::sort(common.begin(), common.end(), [](const auto& a, const auto& b) {
     return a.seen != b.seen ? a.seen > b.seen : a.gram < b.gram;
   });
   std::vector<ngram> out;
-  for (const auto& slot : common) {
+  for (const auto& entry : common) {
     if (out.size() == max_strings || work.stop.stop_requested()) break;
-    auto found = extended(grams, group.payload(group.messages[slot.message]), slot);
+    auto found = extended(grams, group.payload(group.messages[entry.message]), entry);
     if (!is_inside_another(out, found.bytes)) out.push_back(std::move(found));
   }
   return out;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -8,11 +9,17 @@ namespace troupe::statistics {
 
 /// Returns how many bytes are `is_text_byte`.
 [[nodiscard]] inline std::size_t count_text_bytes(std::span<const std::uint8_t> bytes) {
-  // Without branches, the compiler looks at many bytes at a time.
-  std::uint32_t count = 0;
-  for (const auto byte : bytes)
-    count += (static_cast<std::uint8_t>(byte - 0x20) < 0x5f ? 1U : 0U) |
-             (static_cast<std::uint8_t>(byte - '\t') < 2 ? 1U : 0U) | (byte == '\r' ? 1U : 0U);
+  // Without branches, and with a count of one byte, the compiler looks at many bytes at a time.
+  constexpr std::size_t block_size = 240;
+  std::size_t count = 0;
+  for (std::size_t begin = 0; begin < bytes.size(); begin += block_size) {
+    std::uint8_t in_block = 0;
+    for (const auto byte : bytes.subspan(begin, std::min(block_size, bytes.size() - begin)))
+      in_block += static_cast<std::uint8_t>(
+          (static_cast<std::uint8_t>(byte - 0x20) < 0x5f ? 1U : 0U) |
+          (static_cast<std::uint8_t>(byte - '\t') < 2 ? 1U : 0U) | (byte == '\r' ? 1U : 0U));
+    count += in_block;
+  }
   return count;
 }
 

@@ -21,6 +21,7 @@ struct work_context {
   quality_mode effort = quality_mode::balanced;
   std::uint64_t seed = 0;
   std::stop_token stop = {};
+  bool thorough_checksum_search = false;  // It may then take seconds instead of milliseconds.
 };
 
 }  // namespace troupe

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "actors/discovery/pipeline/grammar/crc_algebra.hpp"
 #include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
 #include "actors/discovery/pipeline/parser/checksums.hpp"
 #include "tests/actors/discovery/pipeline/grammar/synthetic_traffic.hpp"
@@ -90,6 +91,47 @@ TEST(checksum_search, sums_do_not_use_up_the_time_that_a_crc_of_long_messages_ne
       messages.push_back(data + big(modbus(data), 2));
     }
     EXPECT_TRUE(find_checksum(synthetic_traffic(messages).scopes, {.effort = effort})) << size;
+  }
+}
+
+TEST(checksum_search, the_work_on_a_polynomial_is_limited_if_only_long_messages_have_equal_sizes) {
+  const parser::checksum_function unknown(
+      {.kind = algorithm::crc, .bits = 16, .polynomial = 0x2d4b});
+  const auto is_found = [&](std::size_t header_size, bool thorough) {
+    std::mt19937_64 random(2);
+    std::vector<payload> messages;
+    for (std::size_t i = 0; i < 36; ++i) {
+      const auto data = noise(random, i < 26 ? 10 + i : 1460);
+      messages.push_back(noise(random, header_size) + data + big(unknown(data), 2));
+    }
+    return find_checksum(synthetic_traffic(messages).scopes,
+                         {.effort = quality_mode::accurate, .thorough_checksum_search = thorough})
+        .has_value();
+  };
+  EXPECT_TRUE(is_found(0, false));
+  EXPECT_FALSE(is_found(4, false)) << "this range comes after the limit";
+  EXPECT_TRUE(is_found(4, true));
+}
+
+TEST(crc_rewinder, finds_the_start_and_the_initial_value_of_every_crc_of_the_catalogue) {
+  std::mt19937_64 random(1);
+  const auto bytes = noise(random, 40);
+  for (const auto& [name, rule, check] : parser::checksum_catalogue()) {
+    if (rule.kind != algorithm::crc) continue;
+    const parser::checksum_function compute(rule);
+    const crc_rewinder rewinder(rule);
+    EXPECT_EQ(rewinder.solve_init({bytes, compute(bytes)}), rule.init) << name;
+    const auto checksum_from = [&](std::size_t start) {
+      return compute(std::span(bytes).subspan(start));
+    };
+    for (const auto start : {0U, 1U, 30U, 31U}) {
+      const std::array checksums{checksum_from(start), checksum_from(start + 1)};
+      std::array<std::bitset<32>, 2> expected;
+      for (std::size_t offset = 0; offset < 32; ++offset)
+        for (const auto i : {0U, 1U}) expected[i][offset] = checksum_from(offset) == checksums[i];
+      EXPECT_EQ(rewinder.fitting_starts(bytes, checksums), expected) << name << " from " << start;
+    }
+    EXPECT_TRUE(rewinder.fitting_starts({}, {compute({}), 0})[0].none()) << name;
   }
 }
 

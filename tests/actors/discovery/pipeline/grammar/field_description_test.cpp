@@ -249,6 +249,17 @@ TEST(message_ends, last_bytes_sizes_and_their_step_are_counted) {
   EXPECT_EQ(found.only_text, 0U);
 }
 
+TEST(message_ends, last_bytes_are_sorted_as_texts_are_and_short_ones_stay_apart_from_zeros) {
+  message_ends_counter counter;
+  for (const auto& bytes :
+       {payload{0xff, 0}, payload{0, 0}, payload{}, payload{0, 0xff}, payload{0}})
+    counter.add(bytes);
+  using namespace std::string_literals;
+  EXPECT_EQ(counter.summary().last_two,
+            (std::vector<known_value>{
+                {"", 1}, {"\0"s, 1}, {"\0\0"s, 1}, {"\0\xff"s, 1}, {"\xff\0"s, 1}}));
+}
+
 TEST(message_ends, values_are_not_listed_if_there_are_too_many) {
   message_ends_counter counter;
   for (std::uint64_t i = 0; i < 1000; ++i) counter.add(big(i, 2 + i % 100));

@@ -69,6 +69,29 @@ TEST(matrix_product, agrees_with_eigen_for_blocks_and_transposes_of_any_size) {
   }
 }
 
+TEST(matrix_product, stacked_products_agree_with_eigen_wherever_the_zeros_are) {
+  const auto values = random_values(std::size_t{60} * 400, 5);
+  const Eigen::Map<const Eigen::MatrixXf> weights(values.data(), 60, 400);
+  Eigen::MatrixXf inputs = weights.transpose().cwiseMax(0.0F);
+  inputs.col(1).setZero();
+  inputs.col(2) = -inputs.col(2);
+  inputs.col(3).setOnes();
+  for (const Eigen::Index rows : {7, 8, 32, 40, 56}) {
+    for (const Eigen::Index depth : {1, 8, 40, 63, 64, 65, 131}) {
+      for (const Eigen::Index blocks : {1, 3}) {
+        const auto left = weights.block(1, 2, rows, blocks * depth);
+        const auto right = inputs.block(3, 0, depth, 9);
+        Eigen::MatrixXf expected(blocks * rows, right.cols());
+        for (Eigen::Index block = 0; block < blocks; ++block)
+          expected.middleRows(block * rows, rows) =
+              left.middleCols(block * depth, depth).lazyProduct(right);
+        EXPECT_TRUE(stacked_products(left, right).isApprox(expected, 1e-5F))
+            << blocks << " blocks of " << rows << " x " << depth;
+      }
+    }
+  }
+}
+
 TEST(cuts, an_ipv6_address_stays_whole_if_most_scopes_have_it) {
   const std::array<std::uint8_t, 19> address{7, 0xfe, 0x80, 0, 0, 0, 0, 0, 0, 0,
                                              0, 0,    0,    0, 0, 0, 1, 7, 7};

@@ -19,21 +19,6 @@ TEST(checksums, every_entry_of_the_catalogue_has_its_check_value_and_its_own_nam
   }
 }
 
-TEST(checksums, several_inputs_at_once_get_the_same_checksums_as_one_by_one) {
-  const auto bytes = as_bytes("The quick brown fox jumps over the lazy dog");
-  // These make two groups of four, one of them with an empty input, and one input is left over.
-  std::vector<std::span<const std::uint8_t>> inputs;
-  for (const auto size : {20U, 21U, 7U, 30U, 0U, 1U, 9U, 9U, 12U})
-    inputs.push_back(bytes.subspan(inputs.size(), size));
-  for (const auto& entry : checksum_catalogue()) {
-    const checksum_function compute(entry.rule);
-    std::vector<std::uint32_t> checksums(inputs.size());
-    compute.compute_each(inputs, checksums);
-    for (std::size_t i = 0; i < inputs.size(); ++i)
-      EXPECT_EQ(checksums[i], compute(inputs[i])) << entry.name << ", input " << i;
-  }
-}
-
 TEST(checksums, the_internet_checksum_agrees_with_the_example_of_rfc_1071) {
   const std::vector<std::uint8_t> bytes{0x00, 0x01, 0xf2, 0x03, 0xf4, 0xf5, 0xf6, 0xf7};
   EXPECT_EQ(checksum_function({.kind = algorithm::internet, .bits = 16})(bytes), 0x220dU);
