@@ -43,14 +43,14 @@ checksum_screen::fitting_ranges checksum_screen::try_backwards(const checksum_re
   const crc_rewinder rewinder(crc);
   fitting_ranges fitting;
   for (const auto index : examples_.screening_indices()) {
-    std::array<std::bitset<32>, 2> starts;
+    std::array<crc_rewinder::start_set, 2> starts;
     for (std::size_t i = 0; i < ranges_.size(); ++i) {
       const auto [from, skip_at_end] = ranges_[i];
       if (i == 0 || skip_at_end != ranges_[i - 1].skip_at_end)
         starts = rewinder.fitting_starts(examples_.covered(index, 0, skip_at_end),
                                          examples_.stored(index));
       for (const auto order : {0U, 1U})
-        if (starts[order][from]) fitting[order].set(i);
+        if (starts[order].test(from)) fitting[order].set(i);
     }
   }
   return fitting;

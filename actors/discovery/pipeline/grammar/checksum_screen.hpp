@@ -12,7 +12,7 @@ namespace troupe::grammar {
 
 /// The bytes of a message that a checksum covers.
 struct byte_range {
-  std::uint32_t from = 0;  // less than 32
+  std::uint32_t from = 0;  // must fit into a `crc_rewinder::start_set`
   std::uint32_t skip_at_end = 0;
 };
 
@@ -41,6 +41,7 @@ class checksum_screen {
 
  private:
   [[nodiscard]] fitting_ranges try_forwards(const checksum_relation& rule) const;
+  /// One backward pass of a CRC tests all ranges with the same end.
   [[nodiscard]] fitting_ranges try_backwards(const checksum_relation& crc) const;
 
   const checksum_examples& examples_;

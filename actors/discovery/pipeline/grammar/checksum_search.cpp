@@ -26,7 +26,8 @@ constexpr std::uint32_t max_skipped_bytes = 12;  // before the range of a checks
 /// About 2^14 rules of the catalogue are tried, and a false find may have a chance of 2^-12.
 constexpr double min_evidence_bits = 26;
 
-/// Returns at most `checksum_screen::max_ranges` ranges.
+static_assert(max_skipped_bytes + 4 <= checksum_screen::max_ranges, "the ranges of a trailer");
+
 std::vector<byte_range> likely_ranges(const checksum_position& position, std::uint32_t end_mark) {
   std::vector<byte_range> ranges;
   if (position.in_trailer) {
@@ -191,7 +192,8 @@ class checksum_search {
   void solve_crcs(const checksum_examples& examples, found_checksum candidate) {
     constexpr std::size_t max_solved_bytes = 2048;  // Euclid's algorithm takes quadratic time
     // The budget is charged for a message of the median size. But where only long messages have equal sizes,
-    // the algorithm works on these, so its steps have a limit of their own.
+    // the algorithm works on these, so its steps have a limit of their own. It is twice as high, so that the
+    // budget ends first in the usual case. A call that has begun is finished.
     if (euclid_steps_ > 2 * stage_budget_) return;
     auto& rule = candidate.rule;
     rule.kind = algorithm::crc;
@@ -202,14 +204,15 @@ class checksum_search {
                   [](const codeword& word) { return word.covered.size() > max_solved_bytes; });
     if (codewords.empty()) return;
     const auto middle = codewords.size() / 2;
-    const bool first_half_counts = have_equal_sizes(std::span(codewords).first(middle + 1));
+    const bool first_half_has_pairs = have_equal_sizes(std::span(codewords).first(middle + 1));
     for (const bool reflected : {false, true}) {
       rule.reflected = reflected;
       const auto size = codewords[middle].covered.size();
       spend(size * (size + 100));
       auto polynomial = solve_polynomial(codewords, rule.bits, reflected, euclid_steps_);
-      // A damaged message among the first ones spoils the common divisor.
-      if (!polynomial && first_half_counts)
+      // A damaged message among the first ones spoils the common divisor. Without pairs among these, a
+      // second attempt would repeat the first.
+      if (!polynomial && first_half_has_pairs)
         polynomial = solve_polynomial(std::span(codewords).subspan(middle), rule.bits, reflected,
                                       euclid_steps_);
       // The polynomial x^n + 1 only says that the field is the XOR or a copy of other bytes.

@@ -115,10 +115,10 @@ std::uint32_t crc_rewinder::solve_init(const codeword& example) const {
   return value;
 }
 
-std::array<std::bitset<32>, 2> crc_rewinder::fitting_starts(
+std::array<crc_rewinder::start_set, 2> crc_rewinder::fitting_starts(
     bytes_view bytes, std::array<std::uint32_t, 2> checksums) const {
   std::array values{last_register(checksums[0]), last_register(checksums[1])};
-  std::array<std::bitset<32>, 2> starts;
+  std::array<start_set, 2> starts;
   for (auto offset = bytes.size(); offset-- > 0;) {
     for (std::size_t i = 0; i < values.size(); ++i) {
       values[i] = register_before(values[i], bytes[offset]);

@@ -30,15 +30,18 @@ struct codeword {
 /// Runs the register of a CRC backwards, from a checksum to the value that it had before the bytes.
 class crc_rewinder {
  public:
+  /// A bit for each of the first offsets of some bytes.
+  using start_set = std::bitset<32>;
+
   /// The polynomial must be odd. The range and the encoding of the rule are left to the caller.
   explicit crc_rewinder(const checksum_relation& rule);
 
   /// Returns the initial value with which the rule would fit the example.
   [[nodiscard]] std::uint32_t solve_init(const codeword& example) const;
 
-  /// Returns for each of two checksums the offsets below 32 from which on the bytes have that checksum. One
-  /// pass finds them all, and the second checksum takes hardly any time. An empty rest does not count.
-  [[nodiscard]] std::array<std::bitset<32>, 2> fitting_starts(
+  /// Returns for each of two checksums the offsets from which on the bytes have that checksum. One
+  /// pass finds them all, and the second checksum takes hardly any time. The offset `bytes.size()` is never reported.
+  [[nodiscard]] std::array<start_set, 2> fitting_starts(
       bytes_view bytes, std::array<std::uint32_t, 2> checksums) const;
 
  private:
@@ -47,8 +50,8 @@ class crc_rewinder {
 
   checksum_relation rule_;
   std::span<const std::uint8_t, 256> fed_bytes_;  // each byte as it enters the register
-  std::array<std::uint32_t, 256>
-      table_{};  // what the lowest byte of the register was eight steps earlier
+  // The effect of undoing eight shifts, by the low byte of the register.
+  std::array<std::uint32_t, 256> table_{};
 };
 
 }  // namespace troupe::grammar

@@ -224,31 +224,33 @@ std::optional<item_list> score_list(item_list shape, std::span<const scope> scop
   return shape;
 }
 
-/// Finds out quickly whether any item ends where a scope ends. Without such an item there is no list.
+/// Finds out quickly whether any item of a shape would end where a scope ends.
 class last_item_filter {
  public:
   explicit last_item_filter(bytes_view bytes) : bytes_(bytes) {
-    // A last length counts the bytes from its lowest byte on, apart from a header and padding.
-    constexpr std::size_t max_uncounted = 4 + 3;  // the widest length and the longest padding
-    constexpr std::size_t max_added = 2 + 3;      // the widest type and the upper bytes of a length
-    lowest_bytes_.reserve(16);
+    // Count the bytes from the low byte of a last item's length to the end. The length is at most
+    // `max_below` less and `max_above` more than that, and so is its low byte, modulo 256.
+    constexpr std::size_t max_below = 4 + 3;  // the widest length and the longest padding
+    constexpr std::size_t max_above = 2 + 3;  // the widest type and the upper bytes of a length
+    low_byte_offsets_.reserve(16);
     for (std::uint32_t offset = 0; offset < bytes.size(); ++offset)
-      if ((bytes[offset] + max_uncounted - (bytes.size() - offset)) % 256 <=
-          max_uncounted + max_added)
-        lowest_bytes_.push_back(offset);
+      if ((bytes[offset] + max_below - (bytes.size() - offset)) % 256 <= max_below + max_above)
+        low_byte_offsets_.push_back(offset);
   }
 
   /// The shape is one of `all_shapes` and has no marks.
   [[nodiscard]] bool has_last_item(const item_list& shape) const {
-    const auto before = shape.order == byte_order::big ? shape.header_size() - 1 : shape.type_width;
-    return std::ranges::any_of(lowest_bytes_, [&](std::uint32_t offset) {
-      return offset >= before && bounds_of(shape, bytes_, offset - before).end == bytes_.size();
+    const auto low_byte_index =
+        shape.order == byte_order::big ? shape.header_size() - 1 : shape.type_width;
+    return std::ranges::any_of(low_byte_offsets_, [&](std::uint32_t offset) {
+      return offset >= low_byte_index &&
+             bounds_of(shape, bytes_, offset - low_byte_index).end == bytes_.size();
     });
   }
 
  private:
   bytes_view bytes_;
-  std::vector<std::uint32_t> lowest_bytes_;  // the offsets at which that of a last length may stand
+  std::vector<std::uint32_t> low_byte_offsets_;
 };
 
 class list_search {
@@ -279,7 +281,7 @@ class list_search {
     // this check the empty rest of the scopes would always be a list.
     if (max_size_ < 2 * shape.header_size()) return std::nullopt;
     const auto last = std::min({min_size_, last_begin, max_size_ - 2 * shape.header_size()});
-    // Without last items, only the end of the shortest scopes is left, where their lists are empty.
+    // A scope without a last item fits only as an empty list, so only `min_size_` can be the begin.
     if (!shape.has_marks && lacks_last_items(shape, max_missed))
       return last == min_size_ && fills_from(shape, last, max_missed) ? std::optional(last)
                                                                       : std::nullopt;

@@ -112,7 +112,7 @@ class compared_pair {
 
  private:
   static constexpr std::uint32_t max_bytes = 56;
-  // By whole and part. Each round needs some ten thousand of them.
+  // `fractions[whole][part]` saves a division, of which each round needs some ten thousand.
   static constexpr auto fractions = [] {
     std::array<std::array<float, max_bytes + 1>, max_bytes + 1> table{};
     for (std::size_t whole = 0; whole <= max_bytes; ++whole)

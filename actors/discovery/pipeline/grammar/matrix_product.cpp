@@ -156,7 +156,7 @@ Eigen::MatrixXf stacked_products(const Eigen::Ref<const Eigen::MatrixXf>& left,
   const auto blocks = left.cols() / right.rows();
   Eigen::MatrixXf products(blocks * left.rows(), right.cols());
 #if defined(__x86_64__)
-  if (can_use_tiles(left.rows())) {
+  if ((blocks == 1 || blocks == 3) && can_use_tiles(left.rows())) {
     (blocks == 1 ? stack_rows<max_height, 1> : stack_rows<max_height, 3>)(products, left,
                                                                           sparse_view(right), 0);
     return products;

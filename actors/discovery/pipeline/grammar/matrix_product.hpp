@@ -22,11 +22,11 @@ template <class Matrix>
 void add_product(Eigen::Ref<Eigen::MatrixXf> sum, const Eigen::Ref<const Eigen::MatrixXf>& left,
                  const strided_matrix& right);
 
-/// Multiplies each of one or three blocks, which stand side by side in `left`, with `right`, and returns the
-/// products one below the other. Each block has as many columns as `right` has rows, and is finite.
+/// Multiplies each of the blocks that stand side by side in `left` with `right`, and returns the products one
+/// below the other. `right` has at least one row, each block has as many columns as that, and `left` is finite.
 ///
-/// With AVX2, the products are bit for bit those of `add_product`, but zeros in `right` take no time. Two
-/// thirds of the inputs of a network are zero, and two fifths of its hidden values.
+/// One or three blocks use AVX2 where `add_product` would, and zeros in `right` then take no time. Two thirds
+/// of the inputs of a network are zero, and two fifths of its hidden values.
 [[nodiscard]] Eigen::MatrixXf stacked_products(const Eigen::Ref<const Eigen::MatrixXf>& left,
                                                const Eigen::Ref<const Eigen::MatrixXf>& right);
 

@@ -23,8 +23,8 @@ double sum_of_n_log_n(std::span<const std::uint32_t> counts) {
 }  // namespace
 
 partition::partition(std::vector<std::uint32_t> values) : group_of(std::move(values)) {
-  std::uint32_t used_bits =
-      0;  // These bound the values, and are faster to find than their maximum.
+  // The used bits bound the values, and are faster to find than their maximum.
+  std::uint32_t used_bits = 0;
   for (const auto value : group_of) used_bits |= value;
   std::vector<std::uint16_t> number_by_value(used_bits + std::size_t{1});  // the group plus 1
   group_sizes.resize(std::min(group_of.size(), number_by_value.size()));

@@ -56,14 +56,14 @@ void count_run(bytes_view bytes, std::size_t begin, std::size_t run_bytes, prefi
 
 void count_runs(bytes_view bytes, prefix_counts& counts) {
   for (std::size_t offset = 0; offset + min_run_bytes <= bytes.size();) {
-    // The next run that is long enough would include this byte if it began at or before it.
-    const auto probe = offset + min_run_bytes - 1;
-    if (!is_text_byte(bytes[probe])) {
-      offset = probe + 1;
+    // Any long enough run that begins between `offset` and this byte contains this byte.
+    const auto inner = offset + min_run_bytes - 1;
+    if (!is_text_byte(bytes[inner])) {
+      offset = inner + 1;
       continue;
     }
-    auto begin = probe;
-    auto end = probe;
+    auto begin = inner;
+    auto end = inner;
     while (begin > offset && is_text_byte(bytes[begin - 1])) --begin;
     while (end < bytes.size() && is_text_byte(bytes[end])) ++end;
     // If the length is printable, it looks like the first byte of the run.
@@ -109,16 +109,16 @@ std::optional<std::uint32_t> find_prefixed_text(std::span<const scope> scopes,
   for (std::uint32_t offset = 0; offset < end; ++offset) {
     std::size_t failed = 0;
     std::size_t filled = 0;
-    std::uint32_t longest = 0;
+    std::uint32_t max_text_size = 0;
     for (const auto& scope : subset) {
       const auto size = prefixed_text_size(scope, prefix, offset);
       if (!size && ++failed * 50 > subset.size()) break;
       if (!size || *size == 0) continue;
       ++filled;
-      longest = std::max(longest, *size);
+      max_text_size = std::max(max_text_size, *size);
     }
     if (failed * 50 > subset.size() || filled * 2 < subset.size()) continue;
-    if (longest >= 3) return offset;
+    if (max_text_size >= 3) return offset;
   }
   return std::nullopt;
 }
@@ -126,20 +126,20 @@ std::optional<std::uint32_t> find_prefixed_text(std::span<const scope> scopes,
 std::optional<std::uint32_t> find_terminated_text(std::span<const scope> scopes) {
   if (distinct_sizes(scopes) < 2) return std::nullopt;
   for (std::uint32_t offset = 0, end = std::min(min_size(scopes), 128U); offset < end; ++offset) {
-    std::size_t longest = 0;
+    std::size_t max_text_size = 0;
     std::size_t characters = 0;
     std::size_t padded = 0;
     const auto is_terminated = [&](const scope& scope) {
       const auto rest = as_text(scope.bytes.subspan(offset));
       const auto size =
           static_cast<std::size_t>(std::ranges::find_if_not(rest, is_text_byte) - rest.begin());
-      longest = std::max(longest, size);
+      max_text_size = std::max(max_text_size, size);
       characters += size;
       padded += rest.substr(size).starts_with(std::string_view("\0\0", 2)) ? 1U : 0U;
       return rest.substr(size).starts_with('\0');
     };
     if (!std::ranges::all_of(scopes, is_terminated)) continue;
-    const bool sizes_vary = characters < longest * scopes.size();
+    const bool sizes_vary = characters < max_text_size * scopes.size();
     if (sizes_vary && characters >= min_run_bytes * scopes.size() && 2 * padded < scopes.size())
       return offset;
   }

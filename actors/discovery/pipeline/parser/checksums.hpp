@@ -65,6 +65,7 @@ class checksum_function {
 [[nodiscard]] inline std::optional<std::uint64_t> stored_checksum(
     checksum_relation::encoding written, std::span<const std::uint8_t> bytes, byte_order order) {
   if (written == checksum_relation::encoding::binary) return read_number(bytes, order);
+  // Returning the result as it is would make GCC pass the binary one through memory too.
   const auto value = stored_digits(written, bytes, order);
   if (!value) return std::nullopt;
   return *value;

@@ -53,5 +53,20 @@ TEST(item_lists, every_shape_is_found_whatever_its_last_item_is) {
                                      .align = align});
 }
 
+TEST(item_lists, a_list_is_found_if_it_is_empty_in_the_shortest_messages) {
+  const item_list shape{.type_width = 2, .length_width = 2};
+  std::mt19937_64 random(1);
+  std::vector<payload> messages;
+  for (std::uint8_t i = 0; i < 24; ++i) {
+    auto& message = messages.emplace_back(payload{0xa0, static_cast<std::uint8_t>(0xb0 + i), 0xa0});
+    for (auto items = i < 6 ? 0 : 4 + random() % 4; items > 0; --items)
+      message = message + item_of(shape, 1 + random() % 20, random);
+  }
+  const auto found = find_item_list(synthetic_traffic(messages).scopes);
+  ASSERT_TRUE(found);
+  EXPECT_EQ(found->begin, 3U);
+  EXPECT_TRUE(same_shape(*found, shape));
+}
+
 }  // namespace
 }  // namespace troupe::grammar

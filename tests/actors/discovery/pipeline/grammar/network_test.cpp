@@ -78,7 +78,7 @@ TEST(matrix_product, stacked_products_agree_with_eigen_wherever_the_zeros_are) {
   inputs.col(3).setOnes();
   for (const Eigen::Index rows : {7, 8, 32, 40, 56}) {
     for (const Eigen::Index depth : {1, 8, 40, 63, 64, 65, 131}) {
-      for (const Eigen::Index blocks : {1, 3}) {
+      for (const Eigen::Index blocks : {1, 2, 3}) {
         const auto left = weights.block(1, 2, rows, blocks * depth);
         const auto right = inputs.block(3, 0, depth, 9);
         Eigen::MatrixXf expected(blocks * rows, right.cols());
