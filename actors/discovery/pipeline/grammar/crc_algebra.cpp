@@ -81,7 +81,7 @@ std::optional<std::uint32_t> solve_polynomial(std::span<const codeword> examples
     }
     if (!divisor.empty() && bit_count(divisor) <= bits + 1) break;
   }
-  if (bit_count(divisor) != bits + 1 || divisor.front() % 2 == 0) return std::nullopt;
+  if (bit_count(divisor) != bits + std::size_t{1} || divisor.front() % 2 == 0) return std::nullopt;
   return static_cast<std::uint32_t>(divisor.front()) & parser::all_ones(bits);
 }
 

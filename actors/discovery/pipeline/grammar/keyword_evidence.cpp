@@ -133,6 +133,32 @@ void take_mean(likeness& sum, std::size_t all_pairs) {
   sum.pairs = std::sqrt(fraction(sum.pairs, all_pairs));
 }
 
+/// What the comparison of pairs needs of a candidate.
+struct eligible_candidate {
+  std::span<const std::uint32_t> group_of;
+  std::uint32_t offset;
+  std::span<likeness, 2> sums;
+};
+
+std::vector<eligible_candidate> eligible_candidates(keyword_round& round) {
+  std::vector<eligible_candidate> eligible;
+  for (std::size_t i = 0; i < round.candidates.size(); ++i) {
+    const auto& [key, split, gain] = round.candidates[i];
+    if (split.group_count() > 0)
+      eligible.push_back({split.group_of, key.offset, round.evidence[i].pairs});
+  }
+  return eligible;
+}
+
+/// Returns the index of the first candidate with these groups, or the number of candidates.
+std::size_t index_of_groups(std::span<const keyword_candidate> candidates,
+                            const partition& groups) {
+  const auto found = std::ranges::find_if(candidates, [&](const keyword_candidate& candidate) {
+    return candidate.groups.group_of == groups.group_of;
+  });
+  return static_cast<std::size_t>(found - candidates.begin());
+}
+
 }  // namespace
 
 keyword_rounds::keyword_rounds(const sample_list& samples, const message_frame& frame,
@@ -217,17 +243,7 @@ void keyword_rounds::describe_split(keyword_evidence& out, const partition& grou
 void keyword_rounds::compare_pairs(keyword_round& round) const {
   std::vector<std::vector<std::size_t>> members(round.groups.group_count());
   for (std::size_t i = 0; i < bodies_.size(); ++i) members[round.groups.group_of[i]].push_back(i);
-  struct eligible_candidate {
-    std::span<const std::uint32_t> group_of;
-    std::uint32_t offset;
-    std::span<likeness, 2> sums;
-  };
-  std::vector<eligible_candidate> eligible;
-  for (std::size_t i = 0; const auto& [key, split, gain] : round.candidates) {
-    if (split.group_count() > 0)
-      eligible.push_back({split.group_of, key.offset, round.evidence[i].pairs});
-    ++i;
-  }
+  const auto eligible = eligible_candidates(round);
   if (eligible.empty()) return;
   rng random(bodies_.size());
   const auto pair_count = std::min<std::size_t>(4 * bodies_.size(), 256);
@@ -268,9 +284,7 @@ keyword_round keyword_rounds::prepare(std::span<const keyword> chosen,
       continue;
     describe_split(out, round.groups, split, groups_beside);
     out.implies_groups = fraction(values.entropy(), split.entropy());
-    std::size_t first_alike = 0;
-    while (first_alike < i && round.candidates[first_alike].groups.group_of != split.group_of)
-      ++first_alike;
+    const auto first_alike = index_of_groups(std::span(round.candidates).first(i), split);
     out.repeats_earlier_byte = indicator(first_alike < i);
     if (first_alike == i) split_costs[i] = layout_.costs(split);
     candidate.gain =

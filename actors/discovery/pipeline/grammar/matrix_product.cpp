@@ -88,6 +88,19 @@ struct sparse_view {
   std::vector<std::uint64_t> masks;  // column by column; each column begins with a new word
 };
 
+/// Adds `factor` times the `Height` vectors at `source` to `sums`.
+template <Index Height>
+[[gnu::target("avx2,fma"), gnu::always_inline]] inline void add_multiple(row_vector* sums,
+                                                                         const float* source,
+                                                                         float factor) {
+  asm("" : "+r"(source));  // Without this, GCC computes an address for each vector.
+  for (Index part = 0; part < Height; ++part) {
+    row_vector values;
+    std::memcpy(&values, source + part * vector_rows, sizeof values);
+    sums[part] += values * factor;
+  }
+}
+
 /// Writes `Height` vectors from `row` on of each of the `stacked_products`, a column at a time. The sums
 /// stay in up to 15 registers.
 template <Index Height, Index Blocks>
@@ -96,6 +109,7 @@ template <Index Height, Index Blocks>
                                              const sparse_view& right, Index row) {
   const auto rows = left.rows();
   const auto depth = right.values.rows();
+  const auto block_stride = depth * left.outerStride();
   const auto* next_mask = right.masks.data();
   for (Index column = 0; column < products.cols(); ++column) {
     // NOLINTNEXTLINE(modernize-avoid-c-arrays): a template argument would lose the vector attribute
@@ -106,15 +120,8 @@ template <Index Height, Index Blocks>
       for (auto mask = *next_mask++; mask != 0; mask &= mask - 1) {
         const Index inner = std::countr_zero(mask);
         const float* source = first_source + inner * left.outerStride();
-        for (Index block = 0; block < Blocks; ++block) {
-          if (block > 0) source += depth * left.outerStride();
-          asm("" : "+r"(source));  // Without this, GCC computes an address for each vector.
-          for (Index part = 0; part < Height; ++part) {
-            row_vector factors;
-            std::memcpy(&factors, source + part * vector_rows, sizeof factors);
-            tile[block * Height + part] += factors * values[inner];
-          }
-        }
+        for (Index block = 0; block < Blocks; ++block)
+          add_multiple<Height>(tile + block * Height, source + block * block_stride, values[inner]);
       }
     }
     float* target = &products(row, column);

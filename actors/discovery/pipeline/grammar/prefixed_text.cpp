@@ -117,8 +117,8 @@ std::optional<std::uint32_t> find_prefixed_text(std::span<const scope> scopes,
       ++filled;
       max_text_size = std::max(max_text_size, *size);
     }
-    if (failed * 50 > subset.size() || filled * 2 < subset.size()) continue;
-    if (max_text_size >= 3) return offset;
+    if (failed * 50 <= subset.size() && filled * 2 >= subset.size() && max_text_size >= 3)
+      return offset;
   }
   return std::nullopt;
 }

@@ -94,6 +94,7 @@ std::vector<double> column_costs(std::span<const scope> scopes, std::uint32_t en
       counts[offset][class_of(scope.bytes[offset])] += 1;
   }
   std::vector<double> out;
+  out.reserve(counts.size());
   for (const auto& column : counts) out.push_back(cost_of(column));
   return out;
 }
