@@ -73,9 +73,8 @@ void print_checksums(const std::vector<checksum_tally>& tallies, const traffic_g
            "each of them whole.\n";
     const auto is_long = [](const auto& message) { return message.size > 500; };
     if (std::ranges::any_of(group.messages, is_long))
-      out << "In messages of more than 500 bytes, the search for an unknown polynomial may stop "
-             "before "
-             "it has\ntried every position. It leaves out those of more than 2,048 bytes.\n";
+      out << "In messages of more than 500 bytes, the search for an unknown polynomial may stop\n"
+             "before it has tried every position. It leaves out those of more than 2,048 bytes.\n";
     return;
   }
   for (const auto& tally : tallies) {

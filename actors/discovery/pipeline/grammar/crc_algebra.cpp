@@ -87,16 +87,12 @@ std::optional<std::uint32_t> solve_polynomial(std::span<const codeword> examples
 
 crc_rewinder::crc_rewinder(const checksum_relation& rule)
     : rule_(rule), fed_bytes_(rule.reflected ? reflected_bytes : plain_bytes) {
-  // The table is linear, so the entries of single bits give all others.
   const auto feedback = rule.polynomial >> 1U | 1U << (rule.bits - 1);
   for (std::uint32_t bit = 128, value = feedback; bit > 0; bit /= 2) {
     table_[bit] = value;
     value = value >> 1U ^ (value & 1U) * feedback;
   }
-  for (std::size_t high = 2; high < table_.size(); high *= 2) {
-    const auto entry = table_[high];
-    for (std::size_t low = 0; low < high; ++low) table_[high + low] = entry ^ table_[low];
-  }
+  parser::complete_crc_table(table_);
 }
 
 std::uint32_t crc_rewinder::last_register(std::uint32_t checksum) const {

@@ -57,13 +57,13 @@ void count_run(bytes_view bytes, std::size_t begin, std::size_t run_bytes, prefi
 void count_runs(bytes_view bytes, prefix_counts& counts) {
   for (std::size_t offset = 0; offset + min_run_bytes <= bytes.size();) {
     // Any long enough run that begins between `offset` and this byte contains this byte.
-    const auto inner = offset + min_run_bytes - 1;
-    if (!is_text_byte(bytes[inner])) {
-      offset = inner + 1;
+    const auto last_of_window = offset + min_run_bytes - 1;
+    if (!is_text_byte(bytes[last_of_window])) {
+      offset = last_of_window + 1;
       continue;
     }
-    auto begin = inner;
-    auto end = inner;
+    auto begin = last_of_window;
+    auto end = last_of_window;
     while (begin > offset && is_text_byte(bytes[begin - 1])) --begin;
     while (end < bytes.size() && is_text_byte(bytes[end])) ++end;
     // If the length is printable, it looks like the first byte of the run.

@@ -8,6 +8,8 @@
 #include <set>
 #include <vector>
 
+#include "actors/discovery/pipeline/grammar/byte_class.hpp"
+
 namespace troupe::grammar {
 
 namespace {
@@ -25,12 +27,7 @@ constexpr std::size_t class_count = 6;
 using class_histogram = std::array<double, class_count>;
 
 std::size_t class_of(std::uint8_t byte) {
-  static constexpr auto classes = [] {
-    std::array<std::uint8_t, 256> table{};
-    for (const auto first_of_class : {1U, 0x08U, 0x20U, 0x7fU, 0xffU})
-      for (auto value = first_of_class; value < table.size(); ++value) ++table[value];
-    return table;
-  }();
+  static constexpr auto classes = byte_class_table({1, 0x08, 0x20, 0x7f, 0xff});
   return classes[byte];
 }
 

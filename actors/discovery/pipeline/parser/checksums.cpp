@@ -59,6 +59,13 @@ std::uint32_t running_sums(const checksum_relation& rule, std::span<const std::u
 
 }  // namespace
 
+void complete_crc_table(std::array<std::uint32_t, 256>& table) noexcept {
+  for (std::size_t high = 2; high < table.size(); high *= 2) {
+    const auto entry = table[high];
+    for (std::size_t low = 0; low < high; ++low) table[high + low] = entry ^ table[low];
+  }
+}
+
 bool is_computable(const checksum_relation& rule) noexcept {
   using enum checksum_relation::algorithm;
   if (rule.bits != 8 && rule.bits != 16 && rule.bits != 32) return false;
@@ -74,7 +81,6 @@ checksum_function::checksum_function(const checksum_relation& rule) noexcept
       initial_register_(rule.reflected ? reflect(rule.init, rule.bits)
                                        : rule.init << unused_low_bits()) {
   if (rule.kind != checksum_relation::algorithm::crc) return;
-  // The table is linear, so the entries of single bits give all others.
   const auto polynomial = rule.reflected ? reflect(rule.polynomial, rule.bits) : rule.polynomial;
   auto remainder = polynomial;
   for (std::uint32_t bit = 0; bit < 8; ++bit) {
@@ -82,10 +88,7 @@ checksum_function::checksum_function(const checksum_relation& rule) noexcept
     remainder = rule.reflected ? remainder >> 1U ^ (remainder & 1U) * polynomial
                                : shifted_left(rule, remainder);
   }
-  for (std::size_t high = 2; high < table_.size(); high *= 2) {
-    const auto entry = table_[high];
-    for (std::size_t low = 0; low < high; ++low) table_[high + low] = entry ^ table_[low];
-  }
+  complete_crc_table(table_);
 }
 
 std::uint32_t checksum_function::crc(std::span<const std::uint8_t> bytes) const noexcept {
@@ -131,8 +134,9 @@ std::optional<std::uint32_t> expected_checksum(const checksum_relation& rule,
   return checksum_function(rule)(as_bytes(*covered));
 }
 
-std::optional<std::uint64_t> stored_digits(checksum_relation::encoding written,
-                                           std::span<const std::uint8_t> bytes, byte_order order) {
+std::optional<std::uint64_t> read_bcd_or_hex(checksum_relation::encoding written,
+                                             std::span<const std::uint8_t> bytes,
+                                             byte_order order) {
   if (written == checksum_relation::encoding::bcd) return read_bcd(bytes, order);
   const auto decoded = decode_hex(bytes);
   return decoded ? std::optional(read_number(as_bytes(*decoded), order)) : std::nullopt;

@@ -25,6 +25,10 @@ namespace troupe::parser {
   return __builtin_bswap32(value) >> (32 - bits);
 }
 
+/// Computes all entries of a CRC's table from those of the single bits, since the table is linear. Entry 0 must
+/// be zero.
+void complete_crc_table(std::array<std::uint32_t, 256>& table) noexcept;
+
 /// Whether the parameters fit their algorithm. All other functions require this.
 [[nodiscard]] bool is_computable(const checksum_relation& rule) noexcept;
 
@@ -56,9 +60,9 @@ class checksum_function {
                                                              std::size_t offset, std::size_t size);
 
 /// `stored_checksum` for the encodings other than binary.
-[[nodiscard]] std::optional<std::uint64_t> stored_digits(checksum_relation::encoding written,
-                                                         std::span<const std::uint8_t> bytes,
-                                                         byte_order order);
+[[nodiscard]] std::optional<std::uint64_t> read_bcd_or_hex(checksum_relation::encoding written,
+                                                           std::span<const std::uint8_t> bytes,
+                                                           byte_order order);
 
 /// Returns the value that the bytes of a checksum field have, or `nullopt` if they are not digits
 /// of the encoding.
@@ -66,7 +70,7 @@ class checksum_function {
     checksum_relation::encoding written, std::span<const std::uint8_t> bytes, byte_order order) {
   if (written == checksum_relation::encoding::binary) return read_number(bytes, order);
   // Returning the result as it is would make GCC pass the binary one through memory too.
-  const auto value = stored_digits(written, bytes, order);
+  const auto value = read_bcd_or_hex(written, bytes, order);
   if (!value) return std::nullopt;
   return *value;
 }
