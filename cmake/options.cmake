@@ -28,9 +28,6 @@ if(TROUPE_SANITIZE)
   add_link_options(-fsanitize=${TROUPE_SANITIZE})
 endif()
 
-# Optimizing the code of the tests would take half of the time of a build, and saves them next to nothing.
-set(troupe_test_optimization -O0)
-
 # ccache makes every build after the first one cheap; it is used where it is found.
 find_program(TROUPE_CCACHE ccache)
 if(TROUPE_CCACHE)

@@ -1,3 +1,16 @@
+include(${CMAKE_CURRENT_LIST_DIR}/test_groups.cmake)
+
+# The command line, the reading of settings, reports and self-tests run for moments only, and are on the path of no call.
+# They get -O1, which compiles faster. With -O0 the linker could pick their slow copy of a template for all callers.
+function(troupe_optimize_by_folder target)
+  file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
+  if(folder MATCHES "^(runtime|chaos)/(.*/)?(app|cli|config|page|report|sla_report|selftest)(/|$)")
+    # With less analysis, GCC suspects uninitialized values inside of std::optional and std::variant.
+    target_compile_options(${target} PRIVATE
+      "$<$<CONFIG:Release>:-O1;$<$<CXX_COMPILER_ID:GNU>:-Wno-error=maybe-uninitialized>>")
+  endif()
+endfunction()
+
 # troupe_library(NAME SOURCES a.cpp ... LIBRARIES x ...)
 # A static library with our warnings. Its headers are included by their path from the root of the tree.
 function(troupe_library name)
@@ -7,6 +20,7 @@ function(troupe_library name)
     $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}> $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/runtime/include>
     $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
   target_link_libraries(${name} PUBLIC ${arg_LIBRARIES} PRIVATE $<BUILD_INTERFACE:troupe_warnings>)
+  troupe_optimize_by_folder(${name})
   set_property(GLOBAL APPEND PROPERTY TROUPE_LIBRARIES ${name})
   # Four files at a time share the headers that they include: a first build takes about half the time.
   set_target_properties(${name} PROPERTIES UNITY_BUILD ${TROUPE_UNITY_BUILD} UNITY_BUILD_BATCH_SIZE 4)
@@ -26,6 +40,7 @@ function(troupe_executable name)
   add_executable(${name} ${arg_SOURCES})
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/runtime/include)
   target_link_libraries(${name} PRIVATE ${arg_LIBRARIES} troupe_warnings)
+  troupe_optimize_by_folder(${name})
   if(TROUPE_SANITIZE)
     # GCC 12 sees overflows that are none in code that the sanitizers instrument; plain builds still judge them.
     target_compile_options(${name} PRIVATE -Wno-error=stringop-overflow -Wno-error=array-bounds
@@ -54,9 +69,9 @@ function(troupe_test name)
   if(NOT arg_TIMEOUT)
     set(arg_TIMEOUT 120)
   endif()
-  troupe_executable(${name} SOURCES ${arg_SOURCES} LIBRARIES ${arg_LIBRARIES} GTest::gtest_main)
+  troupe_group_tests(sources ${name} ${arg_SOURCES})
+  troupe_executable(${name} SOURCES ${sources} LIBRARIES ${arg_LIBRARIES} GTest::gtest_main)
   target_precompile_headers(${name} REUSE_FROM troupe_test_packets)
-  target_compile_options(${name} PRIVATE ${troupe_test_optimization})
   target_compile_definitions(${name} PRIVATE TROUPE_SOURCE_DIR="${PROJECT_SOURCE_DIR}"
     TROUPE_BINARY_DIR="${PROJECT_BINARY_DIR}")
   foreach(label IN LISTS arg_LABELS)  # `ninja troupe_tests_unit` builds what `ctest -L unit` runs

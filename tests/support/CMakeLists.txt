@@ -10,7 +10,7 @@ target_link_libraries(troupe_test_packets PRIVATE troupe_messages GTest::gtest_m
 # Headers that nearly every test includes, compiled once for all test programs. They must be compiled with the same
 # options as the programs, see troupe_executable.
 set_target_properties(troupe_test_packets PROPERTIES POSITION_INDEPENDENT_CODE OFF)
-target_compile_options(troupe_test_packets PRIVATE -fPIE ${troupe_test_optimization})
+target_compile_options(troupe_test_packets PRIVATE -fPIE)
 if(TROUPE_SANITIZE)
   target_compile_options(troupe_test_packets PRIVATE -fno-sanitize=null)
 endif()
