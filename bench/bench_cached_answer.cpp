@@ -7,7 +7,7 @@
 
 #include "bench/support/closed_loop.hpp"
 #include "bench/support/traffic.hpp"
-#include "chaos/world/discovery_core.hpp"
+#include "chaos/discovery/world/discovery_core.hpp"
 
 namespace troupe::bench {
 namespace {

@@ -11,7 +11,7 @@
 #include "actors/discovery/pipeline/worker/stage_worker_actor.hpp"
 #include "bench/support/closed_loop.hpp"
 #include "bench/support/traffic.hpp"
-#include "chaos/world/discovery_core.hpp"
+#include "chaos/discovery/world/discovery_core.hpp"
 #include "runtime/discovery/routers.hpp"
 
 namespace troupe::bench {

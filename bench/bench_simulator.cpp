@@ -17,10 +17,10 @@
 #include <string>
 #include <variant>
 
-#include "chaos/runner/simulate.hpp"
-#include "chaos/scenario/scenario_reader.hpp"
-#include "chaos/swarm/coverage.hpp"
-#include "chaos/world/discovery_core.hpp"
+#include "chaos/discovery/world/discovery_core.hpp"
+#include "chaos/engine/runner/simulate.hpp"
+#include "chaos/engine/scenario/scenario_reader.hpp"
+#include "chaos/engine/swarm/coverage.hpp"
 
 namespace troupe::bench {
 namespace {

@@ -11,7 +11,7 @@
 
 #include "bench/support/samples.hpp"
 #include "bench/support/traffic.hpp"
-#include "chaos/world/discovery_core.hpp"
+#include "chaos/discovery/world/discovery_core.hpp"
 
 namespace troupe::bench {
 namespace {

@@ -9,8 +9,8 @@
 
 #include <troupe/load_options.hpp>
 #include "bench/load/load_report.hpp"
+#include "chaos/discovery/live/node_protocol.hpp"
 #include "chaos/live/http_client.hpp"
-#include "chaos/live/node_protocol.hpp"
 #include "runtime/config/units.hpp"
 #include "runtime/discovery/wire/discover_body.hpp"
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "chaos/cli/explain.hpp"
-#include "chaos/services/random_faults.hpp"
+#include "chaos/kit/random_faults.hpp"
 
 namespace troupe {
 

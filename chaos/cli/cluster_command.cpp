@@ -8,7 +8,7 @@
 #include <ostream>
 
 #include "chaos/cluster/scale.hpp"
-#include "chaos/runner/heap.hpp"
+#include "chaos/engine/runner/heap.hpp"
 
 namespace troupe::chaos {
 namespace {

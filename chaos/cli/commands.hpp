@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "chaos/runner/run.hpp"
+#include "chaos/engine/runner/run.hpp"
 
 namespace troupe::chaos {
 

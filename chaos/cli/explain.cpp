@@ -5,8 +5,8 @@
 #include <iomanip>
 #include <ostream>
 
-#include "chaos/history/sometimes.hpp"
-#include "chaos/scenario/scenario_reader.hpp"
+#include "chaos/engine/history/sometimes.hpp"
+#include "chaos/engine/scenario/scenario_reader.hpp"
 
 namespace troupe::chaos {
 

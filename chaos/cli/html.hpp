@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "chaos/runner/run.hpp"
+#include "chaos/engine/runner/run.hpp"
 
 namespace troupe::chaos {
 

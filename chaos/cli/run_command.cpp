@@ -7,8 +7,8 @@
 #include "chaos/cli/commands.hpp"
 #include "chaos/cli/html.hpp"
 #include "chaos/cli/json.hpp"
-#include "chaos/runner/run_live.hpp"
-#include "chaos/scenario/scenario_reader.hpp"
+#include "chaos/discovery/live/run_live.hpp"
+#include "chaos/engine/scenario/scenario_reader.hpp"
 #include "runtime/http/http_rules.hpp"
 
 namespace troupe::chaos {

@@ -13,10 +13,10 @@
 #include "chaos/cli/html.hpp"
 #include "chaos/cli/json.hpp"
 #include "chaos/cli/request_timeline.hpp"
-#include "chaos/runner/simulate.hpp"
-#include "chaos/scenario/scenario_reader.hpp"
-#include "chaos/simulator/cost_table.hpp"
-#include "chaos/world/discovery_core.hpp"
+#include "chaos/discovery/simulator/cost_table.hpp"
+#include "chaos/discovery/world/discovery_core.hpp"
+#include "chaos/engine/runner/simulate.hpp"
+#include "chaos/engine/scenario/scenario_reader.hpp"
 #include "runtime/discovery/models.hpp"
 
 namespace troupe::chaos {

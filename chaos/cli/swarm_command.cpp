@@ -10,14 +10,14 @@
 
 #include "chaos/cli/commands.hpp"
 #include "chaos/cli/request_timeline.hpp"
-#include "chaos/runner/simulate.hpp"
-#include "chaos/scenario/scenario_writer.hpp"
-#include "chaos/services/random_group.hpp"
-#include "chaos/services/random_histories.hpp"
-#include "chaos/services/random_service.hpp"
-#include "chaos/services/random_tree.hpp"
-#include "chaos/swarm/coverage.hpp"
-#include "chaos/swarm/swarm.hpp"
+#include "chaos/engine/runner/simulate.hpp"
+#include "chaos/engine/scenario/scenario_writer.hpp"
+#include "chaos/engine/swarm/coverage.hpp"
+#include "chaos/engine/swarm/swarm.hpp"
+#include "chaos/selftest/random_group.hpp"
+#include "chaos/selftest/random_histories.hpp"
+#include "chaos/selftest/random_service.hpp"
+#include "chaos/selftest/random_tree.hpp"
 
 namespace troupe::chaos {
 

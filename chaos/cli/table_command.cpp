@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "chaos/cli/commands.hpp"
-#include "chaos/runner/simulate.hpp"
-#include "chaos/scenario/scenario_reader.hpp"
+#include "chaos/engine/runner/simulate.hpp"
+#include "chaos/engine/scenario/scenario_reader.hpp"
 
 namespace troupe::chaos {
 

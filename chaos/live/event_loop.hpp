@@ -5,7 +5,7 @@
 #include <map>
 #include <mutex>
 
-#include "chaos/base/run_clock.hpp"
+#include "chaos/engine/base/run_clock.hpp"
 
 namespace troupe::chaos {
 

@@ -1,7 +1,7 @@
 #pragma once
 
+#include "chaos/engine/system/system_under_test.hpp"
 #include "chaos/live/watchdog.hpp"
-#include "chaos/system/system_under_test.hpp"
 
 namespace troupe::chaos {
 

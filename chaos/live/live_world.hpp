@@ -1,9 +1,9 @@
 #pragma once
 
+#include "chaos/engine/world/world.hpp"
 #include "chaos/live/event_loop.hpp"
 #include "chaos/live/live_machine.hpp"
 #include "chaos/live/watchdog.hpp"
-#include "chaos/world/world.hpp"
 
 namespace troupe::chaos {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include <troupe/ids.hpp>
-#include "chaos/system/fault_target.hpp"
+#include "chaos/engine/system/fault_target.hpp"
 
 namespace troupe::chaos {
 

@@ -2,8 +2,8 @@
 
 #include <filesystem>
 
+#include "chaos/engine/system/system_under_test.hpp"
 #include "chaos/live/watchdog.hpp"
-#include "chaos/system/system_under_test.hpp"
 
 namespace troupe::chaos {
 

@@ -1,4 +1,4 @@
-#include "chaos/runner/heap.hpp"
+#include "chaos/engine/runner/heap.hpp"
 
 #include <gtest/gtest.h>
 

@@ -14,8 +14,8 @@
 #include <stdexcept>
 #include <thread>
 
+#include "chaos/discovery/live/run_live.hpp"
 #include "chaos/live/small_disk.hpp"
-#include "chaos/runner/run_live.hpp"
 #include "tests/chaos/read_scenario.hpp"
 
 // These tests use real threads and processes. None of them depends on how fast the nodes are.

@@ -8,10 +8,10 @@
 #include <csignal>
 #include <thread>
 
+#include "chaos/discovery/live/node_protocol.hpp"
+#include "chaos/discovery/live/run_live.hpp"
 #include "chaos/live/event_loop.hpp"
-#include "chaos/live/node_protocol.hpp"
 #include "chaos/live/watchdog.hpp"
-#include "chaos/runner/run_live.hpp"
 #include "tests/chaos/read_scenario.hpp"
 
 namespace troupe::chaos {

@@ -3,9 +3,9 @@
 #include <functional>
 #include <memory>
 
-#include "chaos/model/answer_model.hpp"
-#include "chaos/model/prediction.hpp"
-#include "chaos/model/service_model.hpp"
+#include "chaos/discovery/model/answer_model.hpp"
+#include "chaos/discovery/model/prediction.hpp"
+#include "chaos/selftest/service_model.hpp"
 
 namespace troupe::chaos {
 namespace {

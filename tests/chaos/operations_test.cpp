@@ -1,9 +1,9 @@
 #include <gtest/gtest.h>
 
-#include "chaos/runner/simulate.hpp"
-#include "chaos/scenario/scenario_writer.hpp"
-#include "chaos/simulator/simulated_thread.hpp"
-#include "chaos/swarm/coverage.hpp"
+#include "chaos/engine/runner/simulate.hpp"
+#include "chaos/engine/scenario/scenario_writer.hpp"
+#include "chaos/engine/simulator/simulated_thread.hpp"
+#include "chaos/engine/swarm/coverage.hpp"
 #include "tests/chaos/read_scenario.hpp"
 #include "tests/support/contains.hpp"
 

@@ -3,7 +3,7 @@
 #include <stdexcept>
 #include <string>
 
-#include "chaos/scenario/scenario_reader.hpp"
+#include "chaos/engine/scenario/scenario_reader.hpp"
 
 namespace troupe::chaos {
 

@@ -1,8 +1,8 @@
 #include <gtest/gtest.h>
 
-#include "chaos/runner/node_options.hpp"
-#include "chaos/scenario/scenario_reader.hpp"
-#include "chaos/scenario/scenario_writer.hpp"
+#include "chaos/engine/runner/node_options.hpp"
+#include "chaos/engine/scenario/scenario_reader.hpp"
+#include "chaos/engine/scenario/scenario_writer.hpp"
 
 namespace troupe::chaos {
 namespace {

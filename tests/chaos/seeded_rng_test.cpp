@@ -1,4 +1,4 @@
-#include "chaos/base/seeded_rng.hpp"
+#include "chaos/engine/base/seeded_rng.hpp"
 
 #include <gtest/gtest.h>
 

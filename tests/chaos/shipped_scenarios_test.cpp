@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "chaos/runner/simulate.hpp"
-#include "chaos/scenario/scenario_reader.hpp"
+#include "chaos/engine/runner/simulate.hpp"
+#include "chaos/engine/scenario/scenario_reader.hpp"
 
 namespace troupe::chaos {
 namespace {

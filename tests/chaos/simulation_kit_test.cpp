@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "chaos/services/random_service.hpp"
-#include "chaos/services/random_tree.hpp"
+#include "chaos/selftest/random_service.hpp"
+#include "chaos/selftest/random_tree.hpp"
 #include "tests/chaos/shop.hpp"
 
 namespace troupe::test {

@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
-#include "chaos/runner/simulate.hpp"
-#include "chaos/simulator/cost_table.hpp"
+#include "chaos/discovery/simulator/cost_table.hpp"
+#include "chaos/engine/runner/simulate.hpp"
 #include "tests/chaos/read_scenario.hpp"
 
 namespace troupe::chaos {

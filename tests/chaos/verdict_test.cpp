@@ -1,4 +1,4 @@
-#include "chaos/verdict/verdict.hpp"
+#include "chaos/engine/verdict/verdict.hpp"
 
 #include <gtest/gtest.h>
 

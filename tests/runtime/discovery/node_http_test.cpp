@@ -9,7 +9,7 @@
 #include <mutex>
 #include <sstream>
 
-#include "chaos/world/discovery_core.hpp"
+#include "chaos/discovery/world/discovery_core.hpp"
 #include "runtime/node/health.hpp"
 #include "runtime/sla_report/status_json.hpp"
 #include "tests/runtime/http/raw_client.hpp"

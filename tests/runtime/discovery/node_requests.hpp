@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "chaos/world/discovery_core.hpp"
+#include "chaos/discovery/world/discovery_core.hpp"
 #include "tests/support/shipped_grammar.hpp"
 
 namespace troupe::detail {

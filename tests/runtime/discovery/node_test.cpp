@@ -14,7 +14,7 @@
 #include <thread>
 
 #include "bench/support/traffic.hpp"
-#include "chaos/world/discovery_core.hpp"
+#include "chaos/discovery/world/discovery_core.hpp"
 #include "runtime/node/health.hpp"
 #include "tests/runtime/discovery/node_requests.hpp"
 

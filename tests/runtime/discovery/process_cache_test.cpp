@@ -8,7 +8,7 @@
 #include <tuple>
 
 #include "bench/support/traffic.hpp"
-#include "chaos/world/discovery_core.hpp"
+#include "chaos/discovery/world/discovery_core.hpp"
 #include "tests/runtime/discovery/node_requests.hpp"
 
 namespace troupe::detail {

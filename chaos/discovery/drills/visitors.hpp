@@ -1,0 +1,48 @@
+#pragma once
+
+#include <vector>
+
+#include "chaos/discovery/drills/http_requests.hpp"
+#include "chaos/engine/scenario/scenario.hpp"
+#include "chaos/engine/simulator/simulated_world.hpp"
+
+namespace troupe::chaos {
+
+/// Returns how the responses on a connection differ from those of its case, or an empty text. If the node
+/// `is_disturbed`, discovery may fail.
+[[nodiscard]] std::string compare_responses(const http_case& sent, const simulated_socket& socket,
+                                            bool is_disturbed);
+
+/// HTTP clients that come at random times while a scenario runs. Each plays one `http_case`, cut into
+/// pieces at a random place. Some leave too early, and others never do.
+class visitors {
+ public:
+  visitors(simulated_world& world, const scenario& scenario, std::uint64_t seed)
+      : world_(world), scenario_(scenario), rng_(seed, "visitors") {}
+
+  void start();
+  void stop() noexcept { is_stopped_ = true; }
+  /// To be called when the last visit is over. Closes the connections that are left.
+  void evaluate();
+
+ private:
+  struct visit {
+    http_case sent;
+    std::uint32_t node = 0;
+    socket_ptr socket;
+    time_point began;
+    bool leaves_early = false;
+  };
+
+  void begin_visit();
+  [[nodiscard]] std::string find_problem(const visit& finished) const;
+
+  simulated_world& world_;
+  const scenario& scenario_;
+  seeded_rng rng_;
+  std::vector<http_case> cases_;
+  std::vector<visit> visits_;
+  bool is_stopped_ = false;
+};
+
+}  // namespace troupe::chaos

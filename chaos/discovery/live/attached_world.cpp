@@ -1,0 +1,85 @@
+#include "chaos/discovery/live/attached_world.hpp"
+
+#include <troupe/support/text.hpp>
+
+#include <sys/syscall.h>
+#include <unistd.h>
+#include <nlohmann/json.hpp>
+
+#include <csignal>
+#include <stdexcept>
+#include <utility>
+
+#include "chaos/discovery/live/node_protocol.hpp"
+#include "runtime/node/process_identity.hpp"
+
+namespace troupe::chaos {
+
+namespace {
+
+constexpr duration query_timeout = std::chrono::seconds(2);
+
+}  // namespace
+
+attached_node::~attached_node() {
+  if (process_handle_ >= 0) close(process_handle_);
+}
+
+bool attached_node::attach(pid_t process) {
+  process_id_ = process;
+  process_handle_ = process > 0 ? static_cast<int>(syscall(SYS_pidfd_open, process, 0)) : -1;
+  return process_handle_ >= 0;
+}
+
+bool attached_node::pause() {
+  if (is_paused()) return false;
+  pause_ticket_ = cleanup_.continue_on_exit(process_id_);
+  return syscall(SYS_pidfd_send_signal, process_handle_, SIGSTOP, nullptr, 0) == 0;
+}
+
+void attached_node::resume() {
+  if (!is_paused()) return;
+  syscall(SYS_pidfd_send_signal, process_handle_, SIGCONT, nullptr, 0);
+  cleanup_.forget(std::exchange(pause_ticket_, 0));
+}
+
+void attached_world::start() {
+  const auto response = client_.get(url_ + "/v1/chaos", query_timeout, "X-Chaos-Key: " + key_);
+  const auto body = nlohmann::json::parse(response.body, nullptr, false);
+  const auto reject = [&](std::string_view reason) {
+    throw std::runtime_error(concat({url_, ": ", reason}));
+  };
+  const auto text = [](const nlohmann::json& object, const char* name) -> std::string {
+    const bool has_text = object.is_object() && object.contains(name) && object[name].is_string();
+    return has_text ? object[name].get<std::string>() : std::string();
+  };
+  if (response.status == 0) reject(response.error);
+  if (response.status != 200) {
+    const auto reason =
+        body.is_object() && body.contains("error") ? text(body["error"], "what") : "";
+    reject(reason.empty() ? concat({"HTTP status ", std::to_string(response.status)}) : reason);
+  }
+  const bool has_number =
+      body.is_object() && body.contains("process") && body["process"].is_number_integer();
+  const auto process = has_number ? body["process"].get<pid_t>() : 0;
+  const auto identity = text(body, "identity");
+  if (!node_.attach(process) || identity.empty() || identity != detail::process_identity(process)) {
+    reject("its process is not on this machine, or not in this container");
+  }
+}
+
+open_jobs attached_world::count_jobs() {
+  open_jobs out;
+  if (node_.is_paused()) return out;
+  const auto page = client_.get(url_ + "/metrics", query_timeout);
+  out.known = page.status == 200;
+  if (out.known) count_jobs_in_page(page.body, out);
+  return out;
+}
+
+void attached_world::submit(std::uint32_t, std::uint32_t, discovery_request request,
+                            outcome_callback done) {
+  post_discovery(client_, loop(), url_, request, std::move(done));
+}
+
+}  // namespace troupe::chaos

@@ -1,0 +1,120 @@
+#include "chaos/discovery/live/node_protocol.hpp"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <sstream>
+
+#include "messages/discovery.pb.h"
+#include "runtime/discovery/wire/discover_body.hpp"
+
+namespace troupe::chaos {
+
+namespace {
+
+wire::discover_body to_discover_body(const discovery_request& request) {
+  wire::discover_body out;
+  out.name = request.input->name;
+  out.mode = request.mode;
+  out.deadline = request.budget;
+  out.use_cache = request.use_cache;
+  for (const auto& message : request.input->messages) {
+    const auto bytes = request.input->payload(message);
+    out.messages.push_back({.bytes = std::string(bytes.begin(), bytes.end()),
+                            .dir = message.dir,
+                            .seconds = std::chrono::duration<double>(message.since_start).count(),
+                            .flow = message.flow});
+  }
+  return out;
+}
+
+errc code_named(const std::string& name) {
+  for (int number = 1; number <= static_cast<int>(errc::internal); ++number) {
+    const auto code = static_cast<errc>(number);
+    if (to_string(code) == name) return code;
+  }
+  return errc::internal;
+}
+
+error error_of(const wire::Error& wire_error) {
+  return {code_named(wire_error.code()), wire_error.what()};
+}
+
+error rejection_of(const client_response& response) {
+  const auto body = nlohmann::json::parse(response.body, nullptr, false);
+  const auto text = [&](const char* name) -> std::string {
+    const auto found = body.is_object() ? body.find("error") : body.end();
+    if (found == body.end() || !found->is_object() || !found->contains(name)) return {};
+    const auto& value = (*found)[name];
+    return value.is_string() ? value.get<std::string>() : std::string();
+  };
+  return {code_named(text("code")), text("what")};
+}
+
+error error_of(const client_response& response, const wire::DiscoverResponse& decoded) {
+  if (decoded.has_error()) return error_of(decoded.error());
+  return {errc::internal, "HTTP status " + std::to_string(response.status) + " without a reason"};
+}
+
+discovery_result_ptr result_of(const wire::Result& wire_result, const discovery_request& request) {
+  auto out = std::make_shared<discovery_result>();
+  out->id = request.id;  // the connection identifies the request
+  const bool same_input =
+      wire_result.input_hash() == to_string(hash_of(*wire::group_of(to_discover_body(request))));
+  if (same_input) out->input = hash_of(*request.input);
+  out->mode = static_cast<quality_mode>(static_cast<int>(wire_result.mode()) - 1);
+  out->in_time = wire_result.in_time();
+  out->partial = wire_result.partial();
+  out->from_cache = wire_result.from_cache();
+  out->age = std::chrono::duration_cast<duration>(
+      std::chrono::duration<double, std::milli>(wire_result.age_ms()));
+  return out;
+}
+
+}  // namespace
+
+std::string body_of(const discovery_request& request) {
+  return wire::encode_body(to_discover_body(request));
+}
+
+discovery_outcome outcome_of(const client_response& response, const discovery_request& request) {
+  if (response.status == 0) return error{errc::unavailable, response.error};
+  // A JSON body is a rejection that was sent before the request was read.
+  if (response.body.starts_with("{")) return rejection_of(response);
+  wire::DiscoverResponse decoded;
+  if (!decoded.ParseFromString(response.body)) {
+    return error{errc::internal, "the answer is no DiscoverResponse"};
+  }
+  if (decoded.results_size() != 1) return error_of(response, decoded);
+  const auto& outcome = decoded.results(0);
+  if (!outcome.has_result()) return error_of(outcome.error());
+  return result_of(outcome.result(), request);
+}
+
+void post_discovery(http_client& client, event_loop& loop, const std::string& url,
+                    const discovery_request& request, outcome_callback done) {
+  constexpr auto answer_limit = std::chrono::minutes(1);
+  client.send(url + "/v1/discover", body_of(request), request.budget + answer_limit,
+              [&loop, request, done = std::move(done)](const client_response& response) {
+                if (response.timed_out) return;  // the request stays without an answer
+                loop.post([done, request, response] {
+                  done(outcome_of(response, request), response.received);
+                });
+              });
+}
+
+// A line looks like this: troupe_router_waiting{router="grammar"} 3
+void count_jobs_in_page(const std::string& page, open_jobs& jobs) {
+  std::istringstream lines(page);
+  for (std::string line; std::getline(lines, line);) {
+    const bool is_waiting = line.starts_with("troupe_router_waiting");
+    if (!is_waiting && !line.starts_with("troupe_router_in_flight")) continue;
+    const auto value = std::stod(line.substr(line.rfind(' ') + 1));
+    (is_waiting ? jobs.waiting : jobs.in_flight) += value;
+    if (!is_waiting) continue;
+    auto& max_queue =
+        line.find("\"gateway\"") != line.npos ? jobs.max_coordinator_queue : jobs.max_stage_queue;
+    max_queue = std::max(max_queue, value);
+  }
+}
+
+}  // namespace troupe::chaos

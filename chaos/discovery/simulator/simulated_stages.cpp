@@ -1,0 +1,90 @@
+#include "chaos/discovery/simulator/simulated_stages.hpp"
+
+#include <stdexcept>
+
+namespace troupe::chaos {
+
+namespace {
+
+/// Replaces what a stage has found by findings that show the mode, level and seed of its job, and from
+/// which a confidence follows. Drills look at them. The load of a scenario saves these allocations.
+void add_details(stage_id stage, const worker::stage_input& input, findings& found) {
+  if (stage == stage_id::grammar) {
+    auto grammar = std::make_shared<format>(*found.grammar);
+    grammar->confidence = input.context.effort == quality_mode::fast ? 0.5 : 0.9;
+    found.grammar = std::move(grammar);
+  } else if (stage == stage_id::parser) {
+    auto parse = std::make_shared<parse_report>();
+    parse->messages = 4;
+    parse->parsed = 3;
+    parse->fields = input.context.seed;
+    found.parse = std::move(parse);
+  } else if (stage == stage_id::classifier) {
+    auto protocol = std::make_shared<classification>();
+    protocol->overall.label = "drill";
+    protocol->overall.confidence = 0.7;
+    found.protocol = std::move(protocol);
+  } else if (stage == stage_id::validator) {
+    auto validity = std::make_shared<validation>();
+    validity->level = input.level;
+    validity->messages = 5;
+    validity->valid = 2;
+    found.validity = std::move(validity);
+  }
+}
+
+}  // namespace
+
+simulated_stages::simulated_stages(const world_options& options, simulation& simulation,
+                                   known_inputs& inputs, fault_injector& faults)
+    : options_(options),
+      costs_(options.costs == nullptr ? cost_table::built_in() : *options.costs),
+      simulation_(simulation),
+      inputs_(inputs),
+      faults_(faults),
+      cost_rng_(options.seed, "costs") {}
+
+worker::stage_table simulated_stages::table_of(std::uint32_t node) {
+  worker::stage_table out;
+  for (const auto stage : all_stages) {
+    const auto target = workers_target(node, stage);
+    out[static_cast<std::size_t>(stage)] =
+        [this, stage, target, &record = record_of(node, stage), faults = faults_.faults_at(target)](
+            const worker::stage_input& input, findings& found, bool& cut_short) {
+          auto cost =
+              costs_.sample(stage, input.context.effort, input.traffic.messages.size(), cost_rng_);
+          if (faults_.any_on()) cost = faults_.stretched(target, faults, cost);
+          simulation_.compute(record.fixed_cost.value_or(cost));
+          ++record.executions;
+          if (record.poisonous_input == &input.traffic) throw std::runtime_error("poisonous input");
+          if (record.fixed_error) return record.fixed_error;
+          auto& facts = inputs_.at(input.traffic);
+          facts.last_computed = simulation_.now();
+          auto error = run(stage, input, facts, found, cut_short);
+          if (record.fixed_cost && options_.stages != stage_implementation::real)
+            add_details(stage, input, found);
+          return error;
+        };
+  }
+  return out;
+}
+
+error simulated_stages::run(stage_id stage, const worker::stage_input& input,
+                            const known_inputs::input_facts& facts, findings& found,
+                            bool& cut_short) {
+  if (simulation_.take_scheduled_crash()) throw std::runtime_error("injected crash");
+  if (options_.stages == stage_implementation::real) {
+    return (*options_.real_stages)[static_cast<std::size_t>(stage)](input, found, cut_short);
+  }
+  const auto& modelled = facts.modelled_findings;
+  switch (stage) {
+    case stage_id::statistics: found.stats = modelled.stats; break;
+    case stage_id::grammar: found.grammar = modelled.grammar; break;
+    case stage_id::parser: found.parse = modelled.parse; break;
+    case stage_id::classifier: found.protocol = modelled.protocol; break;
+    case stage_id::validator: found.validity = modelled.validity; break;
+  }
+  return {};
+}
+
+}  // namespace troupe::chaos

@@ -1,0 +1,55 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "chaos/discovery/model/answer_check.hpp"
+#include "chaos/engine/runner/run.hpp"
+#include "chaos/engine/world/world.hpp"
+
+namespace troupe::chaos {
+
+/// The clients of a scenario. They send requests in an open loop with exponentially distributed
+/// intervals, and record the answers.
+class clients {
+ public:
+  clients(world& world, const scenario& scenario, const run_options& options,
+          const std::vector<traffic_group_ptr>& contents)
+      : world_(world),
+        scenario_(scenario),
+        options_(options),
+        contents_(contents),
+        answer_check_(
+            contents,
+            {.complete =
+                 world.clock().is_virtual() && !scenario.has_fault({"byzantine", "corruption"}),
+             .clocks_agree = !scenario.has_fault({"clock_jump", "clock_skew", "store_garbage"})}),
+        rng_(options.seed, "load"),
+        variation_rng_(options.seed, "variation") {}
+
+  void start();
+  void stop() { stopped_ = true; }
+
+ private:
+  void schedule_next();
+  void send_request();
+  [[nodiscard]] request_record random_request();
+  void vary(discovery_request& request, bool is_strict);
+  void on_outcome(std::size_t index, const discovery_request& request,
+                  const discovery_outcome& outcome, time_point time);
+
+  world& world_;
+  const scenario& scenario_;
+  const run_options& options_;
+  const std::vector<traffic_group_ptr>& contents_;
+  answer_check answer_check_;
+  seeded_rng rng_;
+  seeded_rng variation_rng_;
+  time_point next_request_;  // intended time of the next request
+  bool stopped_ = false;
+  // The world outlives its clients. Callbacks check whether this still exists.
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace troupe::chaos

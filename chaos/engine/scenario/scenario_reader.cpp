@@ -1,0 +1,297 @@
+#include "chaos/engine/scenario/scenario_reader.hpp"
+
+#include <troupe/load_options.hpp>
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+#include <fstream>
+#include <sstream>
+
+#include "chaos/engine/history/sometimes.hpp"
+#include "chaos/engine/scenario/yaml_fields.hpp"
+#include "runtime/config/keys.hpp"
+
+namespace troupe::chaos {
+
+namespace {
+
+const std::vector<std::string_view> modes{"fast", "balanced", "accurate"};
+
+std::vector<std::string_view> family_names() {
+  std::vector<std::string_view> out;
+  for (const auto& family : fault_families()) out.push_back(family.name);
+  return out;
+}
+
+void read_load(const YAML::Node& node, load_plan& load, problems& problems) {
+  yaml_fields fields(node, "load", problems);
+  fields.rate("rate", load.rate);
+  fields.count("contents", load.contents, 1, 100'000);
+  fields.fraction("fresh", load.fresh);
+  fields.fraction("forwarded", load.forwarded);
+  fields.time("deadline", load.deadline);
+  fields.fraction("other_modes", load.other_modes);
+  fields.fraction("strict", load.strict);
+  fields.fraction("varied", load.varied);
+  fields.number("visitors", load.visitors, 0, 10'000);
+  std::string mode(to_string(load.mode));
+  fields.word("mode", mode, modes);
+  load.mode = mode == "fast"       ? quality_mode::fast
+              : mode == "accurate" ? quality_mode::accurate
+                                   : quality_mode::balanced;
+  fields.finish();
+}
+
+void read_phases(const YAML::Node& node, scenario& scenario, problems& problems) {
+  yaml_fields fields(node, "time", problems);
+  fields.time("before", scenario.before);
+  fields.time("during", scenario.during);
+  fields.time("after", scenario.after);
+  fields.finish();
+}
+
+void read_expectations(const YAML::Node& node, scenario& scenario, problems& problems) {
+  yaml_fields fields(node, "expect", problems);
+  fields.fraction("good", scenario.steady.good);
+  fields.time("p99", scenario.steady.p99);
+  fields.fraction("good_during", scenario.good_during);
+  fields.fraction("abort_below", scenario.abort_below);
+  fields.fraction("heap_growth", scenario.heap_growth);
+  fields.time("recovery", scenario.recovery);
+  std::string predictable = scenario.predictable ? "true" : "false";
+  fields.word("predictable", predictable, {"true", "false"});
+  scenario.predictable = predictable == "true";
+  fields.finish();
+}
+
+void read_overrides(const YAML::Node& node, scenario& scenario, problems& problems) {
+  if (!node.IsMap()) return problems.add(node, "config must have lines `section.key: value`");
+  for (const auto& entry : node) {
+    const auto key = entry.first.Scalar();
+    if (find_key(key) == nullptr) {
+      std::vector<std::string_view> known;
+      for (const auto& known_key : config_keys()) known.push_back(known_key.name);
+      auto text = "there is no configuration key '" + key + "'";
+      if (const auto suggestion = did_you_mean(key, known))
+        text += "; did you mean '" + *suggestion + "'?";
+      problems.add(entry.first, text);
+      continue;
+    }
+    scenario.overrides.emplace_back(key, entry.second.Scalar());
+    config_request request;
+    request.overrides = {scenario.overrides.back()};
+    const auto loaded = load_options(request);
+    if (!loaded) problems.add(entry.second, loaded.error().text);
+  }
+}
+
+void read_parameter(yaml_fields& fields, const parameter& parameter, fault_settings& settings) {
+  const std::string name(parameter.name);
+  if (parameter.unit == parameter_unit::word) {
+    auto& word = settings.words[name];
+    word = parameter.words.front();
+    return fields.word(parameter.name, word, parameter.words);
+  }
+  auto& number = settings.numbers[name];
+  number = parameter.default_value;
+  switch (parameter.unit) {
+    case parameter_unit::fraction: return fields.fraction(parameter.name, number);
+    case parameter_unit::bytes: return fields.bytes(parameter.name, number);
+    case parameter_unit::number:
+      return fields.number(parameter.name, number, parameter.min, parameter.max);
+    case parameter_unit::time: {
+      duration value{static_cast<duration::rep>(number * 1e9)};
+      fields.time(parameter.name, value);
+      number = std::chrono::duration<double>(value).count();
+      return;
+    }
+    case parameter_unit::word: return;
+  }
+}
+
+std::vector<std::string_view> kind_names() {
+  std::vector<std::string_view> out;
+  for (const auto kind : all_kinds) out.push_back(to_string(kind));
+  return out;
+}
+
+std::vector<std::string_view> moment_names() {
+  std::vector<std::string_view> out;
+  for (const auto& known : all_moments) out.push_back(known.name);
+  return out;
+}
+
+void read_drills(const YAML::Node& node, scenario& scenario, problems& problems) {
+  if (!node.IsSequence()) return problems.add(node, "this must be a list of names: [cache, stop]");
+  for (const auto& name : node) {
+    if (std::ranges::count(drill_names, name.Scalar()) == 0)
+      problems.add(name, "there is no drill named '" + name.Scalar() + "'; there are " +
+                             join(drill_names, ", "));
+    scenario.drills.push_back(name.Scalar());
+  }
+}
+
+void read_fault(const YAML::Node& node, scenario& scenario, problems& problems) {
+  fault_plan plan;
+  yaml_fields fields(node, "a fault", problems);
+  std::string family;
+  fields.word("fault", family, family_names());
+  plan.family = find_family(family);
+  if (plan.family == nullptr) {
+    if (!node.IsMap() || !node["fault"])
+      problems.add(node, "a fault must say which: `fault: crash`");
+    return;
+  }
+  plan.name = family;
+  fields.text("name", plan.name);
+  fields.text("target", plan.targets.path);
+  std::string kind;
+  fields.word("kind", kind, kind_names());
+  plan.targets.kind = kind_named(kind);
+  fields.fraction("of_targets", plan.targets.fraction);
+  fields.time("from", plan.from);
+  fields.time("until", plan.until);
+  fields.time("every", plan.every);
+  fields.time("lasts", plan.lasts);
+  fields.time("ramp", plan.ramp);
+  fields.text("after", plan.after);
+  std::string moment_name;
+  fields.word("at", moment_name, moment_names());
+  plan.at = find_moment(moment_name);
+  if (plan.at != nullptr && (!plan.after.empty() || plan.ramp > duration{0}))
+    problems.add(node, "a fault with `at` has neither `after` nor `ramp`");
+  for (const auto& parameter : plan.family->parameters)
+    read_parameter(fields, parameter, plan.settings);
+  fields.finish();
+  const auto has_same_name = [&](const fault_plan& other) { return other.name == plan.name; };
+  if (std::ranges::any_of(scenario.faults, has_same_name)) {
+    problems.add(node, "there are two faults named '" + plan.name + "': give one of them a `name`");
+  }
+  if (!plan.after.empty() && std::ranges::none_of(scenario.faults, [&](const fault_plan& other) {
+        return other.name == plan.after;
+      })) {
+    problems.add(node, "after: no fault before this one is named '" + plan.after + "'");
+  }
+  if (plan.until == duration{0}) plan.until = scenario.during;
+  if (plan.from > scenario.during || plan.until > scenario.during || plan.until < plan.from) {
+    problems.add(node, "a fault's time must lie within time.during, and `from` before `until`");
+  }
+  scenario.faults.push_back(std::move(plan));
+}
+
+void read_replay(const YAML::Node& node, scenario& scenario, problems& problems) {
+  yaml_fields fields(node, "replay", problems);
+  std::size_t version = 0;
+  std::size_t seed = 1;
+  std::size_t last_request = 0;
+  std::size_t interleaving = 0;
+  // A double holds integers exactly up to here.
+  constexpr std::size_t max_exact = std::size_t{1} << 53U;
+  fields.count("version", version, 0, 1'000'000);
+  fields.count("seed", seed, 0, max_exact);
+  fields.count("last_request", last_request, 0, max_exact);
+  fields.count("interleaving", interleaving, 0, max_exact);
+  fields.finish();
+  if (version != replay_info::version) {
+    problems.add(node, "this is a replay of version " + std::to_string(version) + ", and this is " +
+                           std::to_string(replay_info::version) +
+                           ": its seed means another run here");
+  }
+  scenario.replay = {seed, last_request, interleaving};
+}
+
+void read_cases(const YAML::Node& node, std::vector<std::string>& cases, problems& problems) {
+  if (!node.IsSequence())
+    return problems.add(node, "this must be a list of names: [restart, cached]");
+  for (const auto& case_name : node) {
+    const auto name = case_name.Scalar();
+    if (find_sometimes(name) == nullptr) {
+      problems.add(case_name,
+                   "there is no case named '" + name + "'; see `troupe-chaos explain sometimes`");
+    }
+    cases.push_back(name);
+  }
+}
+
+// Whether the target pattern of a fault can match anything in a scenario with so many nodes. Paths
+// begin with the node: "n1/...".
+bool can_match(const fault_plan& plan, std::uint32_t nodes) {
+  const auto& path = plan.targets.path;
+  if (path == "*") return true;
+  if (path.starts_with("n") && path.size() > 1 && path[1] >= '0' && path[1] <= '9') {
+    const auto number = std::strtoul(path.c_str() + 1, nullptr, 10);
+    return number >= 1 && number <= nodes;
+  }
+  return path.starts_with("n") || path.starts_with("*") || path.starts_with("?");
+}
+
+}  // namespace
+
+result<scenario> read_scenario(const std::string& text, const std::string& file) {
+  scenario out;
+  problems problems(file);
+  YAML::Node root;
+  try {
+    root = YAML::Load(text);
+  } catch (const YAML::Exception& exception) {
+    return error{errc::bad_config,
+                 file + ":" + std::to_string(exception.mark.line + 1) + ": " + exception.msg};
+  }
+  try {
+    yaml_fields fields(root, "a scenario", problems);
+    out.name = std::filesystem::path(file).stem().string();
+    fields.text("name", out.name);
+    fields.text("about", out.about);
+    std::size_t nodes = out.nodes;
+    fields.count("nodes", nodes, 1, 32);
+    out.nodes = static_cast<std::uint32_t>(nodes);
+    fields.section("load", [&](const YAML::Node& node) { read_load(node, out.load, problems); });
+    fields.section("time", [&](const YAML::Node& node) { read_phases(node, out, problems); });
+    fields.section("expect",
+                   [&](const YAML::Node& node) { read_expectations(node, out, problems); });
+    fields.section("config", [&](const YAML::Node& node) { read_overrides(node, out, problems); });
+    fields.section("faults", [&](const YAML::Node& node) {
+      if (!node.IsSequence()) return problems.add(node, "faults must be a list");
+      for (const auto& fault : node) {
+        read_fault(fault, out, problems);
+        if (!out.faults.empty() && !can_match(out.faults.back(), out.nodes)) {
+          problems.add(fault, "target '" + out.faults.back().targets.path +
+                                  "' matches nothing: paths begin with the node, n1 to n" +
+                                  std::to_string(out.nodes) + ", or with *");
+        }
+      }
+    });
+    fields.section("drills", [&](const YAML::Node& node) { read_drills(node, out, problems); });
+    fields.section("replay", [&](const YAML::Node& node) { read_replay(node, out, problems); });
+    fields.section("sometimes",
+                   [&](const YAML::Node& node) { read_cases(node, out.sometimes, problems); });
+    fields.section("never", [&](const YAML::Node& node) { read_cases(node, out.never, problems); });
+    fields.finish();
+    if (root.IsNull() || out.name.empty()) problems.add(root, "a scenario has at least a name");
+    if (out.predictable && !out.faults.empty()) {
+      problems.add(root, "expect.predictable is for scenarios without faults");
+    }
+    if (out.load.forwarded > 0 && out.nodes < 2) {
+      problems.add(root, "load.forwarded needs a second node");
+    }
+  } catch (const YAML::Exception& exception) {
+    problems.add(root, exception.what());
+  }
+  if (!problems.empty()) return error{errc::bad_config, problems.text()};
+  return out;
+}
+
+result<scenario> load_scenario(const std::filesystem::path& file) {
+  constexpr std::uintmax_t limit = 1U << 20U;
+  std::error_code status;
+  const auto size = std::filesystem::file_size(file, status);
+  if (status) return error{errc::bad_config, file.string() + ": " + status.message()};
+  if (size > limit) return error{errc::bad_config, file.string() + ": larger than 1 MiB"};
+  std::ifstream stream(file, std::ios::binary);
+  std::ostringstream text;
+  text << stream.rdbuf();
+  if (!stream) return error{errc::bad_config, file.string() + ": cannot be read"};
+  return read_scenario(text.str(), file.string());
+}
+
+}  // namespace troupe::chaos

@@ -1,0 +1,115 @@
+#include "chaos/engine/simulator/service_gate.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "chaos/engine/world/faulty_channel.hpp"
+#include "chaos/engine/world/interposer.hpp"
+#include "messages/respond.hpp"
+#include "runtime/service/service_job.hpp"
+
+namespace troupe::chaos {
+
+/// Receives the response to one request in place of the requester.
+class service_gate::response_channel final : public message_channel {
+ public:
+  response_channel(std::shared_ptr<service_gate> gate, caf::strong_actor_ptr requester)
+      : gate_(std::move(gate)), requester_(std::move(requester)) {}
+
+  void pass(const caf::strong_actor_ptr&, caf::mailbox_element_ptr response,
+            caf::execution_unit*) override {
+    gate_->respond(requester_, std::move(response));
+  }
+
+ private:
+  std::shared_ptr<service_gate> gate_;
+  caf::strong_actor_ptr requester_;
+};
+
+service_gate::service_gate(simulation& simulation, const caf::actor& worker)
+    : simulation_(simulation), worker_(caf::actor_cast<caf::actor_addr>(worker)) {}
+
+void service_gate::accept(caf::mailbox_element_ptr job, bool must_crash) {
+  watch_worker();
+  queue_.push_back({std::move(job), must_crash});
+  start_next();
+}
+
+void service_gate::watch_worker() {
+  const auto worker = caf::actor_cast<caf::actor>(worker_);
+  if (!worker || std::exchange(watched_, true)) return;
+  worker->attach_functor([gate = weak_from_this()](const caf::error&) {
+    if (const auto self = gate.lock()) self->on_worker_ended();
+  });
+}
+
+void service_gate::start_next() {
+  while (!handling_ && !queue_.empty()) {
+    if (busy_until_ > simulation_.now()) {  // with a callback
+      handling_ = true;
+      return finish_handler();
+    }
+    auto [job, must_crash] = std::move(queue_.front());
+    queue_.pop_front();
+    const auto worker = caf::actor_cast<caf::actor>(worker_);
+    if (!worker || ended_) {
+      respond_to(*job, nullptr, caf::make_error(caf::sec::request_receiver_down));
+      continue;
+    }
+    handling_ = true;
+    if (must_crash) simulation_.schedule_crash(worker.id());
+    if (job->sender) {
+      const auto address =
+          interpose(simulation_.system(), caf::actor_cast<caf::actor>(job->sender),
+                    std::make_shared<response_channel>(shared_from_this(), job->sender));
+      job->sender = caf::actor_cast<caf::strong_actor_ptr>(address);
+    }
+    worker->enqueue(std::move(job), nullptr);
+    // The worker handles this message after the job.
+    caf::anon_send(worker, detail::posted_function{.call = [gate = weak_from_this()] {
+                     if (const auto self = gate.lock()) self->finish_handler();
+                   }});
+  }
+}
+
+void service_gate::simulate_cost(duration cost) {
+  busy_until_ = std::max(busy_until_, simulation_.now()) + cost;
+}
+
+// Callbacks of the worker may make it busy for longer in the meantime.
+void service_gate::finish_handler() {
+  if (busy_until_ > simulation_.now()) {
+    return simulation_.call_at(busy_until_, [gate = weak_from_this()] {
+      if (const auto self = gate.lock()) self->finish_handler();
+    });
+  }
+  handling_ = false;
+  start_next();
+}
+
+// A real worker ends between two handlers, so the response of the last one still follows. If it hangs,
+// there is never a response.
+void service_gate::on_worker_ended() {
+  ended_ = true;
+  handling_ = false;
+  held_responses_.clear();
+  start_next();
+}
+
+void service_gate::respond(caf::strong_actor_ptr requester, caf::mailbox_element_ptr response) {
+  auto deliver_response = delayed_delivery(
+      std::move(response), [requester = std::move(requester)](caf::mailbox_element_ptr delayed) {
+        requester->enqueue(std::move(delayed), nullptr);
+      });
+  if (hanging_) return held_responses_.push_back(std::move(deliver_response));
+  if (busy_until_ <= simulation_.now()) return deliver_response();
+  simulation_.call_at(busy_until_, std::move(deliver_response));
+}
+
+void service_gate::hang(bool on) {
+  hanging_ = on;
+  if (on) return;
+  for (const auto& deliver_response : std::exchange(held_responses_, {})) deliver_response();
+}
+
+}  // namespace troupe::chaos

@@ -1,0 +1,49 @@
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "chaos/engine/simulator/simulation.hpp"
+#include "chaos/engine/world/job_gate.hpp"
+
+namespace troupe::chaos {
+
+/// The gate in front of a worker of a simulated service. It makes the work of the worker take the
+/// virtual time that its handlers say: while the worker is busy, its requests wait, and its responses
+/// follow when it is free again.
+class service_gate final : public job_gate, public std::enable_shared_from_this<service_gate> {
+ public:
+  service_gate(simulation& simulation, const caf::actor& worker);
+
+  void accept(caf::mailbox_element_ptr job, bool must_crash) override;
+  void hang(bool on) override;
+  /// The running handler has worked for this long.
+  void simulate_cost(duration cost);
+
+ private:
+  class response_channel;
+  struct waiting_job {
+    caf::mailbox_element_ptr message;
+    bool must_crash = false;
+  };
+
+  void watch_worker();
+  void start_next();
+  void finish_handler();
+  void on_worker_ended();
+  void respond(caf::strong_actor_ptr requester, caf::mailbox_element_ptr response);
+
+  simulation& simulation_;
+  caf::actor_addr worker_;
+  std::deque<waiting_job> queue_;
+  time_point busy_until_;
+  bool handling_ = false;  // a handler runs, or its time has not passed yet
+  bool watched_ = false;
+  bool ended_ = false;
+  bool hanging_ = false;
+  std::vector<std::function<void()>> held_responses_;  // while the worker hangs
+};
+
+}  // namespace troupe::chaos

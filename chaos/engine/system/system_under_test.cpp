@@ -1,0 +1,26 @@
+#include "chaos/engine/system/system_under_test.hpp"
+
+namespace troupe::chaos {
+
+namespace {
+
+// The controls of what a system does not support. They have no state.
+template <class Controls>
+Controls& unsupported() {
+  static Controls controls;
+  return controls;
+}
+
+}  // namespace
+
+clock_controls& node_controls::clock() { return unsupported<clock_controls>(); }
+
+disk_controls& node_controls::disk() { return unsupported<disk_controls>(); }
+
+actor_controls& system_under_test::actors() { return unsupported<actor_controls>(); }
+
+store_controls& system_under_test::store() { return unsupported<store_controls>(); }
+
+machine_controls& system_under_test::machine() { return unsupported<machine_controls>(); }
+
+}  // namespace troupe::chaos
