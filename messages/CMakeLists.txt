@@ -1,7 +1,8 @@
 # troupe_messages contains plain values and links without CAF. troupe_conversations adds the typed
 # actor handles and what CAF must know about them.
 troupe_library(troupe_messages
-  SOURCES ids.cpp error.cpp objective.cpp breaker_state.cpp hex.cpp number_text.cpp rng.cpp text.cpp)
+  SOURCES ids.cpp error.cpp objective.cpp breaker_state.cpp hex.cpp number_text.cpp rng.cpp text.cpp
+          json_limits.cpp)
 
 # The plain values of protocol discovery.
 troupe_library(troupe_discovery_messages

@@ -11,6 +11,7 @@
 
 #include <stdexcept>
 
+#include "messages/json_limits.hpp"
 #include "runtime/http/responses.hpp"
 
 namespace troupe {
@@ -75,6 +76,7 @@ void add_schemas(const protobuf::Descriptor& type, schema_map& schemas) {
 error decode(const std::string& body, bool is_json, protobuf::Message& message) {
   const auto problem = "the body is no " + message.GetTypeName();
   if (!is_json) return message.ParseFromString(body) ? error{} : error{errc::bad_input, problem};
+  if (auto excess = check_json_limits(body)) return excess;
   const auto status = protobuf::util::JsonStringToMessage(body, &message);
   if (status.ok()) return {};
   return {errc::bad_input, concat({problem, ": ", std::string(status.message())})};

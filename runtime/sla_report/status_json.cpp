@@ -6,6 +6,8 @@
 
 #include <array>
 
+#include "messages/json_limits.hpp"
+
 namespace troupe::sla_report {
 
 namespace {
@@ -191,6 +193,8 @@ std::string to_json(const sla_document& document) {
 }
 
 result<sla_document> read_sla_json(std::string_view text, const std::string& name) {
+  if (const auto excess = check_json_limits(text, report_limits))
+    return error{excess.code, name + ": " + excess.text};
   try {
     const auto from = json::parse(text);
     sla_document out{from.at("node").get<std::string>(), from.at("taken_at").get<double>(), {}};

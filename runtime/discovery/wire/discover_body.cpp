@@ -12,6 +12,7 @@
 #include <cctype>
 #include <cmath>
 
+#include "messages/json_limits.hpp"
 #include "runtime/discovery/wire/body_kind.hpp"
 #include "runtime/discovery/wire/text.hpp"
 #include "runtime/discovery/wire/to_proto.hpp"
@@ -174,8 +175,10 @@ decoded from_proto(DiscoverRequest& proto, const body_limits& limits) {
 
 // ---- the two encodings ------------------------------------------------------------------------
 
+std::uint64_t max_fields(const body_limits& limits) { return 8ULL * limits.messages + 64; }
+
 decoded from_binary(std::string_view body, const body_limits& limits) {
-  field_counter counter(8ULL * limits.messages + 64);
+  field_counter counter(max_fields(limits));
   switch (counter.count(body, true)) {
     case 1: break;
     case 0:
@@ -208,6 +211,8 @@ std::string reason_of(const std::string& status) {
 }
 
 decoded from_json(std::string_view body, const body_limits& limits) {
+  if (auto error = check_json_limits(body, {.max_depth = 16, .max_values = max_fields(limits)}))
+    return error;
   pb::io::ArrayInputStream in(body.data(), static_cast<int>(body.size()));
   std::string binary;
   pb::io::StringOutputStream out(&binary);

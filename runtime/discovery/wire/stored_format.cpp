@@ -9,6 +9,7 @@
 #include "actors/discovery/pipeline/formats/format_diff.hpp"
 #include "actors/discovery/pipeline/parser/format_check.hpp"
 #include "messages/discovery.pb.h"
+#include "messages/json_limits.hpp"
 #include "runtime/discovery/wire/text.hpp"
 
 namespace troupe::wire {
@@ -308,6 +309,7 @@ class format_reader {
 namespace troupe {
 
 result<std::vector<stored_format>> read_formats(std::string_view json) {
+  if (auto error = check_json_limits(json, report_limits)) return error;
   wire::DiscoverResponse response;
   const auto status = google::protobuf::util::JsonStringToMessage(
       {json.data(), json.size()}, &response, google::protobuf::util::JsonParseOptions());

@@ -61,6 +61,8 @@ TEST_F(operated_node, a_protobuf_service_is_called_with_json_or_binary_and_is_de
   EXPECT_TRUE(contains(call("application/json", "{}").body, "hex is missing"));
   EXPECT_TRUE(
       contains(call("application/json", R"({"hax": 1})").body, "is no troupe.wire.KnownValue"));
+  EXPECT_TRUE(contains(call("application/json", "{\"hex\":" + std::string(200, '[')).body,
+                       "a depth of more than 200"));
   EXPECT_EQ(call("application/x-protobuf", "\n\7x").status, 400);
   EXPECT_EQ(call("application/x-protobuf", "\n\1x", "?deadline_ms=0").status, 400);
   EXPECT_EQ(call("text/plain", "").status, 415);

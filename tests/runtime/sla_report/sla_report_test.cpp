@@ -75,6 +75,12 @@ TEST(sla_json, an_invalid_report_is_rejected_and_named) {
   }
 }
 
+TEST(sla_json, rejects_a_text_that_is_too_deep_before_it_is_parsed) {
+  const auto read = read_sla_json(std::string(201, '['), "a.json");
+  ASSERT_FALSE(read);
+  EXPECT_TRUE(read.error().text.starts_with("a.json: the JSON has a depth of more than 200"));
+}
+
 TEST(sla_text, shows_state_compliance_and_violations) {
   const auto text = sla_text(example());
   EXPECT_NE(text.find("here & there, 2023-11-14 22:13:20 UTC\n"), std::string::npos) << text;

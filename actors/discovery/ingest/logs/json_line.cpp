@@ -7,12 +7,14 @@
 #include <cmath>
 #include <optional>
 
+#include "messages/json_limits.hpp"
+
 namespace troupe::logs {
 
 namespace {
 
-// Collects the four keys from the events of nlohmann's SAX parser. No tree is built, so deeply
-// nested lines cost nothing. The parser's interface sets the names of the functions.
+// Collects the four keys from the events of nlohmann's SAX parser. No tree is built.
+// The parser's interface sets the names of the functions.
 class line_events : public nlohmann::json_sax<nlohmann::json> {
  public:
   std::optional<std::string> hex;
@@ -103,6 +105,9 @@ std::variant<line_message, line_error> to_message(line_events& events) {
 }  // namespace
 
 std::variant<line_message, line_error> parse_json_line(std::string_view line) {
+  // Rejected lines are counted by their reason, so it must not name the byte.
+  if (const auto excess = check_json_limits(line))
+    return excess.text.substr(0, excess.text.find(','));
   line_events events;
   if (!nlohmann::json::sax_parse(line.begin(), line.end(), &events)) {
     return line_error("not JSON");

@@ -16,6 +16,8 @@
 #include <system_error>
 #include <utility>
 
+#include "messages/json_limits.hpp"
+
 namespace troupe::grammar {
 
 namespace {
@@ -91,6 +93,7 @@ std::vector<labelled_field> fields_of(const nlohmann::json& line, std::uint32_t 
 }
 
 void add(labelled_protocol& protocol, std::string_view text) {
+  if (const auto excess = check_json_limits(text)) throw bad_line(excess.text);
   const auto line = nlohmann::json::parse(text);
   const auto bytes = bytes_of(line.at("hex").get_ref<const std::string&>());
   const auto origin = message_of(line);

@@ -53,7 +53,8 @@ TEST(jsonl, a_bad_line_is_rejected_with_its_number_and_the_other_lines_are_read)
       {R"({"hex":"01","direction":"c2s","t":1e300,"flow":1})"
        "\n",
        "\"t\" is out of range"},
-      {std::string(100'000, '[') + "\n", "not JSON"},
+      {std::string(200, '[') + "\n", "not JSON"},
+      {std::string(100'000, '[') + "\n", "the JSON has a depth of more than 200"},
   };
   for (const auto& [wrong, reason] : bad) {
     const auto result = must_read(text(line("01") + wrong + line("03")));

@@ -123,6 +123,27 @@ TEST(discover_body, deeply_nested_json_is_rejected) {
   EXPECT_EQ(json_rejection(deep).code, errc::bad_input);
 }
 
+TEST(discover_body, json_deeper_than_16_levels_is_rejected_before_it_is_parsed) {
+  const auto nested = [](std::string_view level, int count) {
+    std::string text = R"({"messages":)";
+    while (count-- > 0) text += level;
+    return json_rejection(text);
+  };
+  for (const auto* level : {"[", "[0,", "['\"',"}) {
+    EXPECT_FALSE(mentions(nested(level, 15), "depth")) << level;
+    EXPECT_TRUE(mentions(nested(level, 16), "a depth of more than 16")) << level;
+    EXPECT_EQ(nested(level, 16).code, errc::bad_input);
+  }
+}
+
+TEST(discover_body, json_may_have_eight_values_for_each_allowed_message_and_64_more) {
+  const body_limits limits{.messages = 1};
+  std::string wrong_values = R"({"messages":[0)";
+  for (int count = 2; count < 72; ++count) wrong_values += ",0";
+  EXPECT_EQ(rejection_of("application/json", wrong_values + "]}", limits).code, errc::bad_input);
+  EXPECT_EQ(rejection_of("application/json", wrong_values + ",0]}", limits).code, errc::too_large);
+}
+
 TEST(discover_body, corrupted_bytes_give_a_request_or_an_error) {
   discover_body sent;
   sent.messages.resize(

@@ -87,6 +87,8 @@ TEST(stored_format, an_error_says_what_is_wrong_and_where) {
     return rejection_text(changed.dump());
   };
   EXPECT_NE(rejection_text("{").find("no format"), std::string::npos);
+  EXPECT_NE(rejection_text("{\"results\":" + std::string(200, '[')).find("depth of more than 200"),
+            std::string::npos);
   EXPECT_EQ(rejection_text("{}"), "there is no format in it");
   EXPECT_NE(
       rejection_with("/order", "unspecified").find("results[0].result.format.order is missing"),

@@ -49,6 +49,7 @@ TEST(labelled_protocol, a_bad_line_is_rejected_with_its_number_and_what_is_wrong
   };
   EXPECT_TRUE(contains(rejection_of("\"hex\"", "\"hix\""), "line 3: "))
       << rejection_of("\"hex\"", "\"hix\"");
+  EXPECT_TRUE(contains(rejection_text(std::string(201, '[')), "line 1: the JSON has a depth of"));
   EXPECT_TRUE(contains(rejection_of("0a0bff", "0a0bf"), "line 3: \"hex\" is not whole bytes"));
   EXPECT_TRUE(contains(rejection_of("0a0bff", ""), "line 3: \"hex\" is not whole bytes"));
   EXPECT_TRUE(contains(rejection_of("0a0bff", "0a0bfg"), "line 3: \"hex\" has a character"));
