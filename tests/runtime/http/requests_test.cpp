@@ -212,6 +212,18 @@ TEST_F(http_requests, responses_are_counted_by_endpoint_and_status) {
   EXPECT_TRUE(contains(text, "troupe_http_request_seconds_count{endpoint=\"work\"} 1\n"));
 }
 
+TEST_F(http_requests, only_requests_for_discovery_count_in_its_own_histogram) {
+  ASSERT_FALSE(routes.add({.path = "/v1/discover",
+                           .name = "discover",
+                           .description = "",
+                           .access = http_access::local,
+                           .handler = [](auto, auto) {}}));
+  call(work(""));
+  call(head("GET /v1/discover"));
+  call(head("GET /v1/discover"), error_response({errc::bad_input, ""}));
+  EXPECT_TRUE(contains(registry.text(), "troupe_http_discover_seconds_count 2\n"));
+}
+
 TEST_F(http_requests, the_log_samples_successes_but_has_all_errors_and_orders) {
   settings.access_log_rate = 2;
   configure();
