@@ -1,0 +1,120 @@
+"""Plants findings into a small repository with the settings of this one, and runs the real linters on it."""
+import json
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+from new_files import new_files
+
+HERE = Path(__file__).resolve().parent
+SETTINGS = [".clang-format", ".clang-tidy", "tests/.clang-tidy", ".flake8", ".eslintrc.json", ".gitignore"]
+BADLY_NAMED = "int BadlyNamed() { return 1; }\n"
+UNTYPED = "def twice(number):\n    return 2 * number\n"
+
+
+def lines(word: str, count: int = 20) -> str:
+    return "".join(f"// {word} {number}\n" for number in range(count))
+
+
+class Repository(unittest.TestCase):
+    def setUp(self):
+        self.tree = Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+        for file in SETTINGS:
+            self.write(file, (HERE.parents[1] / file).read_text())
+        self.write("build/lint/compile_commands.json", json.dumps([{"command": f"c++ -I{self.tree}"}]))
+        self.write("runtime/old.hpp", lines("old") + "inline  " + BADLY_NAMED)
+        self.git("init")
+        self.commit()
+        self.git("tag", "base")
+
+    def git(self, *arguments):
+        subprocess.run(["git", "-c", "user.name=test", "-c", "user.email=test@localhost", *arguments], cwd=self.tree,
+                       check=True, capture_output=True)
+
+    def commit(self):
+        self.git("add", "--all")
+        self.git("commit", "--message=change")
+
+    def write(self, file, text):
+        (self.tree / file).parent.mkdir(parents=True, exist_ok=True)
+        (self.tree / file).write_text(text)
+
+    def lint(self, base="base"):
+        return subprocess.run([sys.executable, "-B", HERE / "lint.py", "--tree", self.tree, "--base", base], text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+
+
+class Linters(Repository):
+    def test_a_planted_finding_fails_its_linter_and_no_other(self):
+        for linter, file, text, finding in [
+            ("clang-format", "runtime/a.cpp", "int  one() { return 1; }\n", "clang-format-violations"),
+            ("clang-tidy", "runtime/a.cpp", BADLY_NAMED, "readability-identifier-naming"),
+            ("clang-tidy", "runtime/include/a.hpp", "inline " + BADLY_NAMED, "readability-identifier-naming"),
+            ("clang-tidy", "tests/a_test.cpp", BADLY_NAMED, "readability-identifier-naming"),
+            ("clang-tidy", "runtime/a.cpp", "int read() {\n  int* none = nullptr;\n  return *none;\n}\n", "NullDereference"),
+            ("clang-tidy", "runtime/a.cpp", "int one() { return missing; }\n", "clang-diagnostic-error"),
+            ("flake8", "tests/a.py", "import os\n", "F401"),
+            ("mypy", "bench/a.py", 'count: int = "one"\n', "[assignment]"),
+            ("mypy", "bench/a.py", UNTYPED, "[no-untyped-def]"),
+            ("eslint", "runtime/a.js", "export const one = missing;\n", "no-undef"),
+            ("eslint", "tests/a.mjs", "const unused = 1;\n", "no-unused-vars"),
+        ]:
+            with self.subTest(linter=linter, file=file, finding=finding):
+                self.write(file, text)
+                process = self.lint()
+                (self.tree / file).unlink()
+                self.assertEqual(process.returncode, 1, process.stdout)
+                self.assertIn(finding, process.stdout)
+                self.assertTrue(process.stdout.endswith(f"lint: failed: {linter}\n"), process.stdout)
+
+    def test_clean_files_pass_although_they_share_a_local_name_and_include_an_old_finding(self):
+        for name in "ab":
+            self.write(f"runtime/{name}.cpp", '#include "runtime/old.hpp"\n\nstatic int one() { return 1; }\n'
+                       f"int {name}() {{ return one(); }}\n")
+        self.write("tests/a.py", UNTYPED)
+        self.write("runtime/a.js", "export const title = document.body?.title ?? '';\n")
+        process = self.lint()
+        self.assertEqual(process.returncode, 0, process.stdout)
+        self.assertIn("clang-tidy, new files: 2", process.stdout)
+
+    def test_a_history_without_the_base_is_an_error(self):
+        process = self.lint("0123abc")
+        self.assertEqual(process.returncode, 1)
+        self.assertIn("git fetch --unshallow", process.stdout)
+
+
+class NewFiles(Repository):
+    def test_a_file_is_new_whether_or_not_it_is_committed(self):
+        self.write("a.cpp", lines("first"))
+        self.commit()
+        self.write("b.cpp", lines("second"))
+        self.assertEqual(new_files(self.tree, "base"), ["a.cpp", "b.cpp"])
+
+    def test_a_moved_and_edited_file_stays_old_when_none_of_its_lines_is_left(self):
+        self.git("mv", "runtime/old.hpp", "moved.hpp")
+        self.write("moved.hpp", lines("old") + lines("edit", 5))
+        self.assertEqual(new_files(self.tree, "base"), [])
+        self.commit()
+        self.write("moved.hpp", lines("rewritten"))
+        self.commit()
+        self.assertEqual(new_files(self.tree, "base"), [])
+
+    def test_a_moved_new_file_and_a_file_under_a_freed_name_are_new(self):
+        self.git("mv", "runtime/old.hpp", "moved.hpp")
+        self.write("a.cpp", lines("first"))
+        self.commit()
+        self.git("mv", "a.cpp", "b.cpp")
+        self.write("runtime/old.hpp", lines("successor"))
+        self.commit()
+        self.assertEqual(new_files(self.tree, "base"), ["b.cpp", "runtime/old.hpp"])
+
+    def test_released_programs_are_not_new_but_the_tests_that_run_them_are(self):
+        self.write("tests/released/6f3ceb9/programs/tour.cpp", BADLY_NAMED)
+        self.write("tests/released/run.py", "")
+        self.assertEqual(new_files(self.tree, "base"), ["tests/released/run.py"])
+
+
+if __name__ == "__main__":
+    unittest.main()
