@@ -222,7 +222,7 @@ def test_plays(folder, only, pool):
         properties = {each["name"]: each["value"] for each in test["properties"]}
         command, directory = test.get("command", []), properties.get("WORKING_DIRECTORY")
         names = [part.removeprefix("--gtest_filter=") for part in command if part.startswith("--gtest_filter=")]
-        if names and f"{directory}/".startswith(built) and {"unit", "integration"} & set(properties.get("LABELS", [])):
+        if names and f"{directory}/".startswith(built) and {"unit", "unit-core", "integration"} & set(properties.get("LABELS", [])):
             tests_of[(command[0], directory, names[0].split(".")[0])].append(names[0])
 
     def play_of(program, directory, name):

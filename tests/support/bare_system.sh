@@ -1,10 +1,12 @@
 # shellcheck shell=bash
-# The commands `./dev fresh` and `./dev fresh packages`. ./dev reads this file and provides `root`, `say` and `fail`.
+# The command `./dev fresh`. ./dev reads this file and provides `root`, `runtime_packages`, `say` and `fail`.
 
 # A private mount namespace holds the mounts: they are gone when it ends, however it ends, before anything is deleted.
-fresh() { # [packages]
-  local part=${1:-build}
-  [[ $part == build || $part == packages ]] || fail "fresh proves the build or the \`packages\`, not '$part'"
+fresh() { # [PART] [RELEASE]
+  local part=${1:-build} release=${2:-12}
+  local -A suites=([12]=bookworm [13]=trixie)
+  [[ $part =~ ^(build|packages|subproject)$ ]] || fail "fresh proves build, packages or subproject, not '$part'"
+  [[ ${suites[$release]:-} ]] || fail "fresh makes Debian 12 or 13, not '$release'"
   [[ $EUID -eq 0 ]] || fail "fresh makes a Debian root and needs to be root"
   local tool
   for tool in debootstrap unshare chroot; do
@@ -12,8 +14,8 @@ fresh() { # [packages]
   done
   unshare --mount --pid --fork mount -t tmpfs none /mnt 2>/dev/null || fail "fresh may not mount here (a container?)"
   local sources
-  sources=$(debian_sources)
-  [[ $sources ]] || fail "apt on this machine has no source for Debian 12 (bookworm); fresh uses no other mirror"
+  sources=$(debian_sources "${suites[$release]}")
+  [[ $sources ]] || fail "apt on this machine has no source for Debian 12 or 13; fresh uses no other mirror"
   [[ -z $(git -C "$root" status --porcelain) ]] || say "changes that are not committed are left out"
 
   fresh_root=$(mktemp -d "${TMPDIR:-/var/tmp}/troupe-fresh.XXXXXX")
@@ -22,8 +24,8 @@ fresh() { # [packages]
   trap 'exit 1' INT TERM HUP
   local archives=${XDG_CACHE_HOME:-$HOME/.cache}/troupe-fresh begun=$SECONDS
   mkdir -p "$archives"/{base,packages}
-  say "making a bare Debian 12"
-  debootstrap --variant=minbase --include=git,ca-certificates --cache-dir="$archives/base" bookworm \
+  say "making a bare Debian $release"
+  debootstrap --variant=minbase --include=git,ca-certificates --cache-dir="$archives/base" "${suites[$release]}" \
     "$fresh_root" "${sources%% *}" >"$archives/debootstrap.log" 2>&1 ||
     fail "debootstrap failed: $(tail -n 3 "$archives/debootstrap.log")"
   prepare_root "$sources"
@@ -32,13 +34,13 @@ fresh() { # [packages]
   npm_registry=$(npm config get registry 2>/dev/null || true) archives=$archives fresh_root=$fresh_root part=$part \
     unshare --mount --pid --fork --kill-child --propagation private "$root/dev" fresh-inside ||
     fail "the proof failed; the first error is above"
-  say "proved in a bare Debian 12: $part ($((SECONDS - begun)) s in all)"
+  say "proved in a bare Debian $release: $part ($((SECONDS - begun)) s in all)"
 }
 
-debian_sources() { # "URI SUITE" lines of this machine's apt for Debian 12, the main archive first
+debian_sources() { # SUITE: "URI SUITE" lines for it, with the mirrors of this machine's apt, the main archive first
   # shellcheck disable=SC2016 # the dollars are apt's
   apt-get indextargets --format '$(ORIGIN) $(CODENAME) $(COMPONENT) $(REPO_URI) $(RELEASE)' 'Created-By: Packages' |
-    sed -n 's/^Debian \(bookworm\|bookworm-[a-z]*\) main //p' | sort -u -k2
+    sed -En "s/^Debian (bookworm|trixie)[a-z-]* main ([^ ]*) [a-z]*/\2 $1/p" | sort -u -k2
 }
 
 prepare_root() { # SOURCES: the machine's way to packages, without its third-party repositories
@@ -51,15 +53,15 @@ prepare_root() { # SOURCES: the machine's way to packages, without its third-par
   cp --dereference /etc/ssl/certs/ca-certificates.crt "$fresh_root/etc/ssl/certs/machine.crt"
 }
 
-fresh_inside() { # in the namespace: the mounts, then the three commands
+fresh_inside() { # in the namespace: the mounts, then the commands
   mount -t proc proc "$fresh_root/proc"
   mount --rbind /dev "$fresh_root/dev"
   mount --bind "$archives/packages" "$fresh_root/var/cache/apt/archives"
   local capture begun
   capture=$(cd "$root" && git ls-files 'tests/captures/*.pcap' 'tests/captures/*.pcapng' | head -n 1)
   [[ $capture ]] || fail "there is no capture in tests/captures to try"
-  if [[ $part == packages ]]; then
-    packages_inside "$capture"
+  if [[ $part != build ]]; then
+    "${part}_inside" "$capture"
     return
   fi
   inside run --version
@@ -81,6 +83,16 @@ packages_inside() { # CAPTURE: installs both packages, and uses them as a develo
     g++ /usr/share/doc/troupe/docs/examples/first_service.cpp -o /first_service \$(pkg-config --cflags --libs troupe)
     /first_service
     troupe discover /troupe/$1 | head -n 12" >&2
+}
+
+subproject_inside() { # Without a build type nothing is optimized, which is the quickest to build.
+  chroot "$fresh_root" env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive sh -ec "
+    apt-get -q update
+    apt-get -q -y install --no-install-recommends ${runtime_packages[*]}
+    cmake -S /troupe/tests/packaging/subproject -B /shop -G Ninja -DTROUPE_URL=file:///troupe \
+      -DTROUPE_COMMIT=\$(git -C /troupe rev-parse HEAD)
+    cmake --build /shop -j $jobs
+    /shop/first_service | grep 'two teas cost 5'" >&2
 }
 
 inside() { # ARGS...: ./dev ARGS in the bare root, with nothing of this machine's environment but the way to npm's registry

@@ -1,0 +1,30 @@
+# shellcheck shell=bash
+# The command `./dev check fuzz`. ./dev reads this file and provides its variables and helpers.
+
+check_fuzz() {
+  local seconds=${TROUPE_FUZZ_SECONDS:-120} folder=$root/build/fuzz targets target
+  configure fuzz TROUPE_BUILD_FUZZERS "CMAKE_CXX_COMPILER=clang++-$clang"
+  mapfile -t targets < <(ninja -C "$folder" -t targets all | sed -n 's/^\(fuzz_[a-z_]*\): phony$/\1/p')
+  [[ ${#targets[@]} -gt 0 ]] || fail "no fuzz target was found; see tests/fuzz/CMakeLists.txt"
+  build fuzz "${targets[@]}"
+  say "${#targets[@]} targets, $seconds s each, $jobs at a time"
+  printf '%s\n' "${targets[@]}" | xargs -P "$jobs" -I{} "$0" fuzz-one {} "$seconds" ||
+    fail "a fuzz target failed; its input is in build/fuzz/found"
+}
+
+fuzz_one() { # TARGET SECONDS: runs one target on its seeds, keeps what it learnt in build/fuzz/corpus
+  local target=$1 seconds=$2 folder=$root/build/fuzz seeds=("$root/tests/captures")
+  [[ $target == *_connection ]] && seeds=("$root/tests/fuzz/seeds/connections")
+  [[ $target =~ _(log|dump|table|json|tunnels|links|btsnoop|text|names)$ ]] && seeds=()
+  [[ $target == *config* ]] && seeds=("$root/config")
+  [[ -d $root/tests/fuzz/seeds/$target ]] && seeds+=("$root/tests/fuzz/seeds/$target")
+  mkdir -p "$folder/corpus/$target" "$folder/found"
+  local log=$folder/$target.log
+  if "$folder/bin/$target" -max_total_time="$seconds" -timeout=10 -rss_limit_mb=2048 \
+    -artifact_prefix="$folder/found/$target-" "$folder/corpus/$target" "${seeds[@]}" >"$log" 2>&1; then
+    say "$target: clean, $(tail -n 1 "$log")"
+  else
+    tail -n 40 "$log" >&2
+    fail "$target: failed; the whole output is in $log"
+  fi
+}
