@@ -6,9 +6,9 @@ list(JOIN version_numbers "." version)
 project(troupe VERSION ${version} DESCRIPTION "Supervised actors for services that answer in time" LANGUAGES CXX)
 
 list(APPEND CMAKE_MODULE_PATH "${PROJECT_SOURCE_DIR}/cmake")
-include(cmake/options.cmake)       # what can be switched, compiler settings, warnings
-include(cmake/dependencies.cmake)  # every third-party library, with its reason
-include(cmake/targets.cmake)       # troupe_library, troupe_test, ...
+include(cmake/options.cmake)        # what can be switched, compiler settings, warnings
+include(cmake/find_packages.cmake)  # the third-party libraries of cmake/dependencies.cmake
+include(cmake/targets.cmake)        # troupe_library, troupe_test, ...
 
 add_subdirectory(messages)
 add_subdirectory(actors)
@@ -29,4 +29,7 @@ endif()
 if(TROUPE_BUILD_FUZZERS)
   add_subdirectory(tests/fuzz)
 endif()
-include(cmake/install.cmake)
+include(cmake/aliases.cmake)
+if(PROJECT_IS_TOP_LEVEL)
+  include(cmake/install.cmake)
+endif()

@@ -20,7 +20,8 @@ find_package_handle_standard_args(CAF
   VERSION_VAR CAF_VERSION)
 
 if(CAF_FOUND AND NOT TARGET CAF::core)
-  find_package(OpenSSL REQUIRED)
+  find_package(Threads QUIET)
+  find_package(OpenSSL QUIET)
   foreach(part core io openssl)
     add_library(CAF::${part} UNKNOWN IMPORTED)
     set_target_properties(CAF::${part} PROPERTIES

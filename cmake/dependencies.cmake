@@ -1,52 +1,79 @@
-# Every third-party library of the product, with the reason why it is here. All are Debian packages.
-# An installed copy reads this file, too. With TROUPE_RUNTIME_ONLY it finds only what troupe::runtime needs.
+# Every third-party library, with the reason why it is here. An installed copy reads this file, too.
 
-find_package(Threads REQUIRED)
-find_package(CAF REQUIRED)                    # libcaf-dev: the actors
-find_package(spdlog REQUIRED)                 # libspdlog-dev: asynchronous logs
-find_package(prometheus-cpp REQUIRED)         # prometheus-cpp-dev: metrics and their text format
-find_package(OpenSSL REQUIRED)                # libssl-dev: TLS, and the hashes and random numbers of tokens
-find_package(ZLIB REQUIRED)                   # zlib1g-dev: gzip for HTTP, captures and message bodies
-find_package(yaml-cpp REQUIRED)               # libyaml-cpp-dev: configuration with line numbers
-find_package(nlohmann_json REQUIRED)          # nlohmann-json3-dev: JSONL input and small JSON answers
-if(PROJECT_NAME STREQUAL troupe)              # Only headers are used, so an installed copy does not need it.
-  find_package(Boost 1.74 CONFIG REQUIRED)    # libboost-dev: Beast parses HTTP, and Asio is its event loop
-endif()
-if(TROUPE_RUNTIME_ONLY)
-  return()
-endif()
+# troupe_package(NAME DEBIAN package TARGETS x::y ... [FIND arguments of find_package | LIBRARY name HEADER file])
+macro(troupe_package name)
+  cmake_parse_arguments(troupe_${name} "" "DEBIAN;LIBRARY;HEADER" "TARGETS;FIND" ${ARGN})
+  list(APPEND troupe_packages ${name})
+endmacro()
 
-# Clusters, protocol discovery, simulation and the programs
-find_package(SQLiteCpp REQUIRED)              # libsqlitecpp-dev, libsqlite3-dev: the store of a single host
-find_package(PostgreSQL REQUIRED)             # libpq-dev: the store of a cluster; unlike libpqxx it can wait with a deadline
-find_package(Protobuf REQUIRED)               # libprotobuf-dev: what can leave the process, and its JSON
-find_package(Eigen3 REQUIRED NO_MODULE)       # libeigen3-dev: linear algebra of the models
-find_package(CLI11 REQUIRED)                  # libcli11-dev: the command line
-find_package(CURL REQUIRED)                   # libcurl4-openssl-dev: the HTTP client of live chaos runs and of `troupe sla report`
+set(troupe_packages "")
+troupe_package(Threads DEBIAN libc6-dev TARGETS Threads::Threads)
+# TLS, and the hashes and random numbers of tokens
+troupe_package(OpenSSL DEBIAN libssl-dev TARGETS OpenSSL::SSL OpenSSL::Crypto)
+# The actors
+troupe_package(CAF DEBIAN libcaf-dev TARGETS CAF::core CAF::io CAF::openssl)
+# Asynchronous logs
+troupe_package(spdlog DEBIAN libspdlog-dev TARGETS spdlog::spdlog)
+# Metrics and their text format
+troupe_package(prometheus-cpp DEBIAN prometheus-cpp-dev TARGETS prometheus-cpp::core)
+# Gzip for HTTP, captures and message bodies
+troupe_package(ZLIB DEBIAN zlib1g-dev TARGETS ZLIB::ZLIB)
+# Configuration with line numbers
+troupe_package(yaml-cpp DEBIAN libyaml-cpp-dev TARGETS yaml-cpp)
+# JSONL input and small JSON answers
+troupe_package(nlohmann_json DEBIAN nlohmann-json3-dev TARGETS nlohmann_json::nlohmann_json)
+# Beast parses HTTP, and Asio is its event loop. Only headers are used, so an installed copy does not need it.
+troupe_package(Boost DEBIAN libboost-dev TARGETS Boost::headers FIND 1.74 CONFIG)
+# The store of a single host
+troupe_package(SQLite3 DEBIAN libsqlite3-dev TARGETS SQLite::SQLite3)
+troupe_package(SQLiteCpp DEBIAN libsqlitecpp-dev TARGETS SQLiteCpp)
+# The store of a cluster. Unlike libpqxx, libpq can wait with a deadline.
+troupe_package(PostgreSQL DEBIAN libpq-dev TARGETS PostgreSQL::PostgreSQL)
+# What can leave the process, and its JSON
+troupe_package(Protobuf DEBIAN libprotobuf-dev TARGETS protobuf::libprotobuf)
+troupe_package(protoc DEBIAN protobuf-compiler TARGETS protobuf::protoc)  # The search for Protobuf defines it.
+# Linear algebra of the models
+troupe_package(Eigen3 DEBIAN libeigen3-dev TARGETS Eigen3::Eigen FIND NO_MODULE)
+# The command line
+troupe_package(CLI11 DEBIAN libcli11-dev TARGETS CLI11::CLI11)
+# The HTTP client of commands and of live chaos runs
+troupe_package(CURL DEBIAN libcurl4-openssl-dev TARGETS CURL::libcurl)
+# Live capture, and link types by name
+troupe_package(pcap DEBIAN libpcap-dev TARGETS troupe_pcap LIBRARY pcap HEADER pcap/pcap.h)
+# Patterns in logs. Its time is linear whatever the input.
+troupe_package(re2 DEBIAN libre2-dev TARGETS troupe_re2 LIBRARY re2 HEADER re2/re2.h)
+# 128-bit content hashes
+troupe_package(xxhash DEBIAN libxxhash-dev TARGETS troupe_xxhash LIBRARY xxhash HEADER xxhash.h)
+# The cache that nodes share, in Redis
+troupe_package(hiredis DEBIAN libhiredis-dev TARGETS troupe_hiredis LIBRARY hiredis HEADER hiredis/hiredis.h)
+# The allocator of our programs: an eighth to a fifth less processor time than malloc of glibc
+troupe_package(tcmalloc DEBIAN libgoogle-perftools-dev TARGETS troupe_tcmalloc LIBRARY tcmalloc_minimal
+  HEADER gperftools/tcmalloc.h)
 
-find_library(TROUPE_PCAP pcap REQUIRED)       # libpcap-dev: live capture, and link types by name
-find_library(TROUPE_RE2 re2 REQUIRED)         # libre2-dev: patterns in logs; its time is linear whatever the input
-find_path(TROUPE_XXHASH_INCLUDE xxhash.h REQUIRED)
-find_library(TROUPE_XXHASH xxhash REQUIRED)   # libxxhash-dev: 128-bit content hashes
-
-find_path(TROUPE_HIREDIS_INCLUDE hiredis/hiredis.h REQUIRED)
-find_library(TROUPE_HIREDIS hiredis REQUIRED) # libhiredis-dev: the cache that nodes share, in Redis
-find_library(TROUPE_ALLOCATOR tcmalloc_minimal) # libgoogle-perftools-dev: an eighth to a fifth less processor time than malloc of glibc
-
-add_library(troupe_hiredis INTERFACE)
-target_include_directories(troupe_hiredis SYSTEM INTERFACE ${TROUPE_HIREDIS_INCLUDE})
-target_link_libraries(troupe_hiredis INTERFACE ${TROUPE_HIREDIS})
-
-add_library(troupe_pcap INTERFACE)
-target_link_libraries(troupe_pcap INTERFACE ${TROUPE_PCAP})
-
-add_library(troupe_re2 INTERFACE)
-target_link_libraries(troupe_re2 INTERFACE ${TROUPE_RE2})
-
-add_library(troupe_xxhash INTERFACE)
-target_include_directories(troupe_xxhash SYSTEM INTERFACE ${TROUPE_XXHASH_INCLUDE})
-target_link_libraries(troupe_xxhash INTERFACE ${TROUPE_XXHASH})
-
-if(TROUPE_BUILD_TESTS)
-  find_package(GTest REQUIRED)                # libgtest-dev: tests
-endif()
+# Defines the targets of a package if it is there, and sets troupe_<package>_MISSING. Targets that the user's project
+# has already are taken as they are.
+macro(troupe_find_package name)
+  list(GET troupe_${name}_TARGETS 0 troupe_target)
+  if(TARGET ${troupe_target} OR CMAKE_DISABLE_FIND_PACKAGE_${name})
+  elseif(troupe_${name}_LIBRARY)
+    find_library(TROUPE_LIBRARY_${name} ${troupe_${name}_LIBRARY})
+    find_path(TROUPE_INCLUDE_${name} ${troupe_${name}_HEADER})
+    if(TROUPE_LIBRARY_${name} AND TROUPE_INCLUDE_${name})
+      add_library(${troupe_target} INTERFACE IMPORTED)
+      target_include_directories(${troupe_target} INTERFACE ${TROUPE_INCLUDE_${name}})
+      target_link_libraries(${troupe_target} INTERFACE ${TROUPE_LIBRARY_${name}})
+    endif()
+  else()
+    find_package(${name} ${troupe_${name}_FIND} QUIET)
+    if(NOT TARGET ${troupe_target} AND TARGET ${name}::${troupe_target})  # yaml-cpp has a namespace from 0.8 on.
+      add_library(${troupe_target} INTERFACE IMPORTED)
+      target_link_libraries(${troupe_target} INTERFACE ${name}::${troupe_target})
+    endif()
+  endif()
+  set(troupe_${name}_MISSING FALSE)
+  foreach(troupe_target IN LISTS troupe_${name}_TARGETS)
+    if(NOT TARGET ${troupe_target})
+      set(troupe_${name}_MISSING TRUE)
+    endif()
+  endforeach()
+endmacro()

@@ -4,52 +4,23 @@ include(CMakePackageConfigHelpers)
 
 set(troupe_package_folder ${CMAKE_INSTALL_LIBDIR}/cmake/troupe)
 
-# troupe_closure(RESULT TARGET...): these libraries of ours and all that they stand on.
-function(troupe_closure result)
-  set(open ${ARGN})
-  set(found "")
-  while(open)
-    list(POP_FRONT open library)
-    if(NOT TARGET ${library} OR NOT library MATCHES "^troupe_" OR library IN_LIST found)
-      continue()
-    endif()
-    list(APPEND found ${library})
-    foreach(property LINK_LIBRARIES INTERFACE_LINK_LIBRARIES)
-      get_target_property(linked ${library} ${property})
-      list(APPEND open ${linked})
-    endforeach()
-  endwhile()
-  set(${result} ${found} PARENT_SCOPE)
-endfunction()
-
-# A program that uses only troupe::runtime needs no capture library, no models and no Protobuf. So its targets are in a
-# file of their own.
-troupe_closure(runtime_libraries troupe_runtime)
-troupe_closure(all_libraries troupe_simulation troupe_discovery)
-list(REMOVE_ITEM all_libraries ${runtime_libraries})
-foreach(part runtime all)
-  foreach(library IN LISTS ${part}_libraries)
-    string(REGEX REPLACE "^troupe_" "" exported ${library})  # troupe_runtime is troupe::runtime outside
-    set_target_properties(${library} PROPERTIES EXPORT_NAME ${exported})
-    install(TARGETS ${library} EXPORT troupe_${part}
-      ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}/troupe COMPONENT development)
-  endforeach()
-  install(EXPORT troupe_${part} FILE troupe_${part}.cmake NAMESPACE troupe:: DESTINATION ${troupe_package_folder}
-    COMPONENT development)
-endforeach()
+install(TARGETS ${troupe_public_libraries} EXPORT troupeTargets
+  ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}/troupe COMPONENT development)
+install(EXPORT troupeTargets NAMESPACE troupe:: DESTINATION ${troupe_package_folder} COMPONENT development)
 
 configure_package_config_file(cmake/troupeConfig.cmake.in ${PROJECT_BINARY_DIR}/troupeConfig.cmake
   INSTALL_DESTINATION ${troupe_package_folder} PATH_VARS CMAKE_INSTALL_DATADIR)
-write_basic_package_version_file(${PROJECT_BINARY_DIR}/troupeConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+write_basic_package_version_file(${PROJECT_BINARY_DIR}/troupeConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES
   ${PROJECT_BINARY_DIR}/troupeConfig.cmake ${PROJECT_BINARY_DIR}/troupeConfigVersion.cmake
-  cmake/dependencies.cmake cmake/FindCAF.cmake
+  cmake/components.cmake cmake/dependencies.cmake cmake/FindCAF.cmake
   DESTINATION ${troupe_package_folder} COMPONENT development)
 
 install(DIRECTORY cmake/mutants DESTINATION ${troupe_package_folder} COMPONENT development
   PATTERN __pycache__ EXCLUDE)
 
 # For programs that are not built with CMake: pkg-config --cflags --libs troupe
+troupe_libraries_of(runtime_libraries troupe_runtime)
 set(troupe_archives "")
 foreach(library IN LISTS runtime_libraries)
   get_target_property(type ${library} TYPE)
@@ -97,11 +68,20 @@ set(CPACK_DEBIAN_PROGRAMS_PACKAGE_NAME troupe)
 set(CPACK_DEBIAN_PROGRAMS_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PROGRAMS_PACKAGE_CONTROL_EXTRA ${PROJECT_SOURCE_DIR}/cmake/conffiles)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libtroupe-dev)
-# The libraries of cmake/dependencies.cmake. `./dev` has the same list for building.
-set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
-  "libcaf-dev, libssl-dev, libspdlog-dev, prometheus-cpp-dev, zlib1g-dev, libyaml-cpp-dev, nlohmann-json3-dev")
-set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_RECOMMENDS
-  "troupe, libprotobuf-dev, libeigen3-dev, libcli11-dev, libcurl4-openssl-dev, libre2-dev, libpcap-dev, libxxhash-dev, libhiredis-dev, libsqlitecpp-dev, libsqlite3-dev, libpq-dev")
+# libtroupe-dev depends on the packages of the runtime, and recommends those of the other components.
+troupe_packages_of(depends troupe_runtime)
+troupe_packages_of(recommends ${troupe_public_libraries})
+list(REMOVE_ITEM recommends ${depends})
+list(REMOVE_ITEM depends Boost)
+foreach(relation DEPENDS RECOMMENDS)
+  string(TOLOWER ${relation} packages)
+  set(names "")
+  foreach(package IN LISTS ${packages})
+    list(APPEND names ${troupe_${package}_DEBIAN})
+  endforeach()
+  list(JOIN names ", " CPACK_DEBIAN_DEVELOPMENT_PACKAGE_${relation})
+endforeach()
+string(PREPEND CPACK_DEBIAN_DEVELOPMENT_PACKAGE_RECOMMENDS "troupe, ")
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_PACKAGING_INSTALL_PREFIX /usr)
 include(CPack)

@@ -1,8 +1,7 @@
-include(GNUInstallDirs)
-
-option(TROUPE_WARNINGS_AS_ERRORS "Warnings stop the build" ON)
-option(TROUPE_BUILD_TESTS "Build the tests" ON)
-option(TROUPE_BUILD_BENCH "Build the benchmarks" ON)
+option(TROUPE_WARNINGS_AS_ERRORS "Warnings stop the build" ${PROJECT_IS_TOP_LEVEL})
+option(TROUPE_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
+option(TROUPE_BUILD_CORE_TESTS "With the tests, also build the unit tests of the core" ON)
+option(TROUPE_BUILD_BENCH "Build the benchmarks" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_BUILD_FUZZERS "Build the libFuzzer targets (clang)" OFF)
 option(TROUPE_UNITY_BUILD "Compile the files of a library in groups" ON)
 set(TROUPE_SANITIZE "" CACHE STRING "Value of -fsanitize=, for example address,undefined; empty for none")
@@ -10,14 +9,9 @@ set(TROUPE_SANITIZE "" CACHE STRING "Value of -fsanitize=, for example address,u
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
-set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
-if(NOT CMAKE_BUILD_TYPE)
-  set(CMAKE_BUILD_TYPE Release)
-endif()
 
-# The sources of the tree are found as "runtime/include/troupe/ids.hpp", generated ones as "generated/...".
 add_library(troupe_warnings INTERFACE)
 target_compile_options(troupe_warnings INTERFACE
   -Wall -Wextra -Wpedantic -Wconversion -Wsign-conversion -Wshadow -Wold-style-cast -Wnon-virtual-dtor
@@ -26,6 +20,19 @@ target_compile_options(troupe_warnings INTERFACE
 if(TROUPE_SANITIZE)
   add_compile_options(-fsanitize=${TROUPE_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all -g1)
   add_link_options(-fsanitize=${TROUPE_SANITIZE})
+endif()
+
+# A subproject compiles only what is linked, and leaves all other choices to the user's project.
+if(NOT PROJECT_IS_TOP_LEVEL)
+  set_property(DIRECTORY PROPERTY EXCLUDE_FROM_ALL TRUE)
+  set(troupe_header_kind SYSTEM)  # The user's warnings do not apply to our headers, as with an installed copy.
+  return()
+endif()
+
+include(GNUInstallDirs)
+set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+if(NOT CMAKE_BUILD_TYPE)
+  set(CMAKE_BUILD_TYPE Release)
 endif()
 
 # ccache makes every build after the first one cheap; it is used where it is found.
