@@ -7,6 +7,7 @@
 
 #include "actors/discovery/ingest/logs/line_marks.hpp"
 #include "actors/discovery/ingest/logs/notation.hpp"
+#include "actors/discovery/ingest/logs/re2_text.hpp"
 
 namespace troupe::logs {
 namespace {
@@ -29,7 +30,8 @@ std::optional<can_line> parse_can_line(std::string_view line) {
        RE2::Latin1}};
   can_line parts;
   for (const auto& pattern : patterns)
-    if (RE2::PartialMatch(line, pattern, &parts.bus, &parts.id, &parts.data)) return parts;
+    if (RE2::PartialMatch(re2_text(line), pattern, &parts.bus, &parts.id, &parts.data))
+      return parts;
   return std::nullopt;
 }
 
@@ -41,7 +43,7 @@ class can_parser final : public log_parser {
     const auto parts = parse_can_line(line);
     if (!parts) {
       static const RE2 looks_like_frame(R"([[:xdigit:]]#|\[\d+\]|\b[RT]x\b)", RE2::Latin1);
-      if (RE2::PartialMatch(line, looks_like_frame))
+      if (RE2::PartialMatch(re2_text(line), looks_like_frame))
         return output_.bad_lines.push_back({number, "not a CAN frame that can be read"});
       if (!trimmed(line).empty()) ++output_.other_lines;
       return;

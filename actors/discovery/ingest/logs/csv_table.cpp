@@ -8,6 +8,7 @@
 #include "actors/discovery/ingest/logs/byte_joiner.hpp"
 #include "actors/discovery/ingest/logs/line_marks.hpp"
 #include "actors/discovery/ingest/logs/notation.hpp"
+#include "actors/discovery/ingest/logs/re2_text.hpp"
 
 namespace troupe::logs {
 namespace {
@@ -43,7 +44,7 @@ class table_row {
     const RE2 name(concat({"(?i)", pattern}), RE2::Latin1);
     std::vector<std::size_t> columns;
     for (std::size_t column = 0; column < cells_.size(); ++column)
-      if (RE2::FullMatch(trimmed(cells_[column]), name)) columns.push_back(column);
+      if (RE2::FullMatch(re2_text(trimmed(cells_[column])), name)) columns.push_back(column);
     return columns;
   }
 

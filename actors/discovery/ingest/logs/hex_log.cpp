@@ -8,6 +8,7 @@
 #include "actors/discovery/ingest/logs/json_line.hpp"
 #include "actors/discovery/ingest/logs/line_marks.hpp"
 #include "actors/discovery/ingest/logs/notation.hpp"
+#include "actors/discovery/ingest/logs/re2_text.hpp"
 
 namespace troupe::logs {
 namespace {
@@ -15,7 +16,7 @@ namespace {
 bool is_blank_or_comment(std::string_view line) {
   line = trimmed(line);
   static const RE2 comment(R"(^(?:$|#(?:$|[^\dd])|//))", RE2::Latin1);  // but not "#1" or "#define"
-  return RE2::PartialMatch(line, comment);
+  return RE2::PartialMatch(re2_text(line), comment);
 }
 
 // Lines with nothing but hex digits.
@@ -56,15 +57,15 @@ bool is_mere_number(const byte_run& run, notation form) {
   static const RE2 only_punctuation(R"(\W*|\s{3,}\S+)", RE2::Latin1);
   if (form == notation::quoted || run.bytes.size() > (form == notation::compact ? 2U : 1U))
     return false;
-  return !RE2::PartialMatch(run.before, introduces_bytes) ||
-         !RE2::FullMatch(run.after, only_punctuation);
+  return !RE2::PartialMatch(re2_text(run.before), introduces_bytes) ||
+         !RE2::FullMatch(re2_text(run.after), only_punctuation);
 }
 
 // Returns the text around a run in which its direction may stand.
 std::string marks_around(const byte_run& run, std::string_view text, notation form) {
   static const RE2 trailing_mark(R"((?i)[^\w"]*(?:[tr]x|sent|received)\W*)", RE2::Latin1);
   if (form == notation::brackets) return std::string(text.substr(0, run.before.size() + 1));
-  return concat({run.before, RE2::FullMatch(run.after, trailing_mark) ? run.after : ""});
+  return concat({run.before, RE2::FullMatch(re2_text(run.after), trailing_mark) ? run.after : ""});
 }
 
 // Tools such as gatttool take bytes without spaces, and print them with spaces.
@@ -110,7 +111,7 @@ bool is_damaged(const byte_run& run, notation form) {
   // "55 aa ... 30 more bytes", "55 aa 0"
   static const RE2 shortened(R"(^ ?\.\.\.(?:\W*\d*\W*\d*$| \d+ more)|^[ :,-][[:xdigit:]]$)",
                              RE2::Latin1);
-  if (RE2::PartialMatch(run.after, shortened)) return true;
+  if (RE2::PartialMatch(re2_text(run.after), shortened)) return true;
   if (form == notation::quoted || form >= notation::compact) return false;
   // "55 aa 0g 01 02", "0x55, COMMAND, 0x01, 0x02"
   static const RE2 interruption(
@@ -122,10 +123,11 @@ bool is_damaged(const byte_run& run, notation form) {
   return std::ranges::any_of(earlier,
                              [&](const auto& part) {
                                return part.bytes.size() >= min_bytes &&
-                                      RE2::FullMatch(part.after, interruption);
+                                      RE2::FullMatch(re2_text(part.after), interruption);
                              }) ||
          std::ranges::any_of(later, [&](const auto& part) {
-           return part.bytes.size() >= min_bytes && RE2::FullMatch(part.before, interruption);
+           return part.bytes.size() >= min_bytes &&
+                  RE2::FullMatch(re2_text(part.before), interruption);
          });
 }
 
@@ -170,7 +172,7 @@ class hex_log_parser final : public log_parser {
         RE2::Latin1);
     heading_ = record;
     continues_ = false;
-    if (RE2::PartialMatch(text, other_bytes))
+    if (RE2::PartialMatch(re2_text(text), other_bytes))
       return reject(record, "its bytes are not written like those of the other lines");
     ++output_.other_lines;
   }
@@ -227,7 +229,8 @@ class hex_log_parser final : public log_parser {
     auto runs = find_runs(parts.text, form_);
     std::erase_if(
         runs, [](const auto& run) { return run.bytes.size() < 3 || run.before.ends_with('['); });
-    if (runs.size() != 2 || !RE2::PartialMatch(runs[1].before, response_mark)) return false;
+    if (runs.size() != 2 || !RE2::PartialMatch(re2_text(runs[1].before), response_mark))
+      return false;
     for (record.dir = direction::client_to_server; auto& run : runs) {
       pending_ = record;
       pending_.bytes = std::move(run.bytes);
@@ -241,7 +244,7 @@ class hex_log_parser final : public log_parser {
   // Reads a line such as [[1, 2], [3, 4]]. Returns false for other lines.
   bool add_list_of_arrays(std::string_view text, log_record record) {
     static const RE2 between_arrays(R"([\]}'"]\)?, *(?:[\[{]|b['"]))", RE2::Latin1);
-    if (!RE2::PartialMatch(text, between_arrays)) return false;
+    if (!RE2::PartialMatch(re2_text(text), between_arrays)) return false;
     auto runs = find_runs(text, form_);
     std::erase_if(
         runs, [&](const auto& run) { return form_ != notation::quoted && run.bytes.size() < 2; });
@@ -288,7 +291,7 @@ std::array<std::size_t, 2> count_directions(direction_reader reader, sample_line
 
 bool is_hex_line(std::string_view line) {
   static const RE2 begins_with_unix_time(R"(^1[3-9]\d{8}\s)", RE2::Latin1);
-  if (RE2::PartialMatch(line, begins_with_unix_time)) return false;
+  if (RE2::PartialMatch(re2_text(line), begins_with_unix_time)) return false;
   return std::holds_alternative<byte_string>(parse_hex(trimmed(line)));
 }
 

@@ -8,6 +8,8 @@
 #include <chrono>
 #include <set>
 
+#include "actors/discovery/ingest/logs/re2_text.hpp"
+
 namespace troupe::logs {
 namespace {
 
@@ -114,7 +116,8 @@ std::optional<std::pair<std::string, std::string>> parties_of(std::string_view t
   std::string left;
   std::string mark;
   std::string right;
-  if (!RE2::PartialMatch(text, arrow, &left, &mark, &right) || left == right) return std::nullopt;
+  if (!RE2::PartialMatch(re2_text(text), arrow, &left, &mark, &right) || left == right)
+    return std::nullopt;
   return mark.back() == '>' ? std::pair(left, right) : std::pair(right, left);
 }
 

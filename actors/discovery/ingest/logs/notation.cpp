@@ -10,6 +10,8 @@
 #include <charconv>
 #include <set>
 
+#include "actors/discovery/ingest/logs/re2_text.hpp"
+
 namespace troupe::logs {
 namespace {
 
@@ -120,7 +122,7 @@ std::vector<byte_run> find_runs(std::string_view text, notation form) {
   re2::StringPiece groups[2];
   for (std::size_t offset = 0, count = 0;
        count < max_runs &&
-       pattern_of(form).Match(text, offset, text.size(), RE2::UNANCHORED, groups, 2);
+       pattern_of(form).Match(re2_text(text), offset, text.size(), RE2::UNANCHORED, groups, 2);
        ++count) {
     const auto begin = static_cast<std::size_t>(groups[1].data() - text.data());
     offset = begin + groups[1].size();

@@ -5,6 +5,7 @@
 
 #include "actors/discovery/ingest/logs/line_marks.hpp"
 #include "actors/discovery/ingest/logs/notation.hpp"
+#include "actors/discovery/ingest/logs/re2_text.hpp"
 
 namespace troupe::logs {
 namespace {
@@ -27,7 +28,8 @@ std::optional<dump_row> parse_row(std::string_view line) {
   std::string separator;
   std::string rest;
   std::string first_group;
-  if (!RE2::FullMatch(line, pattern, &row.prefix, &offset, &separator, &rest, &first_group))
+  if (!RE2::FullMatch(re2_text(line), pattern, &row.prefix, &offset, &separator, &rest,
+                      &first_group))
     return std::nullopt;
   row.bytes = parse_dump_row(rest);
   row.has_text_column = rest.ends_with('|');
@@ -75,13 +77,13 @@ class dump_parser final : public log_parser {
       if (!skips_rows_) add_row(*std::move(row), number);
     } else if (trimmed(line) == "*") {
       repeats_row_ = true;
-    } else if (RE2::FullMatch(line, final_offset)) {
+    } else if (RE2::FullMatch(re2_text(line), final_offset)) {
       const auto end = std::strtoull(std::string(line).c_str(), nullptr, previous_.offset_base);
       repeat_row(end, number);
       if (end + 1 == next_offset() && !pending_.bytes.empty())
         pending_.bytes.pop_back();  // half a word
     } else {
-      skips_rows_ = RE2::FullMatch(line, derived_bytes);
+      skips_rows_ = RE2::FullMatch(re2_text(line), derived_bytes);
       if (trimmed(line).empty() || line.starts_with("Frame (")) return;
       ++output_.other_lines;
       heading_ = marks_of(std::string(line), {});

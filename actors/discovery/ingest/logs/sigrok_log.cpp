@@ -6,6 +6,7 @@
 #include "actors/discovery/ingest/logs/byte_joiner.hpp"
 #include "actors/discovery/ingest/logs/line_marks.hpp"
 #include "actors/discovery/ingest/logs/notation.hpp"
+#include "actors/discovery/ingest/logs/re2_text.hpp"
 
 namespace troupe::logs {
 namespace {
@@ -20,7 +21,7 @@ class sigrok_parser final : public log_parser {
     std::string sample_number;
     std::string source;
     std::string digits;
-    if (!RE2::FullMatch(line, data, &sample_number, &source, &digits)) {
+    if (!RE2::FullMatch(re2_text(line), data, &sample_number, &source, &digits)) {
       ++output_.other_lines;
       return;
     }

@@ -9,6 +9,7 @@
 
 #include "actors/discovery/ingest/logs/json_line.hpp"
 #include "actors/discovery/ingest/logs/log_parser.hpp"
+#include "actors/discovery/ingest/logs/re2_text.hpp"
 
 namespace troupe::logs {
 namespace {
@@ -84,12 +85,12 @@ class tshark_parser final : public log_parser {
         RE2::Latin1);
     static const RE2 first_element(R"re(^\s*"([^"]*)")re", RE2::Latin1);
     if (!open_list_.empty())
-      RE2::PartialMatch(line, first_element, &fields_[std::exchange(open_list_, {})]);
+      RE2::PartialMatch(re2_text(line), first_element, &fields_[std::exchange(open_list_, {})]);
     std::string new_packet;
     std::string name;
     std::string raw_name;
     std::string value;
-    for (re2::StringPiece rest(line);
+    for (re2::StringPiece rest(re2_text(line));
          RE2::FindAndConsume(&rest, field, &new_packet, &name, &raw_name, &value);) {
       if (!new_packet.empty()) {
         finish();
