@@ -1,8 +1,9 @@
 #include "chaos/selftest/random_histories.hpp"
 #include "chaos/selftest/router_model.hpp"
 #include "messages/respond.hpp"
-#include "runtime/routing/router_gate.hpp"
+#include "runtime/interceptors/chain.hpp"
 #include "runtime/routing/router_metrics.hpp"
+#include "runtime/telemetry/metrics.hpp"
 
 namespace troupe::chaos {
 
@@ -34,23 +35,23 @@ namespace {
 using namespace std::chrono_literals;
 
 /// The gate and the cache of a router. They do what the history has chosen for the next job.
-class router_front final : public routing::router_gate,
+class router_front final : public interceptor,
                            public routing::router_cache<numbered_job, numbered_answer> {
  public:
   explicit router_front(effect_list& effects) : effects_(effects) {}
 
-  result<breaker_permit> enter(time_point deadline, time_point now) override {
-    now_ = now;
-    if (rejects || deadline != next.deadline) return error{errc::rate_limited, "as planned"};
-    return breaker_permit{next.id.value, 0};
+  interception before(intercepted_call& call) override {
+    if (!rejects && call.deadline() == next.deadline) return interception::pass();
+    return interception::reject({errc::rate_limited, "as planned"});
   }
-  void leave(const breaker_permit& permit, errc outcome, duration elapsed,
-             time_point now) override {
-    effects_.add(now, router_model::subject_of({permit.generation}),
+  interception after(const intercepted_call& call, const call_response& response) override {
+    const errc outcome = response.was_accepted() ? response.failure().code : errc::cancelled;
+    effects_.add(call.now(), router_model::subject_of(call.ids().request),
                  concat({"leaves the gate as ", to_string(outcome), " after ",
-                         std::to_string(elapsed.count())}));
+                         std::to_string((call.now() - call.arrival()).count())}));
+    if (!response.was_accepted()) effects_.add(call.now(), "gate", "counts a failure");
+    return interception::pass();
   }
-  void count_failure() override { effects_.add(now_, "gate", "counts a failure"); }
 
   std::optional<numbered_answer> find(const numbered_job& job, time_point) override {
     return is_cached ? std::optional(numbered_answer{job.spec.id}) : std::nullopt;
@@ -65,7 +66,6 @@ class router_front final : public routing::router_gate,
 
  private:
   effect_list& effects_;
-  time_point now_;
 };
 
 class random_router_run {
@@ -144,7 +144,9 @@ class random_router_run {
         {.rules = rules_,
          .metrics = metrics_,
          .on_poisoned = on_poisoned,
-         .gate = front_,
+         .gate = std::make_shared<const interceptors::chain>(interceptors::make_chain(
+             {.target = {}, .metrics = std::make_shared<telemetry::metrics>(), .log = {}},
+             {{.name = "front", .make = [this](const auto&) { return front_; }}})),
          .time = {std::make_shared<millisecond_clock>()},
          .seed = seed},
         front_));

@@ -1,9 +1,9 @@
 #pragma once
 
+#include <troupe/cache/store_io.hpp>
 #include <troupe/module/caf.hpp>
 
 #include "messages/discovery/breaker.hpp"
-#include "messages/discovery/store.hpp"
 
 namespace troupe {
 

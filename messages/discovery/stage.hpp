@@ -1,5 +1,6 @@
 #pragma once
 
+#include <troupe/call_attributes.hpp>
 #include <troupe/discovery/request.hpp>
 #include <troupe/module/caf.hpp>
 
@@ -27,6 +28,7 @@ struct stage_job {
   traffic_group_ptr input;
   findings so_far;
   bool hedge = false;  // may run on a second worker too if the first one is slow
+  detail::shared_attributes attributes = {};
 };
 
 /// The outcome of one stage of a job.

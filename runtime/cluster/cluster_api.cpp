@@ -40,6 +40,7 @@ cluster::local_service add_runners(group& root, const cluster::cluster_hub& hub,
                                    const detail::service_codecs& codecs, Offer::Kind kind) {
   const auto name = definition.name;
   definition.work_id = [](const detail::any_value&) { return std::uint64_t{0}; };
+  definition.unoffered_codecs = codecs;
   root.implementation()->add_service(std::move(definition));
   auto added = *hub.desired.get()->services.at(name);
   added.codecs = codecs;

@@ -9,13 +9,17 @@ using response_callback = std::function<void(detail::any_result)>;
 
 /// Returns a call with everything but its key and its payload.
 wire::Call make_call(const std::string& service, const detail::service_codecs& codecs,
-                     const log_context& ids, call_priority priority) {
+                     const detail::outgoing_request& request) {
+  const auto& attributes = detail::or_defaults(request.attributes);
+  const auto priority = attributes.priority;
   wire::Call call;
   call.set_service(service);
   call.set_signature(codecs.signature());
-  call.set_request_id(ids.request.value);
-  call.set_trace_high(ids.trace.high);
-  call.set_trace_low(ids.trace.low);
+  call.set_request_id(request.id.value);
+  call.set_trace_high(request.trace.high);
+  call.set_trace_low(request.trace.low);
+  call.set_caller(attributes.caller);
+  call.set_routing_key(attributes.routing_key);
   if (priority == call_priority::background) call.set_priority(wire::Call::BACKGROUND);
   if (priority == call_priority::urgent) call.set_priority(wire::Call::URGENT);
   return call;
@@ -26,8 +30,7 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
                      response_callback done, bool prefers_local, error local_rejection = {}) {
   auto payload = encode(target->codecs.request, request.content);
   if (!payload) return detail::deliver_response(std::move(done), payload.error(), target->hub->log);
-  auto call = make_call(target->service, target->codecs, {request.id, request.trace},
-                        target->calls.priority);
+  auto call = make_call(target->service, target->codecs, request);
   call.set_key(key);
   call.set_target(target->calls.member);
   call.set_payload(*std::move(payload));
@@ -59,7 +62,13 @@ bool have_same_types(const detail::service_codecs& a, const detail::service_code
 error cluster_client::try_send(detail::outgoing_request& request, response_callback& done) {
   if (const auto permit = request.id ? host().enter_nested() : host().enter(); !permit)
     return permit.error();
+  if (auto problem = detail::check_attributes(request.attributes)) return problem;
   host().assign_ids(request.id, request.trace);
+  if (const auto priority = target_->calls.priority; priority != call_priority::normal) {
+    request.attributes = detail::merged(
+        request.attributes,
+        std::make_shared<const call_attributes>(call_attributes{.priority = priority}));
+  }
   const auto desired = target_->hub->desired.get();
   const auto* local = desired->find(target_->service);
   const bool runs_locally = local != nullptr && local->offer.kind() == wire::Offer::STATELESS &&
@@ -87,6 +96,14 @@ error cluster_client::try_send(detail::outgoing_request& request, response_callb
     send_to_cluster(target, {}, request, std::move(done), false, response.error());
   });
   return {};
+}
+
+error cluster_client::invalidate(const detail::any_value& request) {
+  const auto desired = target_->hub->desired.get();
+  const auto* local = desired->find(target_->service);
+  const bool is_local =
+      local != nullptr && local->client && have_same_types(local->codecs, target_->codecs);
+  return is_local ? local->client->invalidate(request) : service_client::invalidate(request);
 }
 
 void cluster_client::count_rejection() {

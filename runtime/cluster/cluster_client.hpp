@@ -24,6 +24,7 @@ class cluster_client final : public detail::hosted_client {
     return std::make_shared<cluster_client>(target_, std::move(key));
   }
   void count_rejection() override;
+  [[nodiscard]] error invalidate(const detail::any_value& request) override;
 
  private:
   [[nodiscard]] error try_send(detail::outgoing_request& request,

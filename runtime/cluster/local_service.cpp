@@ -22,7 +22,36 @@ struct keyed_request {
 struct keyed_response {
   any_value response;
   key_state state;
+  any_value request = {};  // that it responds to
 };
+
+/// Interceptors see the program's own request and response. What the cluster adds to them travels in
+/// the deleter of their pointer.
+template <class Envelope>
+struct envelope_holder {
+  std::shared_ptr<const Envelope> envelope;
+  void operator()(const void* /*content*/) const noexcept {}
+};
+
+template <class Envelope>
+any_value enclose(const any_value& content, std::shared_ptr<const Envelope> envelope) {
+  return {content.get(), envelope_holder<Envelope>{std::move(envelope)}};
+}
+
+/// Returns null for a value that an interceptor has made.
+template <class Envelope>
+const Envelope* envelope_of(const any_value& content) {
+  const auto* holder = std::get_deleter<envelope_holder<Envelope>>(content);
+  return holder == nullptr ? nullptr : holder->envelope.get();
+}
+
+detail::shared_attributes attributes_of(const wire::Call& call) {
+  call_attributes out{.caller = call.caller(), .routing_key = call.routing_key()};
+  if (call.priority() == wire::Call::BACKGROUND) out.priority = call_priority::background;
+  if (call.priority() == wire::Call::URGENT) out.priority = call_priority::urgent;
+  return out == call_attributes{} ? nullptr
+                                  : std::make_shared<const call_attributes>(std::move(out));
+}
 
 class key_runner final : public detail::any_worker {
  public:
@@ -30,7 +59,7 @@ class key_runner final : public detail::any_worker {
 
   [[nodiscard]] std::optional<any_result> handle(const any_value& content, call_context& context,
                                                  const make_late_response&) override {
-    const auto& job = *static_cast<const keyed_request*>(content.get());
+    const auto& job = *envelope_of<keyed_request>(content);
     auto worker = std::static_pointer_cast<detail::any_keyed_worker>(job.state.worker);
     if (job.is_worker_taken.exchange(true) || !worker) {
       worker = make_(job.key);
@@ -38,7 +67,8 @@ class key_runner final : public detail::any_worker {
     }
     auto response = worker->handle(job.request, context);
     if (!response) return response;
-    return detail::to_any(keyed_response{*std::move(response), {worker->save(), worker}});
+    return enclose(*response, std::make_shared<const keyed_response>(keyed_response{
+                                  *response, {worker->save(), worker}, job.request}));
   }
 
  private:
@@ -106,14 +136,19 @@ void local_service::execute(wire::Call call, time_point deadline, key_state stat
     job->key = std::move(*call.mutable_key());
     job->request = *content;
     job->state = std::move(state);
-    content = std::move(job);
+    content = enclose<keyed_request>(*content, std::move(job));
   }
   const auto respond = [has_keys = is_keyed(offer), type = codecs.response,
+                        request = content->get(),
                         done = std::move(done)](const any_result& response) {
     if (!response) return done(failure(response.error()), {});
     if (!*response) return done(misrouted("the singleton is moving to another node"), {});
-    auto outcome = has_keys ? *static_cast<const keyed_response*>(response->get())
-                            : keyed_response{*response, {}};
+    const auto* keyed = envelope_of<keyed_response>(*response);
+    if (has_keys && (keyed == nullptr || keyed->request.get() != request)) {
+      return done(failure({errc::crashed, "an interceptor cannot respond for a keyed service"}),
+                  {});
+    }
+    auto outcome = has_keys ? *keyed : keyed_response{*response, {}};
     auto payload = encode(type, outcome.response);
     if (!payload) return done(failure(payload.error()), {});
     wire::Reply reply;
@@ -123,7 +158,8 @@ void local_service::execute(wire::Call call, time_point deadline, key_state stat
   client->send({.content = *std::move(content),
                 .deadline = deadline,
                 .id = {call.request_id()},
-                .trace = {call.trace_high(), call.trace_low()}},
+                .trace = {call.trace_high(), call.trace_low()},
+                .attributes = attributes_of(call)},
                respond);
 }
 

@@ -3,6 +3,7 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <array>
 #include <vector>
 
 #include "runtime/config/in_quotes.hpp"
@@ -14,6 +15,7 @@ using measure = config_key::measure;
 
 constexpr double ms = 1e6;  // nanoseconds
 constexpr double hour = 3600e9;
+constexpr double year = 365 * 24 * hour;
 
 template <auto Member>
 option_slot slot_of(service_options& o) {
@@ -41,6 +43,26 @@ service_key flag(std::string_view name, option_slot (*slot)(service_options&),
   auto out = key(name, slot, measure::none, 0, 1, meaning);
   out.rule.choices = {"true", "false"};
   return out;
+}
+
+service_key text(std::string_view name, std::vector<std::string_view> choices,
+                 void (*store)(const std::string&, service_options&), std::string_view meaning) {
+  auto out = key(name, nullptr, measure::none, 0, 0, meaning);
+  out.rule.choices = std::move(choices);
+  out.store = store;
+  return out;
+}
+
+// In the order of `cache_tier`.
+constexpr std::array<std::string_view, 3> tier_names{"memory", "redis", "hybrid"};
+
+void set_tier(const std::string& name, service_options& into) {
+  into.cache.tier =
+      static_cast<cache_tier>(std::ranges::find(tier_names, name) - tier_names.begin());
+}
+
+void set_fallback(const std::string& name, service_options& into) {
+  into.fallback.service = name.empty() ? std::nullopt : std::optional(name);
 }
 
 std::vector<service_key> make_keys() {
@@ -90,6 +112,45 @@ std::vector<service_key> make_keys() {
           "the period of max_restarts"),
       key("restarts.pause", slot_in<&o::restarts, &service_restarts::pause>, time, 0, hour,
           "pause before a worker is restarted"),
+      key("rate_limit.per_caller", slot_in<&o::rate_limit, &service_rate_limit::per_caller>, count,
+          0, 1e9, "calls per second of one caller; 0: no limit"),
+      key("rate_limit.caller_burst", slot_in<&o::rate_limit, &service_rate_limit::caller_burst>,
+          count, 0, 1e9, "its calls at once after a pause; 0: those of one second"),
+      key("rate_limit.total", slot_in<&o::rate_limit, &service_rate_limit::total>, count, 0, 1e9,
+          "calls per second of all callers; 0: no limit"),
+      key("rate_limit.total_burst", slot_in<&o::rate_limit, &service_rate_limit::total_burst>,
+          count, 0, 1e9, "their calls at once after a pause; 0: those of one second"),
+      key("rate_limit.max_callers", slot_in<&o::rate_limit, &service_rate_limit::max_callers>,
+          count, 1, 1e7, "callers that are remembered"),
+      flag("admission.enabled", slot_in<&o::admission, &service_admission::enabled>,
+           "calls that cannot be served in time are rejected, by priority"),
+      key("admission.min_running", slot_in<&o::admission, &service_admission::min_running>, count,
+          1, 1e6, "lower bound of the adaptive limit of running calls"),
+      key("admission.max_running", slot_in<&o::admission, &service_admission::max_running>, count,
+          1, 1e6, "its upper bound"),
+      key("admission.waiting", slot_in<&o::admission, &service_admission::waiting>, count, 0,
+          10'000, "calls that wait for admission"),
+      key("admission.target", slot_in<&o::admission, &service_admission::target>, time, 1, hour,
+          "longest wait during overload"),
+      key("admission.interval", slot_in<&o::admission, &service_admission::interval>, time, 1, hour,
+          "longest wait otherwise"),
+      key("bulkhead.concurrent", slot_in<&o::bulkhead, &service_bulkhead::concurrent>, count, 0,
+          1e6, "calls that are open at the workers; 0: no bulkhead"),
+      key("bulkhead.waiting", slot_in<&o::bulkhead, &service_bulkhead::waiting>, count, 0, 10'000,
+          "calls that wait for one of them to end"),
+      key("cache.time_to_live", slot_in<&o::cache, &service_cache::time_to_live>, time, 0, year,
+          "how long a response answers equal requests; 0: no cache"),
+      key("cache.max_entries", slot_in<&o::cache, &service_cache::max_entries>, count, 1, 1e9,
+          "responses in memory"),
+      text("cache.tier", {tier_names.begin(), tier_names.end()}, set_tier,
+           "where responses are kept"),
+      key("fallback.stale", slot_in<&o::fallback, &service_fallback::stale>, time, 0, year,
+          "an error is replaced by an equal request's response, until this long after its time to "
+          "live"),
+      key("fallback.reserve", slot_in<&o::fallback, &service_fallback::reserve>, time, 0, hour,
+          "time before the deadline that is left for a fallback"),
+      text("fallback.service", {}, set_fallback,
+           "a service of the same group that is called after an error; empty: none"),
   };
 }
 
@@ -105,7 +166,10 @@ std::optional<std::string> apply_setting(const service_setting& setting, service
   const auto found = std::ranges::find(keys, std::string_view(setting.key),
                                        [](const service_key& known) { return known.rule.name; });
   if (found != keys.end()) {
-    const auto problem = assign(found->rule, setting.value, found->slot(into));
+    std::string value;
+    const auto problem =
+        assign(found->rule, setting.value, found->slot ? found->slot(into) : &value);
+    if (!problem && found->store != nullptr) found->store(value, into);
     if (!problem) return std::nullopt;
     return in_quotes(setting.value) + " is not allowed: " + *problem;
   }
@@ -122,9 +186,11 @@ std::string services_page() {
       "([services.md](services.md)). `<name>` is the name of\nthe service. The program's own value "
       "is the default.\n\n| key | allowed | meaning |\n|---|---|---|\n";
   service_options scratch;
-  for (const auto& [rule, slot] : service_keys()) {
-    text += concat({"| `services.<name>.", rule.name, "` | ", allowed_values(rule, slot(scratch)),
-                    " | ", rule.meaning, " |\n"});
+  std::string any_text;
+  for (const auto& [rule, slot, store] : service_keys()) {
+    text += concat({"| `services.<name>.", rule.name, "` | ",
+                    allowed_values(rule, slot ? slot(scratch) : &any_text), " | ", rule.meaning,
+                    " |\n"});
   }
   return text;
 }

@@ -19,6 +19,8 @@ inline constexpr std::string_view services_section = "services";
 struct service_key {
   config_key rule;  // `slot` is not used
   option_slot (*slot)(service_options&);
+  // Instead of `slot`, for a text that is converted.
+  void (*store)(const std::string& text, service_options& into) = nullptr;
 };
 
 /// All keys of a service, in the order of `service_options`.

@@ -80,7 +80,8 @@ struct discovery_worker {
         .id = context.id(),
         .trace = context.trace(),
         .client = {forwarded.client()},
-        .received = context.now()};
+        .received = context.now(),
+        .attributes = context.attributes()};
     const http_responder responder(
         std::make_shared<forwarded_exchange>(threads, context, std::move(respond), node));
     responder.resume(std::bind_front(handle_discover, local, std::move(request), responder));
@@ -125,6 +126,7 @@ void forward_discovery(const cluster_access& members, std::uint64_t message_limi
                            .hedges_as_retries = true,
                            .cancels_if_local = true};
   members.discovery(discovery_service, calls, affinity_key_of(body))
+      .with(request.attributes)
       .call(std::move(forwarded), deadline, {request.id, request.trace},
             [done = std::move(done)](result<ForwardedResponse> response) {
               done(http_response_of(std::move(response)));

@@ -44,7 +44,12 @@ supervised_child stage_child(const discovery_parts& parts, stage_id stage) {
         worker_child(parts, "detached-" + std::to_string(n), placement::detached));
   }
   supervisor_plan plan{root_rules(parts, strategy::rest_for_one), {}, {}};
-  const auto setup = make_router_setup(parts, std::string(to_string(stage)));
+  const std::string name(to_string(stage));
+  auto setup = make_router_setup(parts, name);
+  setup.gate = interceptors::chain_for(parts, {.kind = call_target::category::stage,
+                                               .name = name,
+                                               .request_type = &typeid(traffic_group),
+                                               .response_type = &typeid(findings)});
   auto router = leaf_child(parts, "router", [setup](spawn_context& context) {
     return caf::actor_cast<caf::actor>(
         routing::spawn_stage_router(context.system, for_incarnation(setup, context)));
@@ -54,7 +59,7 @@ supervised_child stage_child(const discovery_parts& parts, stage_id stage) {
   };
   plan.children.push_back(std::move(router));
   plan.children.push_back(supervisor_child("workers", std::move(workers)));
-  return supervisor_child(std::string(to_string(stage)), std::move(plan));
+  return supervisor_child(name, std::move(plan));
 }
 
 }  // namespace

@@ -167,7 +167,12 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
     request.seed = body_.seed.value_or(settings_->node.seed);
     request.use_cache = body_.use_cache;
     request.client = request_.client;
-    request.priority = body_.priority;
+    // The body or the parameter wins over the header.
+    request.priority = body_.priority == request_priority::normal
+                           ? static_cast<request_priority>(request_.attributes.priority)
+                           : body_.priority;
+    request.caller = request_.attributes.caller;
+    request.routing_key = request_.attributes.routing_key;
     if (body_.fallbacks) request.fallbacks = *body_.fallbacks;
     return request;
   }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <troupe/cache/store_io.hpp>
 #include <troupe/module.hpp>
 #include <troupe/resilience/circuit_breaker.hpp>
 
@@ -8,7 +9,6 @@
 #include <memory>
 
 #include "actors/discovery/pipeline/worker/stage_functions.hpp"
-#include "messages/discovery/store_io.hpp"
 #include "messages/discovery/warming.hpp"
 #include "runtime/discovery/node_directory.hpp"
 #include "runtime/discovery/process_cache.hpp"

@@ -1,5 +1,6 @@
 #include "runtime/discovery/node_parts.hpp"
 
+#include <troupe/cache/redis_io.hpp>
 #include <troupe/support/http_get.hpp>
 #include <troupe/support/token_file.hpp>
 
@@ -8,7 +9,7 @@
 #include <utility>
 #include <variant>
 
-#include "runtime/discovery/cache/redis_io.hpp"
+#include "actors/discovery/cache/result_codec.hpp"
 #include "runtime/discovery/cache/saved_answers.hpp"
 #include "runtime/discovery/models.hpp"
 
@@ -16,14 +17,8 @@ namespace troupe::detail {
 
 store_io_factory connect_store(const cache_section& settings) {
   if (!settings.enabled || settings.tier == "memory") return {};
-  cache::redis_options connection;
-  connection.address = settings.redis_address;
-  connection.port = settings.redis_port;
-  if (!settings.redis_password_file.empty()) {
-    auto read = http::read_token(settings.redis_password_file, "cache.redis_password_file");
-    if (!read) throw std::runtime_error(read.error().text);
-    connection.password = *std::move(read);
-  }
+  auto connection = cache::redis_options_of(settings);
+  connection.key_prefix = "troupe:" + std::to_string(cache::stored_format) + ":";
   return [connection] { return cache::make_redis_io(connection); };
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <troupe/cache/store_io.hpp>
 #include <troupe/module/supervision.hpp>
 #include <troupe/options.hpp>
 #include <troupe/resilience/circuit_breaker.hpp>
@@ -10,7 +11,6 @@
 #include <string>
 
 #include "actors/discovery/pipeline/worker/stage_functions.hpp"
-#include "messages/discovery/store_io.hpp"
 #include "messages/discovery/warming.hpp"
 
 namespace troupe::detail {

@@ -1,5 +1,6 @@
 #include "runtime/discovery/request_dispatcher.hpp"
 
+#include <troupe/call_attributes.hpp>
 #include <troupe/module/actor_base.hpp>
 
 #include <algorithm>
@@ -54,6 +55,10 @@ error check(const discovery_request& request) {
   if (!request.input) return {errc::bad_input, "a request without traffic"};
   if (request.budget <= duration{0}) {
     return {errc::deadline_exceeded, "the request's budget is zero or negative"};
+  }
+  if (request.caller.size() > max_caller_bytes ||
+      request.routing_key.size() > max_routing_key_bytes) {
+    return {errc::too_large, "a caller has at most 256 bytes, and a routing key at most 512"};
   }
   return troupe::check(*request.input);
 }

@@ -22,6 +22,19 @@ struct routing_traits<stage_job> {
             .content = job.content,
             .hedge = job.hedge};
   }
+  // Interceptors see a `traffic_group` and the `findings`.
+  [[nodiscard]] static detail::call_content content_of(const stage_job& job) {
+    return {.request = job.input, .trace = job.trace, .attributes = job.attributes};
+  }
+  [[nodiscard]] static detail::any_value value_of(const stage_response& response) {
+    return detail::to_any(response.found);
+  }
+  [[nodiscard]] static stage_response answer_of(const stage_job& job,
+                                                const detail::any_value& value) {
+    stage_response out{*static_cast<const findings*>(value.get()), {}, job.content};
+    for (const auto stage : job.stages) out.runs.push_back({.stage = stage, .error = {}});
+    return out;
+  }
 };
 
 /// Coordinators answer by the deadline themselves, with the results they have by then. The router

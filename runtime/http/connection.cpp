@@ -80,6 +80,10 @@ std::optional<http_response> connection::check_head() {
   if (reader_.has_body() && route->request_body.empty()) {
     return rejection(400, "this path takes no body; send its parameters in the query");
   }
+  const bool is_user = !summary().user.empty() && !head.header(server_.settings.client_header);
+  auto attributes = parse_attributes(head, is_user ? summary().user : summary().client);
+  if (!attributes) return error_response(attributes.error());
+  request_->attributes = *std::move(attributes);
   request_->expects_continue = head.header("Expect").has_value();
   return std::nullopt;
 }
@@ -121,6 +125,7 @@ void connection::dispatch(time_point now) {
   request.client = request_->client;
   request.received = now;
   request.user = summary().user;
+  request.attributes = std::move(request_->attributes);
   request.stop = request_->stop.get_token();
   enter(phase::handling, now);
   server_.io.execute(id_, route, std::move(request));

@@ -60,6 +60,7 @@ class connection {
     std::optional<request_summary> summary = {};  // is made when the head is read, or given up
     route_ptr route = {};
     client_id client = {};
+    call_attributes attributes = {};
     time_point deadline = {};  // of its handler
     bool expects_continue = false;
     std::stop_source stop{std::nostopstate};

@@ -86,6 +86,23 @@ std::string format_address(const std::string& address, std::uint16_t port) {
   return concat({is_v6 ? "[" : "", address, is_v6 ? "]:" : ":", std::to_string(port)});
 }
 
+result<call_attributes> parse_attributes(const http_request& head, std::string_view caller) {
+  call_attributes out{.caller = std::string(caller.substr(0, max_caller_bytes)),
+                      .routing_key = std::string(head.header("X-Routing-Key").value_or(""))};
+  if (out.routing_key.size() > max_routing_key_bytes) {
+    return error{errc::bad_input, "header X-Routing-Key: at most 512 bytes"};
+  }
+  const auto priority = head.header("Troupe-Priority").value_or("normal");
+  if (priority == "background") {
+    out.priority = call_priority::background;
+  } else if (priority == "urgent") {
+    out.priority = call_priority::urgent;
+  } else if (priority != "normal") {
+    return error{errc::bad_input, "header Troupe-Priority: expected background, normal or urgent"};
+  }
+  return out;
+}
+
 address_kind kind_of_address(const std::string& address) {
   in_addr v4{};
   if (inet_pton(AF_INET, address.c_str(), &v4) == 1) {

@@ -29,6 +29,11 @@ namespace troupe::http {
 /// assigns one.
 [[nodiscard]] request_id parse_request_id(std::string_view header);
 
+/// Reads the headers X-Routing-Key and Troupe-Priority. A caller that is too long is cut, because the
+/// client has not chosen its name.
+[[nodiscard]] result<call_attributes> parse_attributes(const http_request& head,
+                                                       std::string_view caller);
+
 /// The kind of a numeric IPv4 or IPv6 address. Host names are `invalid`.
 enum class address_kind : std::uint8_t { invalid, loopback, other };
 [[nodiscard]] address_kind kind_of_address(const std::string& address);

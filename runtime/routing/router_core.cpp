@@ -4,7 +4,7 @@
 #include <random>
 #include <utility>
 
-#include "runtime/routing/router_gate.hpp"
+#include "runtime/interceptors/call_table.hpp"
 #include "runtime/routing/router_metrics.hpp"
 #include "runtime/routing/routing_table.hpp"
 
@@ -12,7 +12,18 @@ namespace troupe::routing {
 
 namespace {
 
-/// Executes the decisions of `routing_table`.
+using interceptors::call_table;
+
+// The reference is weak, because interceptors may keep the handles of calls for any time.
+detail::resume_function resume_at(caf::actor_addr router) {
+  return [router = std::move(router)](detail::held_call_key key, interception decision) {
+    if (const auto alive = caf::actor_cast<caf::actor>(router)) {
+      caf::anon_send(alive, resumed_call{key, std::move(decision)});
+    }
+  };
+}
+
+/// Executes the decisions of `call_table` and, for the calls that pass it, of `routing_table`.
 class table_router final : public detail::router_core {
  public:
   table_router(caf::local_actor* self, detail::router_sender& sender, router_setup deps)
@@ -20,40 +31,44 @@ class table_router final : public detail::router_core {
         sender_(sender),
         table_(deps.rules),
         deps_(std::move(deps)),
+        calls_(deps_.gate, resume_at(self->address())),
         random_(deps_.seed) {}
 
   ~table_router() override {
+    const auto now = deps_.time.now(self_);
+    const auto lost = caf::make_error(caf::sec::request_receiver_down);
+    for (const auto& held : calls_.stop(now)) deliver(held.index, lost);
     for (const auto job : table_.stop()) {
-      respond(job, errc::stopping, caf::make_error(caf::sec::request_receiver_down));
+      fail(call_of_[job.index], {errc::stopping, "the router has ended"}, lost, true, now);
     }
     publish_metrics();
     if (deps_.metrics) deps_.metrics->end_incarnation();
   }
 
-  caf::error accept(const job_spec& job, time_point now) override {
-    breaker_permit permit;
-    if (deps_.gate) {
-      auto entered = deps_.gate->enter(job.deadline, now);
-      if (!entered) return make_error(entered.error());
-      permit = *entered;
-    }
-    const auto [verdict, key] = table_.admit(job, now);
-    if (verdict != routing_table::admission::accepted) {
-      if (deps_.gate) deps_.gate->leave(permit, errc::cancelled, duration{0}, now);
-      if (deps_.gate && verdict != routing_table::admission::stopping) deps_.gate->count_failure();
-      publish_metrics();
-      return rejection(verdict);
-    }
-    if (key.index >= open_jobs_.size()) open_jobs_.resize(key.index + 1);
-    auto& entry = open_jobs_[key.index];
-    entry.promise = self_->make_response_promise();
-    entry.permit = permit;
-    entry.accepted = now;
-    entry.job = self_->current_mailbox_element()->move_content_to_message();
+  void accept(const job_spec& job, time_point now) override {
+    auto promise = self_->make_response_promise();
+    auto message = self_->current_mailbox_element()->move_content_to_message();
+    const auto step = calls_.open(
+        job.id, job.deadline,
+        calls_.has_interceptors() ? sender_.content_of(message) : detail::call_content{}, now);
+    if (step.index >= open_jobs_.size()) open_jobs_.resize(step.index + 1);
+    auto& entry = open_jobs_[step.index];
+    entry.job = std::move(message);
+    entry.promise = std::move(promise);
+    entry.spec = job;
+    execute(step, now);
     send_waiting(now);
     arm(now);
     publish_metrics();
-    return {};
+  }
+
+  void resume(resumed_call call) override {
+    const auto now = deps_.time.now(self_);
+    if (const auto step = calls_.resume(call.key, std::move(call.decision), now))
+      execute(*step, now);
+    send_waiting(now);
+    arm(now);
+    publish_metrics();
   }
 
   void count_cached_answer() override {
@@ -62,12 +77,19 @@ class table_router final : public detail::router_core {
   }
 
   [[nodiscard]] const caf::message* job_of(const dispatch& sent) const override {
-    return table_.is_open(sent.job) ? &open_jobs_[sent.job.index].job : nullptr;
+    return table_.is_open(sent.job) ? &open_jobs_[call_of_[sent.job.index]].job : nullptr;
   }
 
   void answered(const dispatch& sent, caf::message answer, time_point now) override {
-    if (table_.answered(sent, routing_table::answer::result, now))
-      respond(sent.job, errc::none, std::move(answer));
+    if (table_.answered(sent, routing_table::answer::result, now)) {
+      const auto call = call_of_[sent.job.index];
+      auto value = calls_.has_interceptors() ? sender_.value_of(answer) : nullptr;
+      if (calls_.finish(call, {}, std::move(value), true, now)) {
+        deliver_intercepted(call);
+      } else {
+        deliver(call, std::move(answer));
+      }
+    }
     continue_sending(now);
   }
 
@@ -78,8 +100,7 @@ class table_router final : public detail::router_core {
     if (error == caf::sec::request_receiver_down)
       return lost(sent, routing_table::loss::dropped, to_error(error).text, now);
     if (table_.answered(sent, routing_table::answer::error, now)) {
-      const auto code = code_of(error);
-      respond(sent.job, code, std::move(error));
+      fail(call_of_[sent.job.index], to_error(error), error, true, now);
     }
     continue_sending(now);
   }
@@ -110,6 +131,7 @@ class table_router final : public detail::router_core {
     const auto now = deps_.time.now(self_);
     static_cast<void>(alarm_.rang(now));
     reject_all(table_.sweep(now), errc::deadline_exceeded, "no answer before the deadline");
+    for (const auto& step : calls_.tick(now)) execute(step, now);
     send_waiting(now);
     while (const auto hedge = table_.next_hedge(now)) send(*hedge);
     arm(now);
@@ -117,6 +139,7 @@ class table_router final : public detail::router_core {
   }
 
   void stop() override {
+    for (const auto& held : calls_.stop(deps_.time.now(self_))) deliver_intercepted(held.index);
     reject_all(table_.stop(), errc::stopping, "the router was asked to stop");
   }
 
@@ -130,7 +153,7 @@ class table_router final : public detail::router_core {
   }
 
   void list_held(held_resources& held) const override {
-    held.add("jobs", table_.open());
+    held.add("jobs", table_.open() + calls_.held());
     held.add("worker slots", table_.slots_in_use());
   }
 
@@ -138,9 +161,20 @@ class table_router final : public detail::router_core {
   struct open_job {
     caf::message job;
     caf::response_promise promise;
-    breaker_permit permit;
-    time_point accepted;
+    job_spec spec;
   };
+
+  void execute(call_table::step step, time_point now) {
+    if (step.reached == call_table::phase::ended) return deliver_intercepted(step.index);
+    if (step.reached != call_table::phase::passed) return;
+    const auto [verdict, key] = table_.admit(open_jobs_[step.index].spec, now);
+    if (verdict != routing_table::admission::accepted) {
+      const auto reason = rejection(verdict);
+      return fail(step.index, to_error(reason), reason, false, now);
+    }
+    if (key.index >= call_of_.size()) call_of_.resize(key.index + 1);
+    call_of_[key.index] = step.index;
+  }
 
   static caf::error rejection(routing_table::admission verdict) {
     switch (verdict) {
@@ -171,7 +205,8 @@ class table_router final : public detail::router_core {
   }
 
   void send(const dispatch& sent) {
-    sender_.send(workers_[sent.attempt.worker].handle, open_jobs_[sent.job.index].job, sent);
+    sender_.send(workers_[sent.attempt.worker].handle, open_jobs_[call_of_[sent.job.index]].job,
+                 sent);
   }
 
   void lost(const dispatch& sent, routing_table::loss cause, const std::string& reason,
@@ -208,9 +243,8 @@ class table_router final : public detail::router_core {
 
   void arm(time_point now) {
     constexpr duration min_timer_delay = std::chrono::microseconds(50);
-    if (const auto delay = alarm_.set(table_.next_check(now), now, min_timer_delay)) {
-      sender_.wake_after(*delay);
-    }
+    const auto due = std::min(table_.next_check(now), calls_.next_due());
+    if (const auto delay = alarm_.set(due, now, min_timer_delay)) sender_.wake_after(*delay);
   }
 
   void publish_metrics() const {
@@ -224,21 +258,32 @@ class table_router final : public detail::router_core {
         {table_.waiting(), table_.open() - table_.waiting(), table_.workers_up()});
   }
 
-  /// Delivers the response to a job that has ended.
+  /// Delivers the response to a call that has ended.
   template <class Response>
-  void respond(job_key job, errc outcome, Response&& response) {
-    auto& entry = open_jobs_[job.index];
+  void deliver(std::uint32_t call, Response&& response) {
+    auto& entry = open_jobs_[call];
     entry.job = caf::message{};
     auto promise = std::exchange(entry.promise, caf::response_promise{});
-    if (deps_.gate) {
-      const auto now = deps_.time.now(self_);
-      deps_.gate->leave(entry.permit, outcome, now - entry.accepted, now);
-    }
+    calls_.close(call);
     promise.deliver(std::forward<Response>(response));
   }
 
+  void deliver_intercepted(std::uint32_t call) {
+    const auto& response = calls_.response(call);
+    if (response.failure()) return deliver(call, make_error(response.failure()));
+    deliver(call, sender_.answer_of(open_jobs_[call].job, response.shared_value()));
+  }
+
+  /// Interceptors see `failure`. The caller gets `original` unless they replace it.
+  void fail(std::uint32_t call, error failure, const caf::error& original, bool was_accepted,
+            time_point now) {
+    const bool is_replaced = calls_.finish(call, std::move(failure), nullptr, was_accepted, now);
+    is_replaced ? deliver_intercepted(call) : deliver(call, original);
+  }
+
   void reject(job_key job, errc code, const std::string& reason) {
-    respond(job, code, make_error(code, reason));
+    fail(call_of_[job.index], {code, reason}, make_error(code, reason), true,
+         deps_.time.now(self_));
   }
 
   void reject_all(const std::vector<job_key>& jobs, errc code, const std::string& reason) {
@@ -250,8 +295,10 @@ class table_router final : public detail::router_core {
   routing_table table_;
   router_setup deps_;
   std::uint64_t cached_answers_ = 0;
-  std::vector<open_job> open_jobs_;  // by `job_key::index`
-  std::vector<child_up> workers_;    // by `worker_index`
+  call_table calls_;
+  std::vector<open_job> open_jobs_;     // by the index of their call
+  std::vector<std::uint32_t> call_of_;  // that index, by `job_key::index`
+  std::vector<child_up> workers_;       // by `worker_index`
   alarm alarm_;
   std::mt19937_64 random_;
 };

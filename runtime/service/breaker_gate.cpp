@@ -3,6 +3,8 @@
 #include <chrono>
 #include <utility>
 
+#include "runtime/service/service_metrics.hpp"
+
 namespace troupe::detail {
 
 namespace {
@@ -19,52 +21,38 @@ resilience::circuit_breaker::options breaker_options(const service_breaker& rule
   return out;
 }
 
-// Errors that the caller caused say nothing about the service.
-call_outcome outcome_of(errc code) {
-  switch (code) {
-    case errc::none: return call_outcome::succeeded;
-    case errc::bad_input:
-    case errc::too_large:
-    case errc::cancelled:
-    case errc::rate_limited:
-    case errc::overloaded:
-    case errc::stopping: return call_outcome::ignored;
-    default: return call_outcome::failed;
-  }
-}
-
-prometheus::Counter& requests_of(telemetry::metrics& metrics, const std::string& service,
-                                 const char* outcome) {
-  return metrics.counter("troupe_service_requests_total",
-                         "Requests to a service by outcome, without errors that the caller caused",
-                         {{"service", service}, {"outcome", outcome}});
-}
+struct permit_note {
+  breaker_permit permit;
+  time_point entered;
+};
 
 }  // namespace
 
-breaker_gate::breaker_gate(std::string service, const service_options& options,
-                           telemetry::metrics& metrics, logger log)
-    : service_(std::move(service)),
-      enabled_(options.breaker.enabled),
-      log_(std::move(log)),
-      promised_latency_(options.objective.latency),
-      seconds_(metrics.latency("troupe_service_seconds",
-                               "Time from the arrival of a request at its service to the response",
-                               {{"service", service_}})),
-      good_(requests_of(metrics, service_, "good")),
-      late_(requests_of(metrics, service_, "late")),
-      failed_(requests_of(metrics, service_, "failed")),
-      breaker_(breaker_options(options.breaker)) {}
+breaker_gate::breaker_gate(std::string service, const service_breaker& rules, logger log)
+    : service_(std::move(service)), log_(std::move(log)), breaker_(breaker_options(rules)) {}
+
+interception breaker_gate::before(intercepted_call& call) {
+  auto permit = enter(call.deadline(), call.now());
+  if (!permit) return interception::reject(std::move(permit).error());
+  call.set_note(permit_note{*permit, call.now()});
+  return interception::pass();
+}
+
+// A call that was not accepted says nothing about the workers.
+interception breaker_gate::after(const intercepted_call& call, const call_response& response) {
+  const auto note = call.note<permit_note>();
+  leave(note.permit, response.was_accepted() ? response.failure().code : errc::cancelled,
+        call.now() - note.entered, call.now());
+  return interception::pass();
+}
 
 result<breaker_permit> breaker_gate::enter(time_point deadline, time_point now) {
-  if (!enabled_) return breaker_permit{};
   const std::lock_guard hold(lock_);
   const auto decision = breaker_.try_acquire(now, deadline);
   log_change(decision.changed);
   if (decision.granted) {
     return breaker_permit{decision.granted->generation, decision.granted->probe.value};
   }
-  failed_.Increment();
   return error{errc::unavailable,
                "the circuit breaker of the service '" + service_ +
                    "' is open, because many of its latest requests failed or were slow",
@@ -74,19 +62,8 @@ result<breaker_permit> breaker_gate::enter(time_point deadline, time_point now) 
 void breaker_gate::leave(const breaker_permit& permit, errc outcome, duration elapsed,
                          time_point now) {
   const auto evidence = outcome_of(outcome);
-  // Overload is no reason to open the breaker, but it is not the caller's fault either.
-  count(outcome == errc::overloaded ? call_outcome::failed : evidence, elapsed);
-  if (!enabled_) return;
   const std::lock_guard hold(lock_);
   log_change(breaker_.record({permit.generation, {permit.probe}}, evidence, elapsed, now));
-}
-
-void breaker_gate::count(call_outcome outcome, duration elapsed) {
-  if (outcome == call_outcome::ignored) return;
-  seconds_.Observe(std::chrono::duration<double>(elapsed).count());
-  if (outcome != call_outcome::succeeded) return failed_.Increment();
-  const bool is_late = promised_latency_ > duration{0} && elapsed > promised_latency_;
-  (is_late ? late_ : good_).Increment();
 }
 
 breaker_status breaker_gate::status(time_point now) {

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "runtime/node/sla_branch.hpp"
+#include "runtime/service/service_policies.hpp"
 #include "runtime/service/service_worker_actor.hpp"
 
 namespace troupe::detail {
@@ -90,6 +91,7 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
   auto child = leaf_child(
       parts, id,
       [factory, host = connections.host, log = parts.log, runs_on,
+       as_caller = std::make_shared<const call_attributes>(call_attributes{connections.path}),
        repeats = definition.options.retries.attempts > 1](spawn_context& context) {
         const bool has_own_thread =
             runs_on == placement::detached && !context.environment->single_threaded;
@@ -107,7 +109,8 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
                 .host = host,
                 .time = context.environment->time,
                 .has_own_thread = has_own_thread,
-                .repeats_begun_requests = repeats});
+                .repeats_begun_requests = repeats,
+                .as_caller = as_caller});
       },
       runs_on);
   auto& backoff = child.spec.restart_backoff;
@@ -120,7 +123,7 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
 supervised_child router_child(const tree_parts& parts, const service_definition& definition,
                               const service_connections& connections) {
   auto setup = observed_router(parts, connections.path, routing_rules(definition.options));
-  setup.gate = connections.gate;
+  setup.gate = connections.chain;
   auto child = leaf_child(parts, "router", [setup](spawn_context& context) {
     return caf::actor_cast<caf::actor>(routing::spawn_router<service_job, service_response>(
         context.system, for_incarnation(setup, context)));
@@ -161,7 +164,7 @@ error check(const service_options& options) {
   if (options.restarts.period <= duration{0} || options.restarts.pause < duration{0}) {
     return reject("restarts: period is above 0, pause is not negative");
   }
-  return {};
+  return check_policies(options);
 }
 
 std::string objective_name(const std::string& path) {

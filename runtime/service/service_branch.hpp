@@ -6,7 +6,6 @@
 #include <memory>
 #include <string>
 
-#include "runtime/service/breaker_gate.hpp"
 #include "runtime/service/service_client.hpp"
 #include "runtime/service/supervised_group.hpp"
 
@@ -17,7 +16,7 @@ struct service_connections {
   std::string path;
   std::shared_ptr<service_host> host;
   std::shared_ptr<actor_slot> router;
-  std::shared_ptr<breaker_gate> gate;
+  std::shared_ptr<const interceptors::chain> chain;
   std::shared_ptr<start_outcome> started;
 };
 

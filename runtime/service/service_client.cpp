@@ -56,6 +56,18 @@ void deliver(Delivery delivery) {
 
 }  // namespace
 
+error check_attributes(const shared_attributes& attributes) {
+  const auto& [caller, routing_key, priority] = or_defaults(attributes);
+  if (caller.size() > max_caller_bytes) {
+    return {errc::too_large, "the name of a caller has at most 256 bytes"};
+  }
+  if (routing_key.size() > max_routing_key_bytes) {
+    return {errc::too_large, "a routing key has at most 512 bytes"};
+  }
+  return priority > call_priority::urgent ? error{errc::bad_input, "there is no such priority"}
+                                          : error{};
+}
+
 void hosted_client::send(outgoing_request request, std::function<void(any_result)> done) {
   const bool is_outermost = !std::exchange(early.sending, true);
   if (auto problem = try_send(request, done)) {
@@ -78,8 +90,35 @@ void deliver_response(std::function<void(any_result)> done, any_result response,
 
 error routed_service_client::try_send(outgoing_request& request,
                                       std::function<void(any_result)>& done) {
-  auto& host = *deps_.host;
+  if (request.attributes) {
+    if (auto problem = check_attributes(request.attributes)) return problem;
+  }
   const bool is_nested = static_cast<bool>(request.id);
+  if (!deps_.fallback) return send_to_router(request, done, is_nested);
+  deps_.host->assign_ids(request.id, request.trace);
+  done = deps_.fallback->cover(request, now(), std::move(done));
+  if (auto problem = send_to_router(request, done, is_nested)) {
+    deliver_response(std::move(done), std::move(problem), deps_.log);
+  }
+  return {};
+}
+
+error routed_service_client::invalidate(const any_value& request) {
+  const auto permit = deps_.host->enter_nested();
+  if (!permit) return permit.error();
+  const auto cache = deps_.cache.lock();
+  if (!cache) return service_client::invalidate(request);
+  try {
+    cache->invalidate(request);
+  } catch (...) {
+    return {errc::crashed, "cache_key threw: " + text_of(std::current_exception())};
+  }
+  return {};
+}
+
+error routed_service_client::send_to_router(outgoing_request& request,
+                                            std::function<void(any_result)>& done, bool is_nested) {
+  auto& host = *deps_.host;
   const auto permit = is_nested ? host.enter_nested() : host.enter();
   if (!permit) return permit.error();
   const auto router = deps_.router->get();
@@ -118,7 +157,8 @@ error routed_service_client::try_send(outgoing_request& request,
                            .cost = deps_.cost,
                            .content = {work_id, work_id},
                            .hedge = deps_.hedges,
-                           .request = std::move(request.content)});
+                           .request = std::move(request.content),
+                           .attributes = std::move(request.attributes)});
   return {};
 }
 

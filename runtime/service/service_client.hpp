@@ -7,9 +7,9 @@
 #include <string>
 #include <utility>
 
-#include "runtime/service/breaker_gate.hpp"
 #include "runtime/service/open_request_count.hpp"
 #include "runtime/service/service_host.hpp"
+#include "runtime/service/service_policies.hpp"
 
 namespace troupe::detail {
 
@@ -36,6 +36,9 @@ class actor_slot {
 /// Calls a callback of the program, and logs its exception. If this thread is sending a request, that
 /// happens afterwards.
 void deliver_response(std::function<void(any_result)> done, any_result response, logger log);
+
+/// Returns `too_large` if a text is longer than allowed.
+[[nodiscard]] error check_attributes(const shared_attributes& attributes);
 
 /// What all clients in a node have in common: how they wait, and how they deliver a rejection.
 class hosted_client : public service_client {
@@ -75,7 +78,9 @@ class routed_service_client final : public hosted_client {
     std::shared_ptr<open_request_count> open_in_node;
     std::uint64_t max_open = 0;  // requests to this service
     logger log;
-    std::shared_ptr<breaker_gate> gate;  // null for a direct service
+    std::shared_ptr<service_metrics> metrics = {};  // null for a direct service
+    std::weak_ptr<interceptors::response_cache> cache = {};
+    std::shared_ptr<const fallback_path> fallback = {};
   };
 
   explicit routed_service_client(dependencies deps)
@@ -85,15 +90,19 @@ class routed_service_client final : public hosted_client {
     if (const auto permit = deps_.host->enter()) count_failure();
   }
 
+  [[nodiscard]] error invalidate(const any_value& request) override;
+
   [[nodiscard]] std::uint64_t open_requests() const noexcept { return open_in_service_->value(); }
 
  private:
   // The metrics belong to the node, so this needs a permit.
   void count_failure() const {
-    if (deps_.gate) deps_.gate->count_failure();
+    if (deps_.metrics) deps_.metrics->count_failure();
   }
   [[nodiscard]] error try_send(outgoing_request& request,
                                std::function<void(any_result)>& done) override;
+  [[nodiscard]] error send_to_router(outgoing_request& request,
+                                     std::function<void(any_result)>& done, bool is_nested);
 
   const dependencies deps_;
   const std::shared_ptr<open_request_count> open_in_service_ =

@@ -18,6 +18,7 @@ struct service_job {
   content_hash content = {};  // of the work, see `work_id_of`; empty if it is not known
   bool hedge = false;         // may run on a second worker too if the first one is slow
   any_value request;
+  shared_attributes attributes = {};
 };
 
 struct service_response {
@@ -61,6 +62,19 @@ struct routing_traits<detail::service_job> {
             .deadline = job.deadline,
             .content = job.content,
             .hedge = job.hedge};
+  }
+  [[nodiscard]] static detail::call_content content_of(const detail::service_job& job) {
+    return {.request = job.request,
+            .trace = job.trace,
+            .attributes = job.attributes,
+            .is_internal = job.request == nullptr};
+  }
+  [[nodiscard]] static detail::any_value value_of(const detail::service_response& response) {
+    return response.value;
+  }
+  [[nodiscard]] static detail::service_response answer_of(const detail::service_job& job,
+                                                          detail::any_value value) {
+    return {job.request, std::move(value)};
   }
 };
 

@@ -71,6 +71,7 @@ service_worker_state::service_worker_state(handle::pointer self, dependencies de
       scope_(std::make_shared<scope>(self, deps.context, host_)),
       repeats_begun_requests_(deps.repeats_begun_requests),
       time_(std::move(deps.time)) {
+  scope_->as_caller = std::move(deps.as_caller);
   auto create = [this, make = std::move(deps.make_worker), context = deps.context]() mutable {
     worker_ = make(context);
   };
@@ -112,7 +113,7 @@ caf::result<service_response> service_worker_state::handle_request(const service
     return make_error(errc::deadline_exceeded, "the deadline had passed when the worker was free");
   }
   host_->begin_request();
-  call_context context(job.id, job.trace, job.deadline, scope_);
+  call_context context(job.id, job.trace, job.deadline, scope_, job.attributes);
   std::uint64_t key = 0;
   caf::typed_response_promise<service_response> promise;
   const auto later = [&] {

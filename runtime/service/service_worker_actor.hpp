@@ -32,6 +32,7 @@ class service_worker_state {
     // A worker that blocks may do so in its constructor, too, so that runs on the worker's thread.
     bool has_own_thread = false;
     bool repeats_begun_requests = true;  // see `service_retries::attempts`
+    shared_attributes as_caller = {};    // see `worker_scope`
   };
 
   service_worker_state(handle::pointer self, dependencies deps);

@@ -138,6 +138,30 @@ void supervised_group::start(member added, const start_outcome& outcome) {
   throw std::runtime_error(path_ + "/" + name + " did not start: " + problem.text);
 }
 
+// It must be there already, so fallbacks cannot form a circle.
+std::shared_ptr<service_client> supervised_group::fallback_service_of(
+    const service_definition& definition) const {
+  const auto& name = definition.options.fallback.service;
+  if (!name) return nullptr;
+  const auto problem = [&](const std::string& text) {
+    return std::invalid_argument("options of the service '" + definition.name +
+                                 "': fallback.service: " + text);
+  };
+  const auto& [request, response] = definition.codecs;
+  if (request.type == nullptr) throw problem("a keyed service or a singleton can have none");
+  const std::lock_guard hold(lock_);
+  const auto found = members_.find(*name);
+  if (found == members_.end() || !found->second.client) {
+    throw problem("there is no service '" + *name + "' in " + path_ + "; add it first");
+  }
+  const auto& other = found->second.codecs;
+  if (other.request.type == nullptr || *other.request.type != *request.type ||
+      *other.response.type != *response.type) {
+    throw problem("'" + *name + "' has other types for its request or its response");
+  }
+  return found->second.client;
+}
+
 std::shared_ptr<service_client> supervised_group::add_service(service_definition definition) {
   auto& host = *environment_.host;
   const auto permit = enter_or_throw(host);
@@ -149,23 +173,16 @@ std::shared_ptr<service_client> supervised_group::add_service(service_definition
                                 "': " + problem.text);
   }
   const bool is_direct = definition.options.direct;
-  const service_connections connections{
-      .path = path,
-      .host = environment_.host,
-      .router = std::make_shared<actor_slot>(),
-      .gate = is_direct ? nullptr
-                        : std::make_shared<breaker_gate>(path, definition.options,
-                                                         *parts.readable_metrics, parts.log),
-      .started = std::make_shared<start_outcome>()};
+  const auto policies =
+      make_policies(path, definition, environment_.host, fallback_service_of(definition));
+  const service_connections connections{.path = path,
+                                        .host = environment_.host,
+                                        .router = std::make_shared<actor_slot>(),
+                                        .chain = policies.chain,
+                                        .started = std::make_shared<start_outcome>()};
   const bool has_objective = definition.options.objective.latency > duration{0};
   auto child = service_child(parts, definition, connections);
   if (!is_direct) child.spec.restart_backoff = member_backoff();
-  reserve(definition.name);
-  start({.child = std::move(child),
-         .actor = connections.router,
-         .gate = connections.gate,
-         .objective = has_objective ? objective_name(path) : std::string{}},
-        *connections.started);
   const auto& options = definition.options;
   const std::uint64_t running = options.blocking ? 1 : options.concurrent;
   auto client = std::make_shared<routed_service_client>(routed_service_client::dependencies{
@@ -177,9 +194,19 @@ std::shared_ptr<service_client> supervised_group::add_service(service_definition
       .host = environment_.host,
       .router = connections.router,
       .open_in_node = environment_.open_requests,
-      .max_open = running * options.workers + options.waiting_limit,
+      .max_open = running * options.workers + options.waiting_limit + policies.max_held,
       .log = parts.log,
-      .gate = connections.gate});
+      .metrics = policies.metrics,
+      .cache = policies.cache,
+      .fallback = policies.fallback});
+  reserve(definition.name);
+  start({.child = std::move(child),
+         .actor = connections.router,
+         .gate = policies.breaker,
+         .objective = has_objective ? objective_name(path) : std::string{},
+         .client = client,
+         .codecs = definition.codecs},
+        *connections.started);
   if (const auto& notify = environment_.observer->service_added) notify(path, definition, client);
   return client;
 }
@@ -291,7 +318,7 @@ void supervised_group::visit_breakers(
     const std::function<void(const std::string&, breaker_gate&)>& visit) const {
   const std::lock_guard hold(lock_);
   for (const auto& [name, each] : members_) {
-    if (each.gate && each.gate->has_breaker()) visit(path_ + "/" + name, *each.gate);
+    if (each.gate) visit(path_ + "/" + name, *each.gate);
     if (each.group) each.group->visit_breakers(visit);
   }
 }

@@ -72,10 +72,14 @@ class supervised_group {
     std::shared_ptr<breaker_gate> gate = {};
     std::shared_ptr<supervised_group> group = {};
     std::string objective = {};  // the name of its objective; empty if it has none
+    std::shared_ptr<service_client> client = {};  // of a service, like `codecs`
+    service_codecs codecs = {};
 
     void release(objective_registry* objectives) const;  // as that of the group
   };
 
+  [[nodiscard]] std::shared_ptr<service_client> fallback_service_of(
+      const service_definition& definition) const;
   void reserve(const std::string& name);
   void start(member added, const start_outcome& outcome);
   [[nodiscard]] error stop_member(const std::string& name);

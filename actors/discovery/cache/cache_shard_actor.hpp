@@ -1,5 +1,6 @@
 #pragma once
 
+#include <troupe/cache/single_flight.hpp>
 #include <troupe/module/actor_clock.hpp>
 #include <troupe/module/alarm.hpp>
 #include <troupe/module/held_resources.hpp>
@@ -14,7 +15,6 @@
 #include "actors/discovery/cache/cache_metrics.hpp"
 #include "actors/discovery/cache/result_cache.hpp"
 #include "actors/discovery/cache/result_codec.hpp"
-#include "actors/discovery/cache/single_flight.hpp"
 #include "messages/discovery/cache.hpp"
 
 namespace troupe::cache {

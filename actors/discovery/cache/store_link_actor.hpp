@@ -1,5 +1,7 @@
 #pragma once
 
+#include <troupe/cache/store_io.hpp>
+#include <troupe/cache/store_pipeline.hpp>
 #include <troupe/log.hpp>
 #include <troupe/module/actor_clock.hpp>
 #include <troupe/module/alarm.hpp>
@@ -11,9 +13,7 @@
 #include <unordered_map>
 
 #include "actors/discovery/cache/store_metrics.hpp"
-#include "actors/discovery/cache/store_pipeline.hpp"
 #include "messages/discovery/cache_store.hpp"
-#include "messages/discovery/store_io.hpp"
 
 namespace troupe::cache {
 

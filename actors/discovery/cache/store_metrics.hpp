@@ -1,10 +1,10 @@
 #pragma once
 
+#include <troupe/cache/store_pipeline.hpp>
+
 #include <prometheus/counter.h>
 #include <prometheus/gauge.h>
 #include <prometheus/registry.h>
-
-#include "actors/discovery/cache/store_pipeline.hpp"
 
 namespace troupe::cache {
 

@@ -24,6 +24,13 @@ error no_permit_error(stage_id stage, duration retry_after) {
           retry_after};
 }
 
+detail::shared_attributes attributes_of(const discovery_request& request) {
+  call_attributes out{request.caller, request.routing_key,
+                      static_cast<call_priority>(request.priority)};
+  return out == call_attributes{} ? nullptr
+                                  : std::make_shared<const call_attributes>(std::move(out));
+}
+
 stage_job make_job(const discovery_run& run, const stage_call& call) {
   const auto& request = run.request();
   const auto& job = call.job;
@@ -39,7 +46,8 @@ stage_job make_job(const discovery_run& run, const stage_call& call) {
           .predicted_cost = job.predicted_cost,
           .input = request.input,
           .so_far = run.found(),
-          .hedge = call.permit.breaker.probe == 0};  // no hedges for the breaker's trial calls
+          .hedge = call.permit.breaker.probe == 0,  // no hedges for the breaker's trial calls
+          .attributes = attributes_of(request)};
 }
 
 }  // namespace

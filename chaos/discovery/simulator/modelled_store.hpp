@@ -1,5 +1,7 @@
 #pragma once
 
+#include <troupe/cache/store_io.hpp>
+
 #include <functional>
 #include <memory>
 #include <string>
@@ -8,7 +10,6 @@
 #include "chaos/discovery/simulator/modelled_redis.hpp"
 #include "chaos/engine/simulator/simulation.hpp"
 #include "chaos/engine/system/system_under_test.hpp"
-#include "messages/discovery/store_io.hpp"
 
 namespace troupe::chaos {
 

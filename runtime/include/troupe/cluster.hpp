@@ -10,9 +10,6 @@
 
 namespace troupe {
 
-/// Decides whose calls are rejected first when too many are open between nodes.
-enum class call_priority : std::uint8_t { background, normal, urgent };
-
 struct call_options {
   // A call without a response after this time is also sent to another node, if its service allows a second
   // attempt. At most 5 % of the calls are. 0 means never.

@@ -3,6 +3,7 @@
 #include <troupe/service.hpp>
 
 #include <concepts>
+#include <cstring>
 #include <optional>
 #include <string>
 #include <type_traits>
@@ -30,6 +31,17 @@ concept protobuf_convertible = requires(const T& value) {
 /// Other nodes can call a service if its request and its response are serializable.
 template <class T>
 concept serializable = protobuf_message<T> || protobuf_convertible<T> || std::same_as<T, success>;
+
+/// A service can have a cache if equal requests can be recognised: numbers, enumerations, strings and
+/// serializable types by their bytes, and others by a function `std::string cache_key(const T&)` in
+/// their namespace. That function also overrides the bytes, and must be thread-safe.
+template <class T>
+concept has_cache_key = requires(const T& request) {
+  { cache_key(request) } -> std::convertible_to<std::string>;
+};
+template <class T>
+concept cacheable = has_cache_key<T> || serializable<T> || std::same_as<T, std::string> ||
+    std::is_integral_v<T> || std::is_enum_v<T> || std::same_as<T, float> || std::same_as<T, double>;
 
 namespace detail {
 
@@ -60,13 +72,29 @@ template <serializable T>
   }
 }
 
+template <cacheable T>
+[[nodiscard]] std::string key_bytes_of(const T& request) {
+  if constexpr (has_cache_key<T>) {
+    return cache_key(request);
+  } else if constexpr (serializable<T>) {
+    return serialize(request);
+  } else if constexpr (std::same_as<T, std::string>) {
+    return request;
+  } else {
+    std::string bytes(sizeof request, '\0');
+    std::memcpy(bytes.data(), &request, sizeof request);
+    return bytes;
+  }
+}
+
 /// The same for a type that is known only at run time.
 struct codec {
   const std::type_info* type = nullptr;
-  // The other members are empty if the type is not serializable.
+  // The next three members are empty if the type is not serializable.
   std::string message_name = {};
   std::string (*encode)(const any_value&) = nullptr;
   any_value (*decode)(const std::string&) = nullptr;  // returns null if the bytes are invalid
+  std::string (*key_bytes)(const any_value&) = nullptr;  // null unless the type is `cacheable`
 };
 
 template <class T>
@@ -86,6 +114,11 @@ template <class T>
     out.decode = [](const std::string& bytes) {
       auto value = deserialize<T>(bytes);
       return value ? to_any(*std::move(value)) : nullptr;
+    };
+  }
+  if constexpr (cacheable<T>) {
+    out.key_bytes = [](const any_value& value) {
+      return key_bytes_of(*static_cast<const T*>(value.get()));
     };
   }
   return out;

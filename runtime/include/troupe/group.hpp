@@ -44,6 +44,8 @@ struct service_definition {
   std::function<std::unique_ptr<any_worker>(worker_context&)> make_worker;
   std::uint64_t (*work_id)(const any_value& request) = nullptr;
   service_codecs codecs = {};
+  // The types of a keyed service or a singleton, which has no `codecs` because it is offered later.
+  service_codecs unoffered_codecs = {};
 };
 
 class supervised_group;

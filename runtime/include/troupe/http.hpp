@@ -1,5 +1,6 @@
 #pragma once
 
+#include <troupe/call_attributes.hpp>
 #include <troupe/error.hpp>
 #include <troupe/ids.hpp>
 #include <troupe/interface.hpp>
@@ -44,6 +45,9 @@ struct http_request {
   time_point received = {};   // when its last byte arrived, by std::chrono::steady_clock
   std::stop_token stop = {};  // signals that nobody waits for the response any more
   std::string user = {};      // the name of its token; empty if it needed none
+  // For `service::with`. The caller is what `http.client_header` names, or else `user`, or else the
+  // client's address. The others are from the headers X-Routing-Key and Troupe-Priority.
+  call_attributes attributes = {};
 
   /// Return the first value with this name, which refers to the request. The case of a header's
   /// name does not matter.

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <troupe/call_attributes.hpp>
 #include <troupe/ids.hpp>
 #include <troupe/interface.hpp>
 #include <troupe/result.hpp>
@@ -27,6 +28,7 @@ struct outgoing_request {
   // Of the request that caused this one. If they are empty, the node generates them.
   request_id id = {};
   trace_id trace = {};
+  shared_attributes attributes = {};
 };
 
 /// Sends requests to one service. It stays valid over restarts, and after the service was removed
@@ -40,6 +42,10 @@ class service_client : public interface {
   [[nodiscard]] virtual any_result call(outgoing_request request) = 0;
   /// Counts a request as failed that the node has rejected before it reached the service.
   virtual void count_rejection() = 0;
+  /// See `service::invalidate`. Null stands for all requests.
+  [[nodiscard]] virtual error invalidate(const any_value& /*request*/) {
+    return {errc::bad_input, "the service has no cache on this node"};
+  }
 };
 
 /// A year at most, so that a caller may pass `duration::max()`.
@@ -61,6 +67,7 @@ template <class Response>
 /// Every call gets exactly one response: the value of a worker or its error; `poisoned` if the
 /// request crashed its workers; `crashed` if it crashed one and was not tried again, or if its
 /// `work_id` threw; `overloaded` or `unavailable` if no worker could take it; `deadline_exceeded`;
+/// what an interceptor decides, such as `rate_limited`;
 /// or `stopping` while the node stops. All of these errors but `poisoned` are of the moment: the same
 /// request may succeed later, after `retry_after` if that is set.
 ///
@@ -73,13 +80,26 @@ class service {
 
   explicit service(std::shared_ptr<detail::service_client> client) : client_(std::move(client)) {}
 
+  /// Returns a handle whose calls carry a caller, a routing key or a priority:
+  ///
+  ///   prices.with({.caller = "billing", .routing_key = user}).call(order, 50ms);
+  ///
+  /// Members that have their defaults are taken from this handle, or else from the `call_context`.
+  [[nodiscard]] service with(call_attributes attributes) const {
+    service out = *this;
+    out.attributes_ =
+        detail::merged(std::make_shared<const call_attributes>(std::move(attributes)), attributes_);
+    return out;
+  }
+
   /// Blocks until the response is there, for `max_time` at most. Returns `bad_input` on the threads
   /// that the actors of a node share, because blocking them could stop the node: pass a callback
   /// there.
   [[nodiscard]] result<Response> call(Request request, duration max_time) const {
     return detail::typed<Response>(
         client_->call({.content = detail::to_any(std::move(request)),
-                       .deadline = detail::deadline_after(client_->now(), max_time)}));
+                       .deadline = detail::deadline_after(client_->now(), max_time),
+                       .attributes = attributes_}));
   }
 
   /// Does not block. `done` is called exactly once, on a thread of the node, and must not block
@@ -95,7 +115,8 @@ class service {
     client_->send({.content = detail::to_any(std::move(request)),
                    .deadline = deadline,
                    .id = ids.request,
-                   .trace = ids.trace},
+                   .trace = ids.trace,
+                   .attributes = attributes_},
                   [done = std::move(done)](detail::any_result response) {
                     done(detail::typed<Response>(std::move(response)));
                   });
@@ -121,19 +142,29 @@ class service {
                   });
   }
 
+  /// Removes the cached response to this request, or all of them. Later calls on this node get none
+  /// that was begun before. Does not block. Returns `bad_input` if the service has no cache here.
+  error invalidate(Request request) const {
+    return client_->invalidate(detail::to_any(std::move(request)));
+  }
+  error invalidate_all() const { return client_->invalidate(nullptr); }
+
   [[nodiscard]] const std::shared_ptr<detail::service_client>& client() const noexcept {
     return client_;
   }
 
  private:
-  static detail::outgoing_request part_of(Request request, const call_context& context) {
+  [[nodiscard]] detail::outgoing_request part_of(Request request,
+                                                 const call_context& context) const {
     return {.content = detail::to_any(std::move(request)),
             .deadline = context.deadline(),
             .id = context.id(),
-            .trace = context.trace()};
+            .trace = context.trace(),
+            .attributes = detail::merged(attributes_, context.nested_attributes())};
   }
 
   std::shared_ptr<detail::service_client> client_;
+  detail::shared_attributes attributes_;
 };
 
 }  // namespace troupe

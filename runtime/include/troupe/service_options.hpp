@@ -1,9 +1,13 @@
 #pragma once
 
 #include <troupe/ids.hpp>
+#include <troupe/interceptor.hpp>
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
 
 namespace troupe {
 
@@ -47,6 +51,58 @@ struct service_restarts {
   duration pause{0};  // before the first restart of a worker; it doubles with each further one
 };
 
+/// Rejects calls with `rate_limited`. Rates are in calls per second; 0 means no limit. A burst is the
+/// number of calls that may come at once after a pause; 0 stands for the calls of one second.
+struct service_rate_limit {
+  std::uint32_t per_caller = 0;  // by `call_attributes::caller`; calls without one share a limit
+  std::uint32_t caller_burst = 0;
+  std::uint32_t total = 0;
+  std::uint32_t total_burst = 0;
+  std::uint32_t max_callers = 10'000;  // callers that are remembered
+};
+
+/// Accepts only as many calls as can be served in time, by priority, and rejects the others with
+/// `overloaded`. See <troupe/resilience/admission.hpp>.
+struct service_admission {
+  bool enabled = false;
+  // Calls that run at once: the limit adapts to how long they take, between these two.
+  std::uint32_t min_running = 4;
+  std::uint32_t max_running = 200;
+  std::uint32_t waiting = 1024;                        // calls that wait for admission
+  duration target = std::chrono::milliseconds(20);     // the longest wait during overload
+  duration interval = std::chrono::milliseconds(100);  // the longest wait otherwise
+};
+
+/// A fixed limit of the calls that are open at the workers. Further ones wait, or get `overloaded`.
+struct service_bulkhead {
+  std::uint32_t concurrent = 0;  // 0: the service has no bulkhead
+  std::uint32_t waiting = 0;
+};
+
+/// Where a cache keeps responses. Redis needs `redis_module` and `serializable` responses.
+enum class cache_tier : std::uint8_t { memory, redis, hybrid };
+
+/// Answers a request with the response to an equal one, whoever its caller was. Equal requests that
+/// come at the same time are executed once. Errors are not cached. See `cacheable` in
+/// <troupe/codec.hpp> for the types of requests.
+struct service_cache {
+  duration time_to_live{0};  // 0: the service has no cache
+  cache_tier tier = cache_tier::memory;
+  std::uint32_t max_entries = 10'000;  // in memory; the least recently used ones make room
+};
+
+/// What a caller gets in place of `crashed`, `poisoned`, `overloaded`, `unavailable`, `internal` or
+/// `deadline_exceeded`. The first two members are tried in this order.
+struct service_fallback {
+  // The last response to an equal request, until this long after its time to live. 0: never.
+  duration stale{0};
+  // The response of a service with the same types that was added to the same group before.
+  std::optional<std::string> service = {};
+  // The call ends this long before its deadline to leave time for a fallback, but keeps at least half
+  // of its time.
+  duration reserve = std::chrono::milliseconds(10);
+};
+
 /// The properties of a service. The configuration keys `services.<name>.<member>` override them,
 /// for example `services.pricing.workers: 8` or `services.pricing.breaker.enabled: false`.
 struct service_options {
@@ -61,12 +117,18 @@ struct service_options {
   duration deadline = std::chrono::seconds(1);
   service_objective objective = {};
   service_breaker breaker = {};
-  // Requests go straight to the only worker, which saves 1 to 2 us for each. There are no breaker, no
-  // further attempts, no objective and no metrics. A response may come after the deadline if the
-  // worker is busy for that long. Restarts of the worker count as those of a member of its group.
+  // Requests go straight to the only worker, which saves 1 to 2 us for each. There are no interceptors,
+  // no breaker, no further attempts, no objective and no metrics. A response may come after the deadline
+  // if the worker is busy for that long. Restarts of the worker count as those of a member of its group.
   bool direct = false;
   service_retries retries = {};
   service_restarts restarts = {};
+  service_rate_limit rate_limit = {};
+  service_admission admission = {};
+  service_bulkhead bulkhead = {};
+  service_cache cache = {};
+  service_fallback fallback = {};
+  std::vector<interceptor_definition> interceptors = {};  // in addition to those of the node
 };
 
 }  // namespace troupe

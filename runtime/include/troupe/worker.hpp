@@ -2,6 +2,7 @@
 
 #include <troupe/interface.hpp>
 
+#include <troupe/call_attributes.hpp>
 #include <troupe/heir.hpp>
 #include <troupe/ids.hpp>
 #include <troupe/log.hpp>
@@ -54,6 +55,7 @@ class worker_scope : public interface {
   rng random;
   const std::stop_token stop;
   const logger log;
+  shared_attributes as_caller = {};  // names its service, for nested calls that have no caller
 };
 
 /// Delivers the response to one request, at any time and from any thread.
@@ -67,20 +69,27 @@ class late_response : public interface {
 
 /// The request that a worker handles: how much time is left, and what it belongs to.
 ///
-/// Pass it to the calls of other services, so that they get the remaining time and the same ids.
-/// Copies stay valid after the handler has returned. Only `deadline`, `id`, `trace`, `expired` and
-/// `remaining` may then be used on other threads than the worker's.
+/// Pass it to the calls of other services, so that they get the remaining time, the same ids and the
+/// same attributes.
+/// Copies stay valid after the handler has returned. Only `deadline`, `id`, `trace`,
+/// `attributes`, `expired` and `remaining` may then be used on other threads than the worker's.
 class call_context {
  public:
   call_context(request_id request, trace_id request_trace, time_point request_deadline,
-               std::shared_ptr<detail::worker_scope> scope)
+               std::shared_ptr<detail::worker_scope> scope,
+               detail::shared_attributes request_attributes = {})
       : id_(request),
         trace_(request_trace),
         deadline_(request_deadline),
-        scope_(std::move(scope)) {}
+        scope_(std::move(scope)),
+        attributes_(std::move(request_attributes)) {}
 
   [[nodiscard]] request_id id() const noexcept { return id_; }
   [[nodiscard]] trace_id trace() const noexcept { return trace_; }
+  /// The caller, the routing key and the priority.
+  [[nodiscard]] const call_attributes& attributes() const {
+    return detail::or_defaults(attributes_);
+  }
   /// After this time nobody waits for a response any more.
   [[nodiscard]] time_point deadline() const noexcept { return deadline_; }
   [[nodiscard]] duration remaining() const { return deadline_ - now(); }
@@ -102,6 +111,9 @@ class call_context {
   [[nodiscard]] const std::shared_ptr<detail::worker_scope>& scope() const noexcept {
     return scope_;
   }
+  [[nodiscard]] detail::shared_attributes nested_attributes() const {
+    return scope_ ? detail::merged(attributes_, scope_->as_caller) : attributes_;
+  }
   [[nodiscard]] std::uint64_t open_request_key() const noexcept { return open_request_key_; }
   void set_open_request_key(std::uint64_t key) noexcept { open_request_key_ = key; }
 
@@ -110,6 +122,7 @@ class call_context {
   trace_id trace_;
   time_point deadline_;
   std::shared_ptr<detail::worker_scope> scope_;
+  detail::shared_attributes attributes_;
   std::uint64_t open_request_key_ = 0;  // 0 unless the worker responds later
 };
 

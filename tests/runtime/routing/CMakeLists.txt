@@ -5,4 +5,4 @@ troupe_test(routing_core_test
     dead_letter_log_test.cpp quarantine_test.cpp lanes_and_limits_test.cpp
   LIBRARIES troupe_routing_core)
 troupe_test(router_actor_test SOURCES router_actor_test.cpp router_inputs_test.cpp
-  LIBRARIES troupe_routing troupe_virtual_time)
+  LIBRARIES troupe_routing troupe_telemetry troupe_virtual_time)

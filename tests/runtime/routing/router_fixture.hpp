@@ -4,8 +4,9 @@
 
 #include <stdexcept>
 
-#include "runtime/routing/router_gate.hpp"
+#include "runtime/interceptors/chain.hpp"
 #include "runtime/routing/router_metrics.hpp"
+#include "runtime/telemetry/metrics.hpp"
 #include "tests/support/virtual_time.hpp"
 
 namespace troupe::test {
@@ -40,19 +41,23 @@ using routing::router_metrics;
 using texts = std::vector<std::string>;
 using response_ptr = reply_ptr<numbered_answer>;
 
-/// Numbers its permits from 1, and records how they come back.
-class recording_gate final : public routing::router_gate {
+/// Numbers the calls that it passes from 1, and records how they end.
+class recording_gate final : public interceptor {
  public:
-  result<breaker_permit> enter(time_point deadline, time_point now) override {
-    last_remaining = deadline - now;
-    if (rejection) return rejection;
-    return breaker_permit{.generation = ++permits_};
+  interception before(intercepted_call& call) override {
+    last_remaining = call.deadline() - call.now();
+    if (rejection) return interception::reject(rejection);
+    call.set_note(++permits_);
+    return interception::pass();
   }
-  void leave(const breaker_permit& permit, errc outcome, duration elapsed, time_point) override {
-    events.push_back(std::to_string(permit.generation) + " " + std::string(to_string(outcome)) +
-                     " after " + std::to_string(elapsed.count()) + " ns");
+  interception after(const intercepted_call& call, const call_response& response) override {
+    const errc outcome = response.was_accepted() ? response.failure().code : errc::cancelled;
+    events.push_back(std::to_string(call.note<std::uint64_t>()) + " " +
+                     std::string(to_string(outcome)) + " after " +
+                     std::to_string((call.now() - call.arrival()).count()) + " ns");
+    if (!response.was_accepted()) events.emplace_back("rejected");
+    return interception::pass();
   }
-  void count_failure() override { events.emplace_back("rejected"); }
 
   error rejection;
   duration last_remaining{0};
@@ -87,7 +92,9 @@ class router_actor : public virtual_time {
         {.rules = rules,
          .metrics = metrics_,
          .on_poisoned = [this](const dead_letter& letter) { poisoned_.push_back(letter); },
-         .gate = gate_,
+         .gate = std::make_shared<const interceptors::chain>(interceptors::make_chain(
+             {.target = {}, .metrics = std::make_shared<telemetry::metrics>(), .log = {}},
+             {{.name = "gate", .make = [this](const auto&) { return gate_; }}})),
          .seed = seed},
         cache_));
   }

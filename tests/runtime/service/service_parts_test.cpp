@@ -68,11 +68,13 @@ TEST(service_options_check, names_the_option_that_is_beyond_its_range) {
 class service_gate : public testing::Test {
  protected:
   void create(const service_options& options) {
-    gate_.emplace("a", options, metrics_, logger(log_));
+    gate_.emplace("a", options.breaker, logger(log_));
+    counts_.emplace("a", options.objective.latency, metrics_);
   }
   result<breaker_permit> enter() { return gate_->enter(now_ + 1min, now_); }
   void call(errc outcome, duration elapsed = 1ms) {
     gate_->leave(*enter(), outcome, elapsed, now_);
+    counts_->count(outcome, elapsed);
   }
   breaker_state state() { return gate_->status(now_).view.state; }
 
@@ -94,6 +96,7 @@ class service_gate : public testing::Test {
   telemetry::metrics metrics_;
   std::shared_ptr<telemetry::memory_log> log_ = std::make_shared<telemetry::memory_log>();
   std::optional<breaker_gate> gate_;
+  std::optional<service_metrics> counts_;
 };
 
 TEST_F(service_gate, errors_that_the_caller_caused_count_nowhere) {
@@ -120,7 +123,7 @@ TEST_F(service_gate, errors_of_the_service_count_for_the_metrics_and_for_the_bre
 TEST_F(service_gate, overload_counts_as_failed_but_not_for_the_breaker) {
   create({});
   call(errc::overloaded);
-  gate_->count_failure();
+  counts_->count_failure();
   EXPECT_EQ(read_totals(), (totals{0, 0, 2, 1}));
   EXPECT_EQ(gate_->status(now_).calls, 0U);
 }
@@ -173,7 +176,6 @@ TEST_F(service_gate, an_open_breaker_rejects_until_its_open_time_has_passed) {
                                     "the circuit breaker of the service 'a' is open, because many "
                                     "of its latest requests failed or were slow",
                                     1ns}));
-  EXPECT_EQ(read_totals(), (totals{0, 0, 2, 1}));
   now_ += 1ns;
   EXPECT_TRUE(enter());
   EXPECT_TRUE(contains(log_->lines().back(), "from=open to=half_open"));
@@ -211,13 +213,6 @@ TEST_F(service_gate, orders_are_applied_and_logged) {
   ASSERT_EQ(lines.size(), 2U);
   EXPECT_TRUE(contains(lines[0], "from=closed to=forced_open"));
   EXPECT_TRUE(contains(lines[1], "from=forced_open to=closed"));
-}
-
-TEST_F(service_gate, without_a_breaker_requests_are_only_counted) {
-  create({.breaker = {.enabled = false, .minimum_calls = 1}});
-  for (int count = 0; count < 3; ++count) call(errc::internal);
-  EXPECT_EQ(read_totals(), (totals{0, 0, 3, 3}));
-  EXPECT_EQ(log_->lines(), texts{});
 }
 
 TEST(open_request_counts, a_wait_fails_while_requests_are_open) {

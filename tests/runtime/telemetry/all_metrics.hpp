@@ -13,8 +13,8 @@
 #include "runtime/discovery/outcome_metrics.hpp"
 #include "runtime/http/http_metrics.hpp"
 #include "runtime/node/node_metrics.hpp"
-#include "runtime/service/breaker_gate.hpp"
 #include "runtime/service/periodic_task_actor.hpp"
+#include "runtime/service/service_metrics.hpp"
 #include "runtime/telemetry/log_metrics.hpp"
 #include "runtime/telemetry/metrics.hpp"
 
@@ -35,7 +35,7 @@ namespace troupe::telemetry {
                                .supervision = [] { return supervision::supervision_report{}; }});
   detail::define_module_metrics(metrics, {.objective_met = [] { return true; },
                                           .cached_answers = [] { return std::uint64_t{0}; }});
-  const detail::breaker_gate service("services/pricing", {}, metrics, {});
+  const detail::service_metrics service("services/pricing", {}, metrics);
   detail::task_failures(metrics, "services/cleaning").Increment();
   detail::define_router_metrics(metrics, "grammar",
                                 std::make_shared<const routing::router_metrics>());

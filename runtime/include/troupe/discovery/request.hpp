@@ -51,6 +51,9 @@ struct discovery_request {
   fallback_order fallbacks{fallback::cached, fallback::fast, fallback::partial};
   // Requested stages; stages that they depend on run as well. Empty means all stages.
   std::vector<stage_id> only_stages;
+  // For the interceptors of the stages, see `call_attributes`.
+  std::string caller = {};
+  std::string routing_key = {};
 };
 
 /// What happened to one stage of a request's plan.

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <troupe/interceptor.hpp>
 #include <troupe/interface.hpp>
 #include <troupe/module/actor_base.hpp>
 #include <troupe/module/actor_clock.hpp>
@@ -28,9 +29,20 @@ struct router_report {
   std::vector<dead_letter> dead_letters;  // the latest
 };
 
+/// See `held_call::resume`.
+struct resumed_call {
+  detail::held_call_key key;
+  interception decision;
+};
+
 }  // namespace troupe::routing
 
+namespace troupe::interceptors {
+struct chain;
+}  // namespace troupe::interceptors
+
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::routing::router_report)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::routing::resumed_call)
 
 namespace troupe::routing {
 
@@ -47,17 +59,19 @@ using router =
     caf::typed_actor<typename caf::replies_to<Job>::template with<Answer>, caf::reacts_to<child_up>,
                      caf::reacts_to<child_down>, caf::reacts_to<children_gone>,
                      caf::replies_to<router_report_atom>::with<router_report>,
-                     caf::reacts_to<tick_atom>>;
+                     caf::reacts_to<tick_atom>, caf::reacts_to<resumed_call>>;
 
 /// Specialise it for each type of job, with `static constexpr const char* name` for the router's actor
 /// and `static job_spec spec_of(const Job&)`.
 ///
 /// There must also be a function `bool belongs_to(const Answer&, const Job&)` beside the two types. A job
 /// whose worker responds with the answer to another one counts as lost, and is sent again.
+///
+/// Interceptors see requests and responses if it also has `call_content content_of(const Job&)`,
+/// `any_value value_of(const Answer&)` and `Answer answer_of(const Job&, any_value)`.
 template <class Job>
 struct routing_traits;
 
-class router_gate;
 class router_metrics;
 
 /// `observed_router` makes one whose router appears in the metrics and in the log of its node.
@@ -66,7 +80,7 @@ struct router_setup {
   std::shared_ptr<router_metrics> metrics = {};  // null publishes no metrics
   // Called for each poisoned job. Must not block.
   std::function<void(const dead_letter&)> on_poisoned = {};
-  std::shared_ptr<router_gate> gate = {};  // null accepts every job
+  std::shared_ptr<const interceptors::chain> gate = {};  // see `chain_for`; null accepts every job
   actor_clock time = {};
   std::uint64_t seed = 0;  // for the jitter between attempts
 };
@@ -91,14 +105,18 @@ class router_sender : public interface {
   virtual void send(const caf::actor& worker, const caf::message& job,
                     const routing::dispatch& sent) = 0;
   virtual void wake_after(duration delay) = 0;
+  [[nodiscard]] virtual call_content content_of(const caf::message& job) const = 0;
+  [[nodiscard]] virtual any_value value_of(const caf::message& answer) const = 0;
+  [[nodiscard]] virtual caf::message answer_of(const caf::message& job, any_value value) const = 0;
 };
 
 /// All of a router that does not depend on the types of its jobs. It keeps the open jobs with their
 /// promises, and responds to those that are left when it is destroyed.
 class router_core : public interface {
  public:
-  /// Takes over the message that the actor is handling and its promise, unless it returns an error.
-  [[nodiscard]] virtual caf::error accept(const routing::job_spec& job, time_point now) = 0;
+  /// Takes over the message that the actor is handling and its promise.
+  virtual void accept(const routing::job_spec& job, time_point now) = 0;
+  virtual void resume(routing::resumed_call call) = 0;
   virtual void count_cached_answer() = 0;
   /// Returns null if the job has ended.
   [[nodiscard]] virtual const caf::message* job_of(const routing::dispatch& sent) const = 0;
@@ -148,17 +166,20 @@ class router_state final : private router_sender {
         [this](const children_gone& event) { core_->workers_gone(event); },
         [this](routing::router_report_atom) { return core_->report(); },
         [this](tick_atom) { core_->tick(); },
+        [this](routing::resumed_call& call) { core_->resume(std::move(call)); },
     };
   }
 
  private:
+  static constexpr bool shows_content = requires(const Job& job) { traits::content_of(job); };
+
   caf::result<Answer> accept(const Job& job) {
     const auto now = time_.now(self_);
     if (auto answer = cache_ ? cache_->find(job, now) : std::nullopt) {
       core_->count_cached_answer();
       return *std::move(answer);
     }
-    if (auto rejection = core_->accept(traits::spec_of(job), now)) return rejection;
+    core_->accept(traits::spec_of(job), now);
     return caf::delegated<Answer>{};
   }
 
@@ -170,6 +191,22 @@ class router_state final : private router_sender {
   }
 
   void wake_after(duration delay) override { time_.send_after(self_, delay, tick_atom::value); }
+
+  [[nodiscard]] call_content content_of([[maybe_unused]] const caf::message& job) const override {
+    if constexpr (shows_content) return traits::content_of(job.get_as<Job>(0));
+    return {};
+  }
+  [[nodiscard]] any_value value_of([[maybe_unused]] const caf::message& answer) const override {
+    if constexpr (shows_content) return traits::value_of(answer.get_as<Answer>(0));
+    return {};
+  }
+  [[nodiscard]] caf::message answer_of([[maybe_unused]] const caf::message& job,
+                                       [[maybe_unused]] any_value value) const override {
+    if constexpr (shows_content) {
+      return caf::make_message(traits::answer_of(job.get_as<Job>(0), std::move(value)));
+    }
+    return caf::make_message(make_error(errc::crashed, "interceptors cannot respond to this job"));
+  }
 
   void answered(const routing::dispatch& sent, Answer& answer) {
     const auto now = time_.now(self_);

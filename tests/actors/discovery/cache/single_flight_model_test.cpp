@@ -1,10 +1,11 @@
+#include <troupe/cache/single_flight.hpp>
+
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <map>
 #include <vector>
 
-#include "actors/discovery/cache/single_flight.hpp"
 #include "tests/actors/discovery/cache/random_operations.hpp"
 
 namespace troupe::cache {

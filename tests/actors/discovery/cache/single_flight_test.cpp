@@ -1,4 +1,4 @@
-#include "actors/discovery/cache/single_flight.hpp"
+#include <troupe/cache/single_flight.hpp>
 
 #include <gtest/gtest.h>
 

@@ -1,9 +1,10 @@
+#include <troupe/cache/store_pipeline.hpp>
+
 #include <gtest/gtest.h>
 
 #include <map>
 #include <vector>
 
-#include "actors/discovery/cache/store_pipeline.hpp"
 #include "tests/actors/discovery/cache/random_operations.hpp"
 
 namespace troupe::cache {

@@ -1,4 +1,4 @@
-#include "actors/discovery/cache/store_pipeline.hpp"
+#include <troupe/cache/store_pipeline.hpp>
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // The decisions of the client, without a socket and in virtual time.
 
-#include "runtime/discovery/cache/redis_client.hpp"
+#include "runtime/redis/redis_client.hpp"
 
 #include <gtest/gtest.h>
 
@@ -13,7 +13,7 @@ using namespace std::chrono_literals;
 using kind = store_reply::kind;
 using command_list = std::vector<redis_command>;
 
-const std::string prefix = "troupe:" + std::to_string(stored_format) + ":";
+const std::string prefix = redis_options{}.key_prefix;
 const redis_reply pong{.type = redis_reply::kind::status, .text = "PONG"};
 const redis_reply no_permission{.type = redis_reply::kind::error, .text = "NOPERM"};
 

@@ -1,4 +1,4 @@
-#include "runtime/discovery/cache/redis_io.hpp"
+#include <troupe/cache/redis_io.hpp>
 
 #include <gtest/gtest.h>
 #include <hiredis/hiredis.h>

@@ -1,12 +1,13 @@
 // The test plays the Redis server, so it sees each command and can give replies that a real server
 // seldom or never gives.
 
+#include <troupe/cache/redis_io.hpp>
+
 #include <gtest/gtest.h>
 
 #include <filesystem>
 
 #include "actors/discovery/cache/result_codec.hpp"
-#include "runtime/discovery/cache/redis_io.hpp"
 #include "tests/runtime/discovery/cache/reply_queue.hpp"
 #include "tests/runtime/discovery/cache/scripted_server.hpp"
 
@@ -16,7 +17,7 @@ namespace {
 using namespace std::chrono_literals;
 using kind = store_reply::kind;
 
-const std::string prefix = "troupe:" + std::to_string(cache::stored_format) + ":";
+const std::string prefix = cache::redis_options{}.key_prefix;
 const std::string redis_key = prefix + "00000000000000ab:00000000000000010000000000000002";
 
 std::string bulk(const std::string& text) {

@@ -1,13 +1,13 @@
 #pragma once
 
+#include <troupe/cache/store_io.hpp>
+
 #include <gtest/gtest.h>
 
 #include <chrono>
 #include <condition_variable>
 #include <deque>
 #include <mutex>
-
-#include "messages/discovery/store.hpp"
 
 namespace troupe::test {
 

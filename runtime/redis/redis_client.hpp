@@ -9,22 +9,9 @@
 #include <variant>
 #include <vector>
 
-#include "messages/discovery/store_io.hpp"
+#include <troupe/cache/redis_io.hpp>
 
 namespace troupe::cache {
-
-struct redis_options {
-  std::string address = "127.0.0.1";
-  std::uint16_t port = 6379;
-  std::string password;  // empty: no AUTH is sent
-  // Time for connecting, until Redis has answered the first PING.
-  duration connect_timeout = std::chrono::seconds(1);
-  // Pause before reconnecting. It doubles with each failed attempt, up to `reconnect_max`.
-  duration reconnect_base = std::chrono::milliseconds(50);
-  duration reconnect_max = std::chrono::seconds(2);
-  // A longer reply is invalid: the connection is closed.
-  std::uint64_t reply_limit_bytes = 4ULL << 20U;
-};
 
 /// The name of a command, followed by its arguments.
 using redis_command = std::vector<std::string>;
@@ -47,8 +34,8 @@ struct redis_reply {
 ///          ▲                                    │                   │
 ///          └──── another reply, timeout, error ─┴──── drop, error ──┘
 ///
-/// Keys are "troupe:<format>:<model>:<key>", with model and key in hexadecimal. A get sends GET and
-/// PTTL, a put sends SET with PX, and a forget sends SCAN and UNLINK step by step. Calls are lost
+/// Keys are "<prefix><model>:<key>", with model and key in hexadecimal. A get sends GET and
+/// PTTL, a put sends SET with PX, and a forget sends UNLINK, after SCAN for many. Calls are lost
 /// unless the client is ready. Those that are open at a disconnect get no reply besides `down`.
 class redis_client {
  public:
@@ -90,6 +77,8 @@ class redis_client {
     std::uint64_t call = 0;
   };
 
+  [[nodiscard]] std::string key_prefix(std::optional<std::uint64_t> model_version) const;
+  [[nodiscard]] std::string redis_key(std::uint64_t model_version, const content_hash& key) const;
   void connect(time_point now);
   void send(expected_reply expected, redis_command command);
   void scan(std::uint64_t call, std::string cursor);

@@ -1,12 +1,10 @@
-#include "runtime/discovery/cache/redis_client.hpp"
+#include "runtime/redis/redis_client.hpp"
 
 #include <troupe/support/hex.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
 #include <utility>
-
-#include "actors/discovery/cache/result_codec.hpp"
 
 namespace troupe::cache {
 
@@ -17,21 +15,21 @@ using reply_type = redis_reply::kind;
 // The number of keys that one step of a SCAN looks at.
 constexpr const char* scan_step = "500";
 
-std::string key_prefix(std::optional<std::uint64_t> model_version) {
-  auto out = concat({"troupe:", std::to_string(stored_format), ":"});
-  if (model_version) out.append(hex_number(*model_version, 16)).append(":");
-  return out;
-}
-
-std::string redis_key(std::uint64_t model_version, const content_hash& key) {
-  return key_prefix(model_version).append(to_string(key));
-}
-
 store_reply done_or_rejected(std::uint64_t call, bool succeeded) {
   return {.call = call, .type = succeeded ? store_reply::kind::done : store_reply::kind::rejected};
 }
 
 }  // namespace
+
+std::string redis_client::key_prefix(std::optional<std::uint64_t> model_version) const {
+  auto out = options_.key_prefix;
+  if (model_version) out.append(hex_number(*model_version, 16)).append(":");
+  return out;
+}
+
+std::string redis_client::redis_key(std::uint64_t model_version, const content_hash& key) const {
+  return key_prefix(model_version).append(to_string(key));
+}
 
 void redis_client::tick(time_point now) {
   if (phase_ == phase::ready || now < due_) return;
@@ -91,8 +89,11 @@ void redis_client::submit(std::uint64_t call, const store_io::command& request) 
                           std::to_string(std::max<std::int64_t>(1, ttl_ms))};
     command[2] = *put->bytes;
     send({step::set, call}, std::move(command));
+  } else if (const auto& forget = std::get<store_forget>(request); forget.key) {
+    send({step::unlink, call}, {"UNLINK", redis_key(forget.model_version.value(), *forget.key)});
+    send({step::last_ping, call}, {"PING"});
   } else {
-    opened.pattern = key_prefix(std::get<store_forget>(request).model_version).append("*");
+    opened.pattern = key_prefix(forget.model_version).append("*");
     scan(call, "0");
   }
 }

@@ -1,4 +1,4 @@
-#include "runtime/discovery/cache/redis_io.hpp"
+#include <troupe/cache/redis_io.hpp>
 
 #include <hiredis/hiredis.h>
 #include <hiredis/sds.h>
@@ -20,6 +20,8 @@
 #include <thread>
 #include <utility>
 #include <vector>
+
+#include "runtime/redis/redis_client.hpp"
 
 namespace troupe::cache {
 

@@ -1,0 +1,40 @@
+#pragma once
+
+#include <troupe/cache/store_io.hpp>
+
+#include <memory>
+#include <string>
+
+// A program that includes this header links the target troupe::redis.
+
+namespace troupe {
+struct cache_section;
+}  // namespace troupe
+
+namespace troupe::cache {
+
+struct redis_options {
+  std::string address = "127.0.0.1";
+  std::uint16_t port = 6379;
+  std::string password;  // empty: no AUTH is sent
+  // Time for connecting, until Redis has answered the first PING.
+  duration connect_timeout = std::chrono::seconds(1);
+  // Pause before reconnecting. It doubles with each failed attempt, up to `reconnect_max`.
+  duration reconnect_base = std::chrono::milliseconds(50);
+  duration reconnect_max = std::chrono::seconds(2);
+  // A longer reply is invalid: the connection is closed.
+  std::uint64_t reply_limit_bytes = 4ULL << 20U;
+  std::string key_prefix = "troupe:";  // It should have the version of the stored format.
+};
+
+/// The connection that `cache.redis_*` describes. Throws std::runtime_error if the file of the password
+/// cannot be used.
+[[nodiscard]] redis_options redis_options_of(const cache_section& settings);
+
+/// Returns a `store_io` for a real Redis server. It executes the actions of a `redis_client` with the
+/// reader and writer of hiredis on a thread of its own, which waits in poll(), so callers never block.
+///
+/// The connection is not encrypted: use it on loopback and private networks only.
+[[nodiscard]] std::unique_ptr<store_io> make_redis_io(redis_options options);
+
+}  // namespace troupe::cache

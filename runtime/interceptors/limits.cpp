@@ -1,0 +1,183 @@
+#include "runtime/interceptors/limits.hpp"
+
+#include <troupe/resilience/admission.hpp>
+#include <troupe/resilience/bulkhead.hpp>
+#include <troupe/resilience/rate_limiter.hpp>
+#include <troupe/support/text.hpp>
+
+#include <prometheus/gauge.h>
+
+#include <algorithm>
+#include <unordered_map>
+
+namespace troupe::interceptors {
+
+namespace {
+
+using resilience::admission;
+using resilience::bulkhead;
+using resilience::rate_limiter;
+
+resilience::token_rate rate_of(std::uint32_t per_second, std::uint32_t burst) {
+  constexpr std::uint32_t unlimited = 1'000'000'000;
+  if (per_second == 0) return {unlimited, std::chrono::seconds(1), unlimited};
+  return {per_second, std::chrono::seconds(1), burst == 0 ? per_second : burst};
+}
+
+class rate_limit_interceptor final : public interceptor {
+ public:
+  explicit rate_limit_interceptor(const service_rate_limit& rules)
+      : limiter_({.per_client = rate_of(rules.per_caller, rules.caller_burst),
+                  .total = rate_of(rules.total, rules.total_burst),
+                  .max_clients = rules.max_callers}) {}
+
+  interception before(intercepted_call& call) override {
+    const client_id caller{std::hash<std::string>{}(call.attributes().caller)};
+    const auto [verdict, retry_after] = limiter_.take(caller, 1, call.now());
+    if (verdict == rate_limiter::verdict::allowed) return interception::pass();
+    const char* reason =
+        verdict == rate_limiter::verdict::total_limit
+            ? " gets more calls than it may (rate_limit.total)"
+            : " gets more calls from this caller than it may (rate_limit.per_caller)";
+    return interception::reject(
+        {errc::rate_limited, concat({call.target().name, reason}), retry_after});
+  }
+
+ private:
+  rate_limiter limiter_;
+};
+
+/// The calls that wait in the queue of a decision class, by their keys there.
+class waiting_calls {
+ public:
+  [[nodiscard]] interception hold(std::uint64_t key, const intercepted_call& call) {
+    calls_.emplace(key, call.handle());
+    return interception::hold();
+  }
+  void resume(std::uint64_t key, interception decision) {
+    if (const auto entry = calls_.extract(key)) entry.mapped().resume(std::move(decision));
+  }
+  void forget(std::uint64_t key) { calls_.erase(key); }
+
+ private:
+  std::unordered_map<std::uint64_t, held_call> calls_;
+};
+
+class admission_interceptor final : public interceptor {
+ public:
+  admission_interceptor(const interceptor_context& context, const service_admission& rules)
+      : admission_({.limit = {.initial = static_cast<double>(rules.min_running),
+                              .min = static_cast<double>(rules.min_running),
+                              .max = static_cast<double>(rules.max_running)},
+                    .waiting = rules.waiting,
+                    .target = rules.target,
+                    .interval = rules.interval}),
+        service_(context.target.name),
+        limit_(context.metrics->gauge("troupe_service_admission_limit",
+                                      "Calls that the admission of a service lets run at once",
+                                      {{"service", service_}})) {
+    limit_.Set(admission_.limit());
+  }
+
+  interception before(intercepted_call& call) override {
+    static_assert(static_cast<int>(call_priority::urgent) ==
+                  static_cast<int>(admission::priority::urgent));
+    const auto [ticket, orders] =
+        admission_.offer(static_cast<admission::priority>(call.attributes().priority),
+                         call.deadline(), unknown_cost, call.now());
+    call.set_note(ticket);
+    execute(orders);
+    const auto rejection = std::ranges::find(orders.reject, ticket, &admission::rejection::ticket);
+    if (rejection != orders.reject.end()) return reject(*rejection);
+    if (std::ranges::count(orders.start, ticket) > 0) return interception::pass();
+    return waiting_.hold(ticket.value, call);
+  }
+
+  interception after(const intercepted_call& call, const call_response& response) override {
+    const auto ticket = call.note<admission::ticket_id>();
+    waiting_.forget(ticket.value);
+    execute(admission_.finish(ticket, call.now(), response.was_accepted()));
+    limit_.Set(admission_.limit());
+    return interception::pass();
+  }
+
+  time_point tick(time_point now) override {
+    execute(admission_.tick(now));
+    return now + std::chrono::milliseconds(2);
+  }
+
+ private:
+  // The cost of a call is not known. The admission then predicts waits from what it has measured.
+  static constexpr duration unknown_cost{0};
+
+  [[nodiscard]] interception reject(const admission::rejection& rejection) const {
+    const char* reason = rejection.reason == errc::overloaded
+                             ? " has more calls than it can serve in time (admission)"
+                             : " cannot serve the call before its deadline (admission)";
+    return interception::reject(
+        {rejection.reason, concat({service_, reason}), rejection.retry_after});
+  }
+
+  void execute(const admission::orders& orders) {
+    for (const auto ticket : orders.start) waiting_.resume(ticket.value, interception::pass());
+    for (const auto& each : orders.reject) waiting_.resume(each.ticket.value, reject(each));
+  }
+
+  admission admission_;
+  waiting_calls waiting_;
+  std::string service_;
+  prometheus::Gauge& limit_;
+};
+
+class bulkhead_interceptor final : public interceptor {
+ public:
+  explicit bulkhead_interceptor(const service_bulkhead& rules)
+      : bulkhead_({.concurrent = rules.concurrent, .waiting = rules.waiting}) {}
+
+  interception before(intercepted_call& call) override {
+    const auto [verdict, permit] = bulkhead_.enter(call.deadline(), call.now());
+    call.set_note(permit);
+    if (verdict == bulkhead::verdict::waiting) return waiting_.hold(permit.value, call);
+    // The router rejects a call that has expired.
+    if (verdict != bulkhead::verdict::full) return interception::pass();
+    return interception::reject(
+        {errc::overloaded,
+         concat({call.target().name, " has as many open calls as it may (bulkhead)"}),
+         std::chrono::milliseconds(100)});
+  }
+
+  // Those that the bulkhead rejects have reached their deadline, and end without an order.
+  interception after(const intercepted_call& call, const call_response& /*response*/) override {
+    const auto permit = call.note<bulkhead::permit>();
+    waiting_.forget(permit.value);
+    const bulkhead::orders orders = bulkhead_.leave(permit, call.now());
+    for (const auto next : orders.enter) waiting_.resume(next.value, interception::pass());
+    return interception::pass();
+  }
+
+ private:
+  bulkhead bulkhead_;
+  waiting_calls waiting_;
+};
+
+}  // namespace
+
+std::vector<interceptor_definition> limits_of(const service_options& options) {
+  namespace position = interceptor_position;
+  std::vector<interceptor_definition> out;
+  if (options.rate_limit.per_caller > 0 || options.rate_limit.total > 0) {
+    out.push_back(interceptor_of<rate_limit_interceptor>("rate_limit", position::rate_limit,
+                                                         options.rate_limit));
+  }
+  if (options.admission.enabled) {
+    out.push_back(
+        interceptor_of<admission_interceptor>("admission", position::admission, options.admission));
+  }
+  if (options.bulkhead.concurrent > 0) {
+    out.push_back(
+        interceptor_of<bulkhead_interceptor>("bulkhead", position::bulkhead, options.bulkhead));
+  }
+  return out;
+}
+
+}  // namespace troupe::interceptors

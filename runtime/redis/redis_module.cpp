@@ -1,0 +1,49 @@
+#include <troupe/cache/redis_io.hpp>
+#include <troupe/module.hpp>
+#include <troupe/redis.hpp>
+#include <troupe/support/token_file.hpp>
+
+#include <stdexcept>
+#include <typeinfo>
+#include <utility>
+
+namespace troupe {
+
+namespace {
+
+class redis_connector final : public node_module {
+ public:
+  explicit redis_connector(const module_context& node) {
+    // Only a simulation has a clock of its own. No thread may take part in it.
+    const thread_clock& clock = *node.actors.clock();
+    const bool is_simulated = typeid(clock) != typeid(thread_clock);
+    node.parts.interceptors->connect_cache =
+        [is_simulated, server = cache::redis_options_of(node.parts.settings.cache)](
+            const std::string& key_prefix) -> std::unique_ptr<store_io> {
+      if (is_simulated) return nullptr;
+      cache::redis_options connection = server;
+      connection.key_prefix = key_prefix;
+      return cache::make_redis_io(std::move(connection));
+    };
+  }
+
+  [[nodiscard]] module_children children() override { return {}; }
+};
+
+}  // namespace
+
+cache::redis_options cache::redis_options_of(const cache_section& settings) {
+  redis_options connection;
+  connection.address = settings.redis_address;
+  connection.port = settings.redis_port;
+  if (!settings.redis_password_file.empty()) {
+    auto read = http::read_token(settings.redis_password_file, "cache.redis_password_file");
+    if (!read) throw std::runtime_error(read.error().text);
+    connection.password = *std::move(read);
+  }
+  return connection;
+}
+
+module_definition redis_module() { return module_of<redis_connector>(); }
+
+}  // namespace troupe

@@ -1,0 +1,76 @@
+#include "runtime/service/service_fallback.hpp"
+
+#include <prometheus/counter.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "runtime/interceptors/chain.hpp"
+
+namespace troupe::detail {
+
+namespace {
+
+bool has_fallback(errc code) {
+  return code == errc::crashed || code == errc::poisoned || code == errc::overloaded ||
+         code == errc::unavailable || code == errc::internal || code == errc::deadline_exceeded;
+}
+
+prometheus::Counter& fallbacks_of(const interceptor_context& context, const char* source) {
+  return context.metrics->counter(
+      "troupe_service_fallbacks_total",
+      "Failed calls of a service with a fallback, by what replaced the error",
+      {{"service", context.target.name}, {"source", source}});
+}
+
+}  // namespace
+
+fallback_path::fallback_path(interceptor_context context, duration reserve,
+                             const std::shared_ptr<interceptors::response_cache>& stale,
+                             std::shared_ptr<service_client> other)
+    : context_(std::move(context)),
+      reserve_(reserve),
+      stale_(stale),
+      other_(std::move(other)),
+      stale_responses_(fallbacks_of(context_, "stale")),
+      other_responses_(fallbacks_of(context_, "service")),
+      failures_(fallbacks_of(context_, "none")) {}
+
+fallback_path::callback fallback_path::cover(outgoing_request& request, time_point now,
+                                             callback done) const {
+  if (request.deadline <= now) return done;
+  callback covered = [self = shared_from_this(), request,
+                      done = std::move(done)](any_result response) mutable {
+    if (response || !has_fallback(response.error().code)) return done(std::move(response));
+    self->fall_back(std::move(request), std::move(response).error(), std::move(done));
+  };
+  request.deadline -= std::min(reserve_, (request.deadline - now) / 2);
+  return covered;
+}
+
+// If no fallback succeeds, the caller gets the error of the service that it has called.
+void fallback_path::fall_back(outgoing_request request, error failure, callback done) const {
+  any_value stale;
+  try {
+    if (const auto cache = stale_.lock()) stale = cache->find_stale(request.content);
+  } catch (...) {
+    failure.text.append("; cache_key threw: ").append(interceptors::current_exception_text());
+  }
+  if (stale) {
+    stale_responses_.Increment();
+    return done(std::move(stale));
+  }
+  if (!other_) {
+    failures_.Increment();
+    return done(std::move(failure));
+  }
+  other_->send(std::move(request), [self = shared_from_this(), failure = std::move(failure),
+                                    done = std::move(done)](any_result response) mutable {
+    (response ? self->other_responses_ : self->failures_).Increment();
+    if (response) return done(std::move(response));
+    failure.text.append("; its fallback failed, too: ").append(response.error().text);
+    done(std::move(failure));
+  });
+}
+
+}  // namespace troupe::detail
