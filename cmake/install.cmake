@@ -9,7 +9,7 @@ install(TARGETS ${troupe_public_libraries} EXPORT troupeTargets
 install(EXPORT troupeTargets NAMESPACE troupe:: DESTINATION ${troupe_package_folder} COMPONENT development)
 
 configure_package_config_file(cmake/troupeConfig.cmake.in ${PROJECT_BINARY_DIR}/troupeConfig.cmake
-  INSTALL_DESTINATION ${troupe_package_folder} PATH_VARS CMAKE_INSTALL_DATADIR)
+  INSTALL_DESTINATION ${troupe_package_folder} PATH_VARS CMAKE_INSTALL_DATADIR CMAKE_INSTALL_INCLUDEDIR)
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/troupeConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES
   ${PROJECT_BINARY_DIR}/troupeConfig.cmake ${PROJECT_BINARY_DIR}/troupeConfigVersion.cmake
