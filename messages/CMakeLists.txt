@@ -2,7 +2,7 @@
 # actor handles and what CAF must know about them.
 troupe_library(troupe_messages
   SOURCES ids.cpp error.cpp objective.cpp breaker_state.cpp hex.cpp number_text.cpp rng.cpp text.cpp
-          json_limits.cpp)
+          json_limits.cpp clean_text.cpp output_file.cpp)
 
 # The plain values of protocol discovery.
 troupe_library(troupe_discovery_messages

@@ -1,6 +1,10 @@
 #pragma once
 
+#include <troupe/load_options.hpp>
+#include <troupe/program.hpp>
+
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -10,41 +14,60 @@ namespace CLI {
 class App;
 }  // namespace CLI
 
+namespace troupe {
+class node;
+}  // namespace troupe
+
 namespace troupe::cli {
 
 /// The command that the arguments selected. It runs after the whole command line has been parsed.
 using chosen_command = std::function<exit_code(console&)>;
 
-/// The exit codes, for the help of the commands that read captures.
-inline constexpr const char* exit_codes_help =
-    "Exit codes: 0 done, 1 done but for what the error stream names, 2 usage or configuration,\n"
-    "3 nothing could be done with the input, 4 the deadline or a signal came before any result.";
+/// An option of the command `node` that sets one key.
+struct key_option {
+  std::string name;  // "--join"
+  std::string key;
+  std::string type;  // "HOST:PORT"
+  std::string description;
+};
 
-// Each function adds one command with its options and help to `program`. Parsing the command line
-// then sets `chosen` to the command that the user named.
-void add_discover_command(CLI::App& program, chosen_command& chosen);
-void add_checksum_command(CLI::App& program, chosen_command& chosen);
-void add_locate_command(CLI::App& program, chosen_command& chosen);
-void add_compare_command(CLI::App& program, chosen_command& chosen);
-void add_diff_command(CLI::App& program, chosen_command& chosen);
-void add_classify_command(CLI::App& program, chosen_command& chosen);
-void add_messages_command(CLI::App& program, chosen_command& chosen);
-void add_node_command(CLI::App& program, chosen_command& chosen);
-void add_cluster_command(CLI::App& program, chosen_command& chosen);
-void add_audit_command(CLI::App& program, chosen_command& chosen);
-void add_store_command(CLI::App& program, chosen_command& chosen);
+/// The part of a built-in module in the command `node`. Each function may be empty.
+struct node_extension {
+  std::vector<key_option> options = {};
+  std::string examples = {};
+  // Changes the defaults of keys that the user has not set.
+  std::function<void(loaded_options&, const console&)> adjust = {};
+  std::function<std::string(const node&)> name = {};  // in place of node.name
+  std::function<std::string(const node&, const troupe::options&, const console&)> greeting = {};
+  // Why the node should stop now, if it should. An error makes that a failure.
+  std::function<std::optional<result<std::string>>(const node&)> reason_to_stop = {};
+};
+
+/// The commands of a program while they are added. Parsing the command line sets `chosen` to the command
+/// that the user named.
+struct command_table {
+  const troupe::program& definition;
+  CLI::App& program;
+  chosen_command chosen = {};
+  std::vector<node_extension> node_extensions = {};
+};
+
+// Each function adds one command with its options and help.
+void add_node_command(command_table& commands);
 void add_config_command(CLI::App& program, chosen_command& chosen);
 void add_sla_command(CLI::App& program, chosen_command& chosen);
-void add_cache_command(CLI::App& program, chosen_command& chosen);
-void add_train_command(CLI::App& program, chosen_command& chosen);
 void add_open_command(CLI::App& program, chosen_command& chosen);
 void add_token_command(CLI::App& program, chosen_command& chosen);
 void add_completion_command(CLI::App& program, chosen_command& chosen);
-void add_help_command(CLI::App& program, chosen_command& chosen);
+void add_help_command(command_table& commands);
+/// Throws std::runtime_error if the command is invalid, or the program has one of its name.
+void add_declared_command(command_table& commands, const std::string& module,
+                          const command& declared);
 
 [[nodiscard]] bool is_command(const CLI::App& program, const std::string& name);
 
-/// Runs `troupe`: parses `arguments` (without the program's name) and runs the chosen command.
-[[nodiscard]] exit_code run(const std::vector<std::string>& arguments, console& io);
+/// Parses `arguments` (without the program's name) and runs the chosen command.
+[[nodiscard]] exit_code run(const program& definition, const std::vector<std::string>& arguments,
+                            console& io);
 
 }  // namespace troupe::cli

@@ -1,20 +1,24 @@
 #include <CLI/CLI.hpp>
 #include <ostream>
 
+#include <troupe/support/clean_text.hpp>
 #include "runtime/cli/command_line.hpp"
-#include "runtime/cli/report/table.hpp"
 #include "runtime/cli/settings.hpp"
-#include "runtime/discovery/wire/text.hpp"
+#include "runtime/cli/table.hpp"
+#include "runtime/config/keys.hpp"
 
 namespace troupe::cli {
 namespace {
 
 exit_code check(const std::string& file, console& io) {
-  if (const auto error = check_file(file)) {
-    print_error(io, error->text);
+  config_request request;
+  request.user_file = file;
+  request.modules = io.modules;
+  if (const auto loaded = load_options(request); !loaded || file.empty()) {
+    print_error(io, loaded ? "the name of the file is empty" : loaded.error().text);
     return exit_code::usage;
   }
-  io.out << wire::clean_text(file) << " holds\n";
+  io.out << clean_text(file) << " holds\n";
   return exit_code::done;
 }
 
@@ -27,9 +31,12 @@ exit_code show(const settings_request& request, console& io) {
   table rows({{"key"}, {"value"}, {"from"}});
   for (const auto& source : loaded->sources) {
     const bool shipped = source.origin == "built in" || source.origin.starts_with("default.yaml");
+    const auto* key = find_key(source.key);
+    if (shipped && key != nullptr && !key->module.empty() && !has_module(io.modules, key->module))
+      continue;
     rows.add({{source.key, ink::strong},
-              {wire::clean_text(source.value)},
-              {wire::clean_text(source.origin), shipped ? ink::dim : ink::good}});
+              {clean_text(source.value)},
+              {clean_text(source.origin), shipped ? ink::dim : ink::good}});
   }
   io.out << rows.text(style_for(io, "auto"), 0);
   return exit_code::done;

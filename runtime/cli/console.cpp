@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <ostream>
 
-#include "runtime/discovery/wire/text.hpp"
+#include <troupe/support/clean_text.hpp>
 
 namespace troupe::cli {
 namespace {
@@ -23,7 +23,7 @@ void print_error(console& io, std::string_view text) {
   // `clean_text` would escape the line breaks.
   while (!text.empty()) {
     const auto end = std::min(text.find('\n'), text.size());
-    io.err << "troupe: " << wire::clean_text(text.substr(0, end)) << '\n';
+    io.err << io.program_name << ": " << clean_text(text.substr(0, end)) << '\n';
     text.remove_prefix(std::min(end + 1, text.size()));
   }
   io.err.flush();

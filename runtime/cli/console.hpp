@@ -8,9 +8,11 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <troupe/error.hpp>
-#include "runtime/cli/report/style.hpp"
+#include <troupe/module_definition.hpp>
+#include "runtime/cli/style.hpp"
 
 namespace troupe::cli {
 
@@ -37,6 +39,10 @@ struct console {
   std::size_t width = 80;  // columns of the terminal
   std::map<std::string, std::string> environment = {};
   std::filesystem::path program_folder = {};  // of the executable; empty if unknown
+  // `run` sets these three from the definition of the program.
+  std::string program_name = "troupe";
+  std::string version = {};
+  std::vector<module_definition> modules = {};
 
   /// Returns the name of the signal that asked this process to end, if one has arrived. Does not
   /// block.
@@ -50,7 +56,7 @@ struct console {
       wait_for_signal = [](const auto&) { return std::string("SIGTERM"); };
 };
 
-/// Prints "troupe: <text>" to the error stream, with this prefix on each line of `text`. Control
+/// Prints "<program>: <text>" to the error stream, with this prefix on each line of `text`. Control
 /// characters are escaped.
 void print_error(console& io, std::string_view text);
 

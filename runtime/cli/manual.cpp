@@ -7,8 +7,6 @@
 #include <algorithm>
 #include <sstream>
 
-#include "runtime/config/keys.hpp"
-
 namespace troupe::cli {
 namespace {
 
@@ -39,11 +37,11 @@ std::string roff(std::string_view text) {
   return out;
 }
 
-std::string manual_page(const CLI::App& command) {
+std::string manual_page(const CLI::App& command, const std::string& source) {
   const auto name = full_name(command, "-");
   const auto usage = CLI::Formatter().make_usage(&command, full_name(command, " "));
   std::ostringstream page;
-  page << ".TH " << name << " 1 \"\" \"troupe " TROUPE_VERSION "\"\n"
+  page << ".TH " << name << " 1 \"\" \"" << source << "\"\n"
        << ".SH NAME\n"
        << name << " \\- " << roff(command.get_description()) << '\n'
        << ".SH SYNOPSIS\n"
@@ -64,10 +62,9 @@ std::string manual_page(const CLI::App& command) {
 }
 
 // The allowed values with spaces between them. CLI11 has them in the name of the type: "TEXT:{a,b}".
-std::string choices_of(const CLI::Option& option) {
+std::string choices_of(const CLI::Option& option, std::span<const config_key> keys) {
   if (option.check_lname("set")) {
-    return join(config_keys(), " ",
-                [](const config_key& key) { return std::string(key.name) + "="; });
+    return join(keys, " ", [](const config_key& key) { return std::string(key.name) + "="; });
   }
   const auto type = option.get_type_name();
   const auto brace = type.find('{');
@@ -78,17 +75,17 @@ std::string choices_of(const CLI::Option& option) {
 }
 
 // The branches of a `case` over "<command>:<previous word>".
-void write_cases(const CLI::App& command, std::ostream& script) {
+void write_cases(const CLI::App& command, std::span<const config_key> keys, std::ostream& script) {
   const auto name = full_name(command, " ");
   std::string options;
   auto words =
       join(commands_below(command), " ", [](const auto* below) { return below->get_name(); });
   for (const auto* option : command.get_options()) {
-    if (option->get_positional()) words += " " + choices_of(*option);
+    if (option->get_positional()) words += " " + choices_of(*option, keys);
     for (const auto& long_name : option->get_lnames()) {
       options += " --" + long_name;
       if (option->get_expected_min() == 0) continue;
-      script << "    '" << name << ":--" << long_name << "') choices='" << choices_of(*option)
+      script << "    '" << name << ":--" << long_name << "') choices='" << choices_of(*option, keys)
              << "' ;;\n";
     }
   }
@@ -98,34 +95,38 @@ void write_cases(const CLI::App& command, std::ostream& script) {
 
 }  // namespace
 
-std::map<std::string, std::string> manual_pages(const CLI::App& program) {
+std::map<std::string, std::string> manual_pages(const CLI::App& program,
+                                                const std::string& version) {
   std::map<std::string, std::string> pages;
   for (const auto* command : all_commands(program))
-    pages[full_name(*command, "-") + ".1"] = manual_page(*command);
+    pages[full_name(*command, "-") + ".1"] =
+        manual_page(*command, program.get_name() + " " + version);
   return pages;
 }
 
-std::string bash_completion(const CLI::App& program) {
+std::string bash_completion(const CLI::App& program, std::span<const config_key> keys) {
   const auto commands = all_commands(program);
   const auto quoted_name = [](const auto* command) { return "'" + full_name(*command, " ") + "'"; };
   std::ostringstream script;
-  script << R"sh(_troupe() {
-  local current=${COMP_WORDS[COMP_CWORD]} command=troupe word choices='' flags=''
+  const auto& name = program.get_name();
+  script << '_' << name << R"sh(() {
+  local current=${COMP_WORDS[COMP_CWORD]} command=)sh"
+         << name << R"sh( word choices='' flags=''
   for word in "${COMP_WORDS[@]:1:$((COMP_CWORD - 1))}"; do
     case "$command $word" in )sh"
          << join(commands, "|", quoted_name) << R"sh() command+=" $word" ;; esac
   done
   case "$command:${COMP_WORDS[COMP_CWORD - 1]}" in
 )sh";
-  for (const auto* command : commands) write_cases(*command, script);
+  for (const auto* command : commands) write_cases(*command, keys, script);
   script << R"sh(  esac
   [[ $current == -* ]] && choices=$flags
   COMPREPLY=($(compgen -W "$choices" -- "$current"))
   [[ $choices == *= ]] && compopt -o nospace 2>/dev/null
   return 0
 }
-complete -o default -F _troupe troupe
-)sh";
+complete -o default -F _)sh"
+         << name << ' ' << name << '\n';
   return std::move(script).str();
 }
 

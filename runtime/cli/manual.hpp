@@ -1,6 +1,9 @@
 #pragma once
 
+#include <troupe/settings.hpp>
+
 #include <map>
+#include <span>
 #include <string>
 
 namespace CLI {
@@ -12,9 +15,11 @@ class App;
 namespace troupe::cli {
 
 /// A manual page for the program and for each command, by file name: "troupe-cache-save.1".
-[[nodiscard]] std::map<std::string, std::string> manual_pages(const CLI::App& program);
+[[nodiscard]] std::map<std::string, std::string> manual_pages(const CLI::App& program,
+                                                              const std::string& version);
 
-/// A script that completes commands, options and their choices in bash.
-[[nodiscard]] std::string bash_completion(const CLI::App& program);
+/// A script that completes commands, options, their choices and the keys for --set in bash.
+[[nodiscard]] std::string bash_completion(const CLI::App& program,
+                                          std::span<const config_key> keys);
 
 }  // namespace troupe::cli

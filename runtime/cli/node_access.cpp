@@ -20,7 +20,8 @@ std::string default_token_file(const console& io) {
   return {};
 }
 
-// The default token is sent only to loopback.
+}  // namespace
+
 std::string default_token_file_for(const std::string& url, const console& io) {
   const auto file = default_token_file(io);
   std::error_code unreadable;
@@ -28,21 +29,16 @@ std::string default_token_file_for(const std::string& url, const console& io) {
   return is_local && std::filesystem::exists(file, unreadable) ? file : std::string();
 }
 
-}  // namespace
-
 result<options> load_node_settings(const settings_request& request, const console& io) {
   auto loaded = load_settings(request, io);
   if (!loaded) return loaded.error();
-  auto settings = std::move(loaded->values);
+  make_server(loaded->values, io);
+  return std::move(loaded->values);
+}
+
+void make_server(options& settings, const console& io) {
   settings.http.enabled = true;
   if (settings.http.token_file.empty()) settings.http.token_file = default_token_file(io);
-  // With --join alone, any number of nodes can start on one machine.
-  const bool only_joins = settings.cluster.listen.empty() && !settings.cluster.join.empty();
-  if (only_joins && has_default(*loaded, "http.port")) settings.http.port = 0;
-  auto& cache = settings.cache;
-  if (cache.warm_token_file.empty())
-    cache.warm_token_file = default_token_file_for(cache.warm_from, io);
-  return settings;
 }
 
 std::string url_of(const http_section& settings, std::uint16_t port) {

@@ -17,6 +17,13 @@ namespace troupe::cli {
 [[nodiscard]] result<options> load_node_settings(const settings_request& request,
                                                  const console& io);
 
+/// Makes these two changes alone.
+void make_server(options& settings, const console& io);
+
+/// The default token file if it exists and the node at `url` is on this machine, else an empty text: the
+/// default token is sent only to loopback.
+[[nodiscard]] std::string default_token_file_for(const std::string& url, const console& io);
+
 /// The URL of a node with these settings on `port`: "http://127.0.0.1:8080".
 [[nodiscard]] std::string url_of(const http_section& settings, std::uint16_t port);
 

@@ -1,6 +1,7 @@
 // `troupe token` and `troupe open`.
 
 #include <troupe/support/hex.hpp>
+#include <troupe/support/output_file.hpp>
 
 #include <spawn.h>
 #include <sys/wait.h>
@@ -13,7 +14,6 @@
 
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/node_access.hpp"
-#include "runtime/discovery/cache/output_file.hpp"
 #include "runtime/http/http_rules.hpp"
 #include "runtime/http/tokens.hpp"
 
@@ -100,7 +100,7 @@ error start_browser(std::string page, const console& io) {
 // this user can read, and the file leads to the address with the token.
 error open_through_file(const std::string& address, const std::filesystem::path& path,
                         const console& io) {
-  const auto file = cache::output_file::open(path, 0600);
+  const auto file = output_file::open(path, 0600);
   if (!file)
     return {file.error().code, file.error().text + "; `troupe open --print` needs no file"};
   (*file)->stream() << R"(<!DOCTYPE html><meta http-equiv="refresh" content="0;url=)" << address

@@ -1,10 +1,11 @@
 # The decisions of a node about its cluster, which the simulator drives as well.
-troupe_library(troupe_cluster_state SOURCES cluster_state.cpp store_requests.cpp LIBRARIES troupe_core_cluster troupe_store)
+troupe_library(troupe_cluster_state SOURCES cluster_state.cpp store_requests.cpp LIBRARIES troupe_core_cluster troupe_store_core)
 troupe_library(troupe_cluster_tls SOURCES tls.cpp certificates.cpp LIBRARIES troupe_core_cluster troupe_http_rules OpenSSL::SSL)
 
 # The cluster as a module of a node, and its public interface.
 troupe_actor_library(troupe_cluster
   SOURCES endpoint.cpp node_addresses.cpp socket_network.cpp cluster_actor.cpp local_service.cpp cluster_hub.cpp
           cluster_client.cpp cluster_metrics.cpp cluster_routes.cpp cluster_module.cpp cluster_api.cpp lease_slot.cpp
-  LIBRARIES troupe_runtime troupe_cluster_state troupe_cluster_tls CAF::io)
+  LIBRARIES troupe_store troupe_cluster_state troupe_cluster_tls CAF::io)
 target_compile_definitions(troupe_cluster PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
+add_subdirectory(cli)

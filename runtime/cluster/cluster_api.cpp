@@ -3,10 +3,8 @@
 #include <troupe/cluster.hpp>
 #include <troupe/support/text.hpp>
 
-#include "runtime/cluster/cluster_actor.hpp"
 #include "runtime/cluster/cluster_client.hpp"
 #include "runtime/cluster/cluster_module.hpp"
-#include "runtime/node/node_core.hpp"
 #include "runtime/service/service_module.hpp"
 
 namespace troupe {
@@ -14,18 +12,11 @@ namespace {
 
 using cluster::wire::Offer;
 
-std::unique_ptr<detail::node_core> make_cluster_core(options settings,
-                                                     const std::vector<module_definition>& modules,
-                                                     bool is_always_a_cluster) {
-  detail::tree_hooks hooks;
-  if (is_always_a_cluster || settings.cluster.enabled())
-    hooks.extend_system = cluster::load_io_module;
-  return std::make_unique<detail::node_core>(
-      detail::with_served_objectives(std::move(settings),
-                                     detail::serve_built_in_objectives(modules)),
-      detail::module_factories(modules,
-                               {detail::make_service_module, cluster::make_cluster_module}),
-      std::move(hooks));
+std::vector<module_definition> with_cluster(std::vector<module_definition> modules,
+                                            when_unconfigured mode) {
+  if (!has_module(modules, "cluster")) modules.push_back(cluster_module(mode));
+  if (!has_module(modules, "store")) modules.push_back(store_module());
+  return modules;
 }
 
 const std::shared_ptr<cluster::cluster_hub>& running_hub(const cluster::cluster_module& module) {
@@ -61,15 +52,11 @@ cluster_node::cluster_node(options settings, const std::vector<module_definition
 
 cluster_node::cluster_node(options settings, const std::vector<module_definition>& modules,
                            unconfigured mode)
-    : node(make_cluster_core(std::move(settings), modules, mode == unconfigured::cluster_of_one),
-           modules),
-      module_(find_module<cluster::cluster_module>()) {
-  module_.start(*this);
-}
+    : node(std::move(settings), with_cluster(modules, mode)),
+      cluster_handle(find_module<cluster::cluster_module>()) {}
 
-std::shared_ptr<detail::service_client> cluster_node::make_client(const std::string& name,
-                                                                  detail::service_codecs codecs,
-                                                                  const call_options& calls) const {
+std::shared_ptr<detail::service_client> cluster_handle::make_client(
+    const std::string& name, detail::service_codecs codecs, const call_options& calls) const {
   const auto& hub = running_hub(module_);
   const auto desired = hub->desired.get();
   const auto* local = desired->find(name);
@@ -94,24 +81,24 @@ std::shared_ptr<detail::service_client> cluster_node::make_client(const std::str
       target{.hub = hub, .service = name, .codecs = std::move(codecs), .calls = calls}));
 }
 
-void cluster_node::add_keyed_service(const std::string& name, const keyed_options& settings,
-                                     const detail::service_codecs& codecs,
-                                     detail::keyed_factory make) {
+void cluster_handle::add_keyed_service(const std::string& name, const keyed_options& settings,
+                                       const detail::service_codecs& codecs,
+                                       detail::keyed_factory make) {
   if (settings.max_keys == 0) throw std::invalid_argument("max_keys: at least 1");
   auto& hub = *running_hub(module_);
   const auto make_runner = [make = std::move(make)](worker_context&) {
     return cluster::make_key_runner(make);
   };
   auto added = add_runners(
-      *this, hub, {name, settings.service, make_runner}, codecs,
+      module_.services(), hub, {name, settings.service, make_runner}, codecs,
       settings.recovery == key_recovery::store ? Offer::KEYED_IN_STORE : Offer::KEYED_IN_MEMORY);
   added.limits = {settings.max_keys, settings.idle_time};
   hub.offer(std::move(added));
 }
 
-void cluster_node::add_singleton_service(const std::string& name, service_options settings,
-                                         const detail::service_codecs& codecs,
-                                         detail::singleton_factory make) {
+void cluster_handle::add_singleton_service(const std::string& name, service_options settings,
+                                           const detail::service_codecs& codecs,
+                                           detail::singleton_factory make) {
   auto& hub = *running_hub(module_);
   const auto slot = std::make_shared<cluster::lease_slot>(name, hub.store);
   const auto make_runner = [make = std::move(make), slot](worker_context&) {
@@ -119,9 +106,10 @@ void cluster_node::add_singleton_service(const std::string& name, service_option
   };
   settings.blocking = true;
   settings.breaker.enabled = false;  // It would also reject the notice that the lease has ended.
-  auto added = add_runners(*this, hub, {name, settings, make_runner}, codecs, Offer::SINGLETON);
+  auto added =
+      add_runners(module_.services(), hub, {name, settings, make_runner}, codecs, Offer::SINGLETON);
   if (added.concurrency != 1) {  // The configuration may have changed the options.
-    remove(name);
+    module_.services().remove(name);
     throw std::invalid_argument(
         concat({"the singleton '", name, "' must have one worker, which is blocking"}));
   }
@@ -129,8 +117,8 @@ void cluster_node::add_singleton_service(const std::string& name, service_option
   hub.offer(std::move(added));
 }
 
-void cluster_node::every_in_cluster(duration period, const std::string& name,
-                                    std::function<void(const lease&)> task) {
+void cluster_handle::every_in_cluster(duration period, const std::string& name,
+                                      std::function<void(const lease&)> task) {
   auto& hub = *running_hub(module_);
   const auto slot = std::make_shared<cluster::lease_slot>(name, hub.store);
   // Each run takes a second lease that lasts for the period, so the database decides when the next is due.
@@ -147,7 +135,8 @@ void cluster_node::every_in_cluster(duration period, const std::string& name,
     due = host->now() + period;
     task(*held);
   };
-  every(std::min<duration>(period / 20, std::chrono::seconds(1)), name, std::move(run_if_due));
+  module_.services().every(std::min<duration>(period / 20, std::chrono::seconds(1)), name,
+                           std::move(run_if_due));
   cluster::local_service added{.offer = {}, .lease = slot};
   added.offer.set_service(name);
   added.offer.set_kind(Offer::SINGLETON);
@@ -155,26 +144,26 @@ void cluster_node::every_in_cluster(duration period, const std::string& name,
   hub.offer(std::move(added));
 }
 
-cluster_view cluster_node::view() const { return *module_.hub()->view->get(); }
+cluster_view cluster_handle::view() const { return *module_.hub()->view->get(); }
 
-bool cluster_node::wait_until(const std::function<bool(const cluster_view&)>& condition,
-                              duration max_time) const {
+bool cluster_handle::wait_until(const std::function<bool(const cluster_view&)>& condition,
+                                duration max_time) const {
   const auto& hub = *module_.hub();
   return hub.view->wait_until(detail::deadline_after(hub.host->now(), max_time), condition);
 }
 
-void cluster_node::drain() {
+void cluster_handle::drain() {
   running_hub(module_)->change_desired(
       [](cluster::desired_state& desired) { desired.draining = true; });
 }
 
-void cluster_node::resume() {
+void cluster_handle::resume() {
   running_hub(module_)->change_desired([](cluster::desired_state& desired) {
     desired.draining = desired.leave_deadline.has_value();
   });
 }
 
-durable_store cluster_node::store() const {
+durable_store cluster_handle::store() const {
   auto& hub = *module_.hub();
   if (!hub.desired.get()->uses_store)
     hub.change_desired([](cluster::desired_state& desired) { desired.uses_store = true; });

@@ -32,11 +32,11 @@ class pending_reply {
 }  // namespace
 
 cluster_hub::cluster_hub(const detail::tree_parts& parts,
-                         std::shared_ptr<detail::service_host> node)
+                         std::shared_ptr<detail::service_host> node, durable_store node_store)
     : settings(parts.settings.cluster),
       host(std::move(node)),
       log(parts.log),
-      store(parts.settings.store, log) {
+      store(std::move(node_store)) {
   store.implementation()->check_writing = [shared_view = view] {
     const auto current = shared_view->get();
     return current->problem.empty() ? error{} : error{errc::unavailable, current->problem};

@@ -35,7 +35,8 @@ struct desired_state {
 /// Where the cluster's actor and the other threads of its node meet. Clients may keep it after the node
 /// has ended. Thread-safe once the actor runs.
 struct cluster_hub {
-  cluster_hub(const detail::tree_parts& parts, std::shared_ptr<detail::service_host> node);
+  cluster_hub(const detail::tree_parts& parts, std::shared_ptr<detail::service_host> node,
+              durable_store node_store);
 
   /// Returns false if the actor does not run. The task is destroyed without a call if the actor ends first.
   bool post(cluster_task task) const;

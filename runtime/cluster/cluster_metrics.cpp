@@ -98,24 +98,6 @@ void cluster_metrics::update_members(const cluster_view& view) {
   }
 }
 
-void define_store_metrics(telemetry::metrics& metrics, const durable_store& store) {
-  const auto reader = [&](std::uint64_t store_status::*number) {
-    return [store, number] { return static_cast<double>(store.status().*number); };
-  };
-  metrics.observable_gauge("troupe_database_up", "0 if the last call to the store has failed",
-                           [store] { return store.status().problem.empty() ? 1 : 0; });
-  metrics.observable_gauge("troupe_database_queued_writes", "Writes that wait in the outbox",
-                           reader(&store_status::queued_writes));
-  metrics.observable_counter("troupe_database_failures_total", "Calls to the store that failed",
-                             reader(&store_status::failures));
-  metrics.observable_counter("troupe_database_fenced_writes_total",
-                             "Writes of a former owner that the store rejected",
-                             reader(&store_status::fenced_writes));
-  metrics.observable_counter("troupe_database_stale_reads_total",
-                             "Reads that were answered from the snapshot",
-                             reader(&store_status::stale_reads));
-}
-
 prometheus::Gauge& certificate_expiry(telemetry::metrics& metrics) {
   return metrics.gauge("troupe_cluster_certificate_expiry_seconds",
                        "When the certificate of this node ends, since 1970");

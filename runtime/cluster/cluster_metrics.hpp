@@ -32,7 +32,6 @@ class cluster_metrics {
   std::map<std::string, std::unique_ptr<member_series>> members_;
 };
 
-void define_store_metrics(telemetry::metrics& metrics, const durable_store& store);
 [[nodiscard]] prometheus::Gauge& certificate_expiry(telemetry::metrics& metrics);
 
 }  // namespace troupe::cluster

@@ -7,6 +7,7 @@
 #include "runtime/cluster/cluster_metrics.hpp"
 #include "runtime/cluster/cluster_routes.hpp"
 #include "runtime/service/service_module.hpp"
+#include "runtime/store/store_module.hpp"
 
 namespace troupe::cluster {
 namespace {
@@ -59,10 +60,13 @@ void withdraw_services(const std::shared_ptr<cluster_hub>& hub, const std::strin
 
 }  // namespace
 
-cluster_module::cluster_module(const detail::node_context& node)
-    : parts_(node.parts),
-      is_enabled_(node.tree.system().has_middleman()),
-      hub_(std::make_shared<cluster_hub>(node.parts, detail::make_threaded_host(node))) {
+cluster_module::cluster_module(const module_context& node)
+    : cluster_handle(*this),
+      parts_(node.runtime->parts),
+      is_enabled_(node.actors.system().has_middleman()),
+      hub_(std::make_shared<cluster_hub>(parts_, detail::make_threaded_host(*node.runtime),
+                                         node.find<durable_store>())) {
+  if (is_enabled_) node.find<store::store_module>().serve_cluster();
   auto addresses = read_addresses(parts_.settings);
   if (!addresses) throw std::runtime_error(addresses.error().text);
   if (addresses->listen) {
@@ -84,11 +88,18 @@ cluster_module::cluster_module(const detail::node_context& node)
                                 .version = identity.version}}});
 }
 
-void cluster_module::start(group& root) {
+group& cluster_module::services() const {
+  if (services_ == nullptr)
+    throw std::logic_error(
+        "a module adds to the cluster in `add_services`, not in its constructor");
+  return *services_;
+}
+
+void cluster_module::add_services(group& root) {
+  services_ = &root;
   if (!is_enabled_) return;
   const auto hub = hub_;
   const auto metrics = parts_.readable_metrics;
-  define_store_metrics(*metrics, hub->store);
   auto own = root.add_group("cluster");
   hub->lease_threads = blocking_pool(own, "cluster-leases", 1);
   hub->store_threads =
@@ -147,10 +158,7 @@ std::vector<component_health> cluster_module::health_report() const {
     if (problem.empty() && shown.state == member_state::suspect)
       problem = concat({shown.name, " does not respond"});
   }
-  const auto component = [](const char* name, const std::string& reason) {
-    return component_health{name, reason.empty() ? health::healthy : health::degraded, reason};
-  };
-  return {component("cluster", problem), component("store", hub_->store.status().problem)};
+  return {{"cluster", problem.empty() ? health::healthy : health::degraded, problem}};
 }
 
 void cluster_module::prepare_stop(time_point until) {
@@ -173,8 +181,17 @@ void cluster_module::close(time_point until) {
   });
 }
 
-std::unique_ptr<node_module> make_cluster_module(const detail::node_context& node) {
-  return std::make_unique<cluster_module>(node);
-}
-
 }  // namespace troupe::cluster
+
+troupe::module_definition troupe::cluster_module(when_unconfigured mode) {
+  auto module = define_module<cluster::cluster_module>("cluster")
+                    .settings(detail::cluster_keys())
+                    .needs("store");
+  module.declaration().is_foundation = true;
+  module.declaration().extend_system = [mode](const options& settings,
+                                              caf::actor_system_config& config) {
+    if (mode == when_unconfigured::cluster_of_one || settings.cluster.enabled())
+      cluster::load_io_module(config);
+  };
+  return module;
+}

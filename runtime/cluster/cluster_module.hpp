@@ -1,5 +1,7 @@
 #pragma once
 
+#include <troupe/cluster.hpp>
+
 #include "runtime/cluster/cluster_hub.hpp"
 #include "runtime/node/node_context.hpp"
 
@@ -7,19 +9,19 @@ namespace troupe::cluster {
 
 class listening_socket;
 
-/// Makes a node a member of a cluster. Its actors are the group "services/cluster", so it must come after
-/// the service module. In a node without CAF's I/O module it starts nothing, and only reports that.
-class cluster_module final : public node_module {
+/// Makes a node a member of a cluster. Its actors are the group "services/cluster".
+/// In a node without CAF's I/O module it starts nothing, and only reports that.
+class cluster_module final : public node_module, public cluster_handle {
  public:
   /// Binds the port and reads the certificate. Throws std::runtime_error if that fails.
-  explicit cluster_module(const detail::node_context& node);
+  explicit cluster_module(const module_context& node);
 
-  /// To be called when the tree runs.
-  void start(group& root);
+  /// The outermost group. Throws std::logic_error before `add_services`.
+  [[nodiscard]] group& services() const;
   [[nodiscard]] bool is_enabled() const noexcept { return is_enabled_; }
   [[nodiscard]] const std::shared_ptr<cluster_hub>& hub() const noexcept { return hub_; }
 
-  [[nodiscard]] module_children children() override { return {}; }
+  void add_services(group& root) override;
   [[nodiscard]] std::vector<http_route> routes() override;
   void reload(const options&) override;
   [[nodiscard]] error check_readiness() const override;
@@ -32,11 +34,10 @@ class cluster_module final : public node_module {
  private:
   const detail::tree_parts& parts_;
   const bool is_enabled_;
+  group* services_ = nullptr;
   bool has_started_ = false;
   const std::shared_ptr<cluster_hub> hub_;
   std::shared_ptr<listening_socket> socket_;
 };
-
-[[nodiscard]] std::unique_ptr<node_module> make_cluster_module(const detail::node_context& node);
 
 }  // namespace troupe::cluster

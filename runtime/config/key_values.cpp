@@ -2,9 +2,12 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
-#include <limits>
+#include <cmath>
+#include <utility>
 
+#include "runtime/config/in_quotes.hpp"
 #include "runtime/config/keys.hpp"
+#include "runtime/config/reader.hpp"
 #include "runtime/config/units.hpp"
 
 namespace troupe {
@@ -26,9 +29,8 @@ std::string limit_text(const config_key& key, double limit) {
     case config_key::measure::bytes: return size_text(static_cast<std::uint64_t>(limit));
     case config_key::measure::none: break;
   }
-  // Every integer limit is below 2^53, so the conversion is exact.
-  const auto integer = static_cast<std::uint64_t>(limit);
-  return static_cast<double>(integer) == limit ? std::to_string(integer) : exact_number(limit);
+  const bool is_integer = std::abs(limit) <= 0x1p53 && std::trunc(limit) == limit;
+  return is_integer ? std::to_string(static_cast<std::int64_t>(limit)) : exact_number(limit);
 }
 
 bool in_range(const config_key& key, double value) {
@@ -64,7 +66,7 @@ bool assign_number(const config_key& key, std::string_view text, Number& into) {
   if (key.unit == config_key::measure::none) return assign_plain(key, text, into);
   const auto value = parse_size(text);
   if (!value || !in_range(key, static_cast<double>(*value))) return false;
-  if (*value > std::numeric_limits<Number>::max()) return false;
+  if (!std::in_range<Number>(*value)) return false;
   into = static_cast<Number>(*value);
   return true;
 }
@@ -74,6 +76,40 @@ bool assign_time(const config_key& key, std::string_view text, std::chrono::nano
   if (!value || !in_range(key, static_cast<double>(value->count()))) return false;
   into = *value;
   return true;
+}
+
+std::string value_text(const config_key& key, const option_slot& value) {
+  return std::visit(overloaded{
+                        [](const bool* slot) -> std::string { return *slot ? "true" : "false"; },
+                        [](const std::string* slot) { return *slot; },
+                        [](const double* slot) { return exact_number(*slot); },
+                        [](const std::chrono::nanoseconds* slot) { return duration_text(*slot); },
+                        [&](const auto* slot) {
+                          return key.unit == config_key::measure::bytes
+                                     ? size_text(static_cast<std::uint64_t>(*slot))
+                                     : std::to_string(*slot);
+                        },
+                    },
+                    value);
+}
+
+std::optional<std::string> assign_collection(const config_key& key, std::string_view text,
+                                             options& into) {
+  const auto written = read_collection(text);
+  if (!written || written->is_map != key.collection->is_map) {
+    return concat({written ? "" : written.error().text + "; ", "expected ", allowed_values(key)});
+  }
+  options changed = into;
+  key.collection->clear(changed);
+  for (const auto& [name, value] : written->values) {
+    const bool is_name =
+        !name.empty() && name.size() <= max_text_bytes && std::ranges::none_of(name, is_control);
+    if (written->is_map && !is_name) return "a name is one line of 1 to 4096 bytes";
+    if (const auto problem = assign(key, value, key.collection->add(changed, name)))
+      return concat({in_quotes(written->is_map ? name : value), ": ", *problem});
+  }
+  into = std::move(changed);
+  return std::nullopt;
 }
 
 }  // namespace
@@ -93,11 +129,15 @@ std::string allowed_values(const config_key& key, const option_slot& slot) {
 
 std::string allowed_values(const config_key& key) {
   options scratch;
-  return allowed_values(key, key.slot(scratch));
+  const auto each = allowed_values(key, key.slot(scratch));
+  if (!key.collection) return each;
+  return (key.collection->is_map ? "a map like {name: value}, each value "
+                                 : "a list like [a, b], each ") +
+         each;
 }
 
 std::optional<std::string> assign(const config_key& key, std::string_view text, options& into) {
-  return assign(key, text, key.slot(into));
+  return key.collection ? assign_collection(key, text, into) : assign(key, text, key.slot(into));
 }
 
 std::optional<std::string> assign(const config_key& key, std::string_view text,
@@ -120,17 +160,11 @@ std::optional<std::string> assign(const config_key& key, std::string_view text,
 
 std::string text_of(const config_key& key, const options& from) {
   options copy = from;  // config_key::slot needs options that are not const
-  return std::visit(overloaded{
-                        [](const bool* slot) -> std::string { return *slot ? "true" : "false"; },
-                        [](const std::string* slot) { return *slot; },
-                        [](const double* slot) { return exact_number(*slot); },
-                        [](const std::chrono::nanoseconds* slot) { return duration_text(*slot); },
-                        [&](const auto* slot) {
-                          return key.unit == config_key::measure::bytes ? size_text(*slot)
-                                                                        : std::to_string(*slot);
-                        },
-                    },
-                    key.slot(copy));
+  if (!key.collection) return value_text(key, key.slot(copy));
+  written_collection out{.is_map = key.collection->is_map};
+  for (const auto& [name, value] : key.collection->read(copy))
+    out.values.emplace_back(name, value_text(key, value));
+  return to_string(out);
 }
 
 }  // namespace troupe

@@ -1,42 +1,27 @@
 #pragma once
 
-#include <chrono>
-#include <cstdint>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
-#include <variant>
 #include <vector>
 
-#include <troupe/options.hpp>
+#include <troupe/module_declaration.hpp>
 
 namespace troupe {
 
-/// Pointer to the member of `options` that holds the value of a key.
-using option_slot = std::variant<bool*, std::string*, std::uint16_t*, std::uint32_t*,
-                                 std::uint64_t*, double*, std::chrono::nanoseconds*>;
+// All functions in this file are thread-safe.
 
-/// One key of the configuration. Reading, `troupe config show`, default.yaml and
-/// docs/configuration.md are all made from the table of keys, so each fact about a key is written
-/// only once, in keys.cpp. All functions in this file are thread-safe.
-struct config_key {
-  enum class measure : std::uint8_t { none, time, bytes };
-
-  std::string_view name;  // "http.port": section and member of `options`
-  option_slot (*slot)(options&);
-  measure unit = measure::none;
-  double minimum = 0;                     // inclusive; in nanoseconds, in bytes or a plain number
-  double maximum = 0;                     // inclusive
-  std::vector<std::string_view> choices;  // allowed texts; empty: any text
-  std::string_view meaning;               // description for people, one line
-
-  [[nodiscard]] std::string_view section() const noexcept;
-  [[nodiscard]] std::string_view member() const noexcept;
-};
-
-/// All keys, in the order of `options`. They stay valid until the program ends.
+/// The keys of the members of `options`. They stay valid until the program ends.
 [[nodiscard]] std::span<const config_key> config_keys();
+
+/// These, followed by the keys that the modules declare. Returns `bad_config` if one of them is invalid, or
+/// is declared twice.
+[[nodiscard]] result<std::vector<config_key>> config_keys(
+    std::span<const module_declaration* const> modules);
+
+/// Whether the text can name a module, a key, a table or an objective: 1 to 64 of a-z, 0-9 and _.
+[[nodiscard]] bool is_plain_name(std::string_view text);
 
 /// The key with this name, for example "http.port"; null if there is none.
 [[nodiscard]] const config_key* find_key(std::string_view name);
@@ -60,7 +45,7 @@ struct config_key {
 [[nodiscard]] std::optional<std::string> assign(const config_key& key, std::string_view text,
                                                 const option_slot& into);
 
-/// The value of the key as text for YAML: "100ms", "64MiB", "true".
+/// The value of the key as text for YAML: "100ms", "64MiB", "true", "[1, 2]", "{tea: 2.5}".
 [[nodiscard]] std::string text_of(const config_key& key, const options& from);
 
 }  // namespace troupe

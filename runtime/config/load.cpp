@@ -25,17 +25,12 @@ namespace fs = std::filesystem;
 constexpr std::string_view variable_prefix = "TROUPE__";
 constexpr std::size_t max_problems = 20;
 
-std::vector<std::string_view> key_names() {
-  std::vector<std::string_view> names;
-  for (const auto& key : config_keys()) names.push_back(key.name);
-  return names;
-}
-
 /// Applies one source of the configuration after the other, and collects all problems.
 class builder {
  public:
-  builder() {
-    for (const auto& key : config_keys()) {
+  builder(std::vector<config_key> keys, objective_drafts objectives)
+      : keys_(std::move(keys)), objectives_(std::move(objectives)) {
+    for (const auto& key : keys_) {
       loaded_.sources.push_back({std::string(key.name), {}, "built in"});
     }
   }
@@ -46,13 +41,14 @@ class builder {
              const std::string& written_key) {
     if (is_in(objectives_section, name)) return apply_objective(name, value, origin, origin);
     if (is_in(services_section, name)) return apply_service_setting(name, value, origin, origin);
-    const auto* key = find_key(name);
+    const auto* key = find(name);
+    if (key == nullptr && apply_entry(name, value, origin)) return;
     if (key == nullptr) return reject_unknown_key(name, origin, written_key);
     if (const auto problem = assign(*key, value, loaded_.values)) {
       return add_problem(origin + ": " + name + ": " + in_quotes(value) +
                          " is not allowed: " + *problem);
     }
-    const auto index = static_cast<std::size_t>(key - config_keys().data());
+    const auto index = static_cast<std::size_t>(key - keys_.data());
     loaded_.sources[index].origin = origin;
   }
 
@@ -60,7 +56,10 @@ class builder {
     const auto name = file.filename().string();
     auto text = read(file);
     if (!text) return add_problem(text.error().text);
-    auto settings = read_settings(*text, file.string());
+    auto settings = read_settings(*text, file.string(), [this](std::string_view written) {
+      const auto* key = find(written);
+      return key == nullptr || key->collection != nullptr;  // An unknown key gets its own error.
+    });
     if (!settings) return add_problem(settings.error().text);
     for (const auto& setting : *settings) {
       const auto line = std::to_string(setting.line);
@@ -75,7 +74,7 @@ class builder {
         apply_service_setting(setting.key, setting.value, short_location, location);
         continue;
       }
-      const auto* key = find_key(setting.key);
+      const auto* key = find(setting.key);
       const bool is_valid = key != nullptr && !assign(*key, setting.value, scratch_);
       apply(setting.key, setting.value, concat({is_valid ? name : file.string(), ":", line}),
             setting.key);
@@ -106,9 +105,10 @@ class builder {
     }
     if (problem_count_ > 0) return error{errc::bad_config, problem_text_};
     for (std::size_t i = 0; i < loaded_.sources.size(); ++i) {
-      loaded_.sources[i].value = text_of(config_keys()[i], loaded_.values);
+      loaded_.sources[i].value = text_of(keys_[i], loaded_.values);
     }
     for (const auto& draft : objectives_.all()) {
+      loaded_.values.of<loaded_objectives>().names.push_back(draft.name);
       for (const auto& [field, text, origin] : draft.values) {
         loaded_.sources.push_back(
             {concat({objectives_section, ".", draft.name, ".", field}), text, origin});
@@ -138,6 +138,28 @@ class builder {
     stream.read(text.data(), static_cast<std::streamsize>(text.size()));
     text.resize(static_cast<std::size_t>(stream.gcount()));
     return text;
+  }
+
+  [[nodiscard]] const config_key* find(std::string_view name) const {
+    const auto found = std::ranges::find(keys_, name, &config_key::name);
+    return found == keys_.end() ? nullptr : &*found;
+  }
+
+  // "stock.prices.tea" sets one value of the map "stock.prices". Returns false if there is no such map.
+  bool apply_entry(const std::string& name, const std::string& value, const std::string& origin) {
+    const auto split = name.find('.', name.find('.') + 1);
+    const auto* key = find(std::string_view(name).substr(0, split));
+    if (key == nullptr || !key->collection || !key->collection->is_map) return false;
+    auto entries = read_collection(text_of(*key, loaded_.values));
+    if (!entries) {
+      add_problem(concat({origin, ": ", name, ": ", entries.error().text}));
+      return true;
+    }
+    const auto entry = name.substr(split + 1);
+    std::erase_if(entries->values, [&](const auto& known) { return known.first == entry; });
+    entries->values.emplace_back(entry, value);
+    apply(std::string(key->name), to_string(*entries), origin, name);
+    return true;
   }
 
   static bool is_in(std::string_view section, std::string_view name) {
@@ -179,7 +201,8 @@ class builder {
   void reject_unknown_key(const std::string& name, const std::string& origin,
                           const std::string& written_key) {
     auto text = origin + ": unknown key " + in_quotes(written_key);
-    const auto names = key_names();
+    std::vector<std::string_view> names;
+    for (const auto& key : keys_) names.push_back(key.name);
     if (auto suggestion = did_you_mean(name, names)) text += "; did you mean " + *suggestion + "?";
     add_problem(text);
   }
@@ -197,9 +220,10 @@ class builder {
     return std::ranges::find(loaded_.sources, key, &effective_value::key)->origin;
   }
 
+  std::vector<config_key> keys_;
+  objective_drafts objectives_;
   loaded_options loaded_;
   options scratch_;
-  objective_drafts objectives_;
   std::map<std::string, std::string> locations_;  // locations with the whole path, by origin
   std::string problem_text_;
   std::size_t problem_count_ = 0;
@@ -240,7 +264,12 @@ bool holds_defaults(const fs::path& folder) {
 }  // namespace
 
 result<loaded_options> load_options(const config_request& request) {
-  builder layers;
+  const auto modules = declarations_of(request.modules);
+  auto keys = config_keys(modules);
+  if (!keys) return keys.error();
+  objective_drafts objectives;
+  if (auto problem = objectives.declare(modules)) return problem;
+  builder layers(*std::move(keys), std::move(objectives));
   if (!request.folder.empty()) {
     layers.apply_file(request.folder / "default.yaml");
     layers.values().config_folder = request.folder.string();
@@ -253,7 +282,7 @@ result<loaded_options> load_options(const config_request& request) {
 }
 
 std::optional<error> check_file(const fs::path& file) {
-  builder layers;
+  builder layers(*config_keys({}), objective_drafts());
   layers.apply_file(file);
   auto result = std::move(layers).finish();
   if (!result) return result.error();
@@ -299,8 +328,11 @@ std::vector<fs::path> config_folders_beside(const fs::path& folder) {
   return candidates;
 }
 
-options load_options(const fs::path& file) {
+options load_options(const fs::path& file) { return load_options(file, {}); }
+
+options load_options(const fs::path& file, const std::vector<module_definition>& modules) {
   config_request request;
+  request.modules = modules;
   request.user_file = file;
   for (char** variable = environ; *variable != nullptr; ++variable) {
     const std::string_view text = *variable;

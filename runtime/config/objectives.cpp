@@ -16,8 +16,6 @@
 namespace troupe {
 namespace {
 
-using text_pairs = std::vector<std::pair<std::string_view, std::string_view>>;
-
 constexpr std::array fields{
     objective_field{"metric", "a metric, for example hits_total{outcome=\"hit\"}",
                     "the metric that is watched; all series with these labels are added up"},
@@ -47,61 +45,8 @@ constexpr std::array fields{
     objective_field{"enabled", "true or false", "whether the objective is watched"},
 };
 
-struct built_in {
-  std::string_view name;
-  std::string_view meaning;
-  text_pairs values;
-};
-
-const std::vector<built_in>& built_ins() {
-  static const std::vector<built_in> all{
-      {"answered_in_time",
-       "fraction of answers before the caller's deadline",
-       {{"metric", "troupe_sla_answers_total{in_time=\"yes\"}"},
-        {"of", "troupe_sla_answers_total"},
-        {"kind", "counter"},
-        {"aggregation", "share"},
-        {"window", "24h"},
-        {"target", "0.999"}}},
-      {"request_p99",
-       "99th percentile of the time from request to answer, for each 10 s",
-       {{"metric", "troupe_request_seconds"},
-        {"kind", "histogram"},
-        {"aggregation", "quantile"},
-        {"quantile", "0.99"},
-        {"operator", "<="},
-        {"threshold", "0.1"},
-        {"window", "24h"},
-        {"target", "0.99"}}},
-      {"failed_requests",
-       "fraction of requests that end without any result, for each 10 s",
-       {{"metric", "troupe_requests_total{outcome=\"failed\"}"},
-        {"of", "troupe_requests_total"},
-        {"kind", "counter"},
-        {"aggregation", "ratio"},
-        {"operator", "<="},
-        {"threshold", "0.01"},
-        {"window", "24h"},
-        {"target", "0.99"}}},
-      {"queue",
-       "requests that wait for a coordinator",
-       {{"metric", "troupe_router_waiting{router=\"gateway\"}"},
-        {"kind", "gauge"},
-        {"aggregation", "value"},
-        {"operator", "<"},
-        {"threshold", "1000"},
-        {"window", "24h"},
-        {"target", "0.99"}}},
-      {"queue_wait",
-       "99th percentile of the time that requests wait before their work begins, for each 10 s",
-       {{"metric", "troupe_queue_wait_seconds"},
-        {"kind", "histogram"},
-        {"aggregation", "quantile"},
-        {"quantile", "0.99"},
-        {"operator", "<="},
-        {"threshold", "0.02"},
-        {"window", "24h"},
-        {"target", "0.99"}}},
+std::vector<objective_declaration> built_ins() {
+  const std::vector<objective_declaration> of_the_node{
       {"restarts",
        "restarts of actors per second",
        {{"metric", "troupe_actor_restarts_total"},
@@ -120,18 +65,9 @@ const std::vector<built_in>& built_ins() {
         {"threshold", "2147483648"},
         {"window", "24h"},
         {"target", "0.99"}}},
-      {"cache_hits",
-       "hit ratio of the cache; enable it if requests repeat",
-       {{"metric", "troupe_cache_lookups_total{outcome=\"hit\"}"},
-        {"of", "troupe_cache_lookups_total"},
-        {"kind", "counter"},
-        {"aggregation", "ratio"},
-        {"operator", ">="},
-        {"threshold", "0.5"},
-        {"window", "24h"},
-        {"target", "0.95"},
-        {"enabled", "false"}}},
   };
+  auto all = detail::discovery_objectives();
+  all.insert(all.end(), of_the_node.begin(), of_the_node.end());
   return all;
 }
 
@@ -169,13 +105,6 @@ bool read_field(std::string_view field, std::string_view text, objective& into, 
   }
   enabled = text == "true";
   return text == "true" || text == "false";
-}
-
-bool is_name(std::string_view name) {
-  const auto fits = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_';
-  };
-  return !name.empty() && name.size() <= 64 && std::ranges::all_of(name, fits);
 }
 
 std::vector<std::string_view> field_names() {
@@ -295,12 +224,31 @@ objective_drafts::objective_drafts() {
   }
 }
 
+error objective_drafts::declare(std::span<const module_declaration* const> modules) {
+  for (const module_declaration* module : modules) {
+    for (const auto& [name, meaning, values] : module->objectives) {
+      const auto reject = [&, &name = name](std::string_view reason) {
+        return error{errc::bad_config, concat({"module ", in_quotes(module->name), ", objective ",
+                                               in_quotes(name), ": ", reason})};
+      };
+      if (std::ranges::count(drafts_, name, &draft::name) > 0)
+        return reject("there is already one of this name; rename it");
+      if (values.empty()) return reject("it has no fields");
+      for (const auto& [field, text] : values) {
+        if (auto defect = set(concat({name, ".", field}), std::string(text), "built in"))
+          return reject(*defect);
+      }
+    }
+  }
+  return {};
+}
+
 std::optional<std::string> objective_drafts::set(std::string_view key, const std::string& text,
                                                  const std::string& origin) {
   const auto split = std::min(key.find('.'), key.size());
   const auto name = key.substr(0, split);
   const auto field = key.substr(std::min(split + 1, key.size()));
-  if (!is_name(name)) {
+  if (!is_plain_name(name)) {
     return in_quotes(name) + " is no name of an objective: use a-z, 0-9 and _, at most 64";
   }
   const auto known = std::ranges::find(fields, field, &objective_field::name);

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/module_declaration.hpp>
 #include <troupe/objective.hpp>
 
 namespace troupe {
@@ -50,6 +51,9 @@ class objective_drafts {
   /// Starts with the objectives of `built_in_objectives`, and those that are disabled by default.
   objective_drafts();
 
+  /// Adds those of the modules. Returns `bad_config` if one is invalid or its name is taken.
+  [[nodiscard]] error declare(std::span<const module_declaration* const> modules);
+
   /// Sets one field; `key` is "<name>.<field>". Returns a description of the problem if the key or
   /// the value is not allowed, else `nullopt`.
   [[nodiscard]] std::optional<std::string> set(std::string_view key, const std::string& text,
@@ -62,6 +66,12 @@ class objective_drafts {
 
  private:
   std::vector<draft> drafts_;
+};
+
+/// The names of all objectives that `load_options` has seen, the disabled ones too. It is kept in
+/// `options::of`, so that a node does not add what its configuration has switched off.
+struct loaded_objectives {
+  std::vector<std::string> names;
 };
 
 /// The text about objectives for default.yaml and for docs/configuration.md.

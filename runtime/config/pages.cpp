@@ -6,7 +6,6 @@
 
 #include "runtime/config/keys.hpp"
 #include "runtime/config/objectives.hpp"
-#include "runtime/config/reload.hpp"
 #include "runtime/config/service_keys.hpp"
 
 namespace troupe {
@@ -20,7 +19,7 @@ std::string yaml_value(const config_key& key, const options& defaults) {
 }
 
 constexpr std::string_view yaml_head =
-    R"(# All configuration keys of Troupe with their defaults. Generated from runtime/config/keys.cpp; a
+    R"(# All configuration keys of Troupe with their defaults. Generated from the tables of keys; a
 # test compares the two. Later sources override this file: <environment>.yaml, your own file
 # (--config), variables such as TROUPE__HTTP__PORT, and the command line. `troupe config show`
 # prints the result. Durations have the unit ns, us, ms, s, m or h, sizes B, KiB, MiB or GiB.
@@ -29,7 +28,8 @@ constexpr std::string_view yaml_head =
 constexpr std::string_view page_head = R"(# Configuration
 
 This page lists all configuration keys with their defaults, as in `config/default.yaml`. It is
-generated from `runtime/config/keys.cpp`; a test compares the two.
+generated from the tables of keys; a test compares the two. The keys of your own modules follow the
+same rules, and may be lists and maps ([modules.md](modules.md#settings)).
 
 A value can come from several sources. Each source overrides those before it:
 
@@ -85,7 +85,7 @@ std::string configuration_page() {
     const auto value = yaml_value(key, defaults);
     const auto allowed = allowed_values(key);
     text += concat({"| `", key.name, "` | `", value, "` | ", allowed, " | ", key.meaning,
-                    is_reloadable(key) ? " | reload |\n" : " | restart |\n"});
+                    key.is_reloadable ? " | reload |\n" : " | restart |\n"});
   }
   return text + objectives_page() + services_page();
 }

@@ -4,6 +4,7 @@
 #include "runtime/config/objectives.hpp"
 #include "runtime/config/service_keys.hpp"
 
+#include <yaml-cpp/emitter.h>
 #include <yaml-cpp/eventhandler.h>
 #include <yaml-cpp/exceptions.h>
 #include <yaml-cpp/parser.h>
@@ -30,19 +31,30 @@ std::size_t line_of(const YAML::Mark& mark) {
 class collector final : public YAML::EventHandler {
  public:
   std::vector<written_setting> settings;
+  std::function<bool(std::string_view)> takes_collection;
+  written_collection collection;  // the last one
+
+  /// The document is then the value of one key.
+  void expect_only_a_collection() {
+    takes_collection = [](std::string_view) { return true; };
+    depth_ = 2;
+    section_ = key_ = "";
+  }
 
   void OnDocumentStart(const YAML::Mark& mark) override {
     if (++documents_ > 1) throw rejection{line_of(mark), "a second document begins"};
   }
   void OnDocumentEnd() override {}
   void OnMapEnd() override {
+    if (in_collection_) return end_collection();
     field_.reset();
     if (--depth_ < 2) section_.reset();
     key_.reset();
   }
-  void OnSequenceEnd() override {}
+  void OnSequenceEnd() override { end_collection(); }
 
   void OnNull(const YAML::Mark& mark, YAML::anchor_t /*anchor*/) override {
+    if (in_collection_) throw rejection{line_of(mark), key_prefix() + "a value is missing"};
     if (depth_ == 0) return;                               // a file of comments only
     if (depth_ == 1 && section_) return section_.reset();  // a section without keys
     if ((depth_ == 2 && key_) || field_) throw rejection{key_line_, name() + " has no value"};
@@ -53,10 +65,12 @@ class collector final : public YAML::EventHandler {
   }
   void OnSequenceStart(const YAML::Mark& mark, const std::string& /*tag*/,
                        YAML::anchor_t /*anchor*/, YAML::EmitterStyle::value /*style*/) override {
+    if (begin_collection(mark, false)) return;
     throw rejection{line_of(mark), key_prefix() + "a list stands where a value belongs"};
   }
   void OnMapStart(const YAML::Mark& mark, const std::string& /*tag*/, YAML::anchor_t /*anchor*/,
                   YAML::EmitterStyle::value /*style*/) override {
+    if (begin_collection(mark, true)) return;
     if (depth_ == 1 && !section_) throw rejection{line_of(mark), "a mapping stands as a key"};
     if (depth_ == 2 && !key_)
       throw rejection{line_of(mark), key_prefix() + "a mapping stands as a key"};
@@ -66,6 +80,7 @@ class collector final : public YAML::EventHandler {
   }
   void OnScalar(const YAML::Mark& mark, const std::string& /*tag*/, YAML::anchor_t /*anchor*/,
                 const std::string& value) override {
+    if (in_collection_) return take_element(mark, value);
     switch (depth_) {
       case 0:
         throw rejection{line_of(mark), "expected sections, found the text " + in_quotes(value)};
@@ -76,6 +91,29 @@ class collector final : public YAML::EventHandler {
   }
 
  private:
+  bool begin_collection(const YAML::Mark& mark, bool is_map) {
+    if (in_collection_)
+      throw rejection{line_of(mark), key_prefix() + "a list or a map holds only single values"};
+    if (depth_ != 2 || !key_ || has_fields() || !takes_collection || !takes_collection(name()))
+      return false;
+    collection = {.is_map = is_map};
+    collection_mark_ = mark;
+    return in_collection_ = true;
+  }
+
+  void take_element(const YAML::Mark& mark, const std::string& value) {
+    if (collection.is_map && !field_) return begin(field_, mark, value);
+    if (collection.values.size() >= config_text_limit::settings)
+      throw rejection{line_of(mark), key_prefix() + "more than 4096 values"};
+    collection.values.emplace_back(field_.value_or(""), value);
+    field_.reset();
+  }
+
+  void end_collection() {
+    in_collection_ = false;
+    take_value(key_, collection_mark_, to_string(collection));
+  }
+
   void take_section(const YAML::Mark& mark, const std::string& value) {
     if (section_) {
       throw rejection{line_of(mark), "section " + in_quotes(*section_) +
@@ -128,9 +166,11 @@ class collector final : public YAML::EventHandler {
     return *section_ == objectives_section || *section_ == services_section;
   }
   [[nodiscard]] std::string name() const {
+    if (section_->empty() && key_->empty()) return field_.value_or("");
     return *section_ + "." + *key_ + (field_ ? "." + *field_ : "");
   }
   [[nodiscard]] std::string key_prefix() const {
+    if (section_ && key_ && name().empty()) return "";
     if (section_ && key_) return in_quotes(name()) + ": ";
     return section_ ? in_quotes(*section_) + ": " : "";
   }
@@ -139,7 +179,9 @@ class collector final : public YAML::EventHandler {
   int depth_ = 0;
   std::optional<std::string> section_;
   std::optional<std::string> key_;
-  std::optional<std::string> field_;  // only in the sections `objectives` and `services`
+  std::optional<std::string> field_;  // in the sections `objectives` and `services`, and in a map
+  bool in_collection_ = false;
+  YAML::Mark collection_mark_;
   std::size_t key_line_ = 0;
   std::map<std::string, std::size_t> seen_;
 };
@@ -149,9 +191,7 @@ error config_error(const std::string& name, std::size_t line, const std::string&
   return {errc::bad_config, location + ": " + reason};
 }
 
-}  // namespace
-
-result<std::vector<written_setting>> read_settings(std::string_view text, const std::string& name) {
+error parse(std::string_view text, const std::string& name, collector& events) {
   if (text.size() > config_text_limit::bytes) {
     return config_error(name, 0, "larger than 256KiB: this is not a configuration file");
   }
@@ -162,10 +202,9 @@ result<std::vector<written_setting>> read_settings(std::string_view text, const 
   try {
     std::istringstream stream{std::string(text)};
     YAML::Parser parser(stream);
-    collector events;
     while (parser.HandleNextDocument(events)) {
     }
-    return std::move(events.settings);
+    return {};
   } catch (const rejection& rejected) {
     return config_error(name, rejected.line, rejected.reason);
   } catch (const YAML::Exception& error) {
@@ -173,6 +212,37 @@ result<std::vector<written_setting>> read_settings(std::string_view text, const 
   } catch (const std::exception& error) {
     return config_error(name, 0, std::string("cannot be read as YAML: ") + error.what());
   }
+}
+
+}  // namespace
+
+result<std::vector<written_setting>> read_settings(
+    std::string_view text, const std::string& name,
+    const std::function<bool(std::string_view)>& takes_collection) {
+  collector events;
+  events.takes_collection = takes_collection;
+  if (auto problem = parse(text, name, events)) return problem;
+  return std::move(events.settings);
+}
+
+result<written_collection> read_collection(std::string_view text) {
+  collector events;
+  events.expect_only_a_collection();
+  if (auto problem = parse(text, "the value", events)) return problem;
+  if (events.settings.empty() || events.settings.front().value != to_string(events.collection))
+    return error{errc::bad_config, "it is no list and no map"};
+  return std::move(events.collection);
+}
+
+std::string to_string(const written_collection& collection) {
+  YAML::Emitter out;
+  out << YAML::Flow << (collection.is_map ? YAML::BeginMap : YAML::BeginSeq);
+  for (const auto& [name, value] : collection.values) {
+    if (collection.is_map) out << YAML::Key << name << YAML::Value;
+    out << value;
+  }
+  out << (collection.is_map ? YAML::EndMap : YAML::EndSeq);
+  return out.c_str();
 }
 
 }  // namespace troupe

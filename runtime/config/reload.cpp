@@ -3,7 +3,6 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
-#include <array>
 #include <tuple>
 
 namespace troupe {
@@ -28,29 +27,20 @@ void compare_objectives(const std::vector<objective>& current, const std::vector
 
 }  // namespace
 
-bool is_reloadable(const config_key& key) {
-  constexpr std::array sections{"log", "http", "discovery", "rate_limit", "ingest"};
-  // These decide how threads, sockets, queues and actors are made.
-  constexpr std::array exceptions{
-      "log.format", "log.waiting_lines", "http.enabled",           "http.address",
-      "http.port",  "http.threads",      "discovery.coordinators", "discovery.waiting_limit"};
-  return std::ranges::find(sections, key.section()) != sections.end() &&
-         std::ranges::find(exceptions, key.name) == exceptions.end();
-}
-
-result<reload_plan> plan_reload(const options& current, const options& wanted) {
+result<reload_plan> plan_reload(const options& current, const options& wanted,
+                                std::span<const config_key> keys) {
   reload_plan plan{current, {}};
   auto& [changed, needs_restart] = plan.report;
   // Whoever switches TLS off may also have moved the node to loopback, and that waits for a restart.
   const bool switches_tls =
       current.http.certificate_file.empty() != wanted.http.certificate_file.empty();
-  for (const auto& key : config_keys()) {
+  for (const auto& key : keys) {
     const auto before = text_of(key, current);
     const auto after = text_of(key, wanted);
     if (before == after) continue;
     const auto line = concat({key.name, ": ", or_none(before), " -> ", or_none(after)});
     const bool is_tls = key.name == "http.certificate_file" || key.name == "http.key_file";
-    const bool applies = is_reloadable(key) && !(is_tls && switches_tls);
+    const bool applies = key.is_reloadable && !(is_tls && switches_tls);
     (applies ? changed : needs_restart).push_back(line);
     if (!applies) continue;
     if (const auto problem = assign(key, after, plan.settings)) {

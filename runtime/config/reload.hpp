@@ -7,9 +7,6 @@
 
 namespace troupe {
 
-/// Whether a running node can take over a new value of this key.
-[[nodiscard]] bool is_reloadable(const config_key& key);
-
 struct reload_plan {
   options settings;  // the current ones, with the wanted values of everything that is reloadable
   reload_report report;
@@ -17,6 +14,7 @@ struct reload_plan {
 
 /// Compares the settings of a running node with new ones. Returns `bad_config` if a value that would
 /// change is not allowed.
-[[nodiscard]] result<reload_plan> plan_reload(const options& current, const options& wanted);
+[[nodiscard]] result<reload_plan> plan_reload(const options& current, const options& wanted,
+                                              std::span<const config_key> keys = config_keys());
 
 }  // namespace troupe

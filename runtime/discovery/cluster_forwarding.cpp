@@ -205,7 +205,8 @@ discovery_cluster share_discovery(group& node, const cluster_access& members,
           std::bind_front(invalidate_on_members, members), std::bind_front(labels_of, members)};
 }
 
-discovery_cluster share_discovery(cluster_node& node, const discovery_backend& local) {
+discovery_cluster share_discovery(group& services, cluster_handle& node,
+                                  const discovery_backend& local) {
   const auto discovery = [&node](const std::string& name, const call_options& calls,
                                  std::string key) {
     return node.service<ForwardedDiscovery, ForwardedResponse>(name, calls).for_key(std::move(key));
@@ -213,7 +214,7 @@ discovery_cluster share_discovery(cluster_node& node, const discovery_backend& l
   const auto cache = [&node](const std::string& name, const call_options& calls) {
     return node.service<Invalidation, success>(name, calls);
   };
-  return share_discovery(node, {[&node] { return node.view(); }, discovery, cache}, local);
+  return share_discovery(services, {[&node] { return node.view(); }, discovery, cache}, local);
 }
 
 }  // namespace troupe::detail

@@ -3,32 +3,34 @@
 #include <random>
 #include <utility>
 
-#include "runtime/discovery/cluster_forwarding.hpp"
 #include "runtime/discovery/discovery_module.hpp"
 
 namespace troupe {
 
-namespace {
+namespace detail {
 
-module_definition configured_discovery(const options& settings) {
-  auto parts = detail::configured_node_parts(settings);
-  parts.boot = std::random_device{}();
-  auto module = module_of<detail::discovery_module>(std::move(parts));
-  module.serves_built_in_objectives = true;
-  return module;
+/// The files of runtime/discovery/page by name. CMakeLists.txt generates it.
+std::map<std::string_view, std::string_view> discovery_page_files();
+
+}  // namespace detail
+
+module_definition discovery_module() {
+  const auto make = [](const module_context& node) {
+    auto parts = detail::configured_node_parts(node.parts.settings);
+    parts.boot = std::random_device{}();
+    return std::make_unique<detail::discovery_module>(node, parts);
+  };
+  // Its objectives are among the built-in ones, which `options` has from the beginning.
+  return module_builder<detail::discovery_module>(
+             "discovery", {.make = make, .serves_built_in_objectives = true})
+      .settings(detail::discovery_keys())
+      .uses("cluster")
+      .tab({"discover", "Discover", detail::discovery_page_files()});
 }
-
-}  // namespace
 
 discovery_node::discovery_node(const options& settings)
-    : cluster_node(settings, {configured_discovery(settings)}, unconfigured::alone),
-      discovery_(find_module<detail::discovery_module>()) {
-  if (settings.cluster.enabled())
-    discovery_.join(detail::share_discovery(*this, discovery_.local_backend()));
-}
-
-// Requests over HTTP use the `cluster_node` in this object.
-discovery_node::~discovery_node() { stop(); }
+    : cluster_node(settings, {discovery_module()}, unconfigured::alone),
+      discovery_(find_module<discovery_handle>()) {}
 
 pending_answer discovery_node::discover(discovery_request request) {
   return discovery_.discover(std::move(request));

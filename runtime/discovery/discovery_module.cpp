@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "runtime/discovery/cluster_forwarding.hpp"
 #include "runtime/discovery/discovery_health.hpp"
 #include "runtime/discovery/discovery_routes.hpp"
 #include "runtime/discovery/gateway_branch.hpp"
@@ -46,7 +47,8 @@ discovery_parts parts_of(const module_context& node, const node_parts& parts) {
 }  // namespace
 
 discovery_module::discovery_module(const module_context& node, const node_parts& parts)
-    : clock_(node.actors.clock()),
+    : members_(node.find_if_present<cluster_handle>()),
+      clock_(node.actors.clock()),
       settings_(std::make_shared<const options>(node.parts.settings)),
       availability_(std::make_shared<stage_availability>(settings_->breaker.open_time)),
       model_note_(parts.model_note),
@@ -87,6 +89,11 @@ pending_answer discovery_module::discover(discovery_request request) {
 module_children discovery_module::children() {
   cache_.begin_warming(clock_->now());
   return discovery_children(parts_);
+}
+
+void discovery_module::add_services(group& services) {
+  if (members_ != nullptr && parts_.settings.cluster.enabled())
+    join(share_discovery(services, *members_, local_backend()));
 }
 
 void discovery_module::join(discovery_cluster others) {

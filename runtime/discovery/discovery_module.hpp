@@ -23,15 +23,14 @@
 namespace troupe::detail {
 
 /// Protocol discovery as a module of a node.
-class discovery_module final : public node_module {
+class discovery_module final : public node_module, public discovery_handle {
  public:
   discovery_module(const module_context& node, const node_parts& parts);
 
-  /// Calls `done` exactly once, see `discovery_node::discover`.
-  void discover(discovery_request request, std::function<void(discovery_outcome)> done) {
+  void discover(discovery_request request, std::function<void(discovery_outcome)> done) override {
     requests_.discover(std::move(request), std::move(done));
   }
-  [[nodiscard]] pending_answer discover(discovery_request request);
+  [[nodiscard]] pending_answer discover(discovery_request request) override;
   [[nodiscard]] discovery_backend local_backend();
   /// From now on, requests over HTTP are shared with the other nodes.
   void join(discovery_cluster others);
@@ -43,6 +42,7 @@ class discovery_module final : public node_module {
 
   [[nodiscard]] module_children children() override;
   [[nodiscard]] std::vector<http_route> routes() override;
+  void add_services(group& services) override;
   void reload(const options& settings) override;
   [[nodiscard]] error check_readiness() const override;
   [[nodiscard]] std::vector<component_health> health_report() const override;
@@ -61,6 +61,7 @@ class discovery_module final : public node_module {
  private:
   [[nodiscard]] std::shared_ptr<const options> current_settings() const;
 
+  cluster_handle* const members_;  // null in a node without the cluster module
   const std::shared_ptr<const thread_clock> clock_;
   mutable std::mutex settings_lock_;
   std::shared_ptr<const options> settings_;  // as of the last reload

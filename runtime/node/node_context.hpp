@@ -2,8 +2,10 @@
 
 #include <troupe/module.hpp>
 
+#include <concepts>
 #include <functional>
 #include <memory>
+#include <span>
 #include <vector>
 
 #include "runtime/node/running_tree.hpp"
@@ -11,24 +13,38 @@
 
 namespace troupe::detail {
 
-/// The node as the runtime's own modules see it: the services of the program, and the cluster.
+/// The node as the runtime's own modules see it: the services of the program, the store and the cluster.
 struct node_context {
   const tree_parts& parts;
   running_tree& tree;
+  const module_list* modules = nullptr;  // Those that are not constructed yet are null.
+  std::span<const module_declaration* const> declarations = {};
 };
 
-using module_factory = std::function<std::unique_ptr<node_module>(const node_context&)>;
+/// A module as `node_core` takes it.
+struct module_factory {
+  using function = std::function<std::unique_ptr<node_module>(const node_context&)>;
 
-/// The modules of a program, followed by those of the runtime, which may depend on them.
+  template <std::convertible_to<function> Make>
+  // NOLINTNEXTLINE(google-explicit-constructor): a function is a module without a declaration
+  module_factory(Make construct, std::shared_ptr<const module_declaration> declared = {})
+      : make(std::move(construct)), declaration(std::move(declared)) {}
+
+  function make;
+  std::shared_ptr<const module_declaration> declaration;
+};
+
+/// The modules of a program, followed by those of the runtime.
 [[nodiscard]] inline std::vector<module_factory> module_factories(
     const std::vector<module_definition>& of_program,
     const std::vector<module_factory>& of_runtime) {
   std::vector<module_factory> out;
   out.reserve(of_program.size() + of_runtime.size());
   for (const auto& module : of_program) {
-    out.emplace_back([make = module.make](const node_context& node) {
-      return make({node.parts, node.tree});
-    });
+    const auto construct = [make = module.make](const node_context& node) {
+      return make({node.parts, node.tree, &node});
+    };
+    out.emplace_back(construct, module.declaration);
   }
   out.insert(out.end(), of_runtime.begin(), of_runtime.end());
   return out;

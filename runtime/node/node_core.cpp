@@ -45,20 +45,55 @@ options without_unstarted_objectives(options settings,
   return settings;
 }
 
+template <class T>
+T checked(result<T> outcome) {
+  if (!outcome) throw std::runtime_error(outcome.error().text);
+  return *std::move(outcome);
+}
+
+module_plan plan_of(const std::vector<module_factory>& modules) {
+  std::vector<const module_declaration*> declarations;
+  declarations.reserve(modules.size());
+  for (const auto& module : modules) declarations.push_back(module.declaration.get());
+  return checked(plan_modules(declarations));
+}
+
+system_extension extension_of(const module_plan& plan, const options& settings,
+                              const tree_hooks& hooks) {
+  return [&](caf::actor_system_config& config) {
+    if (hooks.extend_system) hooks.extend_system(config);
+    for (const auto* module : plan.declarations) {
+      if (module->extend_system) module->extend_system(settings, config);
+    }
+  };
+}
+
+error still_starting() { return {errc::unavailable, "the node is starting"}; }
+
 }  // namespace
 
+const module_list& modules_of(const node_context* node) {
+  static const module_list none;
+  return node != nullptr && node->modules != nullptr ? *node->modules : none;
+}
+
 node_core::node_core(options settings, const std::vector<module_factory>& modules, tree_hooks hooks)
-    : telemetry_(settings.log, hooks.simulated.has_value()),
-      parts_(std::move(settings), telemetry_.metrics, telemetry_.log),
-      tree_(parts_.settings.node, telemetry_.log, hooks.extend_system, hooks.simulated),
+    : factories_(modules),
+      plan_(plan_of(factories_)),
+      telemetry_(settings.log, hooks.simulated.has_value()),
+      parts_(checked(complete_settings(std::move(settings), plan_)), telemetry_.metrics,
+             telemetry_.log),
+      tree_(parts_.settings.node, telemetry_.log, extension_of(plan_, parts_.settings, hooks),
+            hooks.simulated),
       supervision_([this] { return tree_.counters(); }, [this] { return tree_.clock()->now(); }),
       http_(*telemetry_.metrics, telemetry_.log, hooks.simulated) {
   // Actors refer to their metrics without owning the registry.
   tree_.keep_for_actors(telemetry_.metrics);
   try {
-    for (const auto& make : modules) modules_.push_back(make({parts_, tree_}));
+    construct_modules();
     start(std::move(hooks));
   } catch (...) {
+    std::erase(modules_, nullptr);
     end();
     throw;
   }
@@ -72,6 +107,15 @@ void node_core::end() {
   telemetry_.metrics->remove_callbacks();
 }
 
+void node_core::construct_modules() {
+  modules_.resize(factories_.size());
+  for (const auto index : plan_.start_order) {
+    const auto position = std::ranges::find(plan_.stop_order, index) - plan_.stop_order.begin();
+    auto& module = modules_[static_cast<std::size_t>(position)] = factories_[index].make(context_);
+    by_start_.push_back(module.get());
+  }
+}
+
 // The HTTP server starts first, so that clients learn that the node is starting.
 void node_core::start(tree_hooks hooks) {
   const auto read_counters = [this] {
@@ -81,6 +125,10 @@ void node_core::start(tree_hooks hooks) {
                                             .supervision = read_counters});
   if (parts_.settings.http.enabled) start_http();
   start_tree(std::move(hooks));
+  if (auto* services = find_module_if_present<group>(modules_)) {
+    for (auto* module : by_start_) module->add_services(*services);
+  }
+  has_started_ = true;
   telemetry_.log.info("node_ready", {{"name", parts_.settings.node.name}});
 }
 
@@ -92,22 +140,39 @@ void node_core::start_tree(tree_hooks hooks) {
   if (hooks.simulated) environment.time = hooks.simulated->actor_time;
   environment.single_threaded = hooks.simulated.has_value();
   std::vector<module_children> children;
-  for (const auto& module : modules_) children.push_back(module->children());
+  for (auto* module : by_start_) children.push_back(module->children());
   tree_.start(make_tree(parts_, std::move(children)), std::move(environment));
 }
 
 void node_core::start_http() {
-  for (auto& route : page::page_routes()) add_route(std::move(route));
+  for (auto& route : page::page_routes(plan_.declarations)) add_route(std::move(route));
   for (auto& route : node_routes(*this, http_.routes())) add_route(std::move(route));
-  for (const auto& module : modules_) {
-    for (auto& route : module->routes()) add_route(std::move(route));
+  for (std::size_t position = 0; position < by_start_.size(); ++position) {
+    const auto& declaration = factories_[plan_.start_order[position]].declaration;
+    for (auto& route : by_start_[position]->routes()) {
+      if (declaration && route.handler) route.handler = once_started(std::move(route.handler));
+      try {
+        add_route(std::move(route));
+      } catch (const std::invalid_argument& defect) {
+        if (!declaration) throw;
+        throw std::runtime_error(concat({"module '", declaration->name, "', ", defect.what()}));
+      }
+    }
   }
   http_.start(parts_.settings.http);
+}
+
+http_handler node_core::once_started(http_handler handler) const {
+  return [this, handler = std::move(handler)](http_request request, http_responder respond) {
+    if (!has_started_) return respond(error_response(still_starting()));
+    handler(std::move(request), std::move(respond));
+  };
 }
 
 error node_core::check_readiness() const {
   if (is_draining_) return {errc::stopping, "the node is stopping"};
   if (const auto permit = tree_.lifecycle().enter(); !permit) return permit.error();
+  if (!has_started_) return still_starting();
   for (const auto& module : modules_) {
     if (auto reason = module->check_readiness()) return reason;
   }
@@ -128,7 +193,8 @@ std::uint64_t node_core::open_requests() const {
 
 result<reload_report> node_core::reload(const result<options>& wanted) {
   const std::lock_guard hold(reload_lock_);
-  auto report = wanted ? apply(*wanted) : wanted.error();
+  const auto complete = wanted ? complete_settings(*wanted, plan_) : wanted;
+  auto report = complete ? apply(*complete) : complete.error();
   const auto& log = telemetry_.log;
   last_reload_gauge(*telemetry_.metrics).Set(report ? 1 : 0);
   if (report) {
@@ -149,7 +215,8 @@ result<reload_report> node_core::reload(const result<options>& wanted) {
 // Everything that a bad file can cause to fail comes before the first change.
 result<reload_report> node_core::apply(const options& wanted) {
   if (is_draining_) return error{errc::stopping, "the node is stopping"};
-  auto plan = plan_reload(without_unstarted_objectives(current_settings_, objectives()), wanted);
+  auto plan = plan_reload(without_unstarted_objectives(current_settings_, objectives()), wanted,
+                          plan_.keys);
   if (!plan) return plan.error();
   auto& [settings, report] = *plan;
   auto server_config = settings.http.enabled ? http_.load(settings.http) : http::server_config{};

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "runtime/node/module_plan.hpp"
 #include "runtime/node/node_context.hpp"
 #include "runtime/node/node_http.hpp"
 #include "runtime/node/node_telemetry.hpp"
@@ -77,20 +78,27 @@ class node_core {
   [[nodiscard]] const module_list& modules() const noexcept { return modules_; }
 
  private:
+  void construct_modules();
   void start(tree_hooks hooks);
   void start_http();
   void start_tree(tree_hooks hooks);
+  [[nodiscard]] http_handler once_started(http_handler handler) const;
   void end();
   [[nodiscard]] result<reload_report> apply(const options& wanted);
 
+  const std::vector<module_factory> factories_;
+  const module_plan plan_;
   node_telemetry telemetry_;
   tree_parts parts_;
   running_tree tree_;
   mutable supervision_counters supervision_;
-  module_list modules_;
+  module_list modules_;                 // in the order of their stop
+  std::vector<node_module*> by_start_;  // the same in the order of their start
+  const node_context context_{parts_, tree_, &modules_, plan_.declarations};
   node_http http_;
   std::mutex reload_lock_;                      // a stop takes it as well
   options current_settings_ = parts_.settings;  // those of `parts_` stay as they were at the start
+  std::atomic<bool> has_started_ = false;
   std::atomic<bool> is_draining_ = false;
   std::once_flag stopped_;
 };

@@ -1,5 +1,4 @@
 # The page at "/". Its files are compiled into the library, so a node needs no folder to serve it.
-troupe_library(troupe_page SOURCES page_routes.cpp LIBRARIES troupe_messages)
+troupe_library(troupe_page SOURCES page_routes.cpp LIBRARIES troupe_report)
 troupe_embed(troupe_page troupe::page::page_files
-  index.html style.css icon.svg main.js api.js dom.js numbers.js metrics.js chart.js cluster.js status.js tree.js
-  discover.js hex_view.js order_graph.js)
+  index.html style.css icon.svg main.js api.js dom.js numbers.js metrics.js chart.js cluster.js status.js tree.js)

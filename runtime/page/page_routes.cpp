@@ -2,24 +2,66 @@
 
 #include <troupe/support/text.hpp>
 
+#include <stdexcept>
+
+#include "runtime/report/svg_chart.hpp"
+
 namespace troupe::page {
 
 /// The files of this folder by name. CMakeLists.txt generates it.
 std::map<std::string_view, std::string_view> page_files();
 
-std::vector<http_route> page_routes() {
-  const std::map<std::string_view, std::string> types{{".html", "text/html; charset=utf-8"},
-                                                      {".css", "text/css; charset=utf-8"},
-                                                      {".js", "text/javascript; charset=utf-8"},
-                                                      {".svg", "image/svg+xml"}};
+namespace {
+
+using file_map = std::map<std::string, std::string>;
+
+// Empty for a file of another type.
+std::string content_type_of(std::string_view name) {
+  if (name.ends_with(".html")) return "text/html; charset=utf-8";
+  if (name.ends_with(".css")) return "text/css; charset=utf-8";
+  if (name.ends_with(".js")) return "text/javascript; charset=utf-8";
+  return name.ends_with(".svg") ? "image/svg+xml" : "";
+}
+
+void add_tab(const std::string& module, const page_tab& tab, file_map& files) {
+  const auto reject = [&](std::string_view file, std::string_view reason) {
+    throw std::runtime_error(
+        concat({"module '", module, "', file ", file, " of its tab: ", reason}));
+  };
+  const auto& id = tab.id;
+  if (!tab.files.contains(id + ".html")) reject(id + ".html", "it is missing");
+  for (const auto& [name, content] : tab.files) {
+    if (content_type_of(name).empty()) reject(name, "it must end in .html, .css, .js or .svg");
+    if (!files.emplace(name, content).second) reject(name, "the page has one of this name already");
+  }
+  auto& index = files.at("index.html");
+  if (tab.files.contains(id + ".css"))
+    index.insert(index.find("</head>"),
+                 concat({R"(<link rel="stylesheet" href="page/)", id, ".css\">\n"}));
+  if (tab.files.contains(id + ".js"))
+    index.insert(index.find("</head>"),
+                 concat({R"(<script type="module" src="page/)", id, ".js\"></script>\n"}));
+  index.insert(index.find("</nav>"),
+               concat({"<a href=\"#", id, "\">", report::html_escaped(tab.title), "</a>\n"}));
+  index.insert(index.rfind("</main>"), concat({"<div id=\"", id, "-view\" hidden>\n",
+                                               tab.files.at(id + ".html"), "</div>\n"}));
+}
+
+}  // namespace
+
+std::vector<http_route> page_routes(std::span<const module_declaration* const> modules) {
+  file_map files;
+  for (const auto& [name, content] : page_files()) files.emplace(name, content);
+  for (const auto* module : modules) {
+    for (const auto& tab : module->tabs) add_tab(module->name, tab, files);
+  }
   std::vector<http_route> routes;
-  for (const auto& [name, content] : page_files()) {
-    const http_response file{.content_type = types.at(name.substr(name.rfind('.'))),
-                             .body = std::string(content)};
+  for (const auto& [name, content] : files) {
+    const http_response file{.content_type = content_type_of(name), .body = content};
     routes.push_back(
         {.path = name == "index.html" ? "/" : concat({"/page/", name}),
          .name = "page",
-         .description = "Shows the node and analyses captures in a browser.",
+         .description = "Shows the node in a browser.",
          .access = http_access::anybody,
          .executor = http_executor::event_loop,
          .response_body = {{file.content_type}},

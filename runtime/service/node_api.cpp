@@ -14,10 +14,10 @@ namespace {
 
 std::unique_ptr<detail::node_core> make_service_core(
     options settings, const std::vector<module_definition>& modules) {
-  if (settings.cluster.enabled()) {
+  if (settings.cluster.enabled() && !has_module(modules, "cluster")) {
     throw std::runtime_error(
         "cluster.listen or cluster.join is set, but a troupe::node stays alone: use "
-        "troupe::cluster_node of <troupe/cluster.hpp>");
+        "troupe::cluster_node or cluster_module() of <troupe/cluster.hpp>");
   }
   return std::make_unique<detail::node_core>(
       detail::with_served_objectives(std::move(settings),

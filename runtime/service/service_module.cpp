@@ -64,7 +64,7 @@ std::shared_ptr<service_host> make_threaded_host(const node_context& node) {
 }
 
 service_module::service_module(const node_context& node)
-    : root_(make_root_group(make_threaded_host(node))) {}
+    : group(make_root_group(make_threaded_host(node))) {}
 
 module_children service_module::children() {
   module_children out;

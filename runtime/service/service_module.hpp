@@ -9,11 +9,13 @@ namespace troupe::detail {
 
 /// The services, tasks and actors that an embedding program adds to its node. They are below the
 /// supervisor "services".
-class service_module final : public node_module {
+class service_module final : public node_module, public group {
  public:
   explicit service_module(const node_context& node);
 
-  [[nodiscard]] const std::shared_ptr<supervised_group>& root() const noexcept { return root_; }
+  [[nodiscard]] const std::shared_ptr<supervised_group>& root() const noexcept {
+    return implementation();
+  }
 
   /// See `node::add_health_check`.
   void add_health_check(std::string name, std::function<error()> check);
@@ -33,7 +35,7 @@ class service_module final : public node_module {
   void release() override { root_->release(); }
 
  private:
-  std::shared_ptr<supervised_group> root_;
+  const std::shared_ptr<supervised_group>& root_ = implementation();
   mutable std::mutex checks_lock_;
   std::vector<std::pair<std::string, std::function<error()>>> health_checks_;
 };

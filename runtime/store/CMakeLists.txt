@@ -1,4 +1,8 @@
 # Durable state. Each engine has one adapter file, and only that file includes the engine's header.
-troupe_library(troupe_store
+troupe_library(troupe_store_core
   SOURCES sqlite.cpp postgresql.cpp database.cpp migrations.cpp leases.cpp audit_log.cpp outbox.cpp store_api.cpp
   LIBRARIES troupe_http_rules SQLiteCpp SQLite::SQLite3 PostgreSQL::PostgreSQL)
+
+# The store as a module of a node, and its commands.
+troupe_actor_library(troupe_store SOURCES store_module.cpp LIBRARIES troupe_store_core troupe_runtime)
+add_subdirectory(cli)

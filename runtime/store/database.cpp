@@ -49,7 +49,7 @@ error database::run(const std::function<void(sql_connection&)>& work) {
 
 void database::record(const error& outcome) {
   if (outcome.text == fenced_message) ++status_.fenced_writes;
-  const bool is_down = outcome.code == errc::unavailable;
+  const bool is_down = outcome.code == errc::unavailable || outcome.code == errc::bad_config;
   if (is_down) ++status_.failures;
   const bool was_down = !std::exchange(status_.problem, is_down ? outcome.text : "").empty();
   if (is_down && !was_down) settings_.log.error("store_down", {{"reason", outcome.text}});

@@ -1,14 +1,13 @@
 #pragma once
 
 #include <troupe/service.hpp>
+#include <troupe/sql.hpp>
 #include <troupe/store.hpp>
 
 #include <condition_variable>
 #include <list>
 #include <mutex>
 #include <type_traits>
-
-#include "runtime/store/sql_connection.hpp"
 
 namespace troupe::store {
 

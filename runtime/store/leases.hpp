@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "runtime/store/sql_connection.hpp"
+#include <troupe/sql.hpp>
 
 // Leases and their values. Each function is a single statement, so that a client that is paused holds no
 // lock in PostgreSQL. Those that need the lease throw `fenced` without it.

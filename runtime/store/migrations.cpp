@@ -14,14 +14,14 @@ struct script {
   std::string_view postgresql = {};
 };
 
-struct migration {
+struct reversible_migration {
   script up;
   script down;
 };
 
 // The triggers check every write, also one that does not come from this code. FOR SHARE makes a new owner
 // wait until a write that has passed the check is committed.
-constexpr migration leases_and_values{
+constexpr reversible_migration leases_and_values{
     .up = {.shared = R"(
       CREATE TABLE troupe_identity (id TEXT NOT NULL);
       CREATE TABLE troupe_leases (
@@ -52,7 +52,7 @@ constexpr migration leases_and_values{
         .shared = "DROP TABLE troupe_values; DROP TABLE troupe_leases; DROP TABLE troupe_identity;",
         .postgresql = "DROP FUNCTION troupe_fence; DROP FUNCTION troupe_now;"}};
 
-constexpr migration settings_and_audit{
+constexpr reversible_migration settings_and_audit{
     .up = {R"(
       CREATE TABLE troupe_settings (name TEXT PRIMARY KEY, value BYTEA NOT NULL);
       CREATE TABLE troupe_audit (
@@ -63,25 +63,93 @@ constexpr migration settings_and_audit{
       INSERT INTO troupe_audit_head VALUES (0, '');)"},
     .down = {"DROP TABLE troupe_audit_head; DROP TABLE troupe_audit; DROP TABLE troupe_settings;"}};
 
-constexpr std::array<migration, latest_schema> migrations{leases_and_values, settings_and_audit};
+constexpr std::array<reversible_migration, latest_schema> migrations{leases_and_values,
+                                                                     settings_and_audit};
+
+bool has_table(sql_connection& connection, const std::string& name) {
+  return !connection
+              .execute(connection.language() == dialect::sqlite
+                           ? "SELECT 1 FROM sqlite_master WHERE name = $1"
+                           : "SELECT 1 WHERE to_regclass($1) IS NOT NULL",
+                       {name})
+              .empty();
+}
+
+void execute(sql_connection& connection, const script& step) {
+  const bool is_sqlite = connection.language() == dialect::sqlite;
+  connection.execute_script(
+      concat({step.shared, "\n;", is_sqlite ? step.sqlite : step.postgresql}));
+}
+
+std::int64_t count_steps(sql_connection& connection, const std::string& module, std::int64_t after,
+                         std::int64_t min_compatible) {
+  if (!has_table(connection, "troupe_module_migrations")) return 0;
+  return std::stoll(connection
+                        .execute("SELECT count(*) FROM troupe_module_migrations WHERE module = $1 "
+                                 "AND version > $2 AND keeps_older_programs >= $3",
+                                 {module, after, min_compatible})
+                        .at(0)
+                        .at(0));
+}
+
+void reject_if_newer(sql_connection& connection, const std::string& module, std::int64_t known,
+                     std::int64_t found) {
+  if (found <= known || count_steps(connection, module, known, 1) == found - known) return;
+  throw sql_error(errc::bad_config,
+                  concat({"a newer release has written the tables of the module '", module,
+                          "': they have version ", std::to_string(found),
+                          ", and this program knows ", std::to_string(known),
+                          ". Nothing was changed; run the newer release, or restore a backup"}));
+}
+
+void apply_step(sql_connection& connection, const module_tables& module, std::int64_t version) {
+  const migration& step = module.migrations.at(static_cast<std::size_t>(version - 1));
+  try {
+    execute(connection, {step.sql, step.sqlite, step.postgresql});
+  } catch (const sql_error& failure) {
+    throw sql_error(failure.is_rejection ? errc::bad_config : failure.code,
+                    concat({"migration ", std::to_string(version), " of the module '", module.name,
+                            "' failed, and its tables stay as they were: ", failure.what()}));
+  }
+  connection.execute("INSERT INTO troupe_module_migrations VALUES ($1, $2, $3)",
+                     {module.name, version, std::int64_t{step.keeps_older_programs ? 1 : 0}});
+}
 
 }  // namespace
 
 std::int64_t schema_version(sql_connection& connection) {
-  const auto tables =
-      connection.execute(connection.language() == dialect::sqlite
-                             ? "SELECT 1 FROM sqlite_master WHERE name = 'troupe_migrations'"
-                             : "SELECT 1 WHERE to_regclass('troupe_migrations') IS NOT NULL");
-  return tables.empty()
-             ? 0
-             : std::stoll(connection.execute("SELECT count(*) FROM troupe_migrations").at(0).at(0));
+  return has_table(connection, "troupe_migrations")
+             ? std::stoll(connection.execute("SELECT count(*) FROM troupe_migrations").at(0).at(0))
+             : 0;
+}
+
+std::vector<module_tables> tables_of(std::span<const module_declaration* const> modules) {
+  std::vector<module_tables> out;
+  for (const module_declaration* module : modules) {
+    if (!module->migrations.empty()) out.push_back({module->name, module->migrations});
+  }
+  return out;
+}
+
+std::int64_t upgrade(sql_connection& connection, const module_tables& module) {
+  const auto known = std::ssize(module.migrations);
+  auto before = count_steps(connection, module.name, 0, 0);
+  if (before < known) {
+    connection.exclusive_transaction([&] {
+      connection.execute_script(
+          "CREATE TABLE IF NOT EXISTS troupe_module_migrations (module TEXT NOT NULL, version "
+          "BIGINT "
+          "NOT NULL, keeps_older_programs BIGINT NOT NULL, PRIMARY KEY (module, version))");
+      before = count_steps(connection, module.name, 0, 0);  // Another node may have been faster.
+      for (auto version = before + 1; version <= known; ++version)
+        apply_step(connection, module, version);
+    });
+  }
+  reject_if_newer(connection, module.name, known, before);
+  return before;
 }
 
 void migrate(sql_connection& connection, std::uint32_t version) {
-  const auto execute = [&](const script& step) {
-    connection.execute_script(concat(
-        {step.shared, connection.language() == dialect::sqlite ? step.sqlite : step.postgresql}));
-  };
   connection.exclusive_transaction([&] {
     connection.execute_script(
         "CREATE TABLE IF NOT EXISTS troupe_migrations (version BIGINT PRIMARY KEY)");
@@ -93,18 +161,20 @@ void migrate(sql_connection& connection, std::uint32_t version) {
                   " of the tables, and they have version ", std::to_string(current)}));
     }
     for (; current < version; ++current) {
-      execute(migrations.at(static_cast<std::size_t>(current)).up);
+      execute(connection, migrations.at(static_cast<std::size_t>(current)).up);
       connection.execute("INSERT INTO troupe_migrations VALUES ($1)", {current + 1});
     }
     for (; current > version; --current) {
-      execute(migrations.at(static_cast<std::size_t>(current - 1)).down);
+      execute(connection, migrations.at(static_cast<std::size_t>(current - 1)).down);
       connection.execute("DELETE FROM troupe_migrations WHERE version = $1", {current});
     }
   });
 }
 
 void upgrade(sql_connection& connection) {
-  if (schema_version(connection) < latest_schema) migrate(connection, latest_schema);
+  const auto found = schema_version(connection);
+  if (found < latest_schema) migrate(connection, latest_schema);
+  reject_if_newer(connection, "store", latest_schema, found);
 }
 
 std::string store_id(sql_connection& connection) {

@@ -1,6 +1,9 @@
 #pragma once
 
-#include "runtime/store/sql_connection.hpp"
+#include <troupe/module_declaration.hpp>
+#include <troupe/sql.hpp>
+
+#include <span>
 
 namespace troupe::store {
 
@@ -13,9 +16,22 @@ inline constexpr std::uint32_t latest_schema = 2;
 /// this program does not know.
 void migrate(sql_connection& connection, std::uint32_t version);
 
-/// Brings them to the latest version. It leaves a newer one as it is: a migration only adds to what older
-/// nodes use, so that these keep working during an upgrade.
+/// Brings them to the latest version. Throws `bad_config` for a newer one, unless each unknown step is
+/// recorded as one that `keeps_older_programs`, like those of a module "store".
 void upgrade(sql_connection& connection);
+
+struct module_tables {
+  std::string name;
+  std::vector<migration> migrations;
+};
+
+/// The migrations of those modules that have any.
+[[nodiscard]] std::vector<module_tables> tables_of(
+    std::span<const module_declaration* const> modules);
+
+/// Like `upgrade`, for the tables of a module, in one transaction. Returns the version that they had. Also throws
+/// `bad_config` if the database rejects a migration.
+std::int64_t upgrade(sql_connection& connection, const module_tables& module);
 
 /// A random text that was chosen when the tables were made.
 [[nodiscard]] std::string store_id(sql_connection& connection);

@@ -6,6 +6,7 @@
 #include <libpq-fe.h>
 #include <poll.h>
 
+#include <algorithm>
 #include <array>
 
 #include "runtime/http/http_rules.hpp"
@@ -28,6 +29,15 @@ sql_rows rows_of(const PGresult* response) {
     }
   }
   return rows;
+}
+
+// Classes of SQLSTATE (PostgreSQL's manual, appendix A): unsupported feature, cardinality, data, constraint,
+// dependent objects, syntax or access rule. 08P01 is the answer to a wrong number of parameters.
+bool rejects_statement(const PGresult* response) {
+  const char* field = PQresultErrorField(response, PG_DIAG_SQLSTATE);
+  const std::string_view state = field != nullptr ? field : "";
+  return std::ranges::any_of(std::array{"0A", "21", "22", "23", "2B", "42", "08P01"},
+                             [&](const char* prefix) { return state.starts_with(prefix); });
 }
 
 /// Uses the asynchronous functions of libpq, because the others wait for ever for a server that hangs.
@@ -78,6 +88,8 @@ class postgresql_connection final : public sql_connection {
         texts.push_back(std::to_string(*integer));
       } else {
         texts.push_back(std::get<std::string>(value));
+        if (texts.back().find('\0') != std::string::npos)  // libpq would cut it there
+          throw sql_error(errc::bad_input, "a text has a zero byte; pass it as a blob", true);
       }
       pointers.push_back(texts.back().c_str());
     }
@@ -94,11 +106,12 @@ class postgresql_connection final : public sql_connection {
   }
 
  private:
-  [[noreturn]] void fail() const {
+  [[noreturn]] void fail(bool is_rejection = false) const {
     const std::string_view text = PQerrorMessage(handle_.get());
     if (text.find(fenced_message) != std::string_view::npos)
       throw sql_error(errc::fenced, std::string(fenced_message));
-    throw sql_error(errc::unavailable, concat({"PostgreSQL: ", text.substr(0, text.find('\n'))}));
+    throw sql_error(errc::unavailable, concat({"PostgreSQL: ", text.substr(0, text.find('\n'))}),
+                    is_rejection);
   }
 
   void wait_for(short events) const {
@@ -121,7 +134,8 @@ class postgresql_connection final : public sql_connection {
       last.reset(next);
     }
     const auto status = PQresultStatus(last.get());
-    if (status != PGRES_COMMAND_OK && status != PGRES_TUPLES_OK) fail();
+    if (status != PGRES_COMMAND_OK && status != PGRES_TUPLES_OK)
+      fail(rejects_statement(last.get()));
     return last;
   }
 

@@ -1,8 +1,7 @@
 #pragma once
 
 #include <troupe/options.hpp>
-
-#include "runtime/store/sql_connection.hpp"
+#include <troupe/sql.hpp>
 
 namespace troupe::store {
 

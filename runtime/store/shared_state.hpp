@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/store/migrations.hpp"
 #include "runtime/store/outbox.hpp"
 #include "runtime/store/snapshot.hpp"
 
@@ -16,6 +17,11 @@ struct shared_state {
   std::atomic<std::uint64_t> stale_reads = 0;
   // Returns why nothing may be written now. A cluster sets it before the store is used.
   std::function<error()> check_writing = [] { return error{}; };
+  std::vector<module_tables> modules;  // The store module sets them before the store is used.
+  std::atomic<bool> has_module_tables = false;
+
+  /// Connects and upgrades the tables of the modules, unless that has succeeded before.
+  [[nodiscard]] error prepare_module_tables();
 };
 
 }  // namespace troupe::store

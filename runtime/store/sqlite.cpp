@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <map>
 
@@ -14,8 +15,10 @@ namespace troupe::store {
 namespace {
 
 [[noreturn]] void throw_for(const SQLite::Exception& failure, const std::string& file) {
+  constexpr std::array rejections{SQLITE_ERROR, SQLITE_CONSTRAINT, SQLITE_MISMATCH, SQLITE_TOOBIG};
   if (failure.what() == fenced_message) throw sql_error(errc::fenced, failure.what());
-  throw sql_error(errc::unavailable, concat({"SQLite, ", file, ": ", failure.what()}));
+  throw sql_error(errc::unavailable, concat({"SQLite, ", file, ": ", failure.what()}),
+                  std::ranges::count(rejections, failure.getErrorCode()) > 0);
 }
 
 int whole_milliseconds(duration time) {
@@ -53,6 +56,8 @@ class sqlite_connection final : public sql_connection {
   sql_rows execute(const std::string& text, std::initializer_list<sql_value> values) override try {
     auto& statement = compiled(text);
     statement.tryReset();  // It would only repeat the error of the last execution.
+    if (statement.getBindParameterCount() != std::ssize(values))
+      throw SQLite::Exception("the statement has another number of parameters", SQLITE_ERROR);
     int number = 0;
     for (const auto& value : values) {
       if (const auto* binary = std::get_if<blob>(&value)) {
@@ -84,7 +89,11 @@ class sqlite_connection final : public sql_connection {
   SQLite::Statement& compiled(const std::string& text) {
     if (const auto found = statements_.find(text); found != statements_.end()) return found->second;
     auto numbered = text;
-    std::ranges::replace(numbered, '$', '?');
+    bool is_quoted = false;
+    for (char& letter : numbered) {
+      if (letter == '\'') is_quoted = !is_quoted;
+      if (letter == '$' && !is_quoted) letter = '?';
+    }
     return statements_.try_emplace(text, database_, numbered).first->second;
   }
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "runtime/store/sql_connection.hpp"
+#include <troupe/sql.hpp>
 
 namespace troupe::store {
 

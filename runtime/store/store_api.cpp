@@ -110,7 +110,35 @@ result<stored_value> read_or_recall(store::shared_state& state, const store::sna
   return *std::move(stale);
 }
 
+// A mistake of the module is no failure of the database.
+error run_for_module(store::shared_state& state, const std::function<void(sql_connection&)>& work) {
+  if (auto problem = state.prepare_module_tables()) return problem;
+  return state.pool.run([&](sql_connection& connection) {
+    try {
+      work(connection);
+    } catch (const store::sql_error& failure) {
+      // Only `fenced` would keep the connection, and with it the open transaction.
+      const bool is_mistake = failure.is_rejection || failure.code == errc::fenced;
+      throw store::sql_error(is_mistake ? errc::bad_input : failure.code, failure.what());
+    } catch (const std::exception& failure) {
+      throw store::sql_error(errc::crashed, failure.what());
+    } catch (...) {
+      throw store::sql_error(errc::crashed,
+                             "the transaction threw something that is no std::exception");
+    }
+  });
+}
+
 }  // namespace
+
+error store::shared_state::prepare_module_tables() {
+  if (has_module_tables) return {};
+  auto problem = pool.run([&](sql_connection& connection) {
+    for (const auto& module : modules) upgrade(connection, module);
+  });
+  if (!problem) has_module_tables = true;
+  return problem;
+}
 
 store::shared_state::shared_state(const store_section& configured, logger log)
     : settings(resolve_files(configured)),
@@ -197,6 +225,22 @@ result<std::vector<audit_record>> durable_store::audit_records(std::uint64_t aft
 
 result<audit_verdict> durable_store::verify_audit(const std::string& known_hash) const {
   return store::verify_audit(state_->pool, known_hash);
+}
+
+error durable_store::transaction(const std::function<void(sql_connection&)>& work) const {
+  if (auto problem = state_->check_writing()) return problem;
+  return run_for_module(*state_, [&](sql_connection& connection) {
+    connection.exclusive_transaction([&] { work(connection); });
+  });
+}
+
+result<store::sql_rows> durable_store::query(const std::string& statement,
+                                             std::initializer_list<store::sql_value> values) const {
+  store::sql_rows rows;
+  auto problem = run_for_module(
+      *state_, [&](sql_connection& connection) { rows = connection.execute(statement, values); });
+  if (problem) return problem;
+  return rows;
 }
 
 error durable_store::recover() const {

@@ -51,11 +51,16 @@ violations discovery_is_a_module(const source_tree& tree) {
     if (!include.quoted || belongs_to_discovery(path) == belongs_to_discovery(include.target))
       return;
     if (belongs_to_discovery(path)) {
+      // Its commands are built from the parts of the command line, and read values as the configuration does.
+      if (path.starts_with("runtime/discovery/cli/") &&
+          (include.target.starts_with("runtime/cli/") ||
+           include.target == "runtime/config/units.hpp"))
+        return;
       found.push_back(
           {location_of(path, include.line),
            include.target + " is private: a module includes only <troupe/...> and its own files"});
     } else if (path.starts_with("messages/") || path.starts_with("actors/") ||
-               (path.starts_with("runtime/") && !path.starts_with("runtime/cli/"))) {
+               path.starts_with("runtime/")) {
       found.push_back(
           {location_of(path, include.line), include.target + ": the runtime knows no module"});
     }

@@ -90,7 +90,7 @@ bool in_actor_modules(std::string_view path) {
   return folder_of(path) == "actors" && module_of(path) != "base";
 }
 bool outside_cli(std::string_view path) {
-  return in_product(path) && !path.starts_with("runtime/cli/") && !path.starts_with("chaos/cli/");
+  return in_product(path) && path.find("/cli/") == std::string_view::npos;
 }
 bool everywhere(std::string_view) { return true; }
 

@@ -212,7 +212,8 @@ TEST(structure_rules, an_include_across_the_border_of_discovery_is_found) {
   EXPECT_EQ(location("runtime/discovery/x.cpp", "runtime/node/y.hpp"), "runtime/discovery/x.cpp:1");
   EXPECT_EQ(location("runtime/node/x.cpp", "actors/discovery/y.hpp"), "runtime/node/x.cpp:1");
   EXPECT_EQ(location("runtime/discovery/x.cpp", "actors/discovery/y.hpp"), "");
-  EXPECT_EQ(location("runtime/cli/x.cpp", "runtime/discovery/y.hpp"), "");
+  EXPECT_EQ(location("runtime/cli/x.cpp", "runtime/discovery/y.hpp"), "runtime/cli/x.cpp:1");
+  EXPECT_EQ(location("runtime/discovery/cli/x.cpp", "runtime/cli/y.hpp"), "");
 }
 
 TEST(structure_rules, headers_begin_with_pragma_once) {

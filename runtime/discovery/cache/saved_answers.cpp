@@ -1,6 +1,7 @@
 #include "runtime/discovery/cache/saved_answers.hpp"
 
 #include <troupe/support/http_get.hpp>
+#include <troupe/support/output_file.hpp>
 
 #include <algorithm>
 #include <cctype>
@@ -12,8 +13,6 @@
 #include <memory>
 #include <system_error>
 #include <utility>
-
-#include "runtime/discovery/cache/output_file.hpp"
 
 namespace troupe::cache {
 

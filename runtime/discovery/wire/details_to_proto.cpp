@@ -1,4 +1,5 @@
 #include <troupe/discovery/exports.hpp>
+#include <troupe/support/clean_text.hpp>
 #include <troupe/support/hex.hpp>
 
 #include <array>
@@ -7,7 +8,6 @@
 
 #include "actors/discovery/pipeline/formats/state_machine.hpp"
 #include "actors/discovery/pipeline/parser/parser.hpp"
-#include "runtime/discovery/wire/text.hpp"
 #include "runtime/discovery/wire/to_proto.hpp"
 
 namespace troupe::wire {

@@ -1,5 +1,6 @@
 #include "runtime/discovery/wire/discover_body.hpp"
 
+#include <troupe/support/clean_text.hpp>
 #include <troupe/support/hex.hpp>
 
 #include <google/protobuf/descriptor.h>
@@ -14,7 +15,6 @@
 
 #include "messages/json_limits.hpp"
 #include "runtime/discovery/wire/body_kind.hpp"
-#include "runtime/discovery/wire/text.hpp"
 #include "runtime/discovery/wire/to_proto.hpp"
 
 namespace troupe::wire {

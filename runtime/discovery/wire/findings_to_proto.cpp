@@ -1,6 +1,6 @@
+#include <troupe/support/clean_text.hpp>
 #include <troupe/support/hex.hpp>
 
-#include "runtime/discovery/wire/text.hpp"
 #include "runtime/discovery/wire/to_proto.hpp"
 
 namespace troupe::wire {

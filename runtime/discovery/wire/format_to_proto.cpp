@@ -1,10 +1,10 @@
+#include <troupe/support/clean_text.hpp>
 #include <troupe/support/hex.hpp>
 
 #include <type_traits>
 
 #include "actors/discovery/pipeline/formats/format_diff.hpp"
 #include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
-#include "runtime/discovery/wire/text.hpp"
 #include "runtime/discovery/wire/to_proto.hpp"
 
 namespace troupe::wire {

@@ -1,3 +1,4 @@
+#include <troupe/support/clean_text.hpp>
 #include <troupe/support/enum_named.hpp>
 #include <troupe/support/number_text.hpp>
 
@@ -7,7 +8,6 @@
 #include <map>
 
 #include "runtime/discovery/wire/discover_body.hpp"
-#include "runtime/discovery/wire/text.hpp"
 #include "runtime/discovery/wire/to_proto.hpp"
 
 namespace troupe::wire {

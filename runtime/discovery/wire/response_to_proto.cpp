@@ -1,4 +1,4 @@
-#include "runtime/discovery/wire/text.hpp"
+#include <troupe/support/clean_text.hpp>
 #include "runtime/discovery/wire/to_proto.hpp"
 
 namespace troupe::wire {

@@ -1,5 +1,6 @@
 #include <troupe/discovery/stored_format.hpp>
 
+#include <troupe/support/clean_text.hpp>
 #include <troupe/support/hex.hpp>
 
 #include <google/protobuf/util/json_util.h>
@@ -10,7 +11,6 @@
 #include "actors/discovery/pipeline/parser/format_check.hpp"
 #include "messages/discovery.pb.h"
 #include "messages/json_limits.hpp"
-#include "runtime/discovery/wire/text.hpp"
 
 namespace troupe::wire {
 namespace {
@@ -314,10 +314,9 @@ result<std::vector<stored_format>> read_formats(std::string_view json) {
   const auto status = google::protobuf::util::JsonStringToMessage(
       {json.data(), json.size()}, &response, google::protobuf::util::JsonParseOptions());
   if (!status.ok())
-    return error{
-        errc::bad_input,
-        "no format as `troupe discover --format json` writes it for one input: " +
-            wire::clean_text(std::string(status.message().data(), status.message().size()))};
+    return error{errc::bad_input,
+                 "no format as `troupe discover --format json` writes it for one input: " +
+                     clean_text(std::string(status.message().data(), status.message().size()))};
   std::vector<stored_format> found;
   for (int i = 0; i < response.results_size(); ++i) {
     const auto& group_result = response.results(i);

@@ -72,25 +72,11 @@ class cluster_service : public service<Request, Response> {
   }
 };
 
-/// A node that joins others as `settings.cluster` says. Without `listen` and `join` it is a cluster of one.
-///
-///   troupe::options settings;
-///   settings.cluster.join = "127.0.0.1:7000";
-///   troupe::cluster_node node(settings);
-///   auto prices = node.service<shop::Order, shop::Price>("pricing");
-///   troupe::result<shop::Price> price = prices.call(order, 1s);
-///
-/// Other nodes can call each service that is added to it and has `serializable` types; one in a group has
-/// a name like "shop/pricing". The handle that `add` returns stays local.
-///
-/// The constructor does not wait for the cluster; calls do. It also throws if the node would listen beyond
-/// loopback without TLS. `stop` hands over keys and singletons within `node.drain_time`, and leaves. The
-/// functions that add something throw like those of `group`. Thread-safe.
-class cluster_node : public node {
+/// The cluster as a program or a module uses it: `cluster_node` is one, and a module that needs "cluster"
+/// gets it by `find<cluster_handle>()`. It is valid while its node exists. The functions that add something
+/// throw like those of `group`. Thread-safe.
+class cluster_handle {
  public:
-  explicit cluster_node(options settings = options(),
-                        const std::vector<module_definition>& modules = {});
-
   /// Calls go to this node if it has a free worker, and else to the less loaded of two. The service need
   /// not exist yet. Throws std::invalid_argument if it runs here with other types, or if it does not and
   /// the types are not serializable.
@@ -150,10 +136,7 @@ class cluster_node : public node {
   [[nodiscard]] durable_store store() const;
 
  protected:
-  /// Without `cluster.listen` and `cluster.join`, a node that is `alone` starts no actors for the cluster.
-  /// Only `view` and `store` work then.
-  enum class unconfigured : std::uint8_t { cluster_of_one, alone };
-  cluster_node(options settings, const std::vector<module_definition>& modules, unconfigured mode);
+  explicit cluster_handle(cluster::cluster_module& module) : module_(module) {}
 
  private:
   template <class Worker>
@@ -173,6 +156,41 @@ class cluster_node : public node {
                              const detail::service_codecs& codecs, detail::singleton_factory make);
 
   cluster::cluster_module& module_;
+};
+
+/// What a node does without `cluster.listen` and `cluster.join`. One that is `alone` starts no actors for the
+/// cluster; only `view` and `store` work then.
+enum class when_unconfigured : std::uint8_t { cluster_of_one, alone };
+
+/// The module "cluster", which needs "store". `cluster_node` says what it does.
+[[nodiscard]] module_definition cluster_module(
+    when_unconfigured mode = when_unconfigured::cluster_of_one);
+/// `cluster`, and the options --cluster and --join of `node`, for <troupe/program.hpp>. It is in the target
+/// troupe::cluster_commands.
+void cluster_commands(cli::command_table& program);
+
+/// A node that joins others as `settings.cluster` says. Without `listen` and `join` it is a cluster of one.
+///
+///   troupe::options settings;
+///   settings.cluster.join = "127.0.0.1:7000";
+///   troupe::cluster_node node(settings);
+///   auto prices = node.service<shop::Order, shop::Price>("pricing");
+///   troupe::result<shop::Price> price = prices.call(order, 1s);
+///
+/// Other nodes can call each service that is added to it and has `serializable` types; one in a group has
+/// a name like "shop/pricing". The handle that `add` returns stays local.
+///
+/// The constructor does not wait for the cluster; calls do. It also throws if the node would listen beyond
+/// loopback without TLS. `stop` hands over keys and singletons within `node.drain_time`, and leaves. Thread-safe.
+class cluster_node : public node, public cluster_handle {
+ public:
+  /// It adds `store_module()` and `cluster_module()` to `modules`, unless they are among them.
+  explicit cluster_node(options settings = options(),
+                        const std::vector<module_definition>& modules = {});
+
+ protected:
+  using unconfigured = when_unconfigured;
+  cluster_node(options settings, const std::vector<module_definition>& modules, unconfigured mode);
 };
 
 }  // namespace troupe

@@ -41,6 +41,26 @@ class pending_answer {
   std::shared_ptr<detail::pending_answer_state> state_;
 };
 
+/// Discovery as a program or a module uses it: `discovery_node` is one, and a module that needs "discovery"
+/// gets it by `find<discovery_handle>()`. Thread-safe.
+class discovery_handle : public interface {
+ public:
+  /// Requests an answer within `request.budget`. Does not wait for it, but hashes the input, which
+  /// takes about 1 ms for 10 MiB.
+  [[nodiscard]] virtual pending_answer discover(discovery_request request) = 0;
+
+  /// The same, but passes the answer to `done`, which is called exactly once and must not block. It
+  /// is called on a thread of the node. If the request is rejected or its answer is cached, it is
+  /// called on the calling thread before `discover` returns, so the caller must not hold a lock
+  /// that `done` takes. Exceptions from `done` are logged.
+  virtual void discover(discovery_request request, std::function<void(discovery_outcome)> done) = 0;
+};
+
+/// The module "discovery", which uses "cluster". `discovery_node` says what it does.
+[[nodiscard]] module_definition discovery_module();
+/// `discover`, `classify` and the others for <troupe/program.hpp>, in the target troupe::discovery_commands.
+void discovery_commands(cli::command_table& program);
+
 /// A node that answers discovery requests: it finds out what an unknown protocol is and how its
 /// messages are built. It can run services of the embedding program as well.
 ///
@@ -55,23 +75,15 @@ class pending_answer {
 /// nodes; `discover` always runs here. Without them, only `view` and `store` of `cluster_node` work.
 ///
 /// Thread-safe. The constructor also throws std::runtime_error if a model is missing or damaged.
-class discovery_node : public cluster_node {
+class discovery_node : public cluster_node, public discovery_handle {
  public:
   explicit discovery_node(const options& settings);
-  ~discovery_node();
 
-  /// Requests an answer within `request.budget`. Does not wait for it, but hashes the input, which
-  /// takes about 1 ms for 10 MiB.
-  [[nodiscard]] pending_answer discover(discovery_request request);
-
-  /// The same, but passes the answer to `done`, which is called exactly once and must not block. It
-  /// is called on a thread of the node. If the request is rejected or its answer is cached, it is
-  /// called on the calling thread before `discover` returns, so the caller must not hold a lock
-  /// that `done` takes. Exceptions from `done` are logged.
-  void discover(discovery_request request, std::function<void(discovery_outcome)> done);
+  [[nodiscard]] pending_answer discover(discovery_request request) override;
+  void discover(discovery_request request, std::function<void(discovery_outcome)> done) override;
 
  private:
-  detail::discovery_module& discovery_;
+  discovery_handle& discovery_;
 };
 
 }  // namespace troupe

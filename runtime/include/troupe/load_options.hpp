@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <troupe/error.hpp>
+#include <troupe/module_definition.hpp>
 #include <troupe/options.hpp>
 #include <troupe/result.hpp>
 
@@ -33,6 +34,7 @@ struct config_request {
   // The environment of the process, or a part of it. Names without the prefix TROUPE__ are ignored.
   std::map<std::string, std::string> variables;
   std::vector<std::pair<std::string, std::string>> overrides;  // {"http.port", "0"}
+  std::vector<module_definition> modules = {};  // whose keys and objectives are known as well
 };
 
 /// The effective value of a key, and the source that set it.
@@ -44,7 +46,7 @@ struct effective_value {
 
 struct loaded_options {
   options values;
-  // One for each key, in the order of config_keys(), then one for each field of an objective.
+  // One for each key, those of modules last, then one for each field of an objective.
   std::vector<effective_value> sources;
 };
 
@@ -57,6 +59,9 @@ struct loaded_options {
 /// TROUPE__SECTION__KEY variables of the process. An empty path stands for no file. Throws
 /// std::runtime_error with the text that the other function returns as an error.
 [[nodiscard]] options load_options(const std::filesystem::path& file);
+/// The same with the keys and objectives of these modules.
+[[nodiscard]] options load_options(const std::filesystem::path& file,
+                                   const std::vector<module_definition>& modules);
 
 /// Checks one file on top of the built-in values. Returns `nullopt` if it is valid, else the same
 /// error as `load_options`.

@@ -1,31 +1,55 @@
 #pragma once
 
-// For applications that need more than services and single actors: a supervision tree of their own with
-// routers, and a part in the health, the reload and the stop of their node. Protocol discovery is such a
-// module, and uses nothing else of the runtime. docs/modules.md is the guide.
+// A module is a capability that declares in one place what it brings to a node: settings, tables, routes,
+// commands, a tab of the page, objectives, interceptors, services, and actors of its own. The store, the
+// cluster and protocol discovery are such modules. docs/modules.md is the guide.
 //
-// The headers in <troupe/module/...> show the types of CAF. They, <troupe/resilience/...> and
-// <troupe/support/...> may change with each minor version.
+// The headers in <troupe/module/...> show the types of CAF.
 
 #include <troupe/interface.hpp>
 #include <troupe/module/configured_children.hpp>
 #include <troupe/module/module_parts.hpp>
 #include <troupe/module/running_actors.hpp>
+#include <troupe/module_declaration.hpp>
 #include <troupe/node.hpp>
 
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 namespace troupe {
 
+namespace detail {
+struct node_context;
+[[nodiscard]] const module_list& modules_of(const node_context* node);
+}  // namespace detail
+
 /// The node that a module belongs to. A module may keep a copy: what it refers to outlives it.
 struct module_context {
   const module_parts& parts;
   const running_actors& actors;
+  const detail::node_context* runtime = nullptr;  // only for this project
+
+  /// The module's settings as they were when the node started.
+  template <class Settings>
+  [[nodiscard]] const Settings& settings() const {
+    return parts.settings.of<Settings>();
+  }
+  /// A module that this one `needs`, by its class or a public base of it, such as `durable_store`. It
+  /// outlives this one. Throws std::logic_error if there is none.
+  template <class Module>
+  [[nodiscard]] Module& find() const {
+    return detail::find_module<Module>(detail::modules_of(runtime));
+  }
+  /// The same for one that it `uses`. Returns null if there is none.
+  template <class Module>
+  [[nodiscard]] Module* find_if_present() const {
+    return detail::find_module_if_present<Module>(detail::modules_of(runtime));
+  }
 };
 
 /// The actors that one module adds to a node's supervision tree.
@@ -39,13 +63,16 @@ struct module_children {
 /// supervision tree and takes part in the HTTP interface, the health report and the stop of the
 /// node.
 ///
-/// The functions are called in this order: `routes` (with `http.enabled`) and `children` while the node
-/// starts; `prepare_stop`, `close`, `save` and `release` while it stops, also after a start that failed. Their
+/// The functions are called in this order: `routes` (with `http.enabled`), `children` and `add_services`
+/// while the node starts; `prepare_stop`, `close`, `save` and `release` while it stops, also after a start that failed. Their
 /// exceptions during a stop are logged. The others may be called at any time between, on any thread.
 class node_module : public interface {
  public:
-  [[nodiscard]] virtual module_children children() = 0;
+  [[nodiscard]] virtual module_children children() { return {}; }
   [[nodiscard]] virtual std::vector<http_route> routes() { return {}; }
+  /// Adds its services and tasks, now that the tree runs. Until all modules have done so, the node is not
+  /// ready, and the routes of modules from `define_module` answer 503. An exception ends the start.
+  virtual void add_services(group& /*services*/) {}
 
   /// Takes over new values of the keys that are reloadable.
   virtual void reload(const options& /*settings*/) {}
@@ -82,6 +109,16 @@ template <class Module, class... Arguments>
   return {.make = [... arguments = std::move(arguments)](const module_context& node) {
     return std::make_unique<Module>(node, arguments...);
   }};
+}
+
+/// The same for a module with a name in a-z, 0-9 and _, which can declare what it brings and needs:
+///
+///   troupe::module_definition stock_module() {
+///     return troupe::define_module<stock>("stock").needs("cluster").settings({...});
+///   }
+template <class Module, class... Arguments>
+[[nodiscard]] module_builder<Module> define_module(std::string name, Arguments... arguments) {
+  return {std::move(name), module_of<Module>(std::move(arguments)...)};
 }
 
 }  // namespace troupe

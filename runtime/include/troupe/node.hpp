@@ -4,6 +4,7 @@
 #include <troupe/error.hpp>
 #include <troupe/group.hpp>
 #include <troupe/http.hpp>
+#include <troupe/module_definition.hpp>
 #include <troupe/objective_status.hpp>
 #include <troupe/options.hpp>
 #include <troupe/tree_snapshot.hpp>
@@ -20,8 +21,6 @@
 namespace troupe {
 
 class node;
-class node_module;
-struct module_context;
 
 namespace detail {  // only for this project: the types behind the classes below
 class node_core;
@@ -30,11 +29,19 @@ class node_core;
 using module_list = std::vector<std::unique_ptr<node_module>>;
 
 template <class Module, class Modules>
-[[nodiscard]] Module& find_module(const Modules& modules) {
+[[nodiscard]] Module* find_module_if_present(const Modules& modules) {
   for (const auto& module : modules) {
-    if (auto* found = dynamic_cast<Module*>(module.get())) return *found;
+    if (auto* found = dynamic_cast<Module*>(module.get())) return found;
   }
-  throw std::logic_error("this node has no module of that type: pass it to the constructor");
+  return nullptr;
+}
+
+template <class Module, class Modules>
+[[nodiscard]] Module& find_module(const Modules& modules) {
+  if (auto* found = find_module_if_present<Module>(modules)) return *found;
+  throw std::logic_error(
+      "this node has no module of that type: pass it to the constructor, and name it in `needs` "
+      "of a module that uses it");
 }
 }  // namespace detail
 
@@ -52,14 +59,6 @@ struct component_health {
 struct breaker_report {
   std::string dependency;
   breaker_status status;
-};
-
-/// A module before it runs, see <troupe/module.hpp>.
-struct module_definition {
-  std::function<std::unique_ptr<node_module>(const module_context&)> make;
-  // Most of the built-in objectives watch metrics that only a module can publish. A node without such a
-  // module leaves them out.
-  bool serves_built_in_objectives = false;
 };
 
 /// Runs the services, tasks and actors of a program in one supervised tree, with metrics, health,

@@ -4,8 +4,10 @@
 #include <troupe/log.hpp>
 #include <troupe/objective.hpp>
 
+#include <any>
 #include <chrono>
 #include <cstdint>
+#include <list>
 #include <memory>
 #include <string>
 #include <vector>
@@ -293,6 +295,25 @@ struct options {
   std::vector<service_setting> services;  // in the order of their sources; the last one counts
   // Folder of default.yaml, where the models are looked up. This is not a key: the loader sets it.
   std::string config_folder;
+  std::list<std::any> of_modules = {};  // one struct of each type; see `of`
+
+  /// The struct with the settings of a module, see <troupe/settings.hpp>. It begins with its defaults:
+  /// `settings.of<stock_settings>().reserve = 9;`
+  template <class Settings>
+  [[nodiscard]] Settings& of() {
+    for (std::any& entry : of_modules) {
+      if (auto* found = std::any_cast<Settings>(&entry)) return *found;
+    }
+    return of_modules.emplace_back().emplace<Settings>();
+  }
+  template <class Settings>
+  [[nodiscard]] const Settings& of() const {
+    for (const std::any& entry : of_modules) {
+      if (const auto* found = std::any_cast<Settings>(&entry)) return *found;
+    }
+    static const Settings defaults{};
+    return defaults;
+  }
 };
 
 }  // namespace troupe

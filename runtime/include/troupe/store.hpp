@@ -1,8 +1,10 @@
 #pragma once
 
 #include <troupe/log.hpp>
+#include <troupe/module_definition.hpp>
 #include <troupe/options.hpp>
 #include <troupe/result.hpp>
+#include <troupe/sql.hpp>
 
 #include <cstdint>
 #include <functional>
@@ -129,6 +131,15 @@ class durable_store {
   /// a `last_hash` of an earlier day that was kept outside of the database.
   [[nodiscard]] result<audit_verdict> verify_audit(const std::string& known_hash = {}) const;
 
+  /// For the tables of modules: calls `work` once, in a transaction that no other runs beside. If `work`
+  /// throws, nothing is changed. Returns `bad_input` if the database rejects a statement, and `bad_config`
+  /// if the tables cannot be brought to the version of this program.
+  [[nodiscard]] error transaction(const std::function<void(store::sql_connection&)>& work) const;
+  /// The same for one statement that only reads. It waits for no transaction, and also works while the
+  /// node is partitioned. Texts of users belong in `values`, which stand for $1, $2 and so on.
+  [[nodiscard]] result<store::sql_rows> query(
+      const std::string& statement, std::initializer_list<store::sql_value> values = {}) const;
+
   /// Applies queued writes, and tries a database that was down. A `cluster_node` does so once a second.
   [[nodiscard]] error recover() const;
   /// Upgrades or downgrades the tables; `nullopt` is the latest version, and 0 removes them all. A
@@ -146,5 +157,12 @@ class durable_store {
  private:
   std::shared_ptr<store::shared_state> state_;
 };
+
+/// The module "store": one `durable_store` with `options::store` for all modules of a node, which reach it by
+/// `find<durable_store>()`. It migrates their tables at the start, or at their first use if the database is
+/// down then. The node does not start if a migration fails, or if a newer release has changed the tables.
+[[nodiscard]] module_definition store_module();
+/// `store` and `audit` for <troupe/program.hpp>, in the target troupe::store_commands.
+void store_commands(cli::command_table& program);
 
 }  // namespace troupe

@@ -9,6 +9,7 @@
 #include <iterator>
 #include <sstream>
 
+#include "runtime/app/troupe_program.hpp"
 #include "runtime/cli/command_line.hpp"
 
 namespace troupe::cli {
@@ -30,7 +31,7 @@ cli_outcome run_cli(const std::vector<std::string>& arguments, const cli_world& 
     };
   }
   if (world.node_gives_up) io.wait_for_signal = [](const auto&) { return std::nullopt; };
-  const auto code = run(arguments, io);
+  const auto code = run(app::troupe_program(), arguments, io);
   return {code, out.str(), err.str()};
 }
 

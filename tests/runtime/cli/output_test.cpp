@@ -1,4 +1,4 @@
-#include "runtime/cli/output.hpp"
+#include "runtime/discovery/cli/output.hpp"
 
 #include <gtest/gtest.h>
 

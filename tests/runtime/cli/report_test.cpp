@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "runtime/cli/report/formatting.hpp"
-#include "runtime/cli/report/hex_view.hpp"
-#include "runtime/cli/report/table.hpp"
+#include "runtime/cli/table.hpp"
+#include "runtime/discovery/cli/report/formatting.hpp"
+#include "runtime/discovery/cli/report/hex_view.hpp"
 #include "tests/runtime/cli/example_group.hpp"
 #include "tests/support/contains.hpp"
 

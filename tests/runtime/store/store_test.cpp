@@ -75,7 +75,8 @@ TEST_P(any_store, clients_that_start_together_and_take_the_lease_from_each_other
   EXPECT_EQ(store.verify_audit()->records, 300U);
 }
 
-TEST_P(any_store, tables_go_up_and_down_and_a_newer_version_is_left_alone) {
+TEST_P(any_store,
+       tables_go_up_and_down_and_a_newer_version_is_used_only_if_it_keeps_older_programs) {
   EXPECT_EQ(*store.schema_version(), 0U);
   EXPECT_FALSE(store.acquire("job", "a", 0s)->put("key", "value"));
   EXPECT_FALSE(store.set_setting("name", "value", "user"));
@@ -88,6 +89,12 @@ TEST_P(any_store, tables_go_up_and_down_and_a_newer_version_is_left_alone) {
   }
   EXPECT_EQ(store.migrate(latest_schema + 1).error().code, errc::bad_input);
   ASSERT_TRUE(sql("INSERT INTO troupe_migrations VALUES (3)"));
+  const auto refusal = durable_store(settings).audit({"an older node", "is refused"});
+  EXPECT_EQ(refusal.code, errc::bad_config);
+  EXPECT_TRUE(refusal.text.starts_with("a newer release has written")) << refusal.text;
+  ASSERT_TRUE(
+      sql("CREATE TABLE troupe_module_migrations AS SELECT 'store' AS module, 3 AS version, "
+          "1 AS keeps_older_programs"));
   EXPECT_FALSE(durable_store(settings).audit({"an older node", "works"}));
   EXPECT_EQ(store.migrate(0).error().code, errc::bad_input);
 }

@@ -1,4 +1,4 @@
-#include "runtime/discovery/cache/output_file.hpp"
+#include <troupe/support/output_file.hpp>
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
@@ -14,7 +14,7 @@ namespace troupe::test {
 namespace {
 
 namespace fs = std::filesystem;
-using cache::output_file;
+using output_file;
 using file_names = std::set<std::string>;
 
 class output_file_test : public ::testing::Test {

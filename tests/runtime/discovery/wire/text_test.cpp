@@ -1,4 +1,4 @@
-#include "runtime/discovery/wire/text.hpp"
+#include <troupe/support/clean_text.hpp>
 
 #include <gtest/gtest.h>
 

@@ -1,0 +1,20 @@
+#include "runtime/app/troupe_program.hpp"
+
+#include <troupe/discovery.hpp>
+
+namespace troupe::app {
+
+/// The pages of docs/ that are topics, by file name. CMakeLists.txt generates it.
+std::map<std::string_view, std::string_view> topic_files();
+
+program troupe_program() {
+  return {.name = "troupe",
+          .description = "Finds out how an unknown protocol works from captured traffic.",
+          .modules = {{discovery_module(), discovery_commands},
+                      {cluster_module(when_unconfigured::alone), cluster_commands},
+                      {store_module(), store_commands}},
+          .examples = "  troupe discover capture.pcap",
+          .topics = topic_files()};
+}
+
+}  // namespace troupe::app

@@ -1,0 +1,1 @@
+troupe_commands(troupe_cluster_commands SOURCES cluster_command.cpp LIBRARIES troupe_cluster)

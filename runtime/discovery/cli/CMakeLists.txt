@@ -1,0 +1,11 @@
+troupe_commands(troupe_discovery_commands
+  SOURCES commands.cpp cache_command.cpp classify_command.cpp diff_command.cpp discover_command.cpp export_sink.cpp
+          flow_sinks.cpp json_sink.cpp output.cpp progress_line.cpp refine_group.cpp score_sink.cpp session.cpp
+          text_sink.cpp train_classifier.cpp train_command.cpp train_grammar.cpp
+          report/field_table.cpp report/group_report.cpp report/hex_view.cpp report/input_report.cpp
+          report/message_order.cpp report/message_types.cpp report/type_pages.cpp report/time_line.cpp
+          report/verdicts.cpp report/violations.cpp report/formatting.cpp
+          checksum_command.cpp compare_command.cpp locate_command.cpp question.cpp hints.cpp report/field_text.cpp
+          packet_stream.cpp stream_session.cpp teach_names.cpp messages_command.cpp
+  LIBRARIES troupe_discovery troupe_wire troupe_core_ingest troupe_core_parser troupe_core_grammar troupe_core_formats
+            troupe_core_classifier_members troupe_core_questions troupe_core_grammar_training troupe_cache_io)

@@ -1,0 +1,1 @@
+troupe_commands(troupe_store_commands SOURCES store_commands.cpp LIBRARIES troupe_store)

@@ -1,0 +1,152 @@
+#include <troupe/store.hpp>
+
+#include <CLI/CLI.hpp>
+#include <nlohmann/json.hpp>
+#include <ostream>
+
+#include "runtime/cli/command_line.hpp"
+#include "runtime/cli/settings.hpp"
+#include "runtime/store/migrations.hpp"
+#include "runtime/store/shared_state.hpp"
+
+namespace troupe::cli {
+namespace {
+
+using store_action = std::function<result<exit_code>(const durable_store&, console&)>;
+
+exit_code run_on_store(const settings_request& request, const store_action& action,
+                       console& io) try {
+  const auto settings = load_settings(request, io);
+  const auto outcome =
+      settings ? action(durable_store(settings->values.store), io) : settings.error();
+  if (outcome) return *outcome;
+  print_error(io, outcome.error().text);
+  return outcome.error().code == errc::unavailable ? exit_code::bad_input : exit_code::usage;
+} catch (const std::runtime_error& failure) {
+  print_error(io, failure.what());
+  return exit_code::usage;
+}
+
+CLI::App& add_store_action(CLI::App& parent, const char* name, const char* description,
+                           chosen_command& chosen, const store_action& action) {
+  const auto request = std::make_shared<settings_request>();
+  auto& command = *parent.add_subcommand(name, description);
+  add_settings_options(command, *request);
+  command.callback([request, action, &chosen] {
+    chosen = [request, action](console& io) { return run_on_store(*request, action, io); };
+  });
+  return command;
+}
+
+// A log that was deleted, or is looked for in the wrong place, must not pass as an empty one.
+error check_tables(const durable_store& source) {
+  const auto version = source.schema_version();
+  if (!version) return version.error();
+  if (*version >= store::latest_schema) return {};
+  const auto& settings = source.implementation()->settings;
+  return {errc::unavailable, (settings.postgresql.empty() ? settings.file : settings.postgresql) +
+                                 " has no audit log: nothing was recorded yet, it was deleted, or "
+                                 "the nodes use another store (see --config)"};
+}
+
+result<exit_code> verify_log(const durable_store& source, const std::string& known_hash,
+                             console& io) {
+  if (auto problem = check_tables(source)) return problem;
+  const auto verdict = source.verify_audit(known_hash);
+  if (!verdict) return verdict.error();
+  if (!verdict->problem.empty()) {
+    io.out << "The audit log was tampered with: " << verdict->problem << ".\n";
+    return exit_code::differs;
+  }
+  io.out << "The audit log is intact. Records: " << verdict->records << '\n';
+  if (verdict->records > 0)
+    io.out << "Keep this elsewhere, for the next time: --known-hash " << verdict->last_hash << '\n';
+  return exit_code::done;
+}
+
+result<exit_code> show_log(const durable_store& source, console& io) {
+  if (auto problem = check_tables(source)) return problem;
+  for (std::uint64_t last = 0;;) {
+    const auto page = source.audit_records(last);
+    if (!page) return page.error();
+    for (const auto& record : *page) {
+      const nlohmann::ordered_json line{{"sequence", record.sequence},
+                                        {"time_ms", record.time_ms},
+                                        {"user", record.entry.user},
+                                        {"action", record.entry.action},
+                                        {"detail", record.entry.detail}};
+      io.out << line.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace) << '\n';
+    }
+    if (page->empty() || page->back().sequence <= last) return exit_code::done;
+    last = page->back().sequence;
+  }
+}
+
+struct migration_request {
+  std::uint32_t version = store::latest_schema;
+  bool may_delete = false;
+};
+
+result<exit_code> migrate_tables(const durable_store& target, const migration_request& request,
+                                 console& io) {
+  const auto before = target.schema_version();
+  if (!before) return before.error();
+  if (request.version < *before && !request.may_delete) {
+    return error{
+        errc::bad_input,
+        "a downgrade deletes tables with their content; stop the nodes and add --delete-data"};
+  }
+  if (const auto after = target.migrate(request.version); !after) return after.error();
+  io.out << "The tables had version " << *before << ", and have version " << request.version
+         << ".\n";
+  if (request.version < store::latest_schema) return exit_code::done;
+  for (const auto& module : store::tables_of(declarations_of(io.modules))) {
+    const auto found = target.implementation()->pool.query(
+        [&](store::sql_connection& connection) { return store::upgrade(connection, module); });
+    if (!found) return found.error();
+    io.out << "Those of the module " << module.name << " had version " << *found
+           << ", and have version " << std::max(*found, std::ssize(module.migrations)) << ".\n";
+  }
+  return exit_code::done;
+}
+
+void add_audit_command(CLI::App& program, chosen_command& chosen) {
+  auto& parent = *program.add_subcommand("audit", "The log of orders and settings in the store");
+  parent.require_subcommand(1);
+  parent.footer(
+      "Examples:\n  troupe audit show\n  troupe audit verify --set "
+      "store.postgresql=postgresql://troupe@db/troupe\n\n"
+      "Exit codes: 0 done, 1 the log was tampered with, 2 usage or configuration, 3 no log there.");
+  const auto known_hash = std::make_shared<std::string>();
+  add_store_action(parent, "verify", "Find any edit, deletion or reordering", chosen,
+                   [known_hash](const durable_store& source, console& io) {
+                     return verify_log(source, *known_hash, io);
+                   })
+      .add_option("--known-hash", *known_hash,
+                  "from an earlier run; it shows a log that was written anew")
+      ->type_name("HASH");
+  add_store_action(parent, "show", "Print each record as a line of JSON", chosen, show_log);
+}
+
+void add_store_command(CLI::App& program, chosen_command& chosen) {
+  auto& parent = *program.add_subcommand("store", "The database of a node or a cluster");
+  parent.require_subcommand(1);
+  parent.footer(
+      "Example:\n  troupe store migrate --config troupe.yaml\n\nNodes upgrade the tables "
+      "themselves if their user may.");
+  const auto request = std::make_shared<migration_request>();
+  auto& command = add_store_action(parent, "migrate", "Upgrade or downgrade its tables", chosen,
+                                   [request](const durable_store& target, console& io) {
+                                     return migrate_tables(target, *request, io);
+                                   });
+  command.add_option("--to", request->version, "the version")->capture_default_str();
+  command.add_flag("--delete-data", request->may_delete, "allow a downgrade");
+}
+
+}  // namespace
+}  // namespace troupe::cli
+
+void troupe::store_commands(cli::command_table& program) {
+  cli::add_audit_command(program.program, program.chosen);
+  cli::add_store_command(program.program, program.chosen);
+}

@@ -1,0 +1,28 @@
+#pragma once
+
+#include <troupe/module.hpp>
+#include <troupe/store.hpp>
+
+namespace troupe::store {
+
+/// The store of a node as a module: its tables, outbox, health and metrics. While nothing but a cluster
+/// without members rests on it, it starts nothing and does not open the database.
+class store_module final : public node_module, public durable_store {
+ public:
+  explicit store_module(const module_context& node);
+
+  /// For a cluster that runs: the store is in use, and the cluster calls `recover`.
+  void serve_cluster() noexcept { serves_cluster_ = true; }
+
+  void add_services(group& services) override;
+  [[nodiscard]] std::vector<component_health> health_report() const override;
+
+ private:
+  [[nodiscard]] error check_tables() const;
+
+  const module_context node_;
+  bool serves_modules_ = true;
+  bool serves_cluster_ = false;
+};
+
+}  // namespace troupe::store
