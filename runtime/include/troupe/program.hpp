@@ -13,10 +13,10 @@
 #include <troupe/command.hpp>
 #include <troupe/module_definition.hpp>
 
+#include <concepts>
 #include <map>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 namespace troupe {
@@ -24,9 +24,10 @@ namespace troupe {
 /// A module of a program. The commands of a built-in module are a library of their own, such as
 /// troupe::store_commands, so that a program that only embeds the module does not link them.
 struct program_module {
+  template <std::convertible_to<module_definition> Module>
   // NOLINTNEXTLINE(google-explicit-constructor): a list names the module alone
-  program_module(module_definition module, void (*commands)(cli::command_table&) = nullptr)
-      : definition(std::move(module)), add_commands(commands) {}
+  program_module(const Module& module, void (*commands)(cli::command_table&) = nullptr)
+      : definition(module), add_commands(commands) {}
 
   module_definition definition;
   void (*add_commands)(cli::command_table&);
