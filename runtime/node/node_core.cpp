@@ -113,6 +113,9 @@ void node_core::construct_modules() {
     const auto position = std::ranges::find(plan_.stop_order, index) - plan_.stop_order.begin();
     auto& module = modules_[static_cast<std::size_t>(position)] = factories_[index].make(context_);
     by_start_.push_back(module.get());
+    if (!factories_[index].declaration) continue;
+    for (const auto& describe : factories_[index].declaration->interceptors)
+      parts_.interceptors->definitions.push_back(describe(*module));
   }
 }
 

@@ -26,8 +26,6 @@ class redis_connector final : public node_module {
       return cache::make_redis_io(std::move(connection));
     };
   }
-
-  [[nodiscard]] module_children children() override { return {}; }
 };
 
 }  // namespace
@@ -44,6 +42,6 @@ cache::redis_options cache::redis_options_of(const cache_section& settings) {
   return connection;
 }
 
-module_definition redis_module() { return module_of<redis_connector>(); }
+module_definition redis_module() { return define_module<redis_connector>("redis"); }
 
 }  // namespace troupe

@@ -9,10 +9,19 @@ namespace {
 
 std::unique_ptr<sql_connection> open_queue(const std::string& file, duration timeout) {
   auto connection = open_sqlite(file, timeout);
+  // The files of Troupe 0.2 have the same table, and the number 0.
+  const auto version = connection->execute("PRAGMA user_version").at(0).at(0);
+  if (version == "1") return connection;
+  if (version != "0") {
+    throw sql_error(errc::bad_config,
+                    "a newer release has written the outbox " + file + " (version " + version +
+                        "); let that release apply its writes, or set store.outbox_file");
+  }
   connection->execute_script(R"(
       CREATE TABLE IF NOT EXISTS outbox (
         position INTEGER PRIMARY KEY, target TEXT, id TEXT UNIQUE, time_ms BIGINT,
-        user_name TEXT, action TEXT, detail TEXT, has_value BIGINT, value BLOB))");
+        user_name TEXT, action TEXT, detail TEXT, has_value BIGINT, value BLOB);
+      PRAGMA user_version = 1)");
   return connection;
 }
 

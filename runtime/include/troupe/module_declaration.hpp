@@ -4,6 +4,7 @@
 // docs/modules.md is the guide.
 
 #include <troupe/command.hpp>
+#include <troupe/interceptor.hpp>
 #include <troupe/module_definition.hpp>
 #include <troupe/settings.hpp>
 
@@ -13,6 +14,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -52,6 +54,8 @@ struct module_declaration {
   std::vector<migration> migrations = {};
   std::vector<page_tab> tabs = {};
   std::vector<command> commands = {};
+  // Each gets the constructed module.
+  std::vector<std::function<interceptor_definition(node_module&)>> interceptors = {};
   // The services of any program rest on it, so it starts before all other modules and stops after them.
   bool is_foundation = false;
   // Loads further modules of CAF, before the node has an actor system. May be empty.
@@ -113,6 +117,21 @@ class module_builder {
   }
   module_builder& command(troupe::command added) {
     declaration_.commands.push_back(std::move(added));
+    return *this;
+  }
+
+  /// Offers an interceptor to each service and stage of the node, like `interceptor_of`. If its constructor
+  /// takes a `Module&`, alone or after an `interceptor_context`, it gets the module.
+  template <class Interceptor>
+  module_builder& interceptor(std::string name, int position = interceptor_position::standard) {
+    declaration_.interceptors.push_back([name = std::move(name), position](auto& module) {
+      if constexpr ((std::is_constructible_v<Interceptor, Module&> ||
+                     std::is_constructible_v<Interceptor, const interceptor_context&, Module&>)) {
+        return interceptor_of<Interceptor>(name, position, std::ref(dynamic_cast<Module&>(module)));
+      } else {
+        return interceptor_of<Interceptor>(name, position);
+      }
+    });
     return *this;
   }
 

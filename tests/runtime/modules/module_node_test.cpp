@@ -77,6 +77,28 @@ TEST(a_needed_module, is_found_by_its_type_and_its_services_answer_during_the_st
   EXPECT_EQ(running.find_module<customer>().first, 42);
 }
 
+class ceiling : public interceptor {
+ public:
+  explicit ceiling(customer& module) : module_(module) {}
+  interception before(intercepted_call& call) override {
+    const bool is_above = module_.first > 0 && *call.request<int>() > module_.first;
+    return is_above ? interception::reject({errc::too_large, "too much"}) : interception::pass();
+  }
+
+ private:
+  const customer& module_;
+};
+
+TEST(the_interceptor_of_a_module, gets_its_module_and_sees_the_services_of_the_others) {
+  const node running(
+      quiet(),
+      {define_module<doubling>("doubling"),
+       define_module<customer>("customer").needs("doubling").interceptor<ceiling>("ceiling")});
+  const auto& twice = running.find_module<doubling>().twice;
+  EXPECT_EQ(*twice.call(42, 1min), 84);
+  EXPECT_EQ(twice.call(43, 1min).error().code, errc::too_large);
+}
+
 TEST(a_module_that_throws, ends_the_start_and_those_before_it_are_stopped) {
   journal steps;
   EXPECT_THROW(

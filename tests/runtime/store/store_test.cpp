@@ -99,6 +99,15 @@ TEST_P(any_store,
   EXPECT_EQ(store.migrate(0).error().code, errc::bad_input);
 }
 
+TEST(an_outbox, of_a_newer_release_is_left_as_it_is) {
+  const test::temporary_folder folder;
+  open_sqlite(folder / "outbox", 1min)->execute_script("PRAGMA user_version = 2");
+  const durable_store store({.file = folder / "store", .outbox_file = folder / "outbox"});
+  EXPECT_TRUE(store.recover().text.starts_with("a newer release has written the outbox"));
+  EXPECT_EQ(open_sqlite(folder / "outbox", 1min)->execute("SELECT * FROM sqlite_master"),
+            sql_rows{});
+}
+
 TEST_P(any_store, verification_finds_each_edit_deletion_and_reordering_of_each_record) {
   for (int count = 0; count < 3; ++count) EXPECT_FALSE(store.audit({"user", "action", "detail"}));
   ASSERT_TRUE(sql("CREATE TABLE original AS SELECT * FROM troupe_audit"));
