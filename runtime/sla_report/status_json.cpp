@@ -14,6 +14,8 @@ namespace {
 
 using nlohmann::json;
 
+constexpr std::uint64_t report_version = 1;  // A report without a version has version 1.
+
 // The time of every status that is read from JSON. Any value will do, because only differences to
 // it are written.
 constexpr time_point moment_of_reading{std::chrono::hours(24 * 365)};
@@ -187,8 +189,10 @@ objective_status status_at(const json& from) {
 std::string to_json(const sla_document& document) {
   auto list = json::array();
   for (const auto& one : document.objectives) list.push_back(to_json(one));
-  const json out{
-      {"node", document.node}, {"taken_at", document.taken_at}, {"objectives", std::move(list)}};
+  const json out{{"version", report_version},
+                 {"node", document.node},
+                 {"taken_at", document.taken_at},
+                 {"objectives", std::move(list)}};
   return out.dump(1, ' ', false, json::error_handler_t::replace) + "\n";
 }
 
@@ -197,6 +201,10 @@ result<sla_document> read_sla_json(std::string_view text, const std::string& nam
     return error{excess.code, name + ": " + excess.text};
   try {
     const auto from = json::parse(text);
+    if (const auto version = from.value("version", report_version); version > report_version) {
+      return error{errc::bad_input, name + ": the report has version " + std::to_string(version) +
+                                        ": use the release that wrote it"};
+    }
     sla_document out{from.at("node").get<std::string>(), from.at("taken_at").get<double>(), {}};
     for (const auto& one : from.at("objectives")) out.objectives.push_back(status_at(one));
     return out;

@@ -6,6 +6,7 @@
 
 #include <troupe/discovery/stored_format.hpp>
 #include "actors/discovery/pipeline/formats/format_diff.hpp"
+#include "actors/discovery/pipeline/formats/format_identity.hpp"
 #include "actors/discovery/pipeline/formats/refine.hpp"
 #include "actors/discovery/pipeline/parser/format_check.hpp"
 #include "runtime/discovery/wire/discover_response.hpp"

@@ -3,7 +3,7 @@
 
 #include <type_traits>
 
-#include "actors/discovery/pipeline/formats/format_diff.hpp"
+#include "actors/discovery/pipeline/formats/format_identity.hpp"
 #include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
 #include "runtime/discovery/wire/to_proto.hpp"
 
@@ -224,6 +224,8 @@ void fill(Format& out, const format& format) {
   out.set_confidence(format.confidence);
   out.set_cut_short(format.cut_short);
   add_evidence(out, format.evidence);
+  // Release 0.2.0 rejects names that it does not know, and can read version 2.
+  if (formats::format_file_version > 2) out.set_file_version(formats::format_file_version);
   out.set_identity(to_string(formats::identity_of(format)));
   fill(*out.mutable_ends(), format.ends);
   if (format.escapes) fill(*out.mutable_escapes(), *format.escapes);

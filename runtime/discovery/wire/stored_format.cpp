@@ -7,7 +7,7 @@
 
 #include <utility>
 
-#include "actors/discovery/pipeline/formats/format_diff.hpp"
+#include "actors/discovery/pipeline/formats/format_identity.hpp"
 #include "actors/discovery/pipeline/parser/format_check.hpp"
 #include "messages/discovery.pb.h"
 #include "messages/json_limits.hpp"
@@ -43,7 +43,8 @@ class format_reader {
     for (const auto& step : out.transitions)
       if (step.from >= out.types.size() || step.to >= out.types.size())
         return error{errc::bad_input, path_ + ".transitions: a type does not exist"};
-    if (!proto.identity().empty() && proto.identity() != to_string(formats::identity_of(out)))
+    if (!proto.identity().empty() &&
+        proto.identity() != to_string(formats::identity_of(out, file_version_)))
       return error{errc::bad_input,
                    path_ + ".identity does not fit the format: it was changed, or cut. Remove " +
                        "the identity if the change is meant"};
@@ -232,6 +233,14 @@ class format_reader {
   }
 
   void convert(checksum_relation& out, const ChecksumRelation& proto) {
+    if (const auto named = formats::checksum_of_version_1(proto.algorithm());
+        named && proto.bits() == 0) {
+      file_version_ = 1;  // It differs from version 2 only in its checksums.
+      out = *named;
+      out.from = proto.from();
+      out.skip_at_end = proto.skip_at_end();
+      return;
+    }
     out = {.kind = value_named(proto.algorithm(), checksum_relation::algorithm::adler,
                                "sums.algorithm"),
            .from = proto.from(),
@@ -262,7 +271,7 @@ class format_reader {
   Enum value_named(const std::string& text, Enum last, std::string_view name) {
     for (int number = 0; number <= static_cast<int>(last); ++number)
       if (to_string(static_cast<Enum>(number)) == text) return static_cast<Enum>(number);
-    fail(name, "is unknown: " + text + ". If an older version wrote it, discover the format anew");
+    fail(name, "is unknown: " + text);
     return last;
   }
 
@@ -301,7 +310,30 @@ class format_reader {
   std::string path_;
   std::string problem_;
   std::uint32_t depth_ = 0;
+  std::uint32_t file_version_ = 2;
 };
+
+// A newer file may have names that this release does not know, so its version is looked for without them.
+error parse_response(std::string_view json, DiscoverResponse& response) {
+  namespace util = google::protobuf::util;
+  const auto status = util::JsonStringToMessage({json.data(), json.size()}, &response);
+  util::JsonParseOptions lenient;
+  lenient.ignore_unknown_fields = true;
+  if (status.ok() || util::JsonStringToMessage({json.data(), json.size()}, &response, lenient).ok()) {
+    for (const auto& group : response.results()) {
+      const auto version = group.result().format().file_version();
+      if (version <= formats::format_file_version) continue;
+      return {errc::bad_input, "the file has version " + std::to_string(version) +
+                                   ", and this release reads 1 to " +
+                                   std::to_string(formats::format_file_version) +
+                                   ": use the release that wrote it"};
+    }
+  }
+  if (status.ok()) return {};
+  return {errc::bad_input,
+          "no format as `troupe discover --format json` writes it for one input: " +
+              clean_text(std::string(status.message().data(), status.message().size()))};
+}
 
 }  // namespace
 }  // namespace troupe::wire
@@ -311,12 +343,7 @@ namespace troupe {
 result<std::vector<stored_format>> read_formats(std::string_view json) {
   if (auto error = check_json_limits(json, report_limits)) return error;
   wire::DiscoverResponse response;
-  const auto status = google::protobuf::util::JsonStringToMessage(
-      {json.data(), json.size()}, &response, google::protobuf::util::JsonParseOptions());
-  if (!status.ok())
-    return error{errc::bad_input,
-                 "no format as `troupe discover --format json` writes it for one input: " +
-                     clean_text(std::string(status.message().data(), status.message().size()))};
+  if (auto error = wire::parse_response(json, response)) return error;
   std::vector<stored_format> found;
   for (int i = 0; i < response.results_size(); ++i) {
     const auto& group_result = response.results(i);

@@ -81,6 +81,13 @@ TEST(sla_json, rejects_a_text_that_is_too_deep_before_it_is_parsed) {
   EXPECT_TRUE(read.error().text.starts_with("a.json: the JSON has a depth of more than 200"));
 }
 
+TEST(sla_json, reads_a_report_without_a_version_and_rejects_a_newer_one) {
+  EXPECT_TRUE(read_sla_json(R"({"node":"n","taken_at":0,"objectives":[]})", "a.json"));
+  const auto read = read_sla_json(R"({"version":2})", "a.json");
+  ASSERT_FALSE(read);
+  EXPECT_EQ(read.error().text, "a.json: the report has version 2: use the release that wrote it");
+}
+
 TEST(sla_text, shows_state_compliance_and_violations) {
   const auto text = sla_text(example());
   EXPECT_NE(text.find("here & there, 2023-11-14 22:13:20 UTC\n"), std::string::npos) << text;

@@ -17,6 +17,9 @@ namespace troupe::classifier {
 namespace {
 
 constexpr std::string_view names_magic = "TROUPE NAMES";
+// The file has hashes of features and nothing else of a model, so it outlives layouts of the model.
+// If `feature_set` ever hashes differently, names of this version need the present hashes.
+constexpr std::uint32_t names_version = 2;
 constexpr std::size_t max_signatures = 32;
 // A flow must have this fraction of the weight of a signature, and this much weight. A feature that all
 // examples have and no other protocol has weighs 1.
@@ -163,10 +166,9 @@ std::optional<verdict> match_own_names(std::span<const own_name> names, const fl
   return answer;
 }
 
-// The version is that of the model file, because both contain the hashes of features.
 std::string encode_own_names(std::span<const own_name> names) {
   model_writer writer;
-  writer.put(model_file_version);
+  writer.put(names_version);
   writer.put(static_cast<std::uint32_t>(names.size()));
   for (const auto& [name, signatures] : names) {
     writer.put_text(name);
@@ -187,7 +189,13 @@ std::string encode_own_names(std::span<const own_name> names) {
 result<std::vector<own_name>> decode_own_names(std::string_view file) {
   if (!file.starts_with(names_magic)) return error{errc::bad_config, "not a file of own names"};
   model_reader reader(as_bytes(file.substr(names_magic.size())));
-  bool is_valid = reader.get<std::uint32_t>() == model_file_version;
+  const auto version = reader.get<std::uint32_t>();
+  if (version > names_version) {
+    return error{errc::bad_config, concat({"the own names have version ", std::to_string(version),
+                                           ", and this release reads ", std::to_string(names_version),
+                                           ": use the release that wrote them"})};
+  }
+  bool is_valid = version == names_version;
   const auto read_list = [&](auto& list, auto read_element) {
     for (auto count = reader.get<std::uint32_t>(); count > 0 && reader.good(); --count)
       read_element(list.emplace_back());
@@ -206,9 +214,7 @@ result<std::vector<own_name>> decode_own_names(std::string_view file) {
     });
   });
   if (is_valid && reader.good() && reader.at_end()) return names;
-  return error{
-      errc::bad_config,
-      "the own names are damaged or from another version; delete the file and teach them again"};
+  return error{errc::bad_config, "the own names are damaged; delete the file and teach them again"};
 }
 
 result<std::vector<own_name>> load_own_names(const std::string& path) {

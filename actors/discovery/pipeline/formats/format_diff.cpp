@@ -3,8 +3,6 @@
 #include <troupe/support/hex.hpp>
 #include <troupe/support/text.hpp>
 
-#include <xxhash.h>
-
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -20,7 +18,7 @@ using operation = format_change::operation;
 
 constexpr std::size_t max_cells = std::size_t{1} << 24;  // of the table that aligns two bodies
 
-/// A row with the parts that make up its identity.
+/// A row with the parts that are compared.
 struct keyed_row {
   format_row row;
   std::string key;     // depth and shape
@@ -258,25 +256,6 @@ std::string_view to_string(format_change::operation kind) noexcept {
     case operation::values: break;
   }
   return "values";
-}
-
-content_hash identity_of(const format& format) {
-  std::string text = format.escapes ? parser::describe(*format.escapes) : "";
-  for (const auto& keyword : format.type_selector.keywords)
-    text += describe(keyword) + ' ' + std::to_string(keyword.width) + '\n';
-  // Types are identified by the keyword values that select them, because their order may differ.
-  const auto picks = selection_by_type(format);
-  std::vector<std::string> types;
-  for (std::size_t i = 0; i < format.types.size(); ++i) {
-    auto type_text = picks[i] + '\n';
-    for (const auto& row : keyed_rows_of(format.types[i].elements))
-      type_text += row.key + " = " + row.values + '\n';
-    types.push_back(std::move(type_text));
-  }
-  std::sort(types.begin(), types.end());
-  for (const auto& type_text : types) text += type_text + '\n';
-  const auto hash = XXH3_128bits(text.data(), text.size());
-  return {hash.high64, hash.low64};
 }
 
 std::vector<format_change> changes_between(const format& before, const format& after) {

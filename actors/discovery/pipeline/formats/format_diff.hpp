@@ -28,12 +28,6 @@ struct format_change {
 
 [[nodiscard]] std::string_view to_string(format_change::operation kind) noexcept;
 
-/// Returns a hash of everything that decides how messages are read: how types are selected, each
-/// type's elements with width, kind, order and relations, and the values of constants and
-/// enumerations. Names, counts, ranges, confidence, evidence and version are not included. Formats
-/// with equal identities have no difference.
-[[nodiscard]] content_hash identity_of(const format& format);
-
 /// Returns the changes from one format to another. The result is empty exactly if their identities
 /// are equal.
 ///

@@ -8,7 +8,7 @@
 #include <utility>
 #include <variant>
 
-#include "actors/discovery/pipeline/formats/format_diff.hpp"
+#include "actors/discovery/pipeline/formats/format_identity.hpp"
 #include "actors/discovery/pipeline/formats/merge_ends.hpp"
 #include "actors/discovery/pipeline/grammar/grammar.hpp"
 #include "actors/discovery/pipeline/grammar/message_ends_counter.hpp"

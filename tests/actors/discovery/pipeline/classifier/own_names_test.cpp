@@ -48,6 +48,9 @@ TEST_F(unnamed_flows, a_file_of_names_is_read_back_and_rejected_if_it_is_cut) {
   EXPECT_EQ(*decode_own_names(file), names);
   for (std::size_t size = 0; size < file.size(); ++size)
     EXPECT_FALSE(decode_own_names(file.substr(0, size))) << size;
+  auto newer = file;
+  ++newer.at(std::string_view("TROUPE NAMES").size());
+  EXPECT_TRUE(decode_own_names(newer).error().text.starts_with("the own names have version 3"));
 }
 
 TEST_F(unnamed_flows, flows_that_begin_alike_share_a_group_that_outlasts_single_flows) {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "actors/discovery/pipeline/formats/format_identity.hpp"
 #include "tests/actors/discovery/pipeline/parser/builders.hpp"
 #include "tests/actors/discovery/pipeline/parser/random_formats.hpp"
 

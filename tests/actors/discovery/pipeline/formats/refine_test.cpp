@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "actors/discovery/pipeline/formats/format_diff.hpp"
+#include "actors/discovery/pipeline/formats/format_identity.hpp"
 #include "actors/discovery/pipeline/formats/merge_ends.hpp"
 #include "actors/discovery/pipeline/grammar/message_ends_counter.hpp"
 #include "actors/discovery/pipeline/parser/format_check.hpp"
