@@ -10,6 +10,8 @@
 
 namespace troupe::detail {
 
+// In place of a model that release 0.1.0 has trained, these load the shipped one and log a warning.
+
 /// Loads the grammar model that the options name. The text of an error names the key and the file.
 [[nodiscard]] result<std::shared_ptr<const grammar::grammar_model>> configured_grammar_model(
     const options& settings);
