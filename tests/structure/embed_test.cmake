@@ -36,6 +36,12 @@ expect("Modbus, [1-9]" ${work}/build/discovery ${SOURCE_DIR}/tests/captures/modb
 expect("asks 5, and alice owes 5" sh -c "cd ${work} && mkfifo ended && build/cluster serve 127.0.0.1:0 <>ended |
   (read -r _ _ address && build/cluster call $address 2>&1 | tee ended)")
 
+step(${CMAKE_COMMAND} -S ${SOURCE_DIR}/docs/examples/stock -B ${work}/stock -G Ninja
+  -DCMAKE_PREFIX_PATH=${work}/prefix -DCMAKE_CXX_COMPILER=${COMPILER})
+step(${CMAKE_COMMAND} --build ${work}/stock)
+expect("PASSED  . 2 tests" ${work}/stock/stock_test)
+step(python3 -B ${SOURCE_DIR}/tests/structure/stock_example.py ${work}/stock/shop)
+
 step(${CMAKE_COMMAND} -S ${SOURCE_DIR}/tests/mutants/program -B ${work}/shop -G Ninja
   -DCMAKE_PREFIX_PATH=${work}/prefix -DCMAKE_CXX_COMPILER=${COMPILER})
 expect("discount.hpp:4: not noticed: [^\n]*10.*notices 3 of 4 mutants"

@@ -1,4 +1,5 @@
 #include <troupe/cluster.hpp>
+#include <troupe/module.hpp>
 #include <troupe/support/http_get.hpp>
 #include <troupe/support/output_file.hpp>
 #include <troupe/support/text.hpp>

@@ -44,7 +44,7 @@ struct doubling : node_module {
   void add_services(group& services) override {
     twice = services.add_function("twice", [](const int& number) { return 2 * number; });
   }
-  service<int, int> twice;
+  service<int, int> twice{nullptr};
 };
 
 struct customer : node_module {
