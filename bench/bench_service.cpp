@@ -1,6 +1,7 @@
 // Claim: a request through a service with supervision, router, breaker, metrics and objective takes
 // at most 3 us more (p50) than a request to a plain CAF actor, and one service answers at least
-// 300,000 requests per second. Without breaker and objective it takes at most 1 us more.
+// 300,000 requests per second. Without breaker and objective it takes at most 1 us more. An
+// interceptor that passes each call adds at most 50 ns.
 //
 // All paths are used by the same client actor and are interleaved in one run, so that a noisy
 // machine disturbs all of them alike.
@@ -23,6 +24,7 @@ namespace {
 
 constexpr int rounds = 7;
 constexpr std::size_t calls = 100'000;
+constexpr int idle_interceptors = 16;  // so many that their sum stands out from the noise
 
 using pricing_actor = service_actor<bench_order, double>;
 
@@ -47,9 +49,16 @@ void measure(std::uint32_t threads) {
   const auto whole = running.add_function(
       "whole", pricing, {.workers = 3, .objective = {.latency = std::chrono::milliseconds(10)}});
   const auto bare = running.add_function("bare", pricing, {.direct = true});
+  service_options intercepted{.workers = 3,
+                              .objective = {.latency = std::chrono::milliseconds(10)}};
+  for (int number = 0; number < idle_interceptors; ++number) {
+    intercepted.interceptors.push_back(interceptor_of<interceptor>(std::to_string(number)));
+  }
+  const auto idle = running.add_function("idle", pricing, intercepted);
   std::array paths{path{"plain CAF actor", system.spawn(plain_pricing)},
                    path{"service, everything on", actor_of(whole)},
-                   path{"service, everything off", actor_of(bare)}};
+                   path{"service, everything off", actor_of(bare)},
+                   path{"everything on, 16 idle interceptors", actor_of(idle)}};
   for (const std::size_t outstanding : {1U, 8U, 64U}) {
     for (auto& each : paths) each.p50 = each.rate = {};
     for (int round = 0; round < rounds; ++round) {
@@ -66,6 +75,9 @@ void measure(std::uint32_t threads) {
                   outstanding, each.name, median(each.p50),
                   median(each.p50) - median(paths.front().p50), median(each.rate));
     }
+    const double added_seconds = 1 / median(paths[3].rate) - 1 / median(paths[1].rate);
+    std::printf("threads %u, outstanding %2zu: %-36s %.0f ns for each call\n", threads, outstanding,
+                "one idle interceptor", added_seconds * 1e9 / idle_interceptors);
   }
   caf::anon_send_exit(paths.front().target, caf::exit_reason::user_shutdown);
 }

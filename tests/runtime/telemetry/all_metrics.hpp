@@ -1,5 +1,7 @@
 #pragma once
 
+#include <troupe/cache/redis_io.hpp>
+
 #include "actors/discovery/breaker/circuit_breaker_metrics.hpp"
 #include "actors/discovery/cache/cache_metrics.hpp"
 #include "actors/discovery/cache/store_metrics.hpp"
@@ -12,8 +14,11 @@
 #include "runtime/discovery/module_metrics.hpp"
 #include "runtime/discovery/outcome_metrics.hpp"
 #include "runtime/http/http_metrics.hpp"
+#include "runtime/interceptors/chain.hpp"
+#include "runtime/interceptors/limits.hpp"
 #include "runtime/node/node_metrics.hpp"
 #include "runtime/service/periodic_task_actor.hpp"
+#include "runtime/service/service_fallback.hpp"
 #include "runtime/service/service_metrics.hpp"
 #include "runtime/telemetry/log_metrics.hpp"
 #include "runtime/telemetry/metrics.hpp"
@@ -36,6 +41,14 @@ namespace troupe::telemetry {
   detail::define_module_metrics(metrics, {.objective_met = [] { return true; },
                                           .cached_answers = [] { return std::uint64_t{0}; }});
   const detail::service_metrics service("services/pricing", {}, metrics);
+  const interceptor_context pricing{{.name = "services/pricing"}, {&metrics, [](auto*) {}}, {}};
+  static_cast<void>(
+      interceptors::make_chain(pricing, interceptors::limits_of({.admission = {.enabled = true}})));
+  const interceptors::response_cache responses(
+      {.context = pricing, .rules = {}, .codecs = {}, .now = {}});
+  const interceptors::shared_tier redis(*cache::make_redis_io({}), {},
+                                        pricing);  // It is never started.
+  const detail::fallback_path fallback(pricing, {}, nullptr, nullptr);
   detail::task_failures(metrics, "services/cleaning").Increment();
   detail::define_router_metrics(metrics, "grammar",
                                 std::make_shared<const routing::router_metrics>());

@@ -1,0 +1,160 @@
+// The caches of services on two nodes, with a real redis-server.
+
+#include <troupe/redis.hpp>
+
+#include <google/protobuf/wrappers.pb.h>
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <thread>
+
+#include "tests/runtime/discovery/cache/real_redis.hpp"
+#include "tests/runtime/service/quiet_node.hpp"
+#include "tests/support/contains.hpp"
+
+namespace troupe::test {
+namespace {
+
+using namespace std::chrono_literals;
+
+/// A response that cannot be read back if it is negative.
+struct stock {
+  int count = 0;
+
+  [[nodiscard]] google::protobuf::Int32Value to_proto() const {
+    google::protobuf::Int32Value message;
+    message.set_value(count);
+    return message;
+  }
+  static stock from_proto(const google::protobuf::Int32Value& message) {
+    if (message.value() < 0) throw std::runtime_error("negative");
+    return {message.value()};
+  }
+};
+
+/// A node whose service responds with `count`, whatever the request.
+class warehouse {
+ public:
+  warehouse(std::uint16_t port, cache_tier tier, duration timeout = long_time)
+      : node_(settings_for(port, timeout), {redis_module()}),
+        service_(node_.add_function("stock", [this](const std::string&) { return stock{count}; },
+                                    {.cache = {.time_to_live = 1h, .tier = tier}})) {}
+
+  int ask(const std::string& item) const { return service_.call(item, 3 * long_time)->count; }
+  /// Returns when Redis has executed what this node has sent, because the call goes there, too.
+  void flush() { ask("flush " + std::to_string(++flushes_)); }
+  [[nodiscard]] bool shows(const std::string& sample) const {
+    return node_.metrics_text().find("troupe_service_cache_" + sample + "\n") != std::string::npos;
+  }
+  [[nodiscard]] bool becomes_connected(bool is_connected) const {
+    return eventually([&] {
+      return shows(R"(connected{service="services/stock"} )" +
+                   std::string(is_connected ? "1" : "0"));
+    });
+  }
+  [[nodiscard]] const service<std::string, stock>& handle() const { return service_; }
+
+  template <class Condition>
+  static bool eventually(const Condition& condition) {
+    const auto until = std::chrono::steady_clock::now() + long_time;
+    while (!condition() && std::chrono::steady_clock::now() < until) std::this_thread::yield();
+    return condition();
+  }
+
+  std::atomic<int> count = 0;
+
+ private:
+  static options settings_for(std::uint16_t port, duration timeout) {
+    options settings = quiet();
+    settings.cache.redis_port = port;
+    settings.cache.redis_timeout = timeout;
+    return settings;
+  }
+
+  node node_;
+  service<std::string, stock> service_;
+  int flushes_ = 0;
+};
+
+class redis_tier : public testing::Test {
+ protected:
+  void SetUp() override {
+    if (!real_redis::is_installed()) GTEST_SKIP() << "redis-server is absent";
+    ASSERT_TRUE(first_.becomes_connected(true) && second_.becomes_connected(true));
+    first_.count = 1;
+    second_.count = 2;
+  }
+
+  real_redis server_;
+  warehouse first_{server_.port(), cache_tier::redis};
+  warehouse second_{server_.port(), cache_tier::hybrid};
+};
+
+TEST_F(redis_tier, nodes_share_responses_and_a_hybrid_cache_keeps_them_in_memory) {
+  EXPECT_EQ(first_.ask("tea"), 1);
+  first_.flush();
+  EXPECT_EQ(second_.ask("tea"), 1);
+  EXPECT_EQ(second_.ask("tea"), 1);
+  EXPECT_TRUE(second_.shows(R"(responses_total{service="services/stock",source="redis"} 1)"));
+  EXPECT_TRUE(second_.shows(R"(responses_total{service="services/stock",source="memory"} 1)"));
+  EXPECT_TRUE(first_.shows(R"(entries{service="services/stock"} 0)"));
+}
+
+TEST_F(redis_tier, an_invalidation_holds_at_once_on_its_node_and_reaches_the_others) {
+  for (const char* item : {"tea", "milk", "salt"}) first_.ask(item);
+  first_.count = 3;
+  EXPECT_EQ(first_.handle().invalidate("tea"), error{});
+  EXPECT_EQ(first_.ask("tea"), 3);
+  EXPECT_EQ(second_.ask("milk"), 1);
+  EXPECT_EQ(second_.handle().invalidate_all(), error{});
+  EXPECT_EQ(second_.ask("milk"), 2);
+  EXPECT_TRUE(warehouse::eventually([&] { return first_.ask("salt") == 3; }));
+}
+
+TEST_F(redis_tier, a_value_that_cannot_be_read_is_computed_again) {
+  first_.count = -1;
+  first_.ask("tea");
+  first_.flush();
+  EXPECT_EQ(second_.ask("tea"), 2);
+}
+
+TEST_F(redis_tier, calls_succeed_while_redis_hangs_or_is_down_and_use_it_when_it_is_back) {
+  const warehouse hasty(server_.port(), cache_tier::redis, 5ms);
+  ASSERT_TRUE(hasty.becomes_connected(true));
+  server_.stall();
+  EXPECT_EQ(hasty.ask("tea"), 0);
+  server_.end();
+  ASSERT_TRUE(first_.becomes_connected(false));
+  EXPECT_EQ(first_.ask("tea"), 1);
+  server_.start();
+  ASSERT_TRUE(first_.becomes_connected(true));
+  first_.ask("tea");
+  first_.count = 3;
+  EXPECT_EQ(first_.ask("tea"), 1);
+}
+
+TEST_F(redis_tier, an_invalidation_without_a_connection_is_repeated_when_there_is_one) {
+  first_.ask("tea");
+  first_.flush();
+  first_.count = 3;
+  server_.stall();
+  const warehouse cut_off(server_.port(), cache_tier::redis);
+  EXPECT_EQ(cut_off.handle().invalidate("tea"), error{});
+  server_.resume();
+  EXPECT_TRUE(warehouse::eventually([&] { return first_.ask("tea") == 3; }));
+}
+
+TEST(redis_tiers, a_node_without_the_module_says_what_it_needs) {
+  node plain(quiet());
+  try {
+    plain.add_function("stock", [](const std::string&) { return stock{}; },
+                       {.cache = {.time_to_live = 1h, .tier = cache_tier::redis}});
+    ADD_FAILURE() << "the service was added";
+  } catch (const std::invalid_argument& thrown) {
+    EXPECT_TRUE(
+        contains(thrown.what(), "Redis needs troupe::redis_module() of <troupe/redis.hpp>"));
+  }
+}
+
+}  // namespace
+}  // namespace troupe::test
