@@ -37,6 +37,7 @@ struct stage_run {
   duration elapsed{0};
   bool cut_short = false;
   troupe::error error;  // none: the stage added its result to the findings
+  bool is_measured = true;  // false in the response of an interceptor
 };
 
 /// The response to a job: `found` is `so_far` plus the results of these stages, and `runs` has one

@@ -7,6 +7,28 @@
 
 namespace troupe::routing {
 
+stage_response routing_traits<stage_job>::answer_of(const stage_job& job,
+                                                    const detail::any_value& value) {
+  stage_response out{*static_cast<const findings*>(value.get()), {}, job.content};
+  // Without an error, the stages that need the missing result would wait for it.
+  const auto error_unless = [](const auto& result, errc code) {
+    return result ? error{} : error{code, "the response of an interceptor has no result for it"};
+  };
+  const auto error_of = [&](stage_id stage) {
+    switch (stage) {
+      case stage_id::statistics: return error_unless(out.found.stats, errc::statistics_failed);
+      case stage_id::grammar: return error_unless(out.found.grammar, errc::grammar_failed);
+      case stage_id::parser: return error_unless(out.found.parse, errc::parser_failed);
+      case stage_id::classifier: return error_unless(out.found.protocol, errc::classifier_failed);
+      case stage_id::validator: break;
+    }
+    return error_unless(out.found.validity, errc::validator_failed);
+  };
+  for (const auto stage : job.stages)
+    out.runs.push_back({.stage = stage, .error = error_of(stage), .is_measured = false});
+  return out;
+}
+
 stage_router spawn_stage_router(caf::actor_system& system, router_setup deps) {
   return spawn_router<stage_job, stage_response>(system, std::move(deps));
 }

@@ -30,11 +30,7 @@ struct routing_traits<stage_job> {
     return detail::to_any(response.found);
   }
   [[nodiscard]] static stage_response answer_of(const stage_job& job,
-                                                const detail::any_value& value) {
-    stage_response out{*static_cast<const findings*>(value.get()), {}, job.content};
-    for (const auto stage : job.stages) out.runs.push_back({.stage = stage, .error = {}});
-    return out;
-  }
+                                                const detail::any_value& value);
 };
 
 /// Coordinators answer by the deadline themselves, with the results they have by then. The router

@@ -166,7 +166,7 @@ void stage_caller::send(request_key request, const discovery_run& run, stage_id 
             }
             // Late responses count too. Otherwise the model would learn from fast runs only.
             for (const auto& stage_run : response.runs) {
-              if (stage_run.cut_short || stage_run.error) continue;
+              if (stage_run.cut_short || stage_run.error || !stage_run.is_measured) continue;
               costs_->observe(stage_run.stage, mode, size, stage_run.elapsed);
             }
             handle_response(request, stage, std::move(response));

@@ -74,9 +74,7 @@ TEST(intercepted_stages, see_the_attributes_of_a_request_and_survive_an_intercep
                               capture.str());
   };
   EXPECT_TRUE(contains(discover("throw").body, "'guard' of statistics threw: out of tea"));
-  const auto empty = discover("respond");
-  EXPECT_EQ(empty.status, 200) << empty.body;
-  EXPECT_EQ(empty.body.find("\"fields\""), std::string::npos);
+  EXPECT_TRUE(contains(discover("respond").body, "the response of an interceptor has no result"));
   EXPECT_TRUE(contains(discover("user-7").body, "\"fields\""));
   auto& watch = server.find_module<stage_watch>();
   const std::lock_guard hold(watch.lock);
