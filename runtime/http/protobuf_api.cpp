@@ -1,6 +1,7 @@
 // The functions of the public interface (runtime/include/troupe/protobuf.hpp).
 
 #include <troupe/protobuf.hpp>
+#include <troupe/support/json_limits.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 
@@ -11,7 +12,6 @@
 
 #include <stdexcept>
 
-#include "messages/json_limits.hpp"
 #include "runtime/http/responses.hpp"
 
 namespace troupe {

@@ -1,12 +1,11 @@
 #include "runtime/sla_report/status_json.hpp"
 
 #include <troupe/support/enum_named.hpp>
+#include <troupe/support/json_limits.hpp>
 
 #include <nlohmann/json.hpp>
 
 #include <array>
-
-#include "messages/json_limits.hpp"
 
 namespace troupe::sla_report {
 

@@ -1,4 +1,4 @@
-#include "messages/json_limits.hpp"
+#include <troupe/support/json_limits.hpp>
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,7 @@
 #include <troupe/cluster.hpp>
 #include <troupe/module.hpp>
 #include <troupe/support/http_get.hpp>
+#include <troupe/support/json_limits.hpp>
 #include <troupe/support/output_file.hpp>
 #include <troupe/support/text.hpp>
 
@@ -11,7 +12,6 @@
 #include <ostream>
 
 #include "actors/cluster/member_table.hpp"
-#include "messages/json_limits.hpp"
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/node_access.hpp"
 #include "runtime/cli/table.hpp"

@@ -2,6 +2,7 @@
 
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/hex.hpp>
+#include <troupe/support/json_limits.hpp>
 
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/io/coded_stream.h>
@@ -13,7 +14,6 @@
 #include <cctype>
 #include <cmath>
 
-#include "messages/json_limits.hpp"
 #include "runtime/discovery/wire/body_kind.hpp"
 #include "runtime/discovery/wire/to_proto.hpp"
 

@@ -2,6 +2,7 @@
 
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/hex.hpp>
+#include <troupe/support/json_limits.hpp>
 
 #include <google/protobuf/util/json_util.h>
 
@@ -10,7 +11,6 @@
 #include "actors/discovery/pipeline/formats/format_identity.hpp"
 #include "actors/discovery/pipeline/parser/format_check.hpp"
 #include "messages/discovery.pb.h"
-#include "messages/json_limits.hpp"
 
 namespace troupe::wire {
 namespace {

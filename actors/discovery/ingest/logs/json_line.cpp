@@ -1,13 +1,12 @@
 #include "actors/discovery/ingest/logs/json_line.hpp"
 
 #include <troupe/support/hex.hpp>
+#include <troupe/support/json_limits.hpp>
 
 #include <nlohmann/json.hpp>
 
 #include <cmath>
 #include <optional>
-
-#include "messages/json_limits.hpp"
 
 namespace troupe::logs {
 

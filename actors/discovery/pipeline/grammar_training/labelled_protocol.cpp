@@ -2,6 +2,7 @@
 #include "actors/discovery/pipeline/grammar_training/labelled_protocol.hpp"
 
 #include <troupe/support/hex.hpp>
+#include <troupe/support/json_limits.hpp>
 
 #include <zlib.h>
 #include <nlohmann/json.hpp>
@@ -15,8 +16,6 @@
 #include <stdexcept>
 #include <system_error>
 #include <utility>
-
-#include "messages/json_limits.hpp"
 
 namespace troupe::grammar {
 
