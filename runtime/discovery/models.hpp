@@ -1,6 +1,8 @@
 #pragma once
 
 #include <memory>
+#include <string>
+#include <vector>
 
 #include <troupe/error.hpp>
 #include <troupe/options.hpp>
@@ -10,7 +12,9 @@
 
 namespace troupe::detail {
 
-// In place of a model that release 0.1.0 has trained, these load the shipped one and log a warning.
+/// In place of a model that release 0.1.0 has trained, the functions below load the shipped one. Their
+/// callers must show these warnings, which say so.
+[[nodiscard]] std::vector<std::string> model_warnings(const options& settings);
 
 /// Loads the grammar model that the options name. The text of an error names the key and the file.
 [[nodiscard]] result<std::shared_ptr<const grammar::grammar_model>> configured_grammar_model(
