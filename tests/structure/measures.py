@@ -110,6 +110,7 @@ def structured_bindings(path, source):
 def read_tree(root):
     """({path: Source}, [declaration]) of all C++ files below `root`."""
     paths = [str(path.relative_to(root)) for folder in SOURCES for path in sorted((root / folder).rglob("*.[ch]pp"))]
+    paths = [path for path in paths if not path.startswith("tests/released/")]  # These files never change.
     sources = {path: Source(root / path) for path in paths}
     declarations = list(tags(root, paths))
     for path, source in sources.items():

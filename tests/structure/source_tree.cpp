@@ -118,7 +118,10 @@ source_tree read_tree(const std::filesystem::path& root) {
   source_tree tree;
   for (auto entry = fs::recursive_directory_iterator(root);
        entry != fs::recursive_directory_iterator(); ++entry) {
-    if (is_ignored(entry->path().filename().string())) {
+    // The files of released commits never change.
+    const bool is_released =
+        entry->is_directory() && entry->path().parent_path().filename() == "released";
+    if (is_released || is_ignored(entry->path().filename().string())) {
       entry.disable_recursion_pending();
       continue;
     }

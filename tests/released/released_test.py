@@ -1,0 +1,200 @@
+"""What releases have stored still opens, and what was written for them still builds and runs."""
+import contextlib
+import filecmp
+import glob
+import json
+import lzma
+import os
+import random
+import re
+import shutil
+import socket
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from programs import HERE, MAX_SECONDS, ROOT, Node, Programs, run
+
+BUILD = Path(os.environ["TROUPE_BINARY_DIR"])
+FIRST, SECOND = HERE / "a11a076", HERE / "6f3ceb9"
+CAPTURES = ROOT / "tests/captures"
+
+
+def free_ports():
+    """Returns the first of three in a row. They are below those that the kernel gives to connections."""
+    while True:
+        first = random.randrange(20_000, 30_000)
+        with contextlib.suppress(OSError):
+            for port in range(first, first + 3):
+                socket.create_server(("127.0.0.1", port)).close()
+            return first
+
+
+class InFolder(unittest.TestCase):
+    def setUp(self):
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.programs = Programs(BUILD / "bin", self.folder)
+
+    def copy(self, file):
+        """Unpacks it if it is compressed."""
+        copy = self.folder / file.name.removesuffix(".xz")
+        copy.write_bytes(lzma.decompress(file.read_bytes()) if file.suffix == ".xz" else file.read_bytes())
+        return copy
+
+    def troupe(self, *arguments, codes=(0,)):
+        return self.programs.run("troupe", *arguments, codes=codes)
+
+    def discover(self, *arguments):
+        return self.troupe("discover", "--deadline", "30s", "--format", "json", *arguments)
+
+
+def formats_in(text):
+    return [group["result"]["format"] for group in json.loads(text)["results"]]
+
+
+class Files(InFolder):
+    def test_the_files_and_names_of_0_2_pass_its_own_check(self):
+        options = self.programs.options | {"env": self.programs.options["env"] | {"CHECK_PORT": str(free_ports())}}
+        self.assertRegex(run(SECOND / "check", BUILD / "bin", **options).stdout, r"(\d+) of \1 open")
+
+    def test_each_element_and_each_checksum_has_the_identity_that_0_2_gave_it(self):
+        stored = self.copy(SECOND / "all_elements.json.xz")
+        formats = formats_in(stored.read_text())
+        self.assertTrue(all(each["identity"] for each in formats))
+        self.assertEqual(self.troupe("diff", stored, stored).stdout.count(": the same"), len(formats))
+
+    def test_each_checksum_of_0_1_gets_the_parameters_of_its_algorithm(self):
+        algorithms = {"sum8": "SUM-8", "xor8": "XOR", "internet": "Internet checksum", "fletcher16": "Fletcher-16",
+                      "adler32": "Adler-32", "crc16_ccitt": "CRC-16/CCITT-FALSE", "crc16_modbus": "CRC-16/MODBUS",
+                      "crc32": "CRC-32/ISO-HDLC"}
+        for old, new in algorithms.items():
+            with self.subTest(old):
+                stored, messages = (self.copy(FIRST / "formats" / f"{old}.{ending}") for ending in ("json", "hex"))
+                self.assertRegex(stored.read_text(), f'"algorithm": *"{old}"')
+                refined = self.discover("--refine", stored, messages).stdout
+                self.assertEqual(set(re.findall(r'"sums":\s*\{[^}]*"name":\s*"([^"]+)"', refined)), {new})
+                (self.folder / "refined.json").write_text(refined)
+                self.assertIn("the same", self.troupe("diff", stored, "refined.json").stdout)
+
+    def test_a_format_of_0_1_whose_checksum_was_edited_is_still_rejected(self):
+        edited = self.folder / "edited.json"
+        edited.write_text((FIRST / "formats/crc16_modbus.json").read_text().replace('"crc16_modbus"', '"crc16_ccitt"'))
+        self.assertIn("identity does not fit", self.troupe("diff", edited, edited, codes=(3,)).stderr)
+
+    def test_the_models_of_0_2_are_used(self):
+        grammar, classifier = (self.copy(SECOND / f"{kind}.model.xz") for kind in ("grammar", "classifier"))
+        own = self.discover("--set", f"models.grammar={grammar}", "--set", f"models.classifier={classifier}",
+                            CAPTURES / "ntp.pcap")
+        self.assertNotIn("train it again", own.stderr)
+        self.assertIn("small classifier", own.stdout)
+        self.assertNotEqual(formats_in(own.stdout), formats_in(self.discover(CAPTURES / "ntp.pcap").stdout))
+
+    def test_the_shipped_models_take_the_place_of_those_of_0_1_with_a_warning(self):
+        (self.folder / "models").mkdir()
+        for kind in ("grammar", "classifier"):  # This is a configuration folder as 0.1 has installed it.
+            self.copy(FIRST / f"{kind}.model.xz").rename(self.folder / "models" / f"{kind}.model")
+        self.copy(FIRST / "default.yaml")
+        self.programs.options["env"]["TROUPE_CONFIG_DIR"] = str(self.folder)
+        with Node(self.programs, "old-models") as node:
+            status, _, text = node.discover(CAPTURES / "ntp.pcap")
+            self.assertEqual((status, '"NTP"' in text), (200, True), text)
+            for log in (node.output(), self.discover(CAPTURES / "ntp.pcap").stderr):
+                for kind in ("grammar", "classifier"):
+                    self.assertRegex(log, f"{kind}.model is a model of release 0.1.0.*train it again with `troupe train {kind}")
+
+    def test_replays_are_played(self):
+        for release in (FIRST, SECOND):
+            replays = sorted(release.glob("replay*.yaml"))
+            self.assertTrue(replays)
+            for replay in replays:
+                with self.subTest(replay):
+                    played = self.programs.run("troupe-chaos", "simulate", replay)
+                    self.assertIn("PASS", played.stdout)
+                    if release == FIRST:
+                        self.assertIn("an earlier release saved this replay", played.stderr)
+
+    def test_the_ridge_of_0_1_is_accepted(self):
+        self.troupe("train", "grammar", "--ridge", "3", "--made-up", "2", "--output", "own.model", FIRST / "labelled")
+        self.assertTrue((self.folder / "own.model").read_text().startswith("troupe grammar model"))
+
+    def test_each_name_of_0_1_exists(self):
+        with Node(self.programs, "names") as node:
+            self.assertEqual(node.discover(CAPTURES / "ntp.pcap")[0], 200)
+            present = {
+                "commands": self.programs.commands("troupe") | self.programs.commands("troupe-chaos"),
+                "config_keys": self.programs.config_keys(), "metrics": node.metrics(),
+                "routes": {f"{method.upper()} {path}" for path, methods in node.get("/openapi.json")["paths"].items()
+                           for method in methods}}
+        for kind, names in present.items():
+            missing = set((FIRST / "surface" / f"{kind}.txt").read_text().splitlines()) - names
+            self.assertEqual(missing, set(), kind)
+
+
+class Sources(InFolder):
+    """The programs are built against one installed copy."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.work = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        run("cmake", "--install", BUILD, "--prefix", cls.work / "prefix")
+
+    def build(self, project, *targets):
+        folder = self.work / project.name
+        run("cmake", "-G", "Ninja", "-S", project, "-B", folder, f"-DCMAKE_PREFIX_PATH={self.work / 'prefix'}")
+        run("cmake", "--build", folder, "--parallel", "2", "--target", *targets)
+        return Programs(folder, self.folder)
+
+    def test_the_embedding_program_of_0_1_runs(self):
+        self.assertRegex(self.build(FIRST / "embed", "embed").run("embed").stdout, r"protocol: Modbus\nmessage types: [1-9]")
+
+    def test_the_programs_of_0_2_run(self):
+        """A copy that still equals its example is left to the test of docs/examples, which builds and runs that."""
+        def has_changed(name):
+            example = ROOT / "docs/examples" / name
+            return not example.exists() or not filecmp.cmp(SECOND / "programs" / name, example, shallow=False)
+
+        calls = {"tour": ("done", "device.pcap", free_ports()), "stored_files": ("done", "read"),
+                 "first_service": ("two teas cost 5",), "nested_calls": ("coffee is sold out",),
+                 "caf_actors": ("sum after the restart: 6",), "module": ("troupe has 6 letters",),
+                 "pricing_test": ("PASSED",), "discovery": ("UDP/9999: ", "device.pcap"), "cluster": ()}
+        targets = [name for name in calls if any(map(has_changed, (name + ".cpp", "pricing.hpp", "shop.proto")))]
+        built = self.build(SECOND / "programs", *targets)
+        for name in ("device.pcap", "filled.sqlite", "filled.outbox"):
+            self.copy(SECOND / name)
+        for name in targets:
+            with self.subTest(name):
+                if name == "cluster":
+                    self.call_cluster(built)
+                else:
+                    self.assertIn(calls[name][0], built.run(name, *calls[name][1:]).stdout)
+
+    def call_cluster(self, built):
+        with subprocess.Popen([built.binaries / "cluster", "serve", "127.0.0.1:0"], stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE, text=True, **built.options) as server:
+            address = server.stdout.readline().split()[-1]
+            self.assertIn("asks 5, and alice owes 5", built.run("cluster", "call", address).stdout)
+            server.communicate("\n", MAX_SECONDS)
+
+    def test_keyed_services_go_on_with_the_state_that_0_2_has_stored_in_sqlite(self):
+        built = self.build(SECOND / "state", "state")
+        self.assertEqual(built.run("state", "read", "sqlite", self.copy(SECOND / "state/state.sqlite")).stdout, "done\n")
+
+    def test_a_postgresql_database_of_0_2_is_migrated_with_all_its_content(self):
+        built = self.build(SECOND / "state", "state")
+        tools, data = Path(max(glob.glob("/usr/lib/postgresql/*/bin"))), self.folder / "data"
+        options = {"cwd": self.folder}
+        if os.getuid() == 0:  # PostgreSQL does not run as root.
+            shutil.chown(self.folder, "nobody")
+            options["user"] = "nobody"
+        run(tools / "initdb", "--no-sync", "--no-locale", "-E", "UTF8", "--auth=trust", "-U", "troupe", data, **options)
+        run(tools / "pg_ctl", "-D", data, "-l", "log", "-o", f"-h '' -k {self.folder}", "start", **options)
+        self.addCleanup(run, tools / "pg_ctl", "-D", data, "-m", "immediate", "stop", **options)
+        address = f"user=troupe dbname=postgres host={self.folder}"
+        run(tools / "psql", "-X", "-v", "ON_ERROR_STOP=1", "-f", SECOND / "state/postgresql.sql", address)
+        self.troupe("store", "migrate", "--set", "store.postgresql=" + address)
+        self.assertEqual(built.run("state", "read", "postgresql", address).stdout, "done\n")
+
+
+if __name__ == "__main__":
+    unittest.main()
