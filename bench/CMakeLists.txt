@@ -15,7 +15,7 @@ troupe_bench(service_crashes)
 troupe_bench(remote_call)
 target_link_libraries(bench_remote_call PRIVATE CAF::openssl)
 troupe_bench(simulator)
-target_link_libraries(bench_simulator PRIVATE troupe_simulation)
+target_link_libraries(bench_simulator PRIVATE troupe_simulation troupe_chaos)
 
 # Measures the cores without the runtime.
 troupe_program(bench_resilience SOURCES bench_resilience.cpp LIBRARIES troupe_core_resilience troupe_bench_support)

@@ -17,6 +17,7 @@
 #include <string>
 #include <variant>
 
+#include "chaos/discovery/workload.hpp"
 #include "chaos/discovery/world/discovery_core.hpp"
 #include "chaos/engine/runner/simulate.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
@@ -29,20 +30,20 @@ using namespace std::chrono_literals;
 
 constexpr int rounds = 5;
 
-chaos::scenario calm_scenario(double rate) {
-  chaos::scenario out;
+chaos::scenario calm_scenario(double rate, const chaos::stage_setup& stages = {}) {
+  auto out = chaos::default_scenario(chaos::discovery_workload(stages));
   out.name = "calm";
   out.nodes = 5;
   out.load.rate = rate;
-  out.load.contents = 30;
-  out.load.fresh = 0.2;
-  out.load.forwarded = 0.3;
+  out.load.settings.numbers["contents"] = 30;
+  out.load.settings.numbers["forwarded"] = 0.3;
   out.during = 120s;
   return out;
 }
 
 chaos::scenario bad_day_scenario() {
-  auto loaded = chaos::load_scenario("chaos/scenarios/everything_at_once.yaml");
+  auto loaded = chaos::load_scenario("chaos/scenarios/everything_at_once.yaml",
+                                     {chaos::discovery_workload()});
   if (loaded) return *std::move(loaded);
   std::fprintf(stderr, "%s\n", loaded.error().text.c_str());
   std::exit(2);
@@ -54,16 +55,15 @@ struct best_run {
   std::uint64_t events = 0;
 };
 
-void play(const chaos::scenario& scenario, chaos::stage_implementation stages, best_run& best) {
-  chaos::run_options run_settings;
-  run_settings.stages = stages;
-  if (stages == chaos::stage_implementation::real) {
-    options shipped;
-    shipped.config_folder = "config";
-    shipped.models.classifier.clear();
-    run_settings.real_stages = detail::configured_node_parts(shipped).stages;
-  }
-  const auto result = chaos::simulate(scenario, run_settings);
+chaos::stage_setup real_stages() {
+  options shipped;
+  shipped.config_folder = "config";
+  shipped.models.classifier.clear();
+  return {.real_stages = detail::configured_node_parts(shipped).stages};
+}
+
+void play(const chaos::scenario& scenario, best_run& best) {
+  const auto result = chaos::simulate(scenario, {});
   const auto start = std::chrono::steady_clock::now();
   chaos::coverage().add(scenario, result);
   const std::chrono::duration<double> guidance = std::chrono::steady_clock::now() - start;
@@ -112,27 +112,22 @@ void play_services(best_run& best) {
 
 int main() {
   using namespace troupe::bench;
-  using troupe::chaos::stage_implementation;
   struct benchmark_case {
     const char* name;
     troupe::chaos::scenario played_scenario;
-    stage_implementation stages;
     best_run best;
   };
-  auto short_calm = calm_scenario(100);
+  auto short_calm = calm_scenario(100, real_stages());
   short_calm.during = 10s;  // short, because real stages take real time
   std::array<benchmark_case, 4> cases{{
-      {"calm, 100 requests/s", calm_scenario(100), stage_implementation::modelled, {}},
-      {"calm, 500 requests/s", calm_scenario(500), stage_implementation::modelled, {}},
-      {"everything at once, 200 requests/s",
-       bad_day_scenario(),
-       stage_implementation::modelled,
-       {}},
-      {"calm, 100 requests/s, real stages", short_calm, stage_implementation::real, {}},
+      {"calm, 100 requests/s", calm_scenario(100), {}},
+      {"calm, 500 requests/s", calm_scenario(500), {}},
+      {"everything at once, 200 requests/s", bad_day_scenario(), {}},
+      {"calm, 100 requests/s, real stages", short_calm, {}},
   }};
   best_run services;
   for (int round = 0; round < rounds; ++round) {
-    for (auto& benchmark : cases) play(benchmark.played_scenario, benchmark.stages, benchmark.best);
+    for (auto& benchmark : cases) play(benchmark.played_scenario, benchmark.best);
     play_services(services);
   }
   std::printf("simulated time against real time, five nodes (fastest of %d rounds)\n", rounds);

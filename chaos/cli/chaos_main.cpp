@@ -2,9 +2,16 @@
 
 #include <CLI/CLI.hpp>
 #include <iostream>
+#include <optional>
+#include <stdexcept>
 #include <string>
 
 #include "chaos/cli/explain.hpp"
+#include "chaos/engine/runner/simulate.hpp"
+#include "chaos/engine/scenario/scenario_reader.hpp"
+#include "chaos/engine/scenario/scenario_writer.hpp"
+#include "chaos/engine/swarm/swarm.hpp"
+#include "chaos/kit/defined_workload.hpp"
 #include "chaos/kit/random_faults.hpp"
 
 namespace troupe {
@@ -31,13 +38,63 @@ int swarm(std::uint64_t seeds, const install_function& install) {
   return found.passed() ? 0 : 1;
 }
 
-int run(int count, const char* const* arguments, const install_function& install) {
+int print_verdict(const chaos::scenario& played, std::uint64_t seed,
+                  const chaos::run_report& report) {
+  std::cout << to_string(report.verdict) << "  " << played.name << ", seed " << seed << ": "
+            << report.accepted << " requests, " << report.good << " good, " << report.restarts
+            << " restarts\n";
+  for (const auto& reason : report.reasons) std::cout << "  ! " << reason << '\n';
+  if (report.verdict == chaos::run_verdict::inconclusive) return 3;
+  return report.verdict == chaos::run_verdict::pass ? 0 : 1;
+}
+
+int simulate(const std::string& file, std::optional<std::uint64_t> seed,
+             const chaos::workload_list& workloads) {
+  const auto played = chaos::load_scenario(file, workloads);
+  if (!played) throw std::runtime_error(played.error().text);
+  const auto replay = played->replay.value_or(chaos::replay_info{});
+  const chaos::run_options options{.seed = seed.value_or(replay.seed),
+                                   .last_request = replay.last_request,
+                                   .interleaving = replay.interleaving};
+  return print_verdict(*played, options.seed, chaos::simulate(*played, options).report);
+}
+
+int swarm(std::uint64_t seeds, const chaos::workload_ptr& workload) {
+  constexpr std::size_t shrinking_runs = 60;
+  for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
+    auto found = chaos::shrink(chaos::random_scenario(workload, seed), {.seed = seed},
+                               shrinking_runs, [](const std::string&) {});
+    if (!chaos::is_failure(found.result)) continue;
+    const auto status = print_verdict(found.reproducer, seed, found.result.report);
+    found.reproducer.replay = {.seed = seed, .last_request = found.last_request};
+    std::cout << "To replay it, pass this scenario to `simulate`:\n" << to_yaml(found.reproducer);
+    return status;
+  }
+  std::cout << seeds << " seeds passed\n";
+  return 0;
+}
+
+chaos::workload_list make_workloads(const std::vector<workload_definition>& definitions) {
+  if (definitions.empty()) throw std::invalid_argument("chaos_main needs at least one workload");
+  chaos::workload_list out;
+  for (const auto& definition : definitions) {
+    if (std::ranges::count(definitions, definition.name, &workload_definition::name) > 1) {
+      throw std::invalid_argument("there are two workloads named '" + definition.name + "'");
+    }
+    out.push_back(chaos::make_workload(definition));
+  }
+  return out;
+}
+
+// The program has either `install` or `workloads`.
+int run(int count, const char* const* arguments, const install_function& install,
+        const chaos::workload_list& workloads) {
   CLI::App program{"Plays the services of this program in virtual time while faults are injected."};
   program.require_subcommand(1);
   program.footer(
       "Examples:\n  simulate slow.yaml --seed 3\n  swarm --seeds 1000\n  explain faults");
   std::string scenario;
-  std::uint64_t seed = 1;
+  std::optional<std::uint64_t> seed;
   auto& simulate_command = *program.add_subcommand("simulate", "Play a scenario file");
   simulate_command.add_option("scenario", scenario)->required()->check(CLI::ExistingFile);
   simulate_command.add_option("--seed", seed, "The same seed gives the same run (1)")
@@ -45,30 +102,51 @@ int run(int count, const char* const* arguments, const install_function& install
   std::uint64_t seeds = 100;
   auto& swarm_command = *program.add_subcommand("swarm", "Play random faults until a run fails");
   swarm_command.add_option("--seeds", seeds, "How many (100)")->check(CLI::PositiveNumber);
+  std::string workload;
+  if (!install) swarm_command.add_option("--workload", workload, "What to play (the first)");
   std::string topic;
-  auto& explain_command = *program.add_subcommand("explain", "A fault, or all `faults`");
+  auto& explain_command =
+      *program.add_subcommand("explain", "A fault, or all `faults` or `workloads`");
   explain_command.add_option("name", topic)->required();
   try {
     program.parse(count, arguments);
   } catch (const CLI::ParseError& error) {
     return program.exit(error) == 0 ? 0 : wrong_usage;
   }
-  if (simulate_command.parsed()) return simulate(scenario, seed, install);
-  if (swarm_command.parsed()) return swarm(seeds, install);
-  if (chaos::explain(topic, {}, std::cout)) return 0;
+  if (simulate_command.parsed()) {
+    return install ? simulate(scenario, seed.value_or(1), install)
+                   : simulate(scenario, seed, workloads);
+  }
+  if (swarm_command.parsed()) {
+    return install ? swarm(seeds, install)
+                   : swarm(seeds, chaos::find_workload(workloads, workload));
+  }
+  if (chaos::explain(topic, {}, workloads, std::cout)) return 0;
   std::cerr << "there is no fault '" << topic << "'; see `explain faults`\n";
   return wrong_usage;
+}
+
+int report_exceptions(const std::function<int()>& command) {
+  try {
+    return command();
+  } catch (const std::exception& error) {
+    std::cerr << error.what() << '\n';
+    return wrong_usage;
+  }
 }
 
 }  // namespace
 
 int chaos_main(int count, const char* const* arguments, const install_function& install) {
-  try {
-    return run(count, arguments, install);
-  } catch (const std::exception& error) {
-    std::cerr << error.what() << '\n';
-    return wrong_usage;
-  }
+  return report_exceptions([&] {
+    if (!install) throw std::invalid_argument("chaos_main needs a function that adds the services");
+    return run(count, arguments, install, {});
+  });
+}
+
+int chaos_main(int count, const char* const* arguments,
+               const std::vector<workload_definition>& workloads) {
+  return report_exceptions([&] { return run(count, arguments, {}, make_workloads(workloads)); });
 }
 
 }  // namespace troupe

@@ -18,6 +18,7 @@ struct terminal {
   bool colors = false;              // `out` is a terminal and NO_COLOR is not set
   bool progress = false;            // `err` is a terminal
   std::filesystem::path scenarios;  // folder of the shipped scenarios
+  workload_list workloads;
 };
 
 /// 0 for PASS, 1 for FAIL, 2 for wrong usage, 3 for INCONCLUSIVE.
@@ -58,6 +59,7 @@ struct swarm_request {
   bool shows_coverage = false;   // also without guidance
   bool services = false;         // plays services with random options, not protocol discovery
   std::string folder = "chaos-failures";
+  std::string workload;  // empty means the default
 };
 
 struct table_request {

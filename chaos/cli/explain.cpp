@@ -44,11 +44,9 @@ std::string_view name_of(live_mode mode) {
   return "";
 }
 
-void explain_fault(const fault_family& family, std::ostream& out) {
-  out << family.name << ": " << family.about << "\n  touches: " << name_of(family.scope)
-      << "\n  happens: " << name_of(family.live) << '\n';
-  for (const auto& parameter : family.parameters) {
-    out << "  " << std::left << std::setw(10) << parameter.name << parameter.meaning << " ("
+void explain_parameters(const std::vector<parameter>& parameters, std::ostream& out) {
+  for (const auto& parameter : parameters) {
+    out << "  " << std::left << std::setw(12) << parameter.name << parameter.meaning << " ("
         << name_of(parameter.unit);
     if (parameter.unit == parameter_unit::word) {
       for (const auto word : parameter.words)
@@ -59,6 +57,18 @@ void explain_fault(const fault_family& family, std::ostream& out) {
     }
     out << ")\n";
   }
+}
+
+void explain_fault(const fault_family& family, std::ostream& out) {
+  out << family.name << ": " << family.about << "\n  touches: " << name_of(family.scope)
+      << "\n  happens: " << name_of(family.live) << '\n';
+  explain_parameters(family.parameters, out);
+}
+
+void explain_workload(const workload& explained, std::ostream& out) {
+  out << explained.name << ": " << explained.about << '\n';
+  explain_parameters(explained.load_parameters, out);
+  if (!explained.drills.empty()) out << "  drills: " << join(explained.drills, ", ") << '\n';
 }
 
 void explain_schedule(std::ostream& out) {
@@ -80,16 +90,21 @@ void explain_schedule(std::ostream& out) {
 
 }  // namespace
 
-void list_scenarios(const std::vector<std::filesystem::path>& files, std::ostream& out) {
+void list_scenarios(const std::vector<std::filesystem::path>& files, const workload_list& workloads,
+                    std::ostream& out) {
   for (const auto& file : files) {
-    const auto loaded = load_scenario(file);
+    const auto loaded = load_scenario(file, workloads);
     out << std::left << std::setw(24) << file.stem().string()
         << (loaded ? loaded->about : "cannot be read: " + loaded.error().text) << '\n';
   }
 }
 
 bool explain(const std::string& topic, const std::vector<std::filesystem::path>& scenarios,
-             std::ostream& out) {
+             const workload_list& workloads, std::ostream& out) {
+  if (topic == "workloads" && !workloads.empty()) {
+    for (const auto& known : workloads) explain_workload(*known, out);
+    return true;
+  }
   if (topic == "faults") {
     for (const auto& family : fault_families()) {
       out << std::left << std::setw(14) << family.name << family.about << '\n';

@@ -8,6 +8,7 @@
 
 #include "chaos/cli/cluster_command.hpp"
 #include "chaos/cli/commands.hpp"
+#include "chaos/cli/workloads.hpp"
 
 namespace troupe::chaos {
 namespace {
@@ -75,7 +76,8 @@ int run(int count, char** values) {
                     .err = std::cerr,
                     .colors = isatty(STDOUT_FILENO) == 1 && std::getenv("NO_COLOR") == nullptr,
                     .progress = isatty(STDERR_FILENO) == 1,
-                    .scenarios = find_scenarios()};
+                    .scenarios = find_scenarios(),
+                    .workloads = shipped_workloads()};
 
   simulate_request simulate_args;
   auto& simulate_subcommand =
@@ -149,10 +151,12 @@ int run(int count, char** values) {
       "Vary scenarios that reached something new, and list what was not reached");
   swarm_subcommand.add_flag("--coverage", swarm_args.shows_coverage,
                             "List what was not reached, also without --guided");
+  swarm_subcommand.add_option("--workload", swarm_args.workload,
+                              "What they play, see `explain workloads` (discovery)");
   auto& services_flag = *swarm_subcommand.add_flag(
       "--services", swarm_args.services,
       "Services and groups with random options instead of protocol discovery");
-  for (const auto* other : {"--jobs", "--without-faults", "--guided", "--coverage"}) {
+  for (const auto* other : {"--jobs", "--without-faults", "--guided", "--coverage", "--workload"}) {
     services_flag.excludes(swarm_subcommand.get_option(other));
   }
   swarm_subcommand.add_option("--output", swarm_args.folder,
@@ -177,8 +181,8 @@ int run(int count, char** values) {
   validate_subcommand.add_option("scenarios", files)->required();
   auto& list_subcommand = *program.add_subcommand("list", "The shipped scenarios");
   std::string topic;
-  auto& explain_subcommand =
-      *program.add_subcommand("explain", "A fault, a scenario, `faults` or `sometimes`");
+  auto& explain_subcommand = *program.add_subcommand(
+      "explain", "A fault, a scenario, `faults`, `workloads` or `sometimes`");
   explain_subcommand.add_option("name", topic)->required();
 
   try {

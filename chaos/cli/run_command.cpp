@@ -122,7 +122,7 @@ exit_status attach(const scenario& scenario, const live_request& request, termin
 exit_status run_command(const live_request& request, terminal& terminal) {
   // The page must be writable before any fault is injected.
   if (!request.report.empty() && !write_page(request.report, "", terminal)) return 2;
-  auto loaded = load_scenario(find_scenario(request.scenario, terminal));
+  auto loaded = load_scenario(find_scenario(request.scenario, terminal), terminal.workloads);
   if (!loaded) return usage_error(terminal, loaded.error().text);
   const auto& loaded_scenario = *loaded;
   if (!request.node.empty()) return attach(loaded_scenario, request, terminal);

@@ -13,6 +13,7 @@
 #include "chaos/cli/html.hpp"
 #include "chaos/cli/json.hpp"
 #include "chaos/cli/request_timeline.hpp"
+#include "chaos/cli/workloads.hpp"
 #include "chaos/discovery/simulator/cost_table.hpp"
 #include "chaos/discovery/world/discovery_core.hpp"
 #include "chaos/engine/runner/simulate.hpp"
@@ -73,7 +74,20 @@ std::vector<std::filesystem::path> shipped_scenarios(const terminal& terminal) {
 }
 
 exit_status simulate_command(const simulate_request& request, terminal& terminal) {
-  auto loaded = load_scenario(find_scenario(request.scenario, terminal));
+  stage_setup stages;
+  if (!request.costs.empty()) {
+    std::string error_text;
+    auto costs = read_costs(request.costs, error_text);
+    if (!costs) return usage_error(terminal, error_text);
+    stages.costs = std::make_shared<const cost_table>(*std::move(costs));
+  }
+  if (request.real_stages) {
+    auto model = shipped_grammar();
+    if (!model) return usage_error(terminal, model.error().text);
+    stages.real_stages = std::make_shared<const worker::stage_table>(
+        worker::make_stage_table(nullptr, *std::move(model)));
+  }
+  auto loaded = load_scenario(find_scenario(request.scenario, terminal), shipped_workloads(stages));
   if (!loaded) return usage_error(terminal, loaded.error().text);
   const auto& loaded_scenario = *loaded;
   run_options options;
@@ -82,20 +96,10 @@ exit_status simulate_command(const simulate_request& request, terminal& terminal
     if (!request.seed_given) options.seed = loaded_scenario.replay->seed;
     options.last_request = loaded_scenario.replay->last_request;
     options.interleaving = loaded_scenario.replay->interleaving;
-  }
-  std::optional<cost_table> costs;
-  if (!request.costs.empty()) {
-    std::string error_text;
-    costs = read_costs(request.costs, error_text);
-    if (!costs) return usage_error(terminal, error_text);
-    options.costs = &*costs;
-  }
-  if (request.real_stages) {
-    options.stages = stage_implementation::real;
-    auto model = shipped_grammar();
-    if (!model) return usage_error(terminal, model.error().text);
-    options.real_stages = std::make_shared<const worker::stage_table>(
-        worker::make_stage_table(nullptr, *std::move(model)));
+    if (loaded_scenario.replay->saved_version != replay_info::version) {
+      terminal.err << "troupe-chaos: warning: an earlier release saved this replay. Its load and "
+                      "faults are played, but its seed gives other random choices here\n";
+    }
   }
   const auto result = simulate(loaded_scenario, options);
   std::optional<run_result> control;
@@ -122,7 +126,7 @@ exit_status simulate_command(const simulate_request& request, terminal& terminal
 exit_status validate_command(const std::vector<std::string>& files, terminal& terminal) {
   exit_status status = 0;
   for (const auto& file : files) {
-    const auto loaded = load_scenario(find_scenario(file, terminal));
+    const auto loaded = load_scenario(find_scenario(file, terminal), terminal.workloads);
     if (!loaded) {
       terminal.err << loaded.error().text << '\n';
       status = 2;
@@ -136,12 +140,12 @@ exit_status validate_command(const std::vector<std::string>& files, terminal& te
 exit_status list_command(terminal& terminal) {
   const auto files = shipped_scenarios(terminal);
   if (files.empty()) return usage_error(terminal, "no scenarios in " + terminal.scenarios.string());
-  list_scenarios(files, terminal.out);
+  list_scenarios(files, terminal.workloads, terminal.out);
   return 0;
 }
 
 exit_status explain_command(const std::string& topic, terminal& terminal) {
-  if (explain(topic, shipped_scenarios(terminal), terminal.out)) return 0;
+  if (explain(topic, shipped_scenarios(terminal), terminal.workloads, terminal.out)) return 0;
   return usage_error(terminal, "there is no fault and no scenario '" + topic +
                                    "'; see `troupe-chaos list` and `troupe-chaos explain faults`");
 }

@@ -49,7 +49,9 @@ struct planned_run {
 class swarm {
  public:
   swarm(const swarm_request& request, terminal& terminal)
-      : request_(request), terminal_(terminal) {}
+      : request_(request),
+        terminal_(terminal),
+        workload_(find_workload(terminal.workloads, request.workload)) {}
 
   exit_status run() {
     std::vector<std::thread> jobs;
@@ -86,7 +88,8 @@ class swarm {
   [[nodiscard]] planned_run next_run(std::uint64_t seed) {
     const std::lock_guard hold(lock_);
     if (!request_.guided || seed % 2 != 0 || interesting_.empty())
-      return {random_scenario(seed), {.seed = seed, .with_faults = request_.with_faults}};
+      return {random_scenario(workload_, seed),
+              {.seed = seed, .with_faults = request_.with_faults}};
     seeded_rng rng(seed, "guidance");
     const auto age = rng.uniform() * rng.uniform();
     auto out =
@@ -155,6 +158,7 @@ class swarm {
 
   const swarm_request& request_;
   terminal& terminal_;
+  const workload_ptr workload_;
   coverage coverage_;
   std::vector<planned_run> interesting_;  // that reached something new
   std::atomic<std::uint64_t> next_ = 0;

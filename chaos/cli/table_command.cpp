@@ -76,7 +76,7 @@ exit_status table_command(const table_request& request, terminal& terminal) {
   exit_status status = 0;
   auto stale = known;  // rows of no scenario
   for (const auto& file : files) {
-    const auto loaded = load_scenario(file);
+    const auto loaded = load_scenario(file, terminal.workloads);
     if (!loaded) return usage_error(terminal, loaded.error().text);
     const auto result = simulate(*loaded, {.seed = 1});
     if (result.report.verdict != run_verdict::pass) {

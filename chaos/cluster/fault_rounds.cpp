@@ -245,7 +245,7 @@ class round_player {
   cluster_world& world_ = cluster_.world;
   rng& random_ = world_.random;
   std::size_t size_;
-  workload load_{cluster_};
+  cluster_load load_{cluster_};
   std::map<std::string, std::vector<duration>> times_;
 };
 

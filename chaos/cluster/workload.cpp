@@ -13,7 +13,7 @@ constexpr int keys_per_service = 6;
 
 }  // namespace
 
-workload::workload(simulated_cluster& target) : cluster_(target), world_(target.world) {
+cluster_load::cluster_load(simulated_cluster& target) : cluster_(target), world_(target.world) {
   using cluster::wire::Offer;
   cluster_.add_service("repeatable", Offer::STATELESS, true);
   cluster_.add_service("once", Offer::STATELESS);
@@ -30,7 +30,7 @@ workload::workload(simulated_cluster& target) : cluster_(target), world_(target.
   };
 }
 
-std::vector<workload::target_key> workload::targets() const {
+std::vector<cluster_load::target_key> cluster_load::targets() const {
   std::vector<target_key> out{{"repeatable"}, {"repeatable", "key"}, {"once"}, {"singleton"}};
   for (int index = 0; index < keys_per_service; ++index) {
     out.push_back({"in-store", std::to_string(index)});
@@ -39,11 +39,11 @@ std::vector<workload::target_key> workload::targets() const {
   return out;
 }
 
-void workload::expect(expectation next) {
+void cluster_load::expect(expectation next) {
   if (std::exchange(expected_, next) != next) ++period_;
 }
 
-void workload::begin() {
+void cluster_load::begin() {
   if (!is_running_) return;
   world_.events.after(world_.random.exponential(mean_call_gap), [this] { begin(); });
   const auto& members = cluster_.members;
@@ -59,7 +59,8 @@ void workload::begin() {
   call(host, choices[world_.random.below(choices.size())], [](bool) {});
 }
 
-void workload::call(std::size_t host, const target_key& target, std::function<void(bool)> done) {
+void cluster_load::call(std::size_t host, const target_key& target,
+                        std::function<void(bool)> done) {
   auto& caller = cluster_[host];
   const auto id = ++last_call_;
   const auto deadline = world_.events.now() + call_time;
@@ -94,8 +95,8 @@ void workload::call(std::size_t host, const target_key& target, std::function<vo
   caller.run([&caller, request] { caller.state().outgoing().start(request); });
 }
 
-void workload::call_until_success(std::size_t host, const target_key& target,
-                                  const std::shared_ptr<int>& missing) {
+void cluster_load::call_until_success(std::size_t host, const target_key& target,
+                                      const std::shared_ptr<int>& missing) {
   if (!is_running_ || !cluster_.members.contains(host)) return;
   call(host, target, [=, this](bool succeeded) {
     if (succeeded) {
@@ -106,7 +107,7 @@ void workload::call_until_success(std::size_t host, const target_key& target,
   });
 }
 
-std::function<bool()> workload::call_everything(const host_set& callers) {
+std::function<bool()> cluster_load::call_everything(const host_set& callers) {
   const auto missing = std::make_shared<int>(0);
   for (const auto host : callers) {
     for (const auto& target : targets()) {
@@ -117,7 +118,7 @@ std::function<bool()> workload::call_everything(const host_set& callers) {
   return [missing] { return *missing == 0; };
 }
 
-void workload::finish() {
+void cluster_load::finish() {
   is_running_ = false;
   world_.events.run_for(2 * call_time);
   for (const auto& [id, caller] : open_calls_)
@@ -132,7 +133,7 @@ void workload::finish() {
 }
 
 // The value of a singleton's write is the name of its writer.
-void workload::check_history() {
+void cluster_load::check_history() {
   const auto rows = world_.tables.query([](store::sql_connection& connection) {
     return connection.execute(R"(
         SELECT count(*), total(fencing < earlier_fencing OR (lease = 'singleton' AND fencing = earlier_fencing AND value != earlier_value))

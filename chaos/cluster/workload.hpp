@@ -18,10 +18,10 @@ enum class expectation : std::uint8_t {
 /// - The counter of a key in the store never repeats a number or goes back.
 /// - The same holds for a key in memory, as long as members come and go as planned.
 /// - No two members run the singleton at the same time, and no former owner writes after a later one.
-class workload {
+class cluster_load {
  public:
   /// Adds the services, so it must exist before the members start.
-  explicit workload(simulated_cluster& target);
+  explicit cluster_load(simulated_cluster& target);
 
   void begin();
   void expect(expectation next);

@@ -1,19 +1,11 @@
 #include "chaos/kit/random_faults.hpp"
 
-#include <array>
 #include <chrono>
-#include <string_view>
 
 #include "chaos/engine/swarm/swarm.hpp"
 #include "chaos/kit/service_world.hpp"
 
 namespace troupe::chaos {
-
-namespace {
-
-constexpr std::array<std::string_view, 3> service_paths{"*/services/*", "*/workers/*", "*/router"};
-
-}  // namespace
 
 simulation_report play_with_random_faults(const simulation_options& options,
                                           const std::function<void(troupe::simulation&)>& install) {
@@ -21,7 +13,7 @@ simulation_report play_with_random_faults(const simulation_options& options,
   install(world);
   auto& implementation = detail::world_of(world);
   scenario scenario;
-  scenario.nodes = implementation.node_count();
+  scenario.nodes = implementation.nodes();
   scenario.before = std::chrono::seconds(2);
   scenario.during = std::chrono::seconds(6);
   scenario.after = std::chrono::seconds(8);

@@ -1,25 +1,26 @@
 #include "chaos/kit/service_world.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <stdexcept>
 #include <utility>
 
 #include "chaos/engine/scenario/scenario_reader.hpp"
-#include "chaos/engine/simulator/attempt_counts.hpp"
+#include "chaos/kit/simulated_client.hpp"
 
 namespace troupe::detail {
 
 namespace {
 
 constexpr std::size_t max_violations = 20;
-constexpr duration stop_timeout = std::chrono::seconds(60);
+constexpr duration max_wait = std::chrono::minutes(10);  // for a start, a reload or an HTTP request
 
 chaos::fault_plan read_fault(const std::string& fault, const std::string& settings) {
   const auto text =
       "about: a simulation\nnodes: 32\ntime: {before: 0s, during: 24h, after: 0s}\nfaults: "
       "[{fault: " +
       fault + (settings.empty() ? "" : ", ") + settings + "}]\n";
-  auto read = chaos::read_scenario(text, "fault '" + fault + "'");
+  auto read = chaos::read_scenario(text, "fault '" + fault + "'", {});
   if (!read) throw std::invalid_argument(read.error().text);
   return std::move(read->faults.front());
 }
@@ -27,36 +28,71 @@ chaos::fault_plan read_fault(const std::string& fault, const std::string& settin
 }  // namespace
 
 service_world::service_world(const simulation_options& options)
-    : faulty_world(options.seed, chaos::threading::single),
+    : simulated_world(options.seed),
       options_(options),
-      sim_(options.seed),
-      actors_before_(sim_.system().registry().running()),
-      actors_(*this) {
+      actors_before_(simulated_world::actors_running()) {
   report_.seed = options.seed;
 }
 
-service_world::~service_world() {
-  recorder().remove_listeners();
-  faults().switch_all_off();
-  nodes_.clear();
-  // Only leaked actors are still running. They use this world, and CAF waits for all actors.
-  actors_.kill_all();
-  sim_.settle();
+chaos::program_node& service_world::start_node(const std::string& name,
+                                               const std::vector<module_definition>& modules) {
+  if (has_node(name)) {
+    throw std::logic_error("the node '" + name + "' runs already: name its modules the first time");
+  }
+  auto& added = add_node<chaos::program_node>(options_.settings, modules);
+  const auto& observed = added.observed();
+  added.start();
+  const auto has_started = [&] { return added.is_up() || !observed.start_problem.empty(); };
+  if (!clock().wait_until(has_started, clock().now() + max_wait) || !added.is_up()) {
+    const auto problem = has_started() ? observed.start_problem : "it takes too long";
+    added.abandon();
+    throw std::runtime_error("the node '" + name + "' did not start: " + problem);
+  }
+  return *(named_[name] = &added);
 }
 
-group& service_world::services_of(const std::string& name) {
-  const auto [entry, is_new] =
-      numbers_.try_emplace(name, static_cast<std::uint32_t>(nodes_.size() + 1));
-  if (is_new) {
-    nodes_.push_back(std::make_unique<chaos::service_node>(
-        entry->second, chaos::service_node_environment{.settings = options_.settings,
-                                                       .seed = options_.seed,
-                                                       .sim = sim_,
-                                                       .world = *this,
-                                                       .actors = actors_}));
-    nodes_.back()->start();
+chaos::program_node& service_world::named(const std::string& name) const {
+  const auto found = named_.find(name);
+  if (found != named_.end()) return *found->second;
+  throw std::invalid_argument("there is no node '" + name + "': start it with `node`");
+}
+
+template <class Value>
+result<Value> service_world::await(
+    const std::function<void(std::function<void(result<Value>)>)>& begin) {
+  if (clock().running_actor() != 0 || chaos::simulated_thread::is_on_a_node()) {
+    return error{errc::bad_input, "only the test can wait for this, not a handler or a module"};
   }
-  return nodes_[entry->second - 1]->services();
+  const auto outcome = std::make_shared<std::optional<result<Value>>>();
+  begin([outcome](result<Value> value) { *outcome = std::move(value); });
+  static_cast<void>(
+      clock().wait_until([&] { return outcome->has_value(); }, clock().now() + max_wait));
+  return outcome->value_or(error{errc::deadline_exceeded, "the node is stuck"});
+}
+
+void service_world::request(const std::string& name, const http_request& sent,
+                            std::function<void(result<http_response>)> done) {
+  auto& port = named(name).port();
+  ++open_http_requests_;
+  chaos::send_http(port, sent, [this, done = std::move(done)](result<http_response> response) {
+    --open_http_requests_;
+    log().add_to_hash(response ? static_cast<std::uint64_t>(response->status) : 0);
+    done(std::move(response));
+  });
+}
+
+result<http_response> service_world::request(const std::string& name, const http_request& sent) {
+  return await<http_response>([&](auto done) { request(name, sent, std::move(done)); });
+}
+
+result<reload_report> service_world::reload(const std::string& name, options settings) {
+  auto& reloaded = named(name);
+  if (!reloaded.is_up()) return chaos::lasting_host::not_running();
+  return await<reload_report>([&](auto done) {
+    reloaded.post([&reloaded, settings = std::move(settings), done = std::move(done)] {
+      done(reloaded.reload(settings));
+    });
+  });
 }
 
 void service_world::inject(const std::string& fault, const std::string& settings) {
@@ -84,39 +120,41 @@ void service_world::add_faults(const chaos::scenario& scenario) {
 }
 
 void service_world::violate(const std::string& rule) {
-  auto& violations = report_.violations;
-  const bool is_known = std::ranges::find(violations, rule) != violations.end();
-  if (!is_known && violations.size() < max_violations) violations.push_back(rule);
+  auto& violations = history().violations;
+  const bool is_known = std::ranges::count(violations, rule, &chaos::violation::text) > 0;
+  if (!is_known && violations.size() < max_violations) violations.push_back({invariant_, rule});
 }
 
-std::vector<chaos::fault_target> service_world::existing_targets() const {
-  std::vector<chaos::fault_target> out;
-  for (std::uint32_t number = 1; number <= nodes_.size(); ++number) {
-    if (nodes_[number - 1]->is_running()) {
-      out.push_back({number, "", chaos::actor_kind::supervisor});
-    }
-  }
-  std::ranges::move(actors_.targets(), std::back_inserter(out));
-  return out;
-}
-
-void service_world::send_next(const any_load& load, rng& random, time_point end) {
+void service_world::send_next(const any_load& load, rng& random) {
   const auto mean = duration{static_cast<duration::rep>(1e9 / load.rate)};
-  const auto time = sim_.now() + random.exponential(mean);
-  if (time >= end) return;
-  sim_.call_at(time, [this, &load, &random, end] {
+  const auto time = clock().now() + random.exponential(mean);
+  if (time >= load_end_) return;
+  clock().call_at(time, [this, &load, &random, time] {
+    if (time >= load_end_ || (last_request_ > 0 && history().requests.size() >= last_request_))
+      return;
     send(load, load.request(random));
-    send_next(load, random, end);
+    send_next(load, random);
   });
 }
 
 void service_world::send(const any_load& load, any_value request) {
-  const auto number = responses_.size();
-  responses_.push_back(0);
-  const auto on_response = [this, &load, number, request](any_result response) {
-    ++responses_[number];
-    sim_.log().add_to_hash(number);
-    if (!response) ++report_.errors[std::string(to_string(response.error().code))];
+  const auto index = history().requests.size();
+  auto& sent = history().requests.emplace_back();
+  sent.number = index + 1;
+  if (const auto* client = dynamic_cast<const chaos::lasting_client*>(load.client.get()))
+    sent.node = sent.served_by = client->node();
+  sent.intended = sent.sent = clock().now();
+  sent.deadline = sent.sent + load.deadline;
+  const auto on_response = [this, &load, index, request](any_result response) {
+    if (index >= history().requests.size()) return;  // the run has been judged
+    auto& record = history().requests[index];
+    ++record.answer_count;
+    record.answered = clock().now();
+    log().add_to_hash(index);
+    if (!response) {
+      record.code = response.error().code;
+      ++report_.errors[std::string(to_string(record.code))];
+    }
     if (!load.on_response) return;
     try {
       load.on_response(request, response);
@@ -128,35 +166,54 @@ void service_world::send(const any_load& load, any_value request) {
                     on_response);
 }
 
+void service_world::begin_load(duration time, std::uint64_t last_request) {
+  report_.time = std::min(time, options_.max_time);
+  std::erase_if(scenario_.faults, [this](const chaos::fault_plan& plan) {
+    return options_.without_faults.contains(plan.name);
+  });
+  planned_faults_ = std::make_unique<chaos::schedule>(clock(), faults(), scenario_);
+  load_end_ = clock().now() + report_.time;
+  last_request_ = last_request;
+  for (auto& [moment, action] : actions_) {
+    if (moment < report_.time) clock().call_at(clock().now() + moment, action);
+  }
+  for (std::size_t i = 0; i < loads_.size(); ++i) {
+    load_rngs_.emplace_back(supervision::seed_for(options_.seed, "load " + std::to_string(i)));
+  }
+  for (std::size_t i = 0; i < loads_.size(); ++i) send_next(loads_[i], load_rngs_[i]);
+  planned_faults_->start();
+}
+
 // The routers respond by the deadline. A node that is down or paused may take longer, and so may work
 // for which no caller waits. The rules of
 // the program are checked after this, and they may call the services of all nodes.
-void service_world::wait_for_responses_and_nodes() {
+void service_world::end_load() {
   constexpr duration max_delay = std::chrono::seconds(60);
   constexpr duration period = std::chrono::milliseconds(100);
+  load_end_ = clock().now();
+  planned_faults_->end_all();
   duration max_deadline{0};
   for (const auto& load : loads_) max_deadline = std::max(max_deadline, load.deadline);
-  const auto end = sim_.now() + max_deadline + max_delay;
-  const auto is_open = [](std::uint32_t count) { return count == 0; };
-  const auto is_down = [](const auto& node) { return !node->is_running(); };
-  while (sim_.now() < end &&
-         (std::ranges::any_of(responses_, is_open) || std::ranges::any_of(nodes_, is_down) ||
-          !actors_.held_resources().empty())) {
-    sim_.run_until(sim_.now() + period);
+  const auto end = clock().now() + max_deadline + max_delay;
+  const auto is_open = [](const auto& record) { return record.answer_count == 0; };
+  const auto is_down = [](const auto& entry) { return !entry.second->is_up(); };
+  while (clock().now() < end &&
+         (std::ranges::any_of(history().requests, is_open) || open_http_requests_ > 0 ||
+          std::ranges::any_of(named_, is_down) || !held_resources().empty())) {
+    clock().run_until(clock().now() + period);
   }
 }
 
-std::map<std::string, double> service_world::counters() const {
-  std::map<std::string, double> out;
-  for (const auto& node : nodes_) chaos::add_counters(node->metrics(), out);
-  return out;
-}
-
-void service_world::stop_nodes() {
-  for (const auto& node : nodes_) node->stop();
-  sim_.run_until(sim_.now() + stop_timeout);
-  if (sim_.system().registry().running() > actors_before_) {
-    violate("no actor is left after all nodes have stopped");
+void service_world::check_rules() {
+  for (const auto& [name, checked] : named_) {
+    const auto& problem = checked->observed().start_problem;
+    if (!problem.empty()) violate("the node '" + name + "' does not start again: " + problem);
+    if (checked->is_up() && checked->core().open_requests() > 0) {
+      violate("no node counts requests as open that have a response");
+    }
+  }
+  for (const auto& [rule, holds] : rules_) {
+    if (!holds()) violate(rule);
   }
 }
 
@@ -165,44 +222,28 @@ void service_world::count_events() {
   for (const auto& event : history().events) {
     if (event.kind == kind::started && event.incarnation > 1) ++report_.restarts;
   }
-  report_.requests = responses_.size();
-  report_.unanswered = static_cast<std::uint64_t>(std::ranges::count(responses_, std::uint32_t{0}));
-  report_.answered_twice = static_cast<std::uint64_t>(
-      std::ranges::count_if(responses_, [](std::uint32_t count) { return count > 1; }));
+  for (const auto& record : history().requests) {
+    ++report_.requests;
+    report_.unanswered += record.answer_count == 0 ? 1U : 0U;
+    report_.answered_twice += record.answer_count > 1 ? 1U : 0U;
+  }
   if (report_.unanswered + report_.answered_twice > 0)
     violate("each request has exactly one response");
 }
 
 simulation_report service_world::run(duration time) {
-  report_.time = std::min(time, options_.max_time);
-  std::erase_if(scenario_.faults, [this](const chaos::fault_plan& plan) {
-    return options_.without_faults.contains(plan.name);
-  });
-  planned_faults_ = std::make_unique<chaos::schedule>(sim_, faults(), scenario_);
-  const auto end = sim_.now() + report_.time;
-  for (auto& [moment, action] : actions_) {
-    if (moment < report_.time) sim_.call_at(sim_.now() + moment, action);
-  }
-  for (std::size_t i = 0; i < loads_.size(); ++i) {
-    load_rngs_.emplace_back(supervision::seed_for(options_.seed, "load " + std::to_string(i)));
-  }
-  for (std::size_t i = 0; i < loads_.size(); ++i) send_next(loads_[i], load_rngs_[i], end);
-  planned_faults_->start();
-  sim_.run_until(end);
-  planned_faults_->end_all();
-  wait_for_responses_and_nodes();
-  for (const auto& held : actors_.held_resources()) violate(held);
-  if (std::ranges::any_of(nodes_, [](const auto& node) { return node->open_requests() > 0; })) {
-    violate("no node counts requests as open that have a response");
-  }
-  for (const auto& [rule, holds] : rules_) {
-    if (!holds()) violate(rule);
-  }
-  stop_nodes();
+  begin_load(time);
+  clock().run_until(load_end_);
+  end_load();
+  for (const auto& held : held_resources()) violate(held);
+  check_rules();
+  stop();
+  if (actors_running() > actors_before_) violate("no actor is left after all nodes have stopped");
   report_.faults = planned_faults_->fired();
   count_events();
-  report_.events = sim_.log().events();
-  report_.hash = sim_.log().hash();
+  for (const auto& broken : history().violations) report_.violations.push_back(broken.text);
+  report_.events = log().events();
+  report_.hash = log().hash();
   return report_;
 }
 

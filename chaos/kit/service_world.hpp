@@ -11,20 +11,26 @@
 #include <vector>
 
 #include "chaos/engine/runner/schedule.hpp"
-#include "chaos/kit/service_node.hpp"
+#include "chaos/engine/simulator/simulated_world.hpp"
+#include "chaos/kit/program_node.hpp"
 
 namespace troupe::detail {
 
 /// The nodes, loads and faults of a `simulation`, which documents the functions that it has as well.
-class service_world final : public chaos::faulty_world {
+class service_world final : public chaos::simulated_world {
  public:
   explicit service_world(const simulation_options& options);
-  ~service_world() override;
+  ~service_world() override { destroy_nodes(); }
 
-  [[nodiscard]] group& services_of(const std::string& node);
-  [[nodiscard]] std::uint32_t node_count() const {
-    return static_cast<std::uint32_t>(nodes_.size());
-  }
+  [[nodiscard]] bool has_node(const std::string& name) const { return named_.contains(name); }
+  chaos::program_node& start_node(const std::string& name,
+                                  const std::vector<module_definition>& modules);
+  [[nodiscard]] chaos::program_node& named(const std::string& name) const;
+  void request(const std::string& name, const http_request& sent,
+               std::function<void(result<http_response>)> done);
+  [[nodiscard]] result<http_response> request(const std::string& name, const http_request& sent);
+  [[nodiscard]] result<reload_report> reload(const std::string& name, options settings);
+
   void inject(const std::string& fault, const std::string& settings);
   /// Adds the faults of a scenario, except for those that need links between nodes.
   void add_faults(const chaos::scenario& scenario);
@@ -42,39 +48,41 @@ class service_world final : public chaos::faulty_world {
     rules_.emplace_back(rule, std::move(holds));
   }
   void violate(const std::string& rule);
-  /// The counters of all nodes, see `add_counters`.
-  [[nodiscard]] std::map<std::string, double> counters() const;
-  [[nodiscard]] simulation_report run(duration time);
+  /// The invariant under which the history lists the violations from now on.
+  void blame(std::string invariant) { invariant_ = std::move(invariant); }
 
-  [[nodiscard]] chaos::run_clock& clock() noexcept override { return sim_; }
-  [[nodiscard]] std::vector<chaos::fault_target> existing_targets() const override;
-  [[nodiscard]] chaos::node_controls& node(std::uint32_t number) override {
-    return *nodes_.at(number - 1);
-  }
-  [[nodiscard]] chaos::actor_controls& actors() override { return actors_; }
+  [[nodiscard]] simulation_report run(duration time);
+  // The steps of `run`. The loads also end after `last_request`, unless that is 0.
+  void begin_load(duration time, std::uint64_t last_request = 0);
+  void end_load();
+  void check_rules();
+
+  /// Each node starts when the program first names it.
+  void start() override {}
 
  private:
   void check_not_started() const {
     if (planned_faults_) throw std::logic_error("loads, faults and actions are added before `run`");
   }
-  void send_next(const any_load& load, rng& random, time_point end);
+  void send_next(const any_load& load, rng& random);
   void send(const any_load& load, any_value request);
-  void wait_for_responses_and_nodes();
-  void stop_nodes();
+  template <class Value>
+  [[nodiscard]] result<Value> await(
+      const std::function<void(std::function<void(result<Value>)>)>& begin);
   void count_events();
 
   const simulation_options options_;
-  chaos::simulation sim_;
   const std::size_t actors_before_;
-  chaos::decorated_actors actors_;
-  std::map<std::string, std::uint32_t> numbers_;  // of the nodes, by name
-  std::vector<std::unique_ptr<chaos::service_node>> nodes_;
+  std::map<std::string, chaos::program_node*> named_;
   chaos::scenario scenario_;  // only its faults are used
   std::vector<any_load> loads_;
   std::vector<rng> load_rngs_;  // one for each load
   std::vector<std::pair<duration, std::function<void()>>> actions_;
   std::vector<std::pair<std::string, std::function<bool()>>> rules_;
-  std::vector<std::uint32_t> responses_;             // of each request
+  time_point load_end_;
+  std::uint64_t last_request_ = 0;
+  std::uint64_t open_http_requests_ = 0;
+  std::string invariant_ = "rules_hold";
   std::unique_ptr<chaos::schedule> planned_faults_;  // while `run` plays and after that
   simulation_report report_;
 };

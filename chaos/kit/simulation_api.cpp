@@ -18,7 +18,35 @@ simulation::~simulation() = default;
 
 detail::service_world& detail::world_of(simulation& running) { return *running.world_; }
 
-group& simulation::node(const std::string& name) { return world_->services_of(name); }
+group& simulation::node(const std::string& name) {
+  return world_->has_node(name) ? world_->named(name).services() : node(name, {});
+}
+
+group& simulation::node(const std::string& name, const std::vector<module_definition>& modules) {
+  return world_->start_node(name, modules).services();
+}
+
+const detail::module_list& simulation::modules_of(const std::string& node_name) {
+  return world_->named(node_name).modules();
+}
+
+std::shared_ptr<detail::service_client> simulation::lasting_client(
+    const std::string& node_name, std::function<std::shared_ptr<detail::service_client>()> find) {
+  return std::make_shared<chaos::lasting_client>(world_->named(node_name).host(), std::move(find));
+}
+
+void simulation::request(const std::string& node_name, const http_request& sent,
+                         std::function<void(result<http_response>)> done) {
+  world_->request(node_name, sent, std::move(done));
+}
+
+result<http_response> simulation::request(const std::string& node_name, const http_request& sent) {
+  return world_->request(node_name, sent);
+}
+
+result<reload_report> simulation::reload(const std::string& node_name, options settings) {
+  return world_->reload(node_name, std::move(settings));
+}
 
 void simulation::inject(const std::string& fault, const std::string& settings) {
   world_->inject(fault, settings);
@@ -39,7 +67,7 @@ void simulation::violate(const std::string& rule) { world_->violate(rule); }
 simulation_report simulation::run(duration time) { return world_->run(time); }
 
 simulation_report simulation::play(const std::string& scenario_file) {
-  const auto scenario = chaos::load_scenario(scenario_file);
+  const auto scenario = chaos::load_scenario(scenario_file, {});
   if (!scenario) throw std::runtime_error(scenario.error().text);
   world_->add_faults(*scenario);
   return world_->run(scenario->before + scenario->during + scenario->after);

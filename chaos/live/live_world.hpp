@@ -12,8 +12,10 @@ namespace troupe::chaos {
 class live_world : public world {
  public:
   /// Starts the watchdog. Must be called before any other thread is started.
-  live_world(std::uint64_t seed, std::uint32_t nodes) : world(seed, nodes, threading::multiple) {}
+  live_world(std::uint64_t seed, std::uint32_t nodes)
+      : world(seed, threading::multiple), node_count_(nodes) {}
 
+  [[nodiscard]] std::uint32_t nodes() const noexcept final { return node_count_; }
   [[nodiscard]] run_clock& clock() noexcept override { return loop_; }
   [[nodiscard]] machine_controls& machine() override { return machine_; }
 
@@ -22,6 +24,7 @@ class live_world : public world {
   [[nodiscard]] watchdog& fault_watchdog() noexcept { return watchdog_; }
 
  private:
+  const std::uint32_t node_count_;
   watchdog watchdog_;
   event_loop loop_;
   live_machine machine_{watchdog_};

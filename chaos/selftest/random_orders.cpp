@@ -1,6 +1,6 @@
 // What runtime/include/troupe/node.hpp promises to the operator of a node with services.
 
-#include "chaos/engine/simulator/attempt_counts.hpp"
+#include "chaos/engine/simulator/node_counters.hpp"
 #include "chaos/selftest/operated_node.hpp"
 #include "chaos/selftest/operated_service.hpp"
 #include "chaos/selftest/random_calls.hpp"

@@ -143,11 +143,9 @@ class random_tree_run {
     require_names(running_members(), members, "members that run");
     require_names(watched_services(), objectives, "services with an objective");
     std::set<std::string> listed;
-    root().visit_breakers([&](const std::string& path, auto&) { listed.insert(path); });
+    for (const auto& breaker : world().node(1).core().breakers()) listed.insert(breaker.dependency);
     require_names(listed, breakers, "services with a breaker");
   }
-
-  [[nodiscard]] detail::supervised_group& root() { return *world_.node("a").implementation(); }
 
   [[nodiscard]] std::set<std::string> running_members() {
     std::set<std::string> out;
@@ -159,7 +157,7 @@ class random_tree_run {
 
   [[nodiscard]] std::set<std::string> watched_services() {
     std::set<std::string> out;
-    for (const auto& status : root().environment().host->parts().objectives->statuses()) {
+    for (const auto& status : world().node(1).core().objectives()) {
       auto name = status->definition.name;
       std::ranges::replace(name, '.', '/');
       if (name.starts_with("services/")) out.insert(name);

@@ -113,7 +113,7 @@ void cluster_module::add_services(group& root) {
         return actor;
       });
   links.spec.restart_backoff.base = 100ms;  // The port is free again by then.
-  own.implementation()->add_actor(std::move(links));
+  own.implementation()->add_actor(std::move(links), std::make_shared<detail::actor_slot>());
   has_started_ = true;
 
   // The store logs and counts its failures itself.

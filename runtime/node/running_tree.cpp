@@ -2,6 +2,7 @@
 
 #include <troupe/module/blocking_query.hpp>
 #include <troupe/support/awaited_value.hpp>
+#include <troupe/support/mix.hpp>
 
 #include <array>
 #include <random>
@@ -32,7 +33,10 @@ void write(const logger& log, const supervision::lifecycle_event& event) {
 
 }  // namespace
 
-std::uint64_t running_tree::new_seed() const { return world_ ? std::random_device{}() : 0; }
+// The ids of HTTP requests begin at `boot` itself, and those of other requests must differ.
+std::uint64_t running_tree::new_seed() const {
+  return world_ ? std::random_device{}() : mix(simulated_boot_, 0);
+}
 
 running_tree::running_tree(const node_section& settings, logger log, const system_extension& extend,
                            const std::optional<simulated_process>& simulated)
@@ -41,7 +45,9 @@ running_tree::running_tree(const node_section& settings, logger log, const syste
       lifecycle_(std::make_shared<node_lifecycle>()),
       world_(simulated ? nullptr : std::make_unique<actor_world>(settings, extend)),
       system_(simulated ? simulated->system : world_->system),
-      clock_(simulated ? simulated->thread_time : std::make_shared<thread_clock>()) {
+      clock_(simulated ? simulated->thread_time : std::make_shared<thread_clock>()),
+      work_(simulated ? simulated->work : nullptr),
+      simulated_boot_(simulated ? simulated->boot : 0) {
   // Creating the actor system has used it as well. `start` may never be called, if a port is in use.
   const foreign_thread_guard guard;
 }

@@ -64,8 +64,10 @@ class running_tree final : public running_actors {
   /// Whether a stop left actors behind because they did not end in time.
   [[nodiscard]] bool left_actors() const noexcept { return left_actors_; }
 
-  /// Returns a seed that differs between processes, or 0 in a simulation.
+  /// Returns a seed that differs between processes. In a simulation it follows from `boot`.
   [[nodiscard]] std::uint64_t new_seed() const;
+  /// Null outside of simulations.
+  [[nodiscard]] const std::shared_ptr<simulated_work>& work() const noexcept { return work_; }
 
  private:
   template <class Response, class Request>
@@ -82,6 +84,8 @@ class running_tree final : public running_actors {
   std::unique_ptr<actor_world> world_;  // null in a simulation
   caf::actor_system& system_;
   std::shared_ptr<const thread_clock> clock_;
+  std::shared_ptr<simulated_work> work_;
+  std::uint64_t simulated_boot_;
   supervision::supervisor root_;
   std::atomic<bool> left_actors_ = false;
 };

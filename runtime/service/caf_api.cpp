@@ -75,7 +75,8 @@ caf::actor add_actor(group& parent, const std::string& name,
                                 .after_failed_start = std::chrono::milliseconds(100)};
   child.spec.shutdown_time = options.shutdown_time;
   auto& members = *parent.implementation();
-  const auto slot = members.add_actor(std::move(child));
+  const auto slot = std::make_shared<detail::actor_slot>();
+  members.add_actor(std::move(child), slot);
   const auto permit = members.environment().host->enter();
   if (!permit) throw std::runtime_error(permit.error().text);
   const auto forward = [slot](caf::mailbox_element_ptr message, caf::execution_unit* context) {

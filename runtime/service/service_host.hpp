@@ -14,8 +14,8 @@
 
 namespace troupe::detail {
 
-/// The node in which services run. Services know it only by this interface, because the nodes of a
-/// simulation have another clock and no threads. Thread-safe.
+/// The node in which services run. Services know it only by this interface, because the handles of a
+/// simulation outlast the crashes of their node. Thread-safe.
 class service_host : public interface {
  public:
   /// To be used only with a permit, like `system`.
@@ -31,7 +31,7 @@ class service_host : public interface {
   [[nodiscard]] virtual time_point now() const = 0;
   /// The running handler has worked for this long. Only simulations need to know.
   virtual void simulate_cost(duration /*cost*/) {}
-  /// Makes the random numbers of workers differ between processes. 0 in simulations.
+  /// Makes the random numbers of workers differ between processes and between simulated starts.
   [[nodiscard]] virtual std::uint64_t entropy() const { return 0; }
   /// A worker begins to handle a request. A simulation may throw an exception here.
   virtual void begin_request() {}

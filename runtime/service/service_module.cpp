@@ -21,6 +21,7 @@ class threaded_host final : public service_host {
         tree_(node.tree),
         lifecycle_(node.tree.shared_lifecycle()),
         clock_(node.tree.clock()),
+        work_(node.tree.work()),
         ids_(node.tree.new_seed()),
         entropy_(node.tree.new_seed()) {}
 
@@ -35,8 +36,15 @@ class threaded_host final : public service_host {
   [[nodiscard]] time_point now() const override { return clock_->now(); }
   [[nodiscard]] std::uint64_t entropy() const override { return entropy_; }
   void assign_ids(request_id& id, trace_id& trace) override { ids_.assign(id, trace); }
+  void begin_request() override {
+    if (work_) work_->begin_request();
+  }
+  void simulate_cost(duration cost) override {
+    if (work_) work_->simulate_cost(cost);
+  }
 
   [[nodiscard]] error check_blocking() const override {
+    if (work_) return work_->check_blocking();
     if (!on_shared_thread()) return {};
     return {
         errc::bad_input,
@@ -53,6 +61,7 @@ class threaded_host final : public service_host {
   const running_tree& tree_;
   std::shared_ptr<const node_lifecycle> lifecycle_;
   std::shared_ptr<const thread_clock> clock_;
+  const std::shared_ptr<simulated_work> work_;  // null outside of simulations
   request_id_generator ids_;
   const std::uint64_t entropy_;
 };

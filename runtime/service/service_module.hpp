@@ -30,7 +30,9 @@ class service_module final : public node_module, public group {
   }
   // The routers respond to the requests that are still open after that, when the tree stops them.
   void close(time_point until) override {
-    root_->environment().open_requests->wait_for_none(until);
+    const auto& services = root_->environment();
+    const auto is_drained = [this] { return open_requests() == 0; };
+    services.open_requests->wait_for_none(services.host->prepare_wait(is_drained, until));
   }
   void release() override { root_->release(); }
 

@@ -256,11 +256,10 @@ std::shared_ptr<supervised_group> supervised_group::add_group(const std::string&
   return added;
 }
 
-std::shared_ptr<actor_slot> supervised_group::add_actor(supervised_child child) {
+void supervised_group::add_actor(supervised_child child, const std::shared_ptr<actor_slot>& slot) {
   const auto permit = enter_or_throw(*environment_.host);
   const auto name = child.spec.id;
   reserve(name);
-  const auto slot = std::make_shared<actor_slot>();
   const auto started = std::make_shared<start_outcome>();
   child.publish = [slot](const caf::actor& handle) { slot->set(handle); };
   child.spawn = [spawn = std::move(child.spawn), started](spawn_context& context) {
@@ -275,7 +274,6 @@ std::shared_ptr<actor_slot> supervised_group::add_actor(supervised_child child) 
     }
   };
   start({.child = std::move(child), .actor = slot}, *started);
-  return slot;
 }
 
 // Returns an error if the supervisor did not execute the order. The member then stays as it is.

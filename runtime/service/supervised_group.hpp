@@ -35,8 +35,8 @@ struct service_environment {
 using start_outcome = awaited_value<error>;
 
 /// A group of the supervision tree and its members. `group` documents the functions that it has as
-/// well. Thread-safe.
-class supervised_group {
+/// well. A simulation overrides these to repeat them after a crash. Thread-safe.
+class supervised_group : public interface {
  public:
   /// `path` is that of the group's supervisor.
   supervised_group(std::string path, supervision::supervisor_spec rules,
@@ -46,14 +46,15 @@ class supervised_group {
   /// The supervisor of this group with its present members, as a child of the one above it.
   [[nodiscard]] supervision::supervised_child supervisor() const;
 
-  std::shared_ptr<service_client> add_service(service_definition definition);
-  void every(duration period, const std::string& name, std::function<void()> task,
-             const task_options& options);
-  std::shared_ptr<supervised_group> add_group(const std::string& name,
-                                              const group_options& options);
+  virtual std::shared_ptr<service_client> add_service(service_definition definition);
+  virtual void every(duration period, const std::string& name, std::function<void()> task,
+                     const task_options& options);
+  virtual std::shared_ptr<supervised_group> add_group(const std::string& name,
+                                                      const group_options& options);
   /// Adds an actor of the embedding program, see `troupe/caf.hpp`. The slot has its current handle.
-  std::shared_ptr<actor_slot> add_actor(supervision::supervised_child child);
-  void remove(const std::string& name);
+  virtual void add_actor(supervision::supervised_child child,
+                         const std::shared_ptr<actor_slot>& slot);
+  virtual void remove(const std::string& name);
 
   /// Calls `visit` for the breaker of each service in this group and those below it. `visit` must
   /// not use a group.
@@ -71,7 +72,7 @@ class supervised_group {
     std::shared_ptr<actor_slot> actor = {};  // a service's router, or an actor of the program
     std::shared_ptr<breaker_gate> gate = {};
     std::shared_ptr<supervised_group> group = {};
-    std::string objective = {};  // the name of its objective; empty if it has none
+    std::string objective = {};                   // the name of its objective; empty if it has none
     std::shared_ptr<service_client> client = {};  // of a service, like `codecs`
     service_codecs codecs = {};
 

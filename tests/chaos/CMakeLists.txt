@@ -1,11 +1,11 @@
 troupe_test(chaos_test
   SOURCES seeded_rng_test.cpp heap_test.cpp live_test.cpp model_test.cpp scenario_test.cpp simulation_test.cpp verdict_test.cpp
           operations_test.cpp
-  LIBRARIES troupe_chaos)
+  LIBRARIES troupe_chaos_services troupe_selftest)
 
 troupe_test(chaos_scenarios_test
   SOURCES shipped_scenarios_test.cpp
-  LIBRARIES troupe_chaos LABELS chaos)
+  LIBRARIES troupe_chaos troupe_chaos_services LABELS chaos)
 
 add_test(NAME chaos.clients_see_in_each_scenario_what_the_table_in_the_docs_says
   COMMAND troupe-chaos table --compare ${PROJECT_SOURCE_DIR}/docs/scenario_results.md)
@@ -13,11 +13,12 @@ set_tests_properties(chaos.clients_see_in_each_scenario_what_the_table_in_the_do
 
 troupe_test(live_integration_test
   SOURCES live_integration_test.cpp
-  LIBRARIES troupe_chaos LABELS integration)
+  LIBRARIES troupe_chaos troupe_chaos_services LABELS integration)
 
+# It links no more than a program that tests its services and modules.
 troupe_test(simulation_kit_test
-  SOURCES simulation_kit_test.cpp
-  LIBRARIES troupe_simulation LABELS chaos)
+  SOURCES simulation_kit_test.cpp simulated_modules_test.cpp
+  LIBRARIES troupe_simulation troupe_store LABELS chaos)
 
 troupe_test(cluster_rounds_test SOURCES cluster_rounds_test.cpp LIBRARIES troupe_cluster_simulation TIMEOUT 600)
 add_test(NAME chaos.a_hundred_simulated_clusters_keep_all_rules COMMAND troupe-chaos cluster)
@@ -26,6 +27,8 @@ set_tests_properties(chaos.a_hundred_simulated_clusters_keep_all_rules chaos.a_s
   PROPERTIES LABELS chaos)
 
 add_test(NAME chaos.forty_random_scenarios_keep_all_rules COMMAND troupe-chaos swarm --seeds 40 --stop-at-failure)
+add_test(NAME chaos.random_scenarios_of_plain_services_keep_all_rules
+  COMMAND troupe-chaos swarm --workload services --seeds 40 --stop-at-failure)
 add_test(NAME chaos.random_services_and_groups_behave_as_their_models_say COMMAND troupe-chaos swarm --services --seeds 90)
 set_tests_properties(chaos.forty_random_scenarios_keep_all_rules chaos.random_services_and_groups_behave_as_their_models_say
-  PROPERTIES LABELS chaos)
+  chaos.random_scenarios_of_plain_services_keep_all_rules PROPERTIES LABELS chaos)

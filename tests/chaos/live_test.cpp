@@ -201,8 +201,8 @@ TEST(a_metrics_page, contains_the_jobs_in_the_routers) {
       jobs);
   EXPECT_EQ(jobs.waiting, 7);
   EXPECT_EQ(jobs.in_flight, 2);
-  EXPECT_EQ(jobs.max_coordinator_queue, 4);
-  EXPECT_EQ(jobs.max_stage_queue, 3);
+  EXPECT_EQ(jobs.max_queues.at("gateway"), 4);
+  EXPECT_EQ(jobs.max_queues.at("grammar"), 3);
 }
 
 }  // namespace

@@ -5,6 +5,8 @@
 
 #include "chaos/discovery/model/answer_model.hpp"
 #include "chaos/discovery/model/prediction.hpp"
+#include "chaos/selftest/random_service.hpp"
+#include "chaos/selftest/random_tree.hpp"
 #include "chaos/selftest/service_model.hpp"
 
 namespace troupe::chaos {
@@ -171,6 +173,16 @@ TEST(the_model_of_a_breaker, opens_tests_and_closes) {
   EXPECT_FALSE(breaker.admit(start + 1s)) << "one trial request at a time";
   breaker.record(*trial, errc::none, 0s, start + 1s);
   EXPECT_TRUE(breaker.admit(start + 1s));
+}
+
+TEST(simulation_kit, gives_each_response_that_the_model_of_a_service_predicts) {
+  const auto found = explore(300, play_random_service);
+  EXPECT_TRUE(found.passed()) << found;
+}
+
+TEST(simulation_kit, keeps_the_members_of_a_random_tree_as_its_model_says) {
+  const auto found = explore(100, play_random_tree);
+  EXPECT_TRUE(found.passed()) << found;
 }
 
 }  // namespace

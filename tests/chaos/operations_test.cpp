@@ -110,13 +110,13 @@ TEST(a_scenario, keeps_its_visitors_drills_and_moments_when_it_is_written_and_re
   const auto again =
       scenario_of(to_yaml(scenario_of("about: x\nload: {visitors: 3}\ndrills: [stop, "
                                       "cache]\nfaults: [{fault: pause, at: probe}]\n")));
-  EXPECT_EQ(again.load.visitors, 3);
+  EXPECT_EQ(again.load.settings.number("visitors"), 3);
   EXPECT_EQ(again.drills, (std::vector<std::string>{"stop", "cache"}));
   EXPECT_EQ(again.faults.at(0).at, find_moment("probe"));
 }
 
 TEST(a_scenario, with_an_unknown_drill_is_rejected_with_the_names_of_all) {
-  const auto read = read_scenario("about: x\ndrills: [fire]\n", "x.yaml");
+  const auto read = read_scenario("about: x\ndrills: [fire]\n", "x.yaml", shipped_workloads());
   ASSERT_FALSE(read);
   EXPECT_TRUE(contains(read.error().text, "there is no drill named 'fire'; there are cache, "));
 }

@@ -1,5 +1,7 @@
 #include <gtest/gtest.h>
 
+#include "chaos/cli/workloads.hpp"
+#include "chaos/discovery/world/discovery_load.hpp"
 #include "chaos/engine/runner/node_options.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
 #include "chaos/engine/scenario/scenario_writer.hpp"
@@ -10,12 +12,12 @@ namespace {
 using namespace std::chrono_literals;
 
 std::string error_of(const std::string& text) {
-  const auto read = read_scenario(text, "s.yaml");
+  const auto read = read_scenario(text, "s.yaml", shipped_workloads());
   return read ? "" : read.error().text;
 }
 
 scenario parse_valid(const std::string& text) {
-  auto read = read_scenario(text, "s.yaml");
+  auto read = read_scenario(text, "s.yaml", shipped_workloads());
   if (!read) {
     ADD_FAILURE() << read.error().text;
     return {};
@@ -37,9 +39,9 @@ TEST(a_scenario, is_read_with_its_units) {
   EXPECT_EQ(read.name, "s");
   EXPECT_EQ(read.nodes, 3u);
   EXPECT_EQ(read.load.rate, 50);
-  EXPECT_EQ(read.load.fresh, 0.25);
+  EXPECT_EQ(discovery_load(read.load).fresh, 0.25);
   EXPECT_EQ(read.load.deadline, 20ms);
-  EXPECT_EQ(read.load.mode, quality_mode::fast);
+  EXPECT_EQ(discovery_load(read.load).mode, quality_mode::fast);
   EXPECT_EQ(read.steady.good, 0.975);
   EXPECT_EQ(read.recovery, 400ms);
   ASSERT_EQ(read.faults.size(), 1u);
@@ -49,7 +51,7 @@ TEST(a_scenario, is_read_with_its_units) {
   EXPECT_EQ(read.faults[0].settings.time("jitter"), 5ms) << "the preset";
   EXPECT_EQ(read.faults[0].until, 1s);
   const auto settings = simulated_node_options(read);
-  EXPECT_EQ(settings->supervision.max_restarts, 9u);
+  EXPECT_EQ(settings.supervision.max_restarts, 9u);
 }
 
 TEST(a_scenario, is_the_same_after_it_has_been_written_and_read_again) {
@@ -88,6 +90,23 @@ TEST(a_scenario, with_a_mistake_is_rejected_with_the_line) {
   EXPECT_NE(error_of("").find("s.yaml:1"), std::string::npos);
 }
 
+TEST(a_scenario, plays_discovery_unless_it_names_another_workload) {
+  EXPECT_EQ(parse_valid("about: x\n").workload->name, "discovery");
+  const auto read = parse_valid("workload: services\ndrills: [http]\n");
+  EXPECT_EQ(parse_valid(to_yaml(read)).workload->name, "services");
+}
+
+TEST(a_scenario, with_an_unknown_workload_is_rejected_with_the_known_ones_and_nothing_else) {
+  EXPECT_EQ(error_of("about: x\nworkload: shop\nload: {carts: 3}\ndrills: [sale]\n"),
+            "s.yaml:2: workload: 'shop' is none of discovery, services");
+}
+
+TEST(a_scenario, has_only_the_load_and_the_drills_of_its_workload) {
+  EXPECT_EQ(error_of("workload: services\nload: {contents: 3}\ndrills: [cache]\n"),
+            "s.yaml:2: there is no field 'contents' in load\n"
+            "s.yaml:3: there is no drill named 'cache'; there are http, reload");
+}
+
 TEST(a_scenario, reports_all_its_mistakes_at_once) {
   const auto text = error_of("about: x\nnodes: none\nload: {rate: -1}\n");
   EXPECT_NE(text.find("s.yaml:2"), std::string::npos);
@@ -95,7 +114,7 @@ TEST(a_scenario, reports_all_its_mistakes_at_once) {
 }
 
 TEST(a_scenario, that_does_not_exist_is_rejected_with_its_file_name) {
-  const auto read = load_scenario("/nowhere/at/all.yaml");
+  const auto read = load_scenario("/nowhere/at/all.yaml", {});
   EXPECT_NE(read.error().text.find("/nowhere/at/all.yaml"), std::string::npos);
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "chaos/cli/workloads.hpp"
 #include "chaos/engine/runner/simulate.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
 
@@ -23,7 +24,7 @@ class a_shipped_scenario : public ::testing::TestWithParam<std::string> {};
 
 TEST_P(a_shipped_scenario, passes) {
   const auto file = TROUPE_SOURCE_DIR "/chaos/scenarios/" + GetParam() + ".yaml";
-  const auto read = load_scenario(file);
+  const auto read = load_scenario(file, shipped_workloads());
   ASSERT_TRUE(read) << read.error().text;
   const auto& shipped_scenario = *read;
   EXPECT_FALSE(shipped_scenario.about.empty());

@@ -12,8 +12,6 @@
 #include <string>
 #include <vector>
 
-#include "chaos/selftest/random_service.hpp"
-#include "chaos/selftest/random_tree.hpp"
 #include "tests/chaos/shop.hpp"
 
 namespace troupe::test {
@@ -358,16 +356,6 @@ TEST(chaos_main, explains_wrong_usage) {
             2);
   EXPECT_EQ(run_main({"simulate", TROUPE_SOURCE_DIR "/README.md"}), 2);
   EXPECT_NE(testing::internal::GetCapturedStderr().find("crush"), std::string::npos);
-}
-
-TEST(simulation_kit, gives_each_response_that_the_model_of_a_service_predicts) {
-  const auto found = explore(300, chaos::play_random_service);
-  EXPECT_TRUE(found.passed()) << found;
-}
-
-TEST(simulation_kit, keeps_the_members_of_a_random_tree_as_its_model_says) {
-  const auto found = explore(100, chaos::play_random_tree);
-  EXPECT_TRUE(found.passed()) << found;
 }
 
 TEST(simulation_kit, a_call_without_a_callback_takes_no_longer_than_its_response) {

@@ -61,9 +61,6 @@ TEST(a_simulation, without_faults_has_only_good_answers) {
 }
 
 TEST(a_simulation, delays_answers_by_the_cost_of_the_stages) {
-  const auto scenario = scenario_of(
-      "about: one caller\nload: {rate: 5/s, contents: 1, fresh: 100%}\n"
-      "time: {before: 2s, during: 2s, after: 2s}\n");
   const auto slow = cost_table::read(
       [] {
         std::string rows;
@@ -76,7 +73,11 @@ TEST(a_simulation, delays_answers_by_the_cost_of_the_stages) {
         return rows;
       }(),
       "costs");
-  const auto result = simulate(scenario, {.seed = 1, .costs = &*slow});
+  const auto scenario = scenario_of(
+      "about: one caller\nload: {rate: 5/s, contents: 1, fresh: 100%}\n"
+      "time: {before: 2s, during: 2s, after: 2s}\n",
+      {.costs = std::make_shared<const cost_table>(*slow)});
+  const auto result = simulate(scenario, {.seed = 1});
   for (const auto& request : result.history.requests) {
     // Four stages run one after the other. The classifier runs in parallel.
     EXPECT_GE(request.latency(), 6ms);

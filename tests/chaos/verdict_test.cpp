@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "chaos/discovery/workload.hpp"
+
 namespace troupe::chaos {
 namespace {
 
@@ -51,7 +53,7 @@ class a_verdict : public ::testing::Test {
     }
   }
 
-  scenario run_scenario;
+  scenario run_scenario = default_scenario(discovery_workload());
   run_history history;
   run_measurements measurements;
 };
@@ -137,7 +139,7 @@ TEST_F(a_verdict, names_the_violated_invariant) {
   measurements.held_resources = {"n1/gateway/router still holds jobs"};
   EXPECT_EQ(broken_invariant(), "at_rest");
   measurements.held_resources.clear();
-  measurements.max_coordinator_queue = 10'001;
+  measurements.max_queues["gateway"] = 10'001;
   EXPECT_EQ(broken_invariant(), "bounded_queues");
 }
 
@@ -259,9 +261,9 @@ TEST_F(a_verdict, allows_each_of_the_two_jobs_of_a_request_to_kill_twice) {
 }
 
 TEST_F(a_verdict, detects_work_past_the_deadline_and_internal_errors) {
-  history.stages_past_deadline = 1;
+  history.breaches["no_work_past_deadline"] = 1;
   EXPECT_EQ(broken_invariant(), "no_work_past_deadline");
-  history.stages_past_deadline = 0;
+  history.breaches.clear();
   history.requests[3].code = errc::internal;
   EXPECT_EQ(broken_invariant(), "no_defect");
   measurements.messages_falsified = true;

@@ -7,7 +7,7 @@ All mutants are compiled into one build. Each suite of tests, each shipped scena
 without a mutant, to learn which mutants it reaches. Then the tests, the scenarios and the swarm search for the mutants,
 apart from each other (group_search.py). A finder tries only what it reaches, and leaves a mutant at its first failure.
 
---planted adds bugs that people have written without knowing the tests (tests/mutants/known_bugs_*.json). They are tried in
+--planted adds bugs that a model has written without knowing the tests (tests/mutants/known_bugs_*.json). They are tried in
 the same way, with more seeds, and reported apart.
 
 The report names every mutant that nothing has noticed. If one does not change what the program does, add it to
@@ -33,7 +33,7 @@ from mutant_builds import broken, draw, execute, one_line, run, say  # noqa: E40
 FOLDERS = ["runtime/supervision", "runtime/routing", "runtime/node", "runtime/service", "runtime/discovery",
            "actors/base", "actors/resilience", "actors/sla", "actors/discovery/cache", "actors/discovery/coordinator",
            "actors/discovery/breaker", "actors/discovery/deadlines", "runtime/include/troupe/module",
-           "runtime/include/troupe/resilience"]
+           "runtime/include/troupe/resilience", "runtime/include/troupe/cache", "runtime/interceptors", "runtime/redis"]
 # The decisions of HTTP.
 FILES = [f"runtime/http/{name}" for name in (
     "access_log.hpp", "access_policy.cpp", "connection.cpp", "connection_table.cpp", "http_rules.cpp", "request_reader.cpp",
@@ -44,7 +44,7 @@ SIMULATIONS = {"scenarios": "the rules in shipped scenarios", "table": f"{TABLE}
                "swarm": "random scenarios", "services": "random services"}
 RULES = [finder for finder in SIMULATIONS if finder != "table"]  # the table notices changes, not errors
 FINDERS = ("tests", *SIMULATIONS)
-FIRST_PLANTED = 10_001  # the number of the first bug that a person has written
+FIRST_PLANTED = 10_001  # the number of the first bug that a model has written
 LONGEST_PLAY = 8.0  # seconds; longer ones are left out
 LONGEST_SUITE = 0.3  # seconds; the tests of a longer one are played one by one
 SURPLUS = 1.2  # so many more mutants are drawn, because some do not compile

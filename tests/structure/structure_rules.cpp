@@ -227,6 +227,27 @@ violations module_boundaries(const source_tree& tree) {
   return found;
 }
 
+violations chaos_engine_knows_no_module(const source_tree& tree) {
+  const auto is_general = [](std::string_view path) {
+    return path.starts_with("chaos/engine/") || path.starts_with("chaos/kit/") ||
+           path.starts_with("chaos/live/") || path == "chaos/cli/chaos_main.cpp" ||
+           stem_of(path) == "chaos/cli/explain";
+  };
+  violations found;
+  for_each_include(tree, [&](const std::string& path, const include_line& include) {
+    const std::string_view target = include.target;
+    if (!is_general(path) || is_general(target)) return;
+    // "store" for both "runtime/store/x.hpp" and "troupe/store.hpp".
+    const auto below_root = target.substr(target.find('/') + 1);
+    const auto part = below_root.substr(0, below_root.find_first_of("/._"));
+    const bool is_of_module = part == "discovery" || part == "cluster" || part == "store";
+    if (!is_of_module && folder_of(target) != "chaos") return;
+    found.push_back({location_of(path, include.line),
+                     include.target + ": the engine knows no module; its workload must tell it"});
+  });
+  return found;
+}
+
 violations pure_cores(const source_tree& tree) {
   violations found;
   for_each_include(tree, [&](const std::string& path, const include_line& include) {

@@ -60,6 +60,10 @@ struct exemption {
 /// harness, tests and benchmarks include it.
 [[nodiscard]] violations discovery_is_a_module(const source_tree& tree);
 
+/// The engine of chaos, its kit and its live parts include no module and no workload: neither
+/// discovery, nor the cluster, nor the store.
+[[nodiscard]] violations chaos_engine_knows_no_module(const source_tree& tree);
+
 /// Headers begin with #pragma once.
 [[nodiscard]] violations header_guards(const source_tree& tree);
 

@@ -62,6 +62,25 @@ TEST(structure_rules, an_include_in_the_wrong_direction_is_found) {
                {"runtime/x.cpp", "// #include \"chaos/x.hpp\"\n#include <chaos/x.hpp>\n"}}))));
 }
 
+TEST(structure_rules, the_engine_and_the_kit_of_chaos_include_no_module) {
+  EXPECT_TRUE(clean(chaos_engine_knows_no_module(this_tree())));
+}
+
+TEST(structure_rules, an_include_of_a_module_in_the_engine_or_the_kit_is_found) {
+  const auto is_found = [](const char* path, const std::string& target) {
+    const auto line = "#include " + target + "\n";
+    return !chaos_engine_knows_no_module(tree_of({{path, line.c_str()}})).empty();
+  };
+  for (const auto* target : {"<troupe/discovery/work.hpp>", "<troupe/cluster_view.hpp>",
+                             "\"runtime/store/x.hpp\"", "\"chaos/services/workload.hpp\""}) {
+    EXPECT_TRUE(is_found("chaos/engine/world/x.cpp", target)) << target;
+    EXPECT_TRUE(is_found("chaos/kit/x.cpp", target)) << target;
+    EXPECT_FALSE(is_found("chaos/discovery/x.cpp", target)) << target;
+  }
+  EXPECT_FALSE(is_found("chaos/kit/x.cpp", "\"chaos/engine/world/world.hpp\""));
+  EXPECT_FALSE(is_found("chaos/kit/x.cpp", "\"runtime/node/node_core.hpp\""));
+}
+
 TEST(structure_rules, modules_do_not_include_each_other) {
   EXPECT_TRUE(clean(module_boundaries(this_tree())));
 }

@@ -46,7 +46,7 @@ class added_routes {
   }
   /// Returns the method and the path, for `http_text`.
   std::string add(const http_route& route) const {
-    node_.node().actors().core().add_route(route);
+    node_.node().core().add_route(route);
     return concat({route.method, " ", route.path});
   }
 

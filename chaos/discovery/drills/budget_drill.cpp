@@ -159,7 +159,7 @@ class budget_history {
  public:
   explicit budget_history(node_session& node)
       : node_(node),
-        core_(node.node().actors().core()),
+        core_(node.node().core()),
         level_(core_.own_metrics().gauge("drill_level", "One of five levels, or no number.", {})),
         good_(core_.own_metrics().counter("drill_good_total", "Good events.", {})),
         all_(core_.own_metrics().counter("drill_all_total", "All events.", {})),

@@ -252,7 +252,7 @@ void check_nested_request(node_session& node) {
   const auto lookups = [&] { return node.metrics().sum("troupe_cache_lookups_total"); };
   node.wait(110ms);
   const auto lookups_before = lookups();
-  node.node().actors().core().discover(request, [&node, request, nested](const discovery_outcome&) {
+  node.node().core().discover(request, [&node, request, nested](const discovery_outcome&) {
     *nested = node.send(request);
   });
   const bool is_deferred = *nested && (*nested)->answers == 0;

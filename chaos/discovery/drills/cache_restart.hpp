@@ -16,7 +16,7 @@ void check_warming_histories(node_session& node);
 
 /// Returns a session that knows the new settings.
 inline node_session restart_with_cache(node_session& node,
-                                       std::optional<simulated_node::cache_setup> setup) {
+                                       std::optional<simulated_discovery_node::cache_setup> setup) {
   node.node().replace_cache_setup(std::move(setup));
   node.node().restart();
   node.wait_until([&] { return node.node().is_up(); }, 10s, "a node starts again");

@@ -35,7 +35,7 @@ void check_throwing_callback(node_session& node) {
   const auto events = node.world().history().events.size();
   const auto request = node.new_request();
   for (int round = 0; round < 2; ++round) {  // The second answer may come from a cache.
-    node.node().actors().core().discover(
+    node.node().core().discover(
         request, [](const discovery_outcome&) { throw std::runtime_error("a careless caller"); });
     node.wait(20ms);
   }

@@ -80,7 +80,7 @@ class connection_history {
 
   /// Also compares the gauges. A request for /metrics would be one more connection.
   [[nodiscard]] dropped_counts read_counts() const {
-    const metrics_page page(node_.node().actors().core().node_metrics().text());
+    const metrics_page page(node_.node().core().node_metrics().text());
     std::size_t bytes = 0;
     for (const auto& each : clients_) {
       if (each.state == phase::reading) bytes += each.head_bytes + 1;

@@ -43,7 +43,7 @@ double metrics_page::sum(const std::string& name, std::string_view labels) const
   return total;
 }
 
-node_session::node_session(simulated_world& world, std::uint32_t number, seeded_rng& random,
+node_session::node_session(simulated_discovery& world, std::uint32_t number, seeded_rng& random,
                            std::string invariant)
     : settings(world.node(number).settings()),
       rng(random),
@@ -111,12 +111,12 @@ sent_request_ptr node_session::send(discovery_request request, std::uint32_t to)
   if (to == 0) to = number_;
   auto record = std::make_shared<sent_request>(sent_request{now()});
   // Not by the world, which stands for a load balancer and spares a node that stops.
-  world_.node(to).actors().core().discover(
-      std::move(request), [record, &clock = world_.clock()](discovery_outcome outcome) {
-        ++record->answers;
-        record->answered = clock.now();
-        record->outcome = std::move(outcome);
-      });
+  world_.node(to).core().discover(std::move(request),
+                                  [record, &clock = world_.clock()](discovery_outcome outcome) {
+                                    ++record->answers;
+                                    record->answered = clock.now();
+                                    record->outcome = std::move(outcome);
+                                  });
   return record;
 }
 
@@ -199,8 +199,8 @@ void node_session::hang_workers() const {
 
 result<reload_report> node_session::reload(const options& wanted) const {
   const auto report = std::make_shared<std::optional<result<reload_report>>>();
-  node().post([report, wanted](detail::discovery_core* core) {
-    if (core != nullptr) *report = core->reload(wanted);
+  node().post([report, wanted, &reloaded = node()] {
+    if (reloaded.exists()) *report = reloaded.core().reload(wanted);
   });
   wait_until([&] { return report->has_value(); }, 10s, "a reload ends");
   return **report;

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "chaos/discovery/drills/http_requests.hpp"
-#include "chaos/engine/simulator/simulated_world.hpp"
+#include "chaos/discovery/simulator/simulated_discovery.hpp"
 
 namespace troupe::chaos {
 
@@ -52,14 +52,14 @@ class node_session {
  public:
   static constexpr duration stage_cost = 1ms;
 
-  node_session(simulated_world& world, std::uint32_t number, seeded_rng& rng,
+  node_session(simulated_discovery& world, std::uint32_t number, seeded_rng& rng,
                std::string invariant);
   ~node_session();
   node_session(const node_session&) = delete;
   node_session& operator=(const node_session&) = delete;
 
-  [[nodiscard]] simulated_world& world() const noexcept { return world_; }
-  [[nodiscard]] simulated_node& node() const { return world_.node(number_); }
+  [[nodiscard]] simulated_discovery& world() const noexcept { return world_; }
+  [[nodiscard]] simulated_discovery_node& node() const { return world_.node(number_); }
   [[nodiscard]] std::uint32_t number() const noexcept { return number_; }
   [[nodiscard]] const std::string& invariant() const noexcept { return invariant_; }
   [[nodiscard]] simulated_stages::stage_record& stage(stage_id id) const {
@@ -118,7 +118,7 @@ class node_session {
   seeded_rng& rng;
 
  private:
-  simulated_world& world_;
+  simulated_discovery& world_;
   const std::uint32_t number_;
   const std::string invariant_;
 };

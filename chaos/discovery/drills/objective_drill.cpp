@@ -291,7 +291,7 @@ void check_reloads(node_session& node) {
     node.expect(static_cast<bool>(node.reload(wanted)), "each reload of the objectives succeeds");
     node.wait(node.rng.chance(0.5) ? 1ms : slice_time + 1s);
     std::vector<objective> watched;
-    for (const auto& status : node.node().actors().core().objectives())
+    for (const auto& status : node.node().core().objectives())
       watched.push_back(status->definition);
     node.expect(std::ranges::is_permutation(watched, wanted.objectives),
                 "a node watches the objectives of its last reload, as they are defined there");
@@ -315,7 +315,7 @@ void check_reloads(node_session& node) {
 
 void drill_objectives(node_session& node) {
   check_reloads(node);
-  auto& core = node.node().actors().core();
+  auto& core = node.node().core();
   const auto time_in_slice = [&] {
     return node.node().clock().at(node.now()).time_since_epoch() % slice_time;
   };

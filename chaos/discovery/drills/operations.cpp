@@ -15,15 +15,46 @@ constexpr duration rest_time = std::chrono::seconds(11);
 
 using drill_function = void (*)(node_session&);
 
-constexpr std::array<drill_function, drill_names.size()> drill_functions{
-    drill_cache,          drill_expiry,          drill_late_work,    drill_breakers,
-    drill_failing_stage,  drill_poison,          drill_kill,         drill_overload,
-    drill_bulkhead,       drill_rate_limits,     drill_reload,       drill_objectives,
-    drill_http_requests,  drill_http_limits,     drill_stop,         drill_cache_history,
-    drill_store,          drill_breaker_history, drill_deadlines,    drill_callers,
-    drill_plans,          drill_flights,         drill_cache_counts, drill_warming,
-    drill_breaker_window, drill_queues,          drill_rate_history, drill_http_routes,
-    drill_http_settings,  drill_budgets,         drill_costs,        drill_trial_calls};
+struct named_drill {
+  std::string_view name;
+  drill_function play;
+};
+
+// The order defines what a seed of the swarm means.
+constexpr auto all_drills = std::to_array<named_drill>({
+    {"cache", drill_cache},
+    {"expiry", drill_expiry},
+    {"late_work", drill_late_work},
+    {"breakers", drill_breakers},
+    {"failing_stage", drill_failing_stage},
+    {"poison", drill_poison},
+    {"kill", drill_kill},
+    {"overload", drill_overload},
+    {"bulkhead", drill_bulkhead},
+    {"rate_limits", drill_rate_limits},
+    {"reload", drill_reload},
+    {"objectives", drill_objectives},
+    {"http_requests", drill_http_requests},
+    {"http_limits", drill_http_limits},
+    {"stop", drill_stop},
+    {"cache_history", drill_cache_history},
+    {"store", drill_store},
+    {"breaker_history", drill_breaker_history},
+    {"deadlines", drill_deadlines},
+    {"callers", drill_callers},
+    {"plans", drill_plans},
+    {"flights", drill_flights},
+    {"cache_counts", drill_cache_counts},
+    {"warming", drill_warming},
+    {"breaker_window", drill_breaker_window},
+    {"queues", drill_queues},
+    {"rate_history", drill_rate_history},
+    {"http_routes", drill_http_routes},
+    {"http_settings", drill_http_settings},
+    {"budgets", drill_budgets},
+    {"costs", drill_costs},
+    {"trial_calls", drill_trial_calls},
+});
 
 void play(drill_function drill, node_session&& node) {
   try {
@@ -37,19 +68,33 @@ void play(drill_function drill, node_session&& node) {
 
 }  // namespace
 
-operations::operations(simulated_world& world, const scenario& scenario, std::uint64_t seed)
-    : world_(world),
+operations::operations(simulated_discovery& world, const scenario& scenario,
+                       const run_options& options)
+    : clients(world, world, scenario, options),
+      world_(world),
       scenario_(scenario),
-      seed_(seed),
-      visitors_(std::make_unique<visitors>(world, scenario, seed)) {}
+      seed_(options.seed),
+      visitors_(std::make_unique<visitors>(world, scenario, options.seed)) {}
 
 operations::~operations() = default;
 
-void operations::start_visitors() { visitors_->start(); }
+std::vector<std::string> operations::drill_names() {
+  std::vector<std::string> out;
+  for (const auto& known : all_drills) out.emplace_back(known.name);
+  return out;
+}
 
-void operations::stop_visitors() { visitors_->stop(); }
+void operations::start_load() {
+  clients::start_load();
+  visitors_->start();
+}
 
-void operations::inspect_and_drill() {
+void operations::stop_load() {
+  clients::stop_load();
+  visitors_->stop();
+}
+
+void operations::drill() {
   visitors_->evaluate();
   seeded_rng rng(seed_, "operator");
   const auto drilled = static_cast<std::uint32_t>(1 + rng.below(world_.nodes()));
@@ -59,9 +104,8 @@ void operations::inspect_and_drill() {
   for (const auto& name : scenario_.drills) {
     if (!world_.history().violations.empty())
       return;  // The node may not be as the next drill needs it.
-    const auto index =
-        static_cast<std::size_t>(std::ranges::find(drill_names, name) - drill_names.begin());
-    play(drill_functions.at(index), {world_, drilled, rng, "drill_" + name});
+    play(std::ranges::find(all_drills, name, &named_drill::name)->play,
+         {world_, drilled, rng, "drill_" + name});
     world_.clock().run_until(world_.clock().now() + rest_time);
   }
   if (scenario_.drills.empty() || !world_.history().violations.empty()) return;

@@ -1,32 +1,32 @@
 #pragma once
 
-#include <troupe/interface.hpp>
-
-#include <cstdint>
 #include <memory>
+#include <string>
+#include <vector>
 
-#include "chaos/engine/scenario/scenario.hpp"
+#include "chaos/discovery/world/clients.hpp"
 
 namespace troupe::chaos {
 
-class simulated_world;
+class simulated_discovery;
 class visitors;
 
-/// The operator and the HTTP clients of a simulated world. They compare what the nodes say and do with
+/// The clients, the operator and the HTTP clients of a simulated world. They compare what the nodes say and do with
 /// what the documentation promises, and add each difference to the history as a violation.
-class operations : public interface {
+class operations final : public clients {
  public:
-  operations(simulated_world& world, const scenario& scenario, std::uint64_t seed);
+  operations(simulated_discovery& world, const scenario& scenario, const run_options& options);
   ~operations() override;
 
-  void start_visitors();
-  void stop_visitors();
-  /// To be called when all has come to rest. Inspects each node, and plays the drills of the scenario on
-  /// one of them.
-  void inspect_and_drill();
+  [[nodiscard]] static std::vector<std::string> drill_names();
+
+  void start_load() override;
+  void stop_load() override;
+  /// Inspects each node, and plays the drills of the scenario on one of them.
+  void drill() override;
 
  private:
-  simulated_world& world_;
+  simulated_discovery& world_;
   const scenario& scenario_;
   std::uint64_t seed_;
   std::unique_ptr<visitors> visitors_;

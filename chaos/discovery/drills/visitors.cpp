@@ -40,9 +40,9 @@ std::string compare_responses(const http_case& sent, const simulated_socket& soc
 }
 
 void visitors::start() {
-  if (scenario_.load.visitors <= 0 || is_stopped_) return;
+  if (rate_ <= 0 || is_stopped_) return;
   if (cases_.empty()) cases_ = http_cases(rng_);
-  const duration mean{static_cast<duration::rep>(1e9 / scenario_.load.visitors)};
+  const duration mean{static_cast<duration::rep>(1e9 / rate_)};
   world_.clock().call_after(rng_.exponential(mean), [this] {
     if (!is_stopped_) begin_visit();
     start();

@@ -3,8 +3,8 @@
 #include <vector>
 
 #include "chaos/discovery/drills/http_requests.hpp"
-#include "chaos/engine/scenario/scenario.hpp"
-#include "chaos/engine/simulator/simulated_world.hpp"
+#include "chaos/discovery/simulator/simulated_discovery.hpp"
+#include "chaos/discovery/world/discovery_load.hpp"
 
 namespace troupe::chaos {
 
@@ -17,8 +17,11 @@ namespace troupe::chaos {
 /// pieces at a random place. Some leave too early, and others never do.
 class visitors {
  public:
-  visitors(simulated_world& world, const scenario& scenario, std::uint64_t seed)
-      : world_(world), scenario_(scenario), rng_(seed, "visitors") {}
+  visitors(simulated_discovery& world, const scenario& scenario, std::uint64_t seed)
+      : world_(world),
+        scenario_(scenario),
+        rate_(discovery_load(scenario.load).visitors),
+        rng_(seed, "visitors") {}
 
   void start();
   void stop() noexcept { is_stopped_ = true; }
@@ -37,8 +40,9 @@ class visitors {
   void begin_visit();
   [[nodiscard]] std::string find_problem(const visit& finished) const;
 
-  simulated_world& world_;
+  simulated_discovery& world_;
   const scenario& scenario_;
+  const double rate_;  // visitors a second
   seeded_rng rng_;
   std::vector<http_case> cases_;
   std::vector<visit> visits_;

@@ -54,7 +54,7 @@ class warming_history {
       : node_(node),
         rules_(node.settings.cache),
         requests_(std::move(requests)),
-        deadline_(node.now() - simulated_node::start_time + rules_.warm_time),
+        deadline_(node.now() - simulated_discovery_node::start_time + rules_.warm_time),
         shards_(rules_.shards) {}
 
   void play(ending end, std::size_t max_batch_size) {

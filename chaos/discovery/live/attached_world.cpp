@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "chaos/discovery/live/node_protocol.hpp"
+#include "messages/json_limits.hpp"
 #include "runtime/node/process_identity.hpp"
 
 namespace troupe::chaos {
@@ -45,7 +46,9 @@ void attached_node::resume() {
 
 void attached_world::start() {
   const auto response = client_.get(url_ + "/v1/chaos", query_timeout, "X-Chaos-Key: " + key_);
-  const auto body = nlohmann::json::parse(response.body, nullptr, false);
+  const auto body = check_json_limits(response.body, report_limits)
+                        ? nlohmann::json()
+                        : nlohmann::json::parse(response.body, nullptr, false);
   const auto reject = [&](std::string_view reason) {
     throw std::runtime_error(concat({url_, ": ", reason}));
   };

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "chaos/discovery/world/discovery_nodes.hpp"
 #include "chaos/live/http_client.hpp"
 #include "chaos/live/live_world.hpp"
 
@@ -33,7 +34,7 @@ class attached_node final : public node_controls {
 /// One node that already runs on this machine and was not started by this program. It can be paused
 /// and put under load, but is never stopped. The node must allow this: in its configuration, and
 /// only to callers that know its key.
-class attached_world final : public live_world {
+class attached_world final : public live_world, public discovery_nodes {
  public:
   /// `url` has the form "http://127.0.0.1:8080". `key` is the node's chaos key. `token` is the
   /// bearer token from its http.token_file, or empty.

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "chaos/discovery/live/child_node.hpp"
+#include "chaos/discovery/world/discovery_nodes.hpp"
 #include "chaos/live/http_client.hpp"
 #include "chaos/live/live_world.hpp"
 #include "chaos/live/small_disk.hpp"
@@ -16,7 +17,7 @@ namespace troupe::chaos {
 /// Runs whole nodes as child processes (`troupe node`) and sends them requests over HTTP. The
 /// actors inside the nodes and their restarts cannot be observed. A forwarded request is sent
 /// directly to the node that serves it.
-class child_process_world final : public live_world {
+class child_process_world final : public live_world, public discovery_nodes {
  public:
   using overrides = std::vector<std::pair<std::string, std::string>>;  // configuration keys
 

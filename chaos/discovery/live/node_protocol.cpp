@@ -5,6 +5,7 @@
 #include <sstream>
 
 #include "messages/discovery.pb.h"
+#include "messages/json_limits.hpp"
 #include "runtime/discovery/wire/discover_body.hpp"
 
 namespace troupe::chaos {
@@ -40,7 +41,9 @@ error error_of(const wire::Error& wire_error) {
 }
 
 error rejection_of(const client_response& response) {
-  const auto body = nlohmann::json::parse(response.body, nullptr, false);
+  const auto body = check_json_limits(response.body, report_limits)
+                        ? nlohmann::json()
+                        : nlohmann::json::parse(response.body, nullptr, false);
   const auto text = [&](const char* name) -> std::string {
     const auto found = body.is_object() ? body.find("error") : body.end();
     if (found == body.end() || !found->is_object() || !found->contains(name)) return {};
@@ -111,8 +114,8 @@ void count_jobs_in_page(const std::string& page, open_jobs& jobs) {
     const auto value = std::stod(line.substr(line.rfind(' ') + 1));
     (is_waiting ? jobs.waiting : jobs.in_flight) += value;
     if (!is_waiting) continue;
-    auto& max_queue =
-        line.find("\"gateway\"") != line.npos ? jobs.max_coordinator_queue : jobs.max_stage_queue;
+    const auto router = line.find('"') + 1;
+    auto& max_queue = jobs.max_queues[line.substr(router, line.find('"', router) - router)];
     max_queue = std::max(max_queue, value);
   }
 }

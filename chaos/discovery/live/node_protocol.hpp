@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "chaos/discovery/world/discovery_nodes.hpp"
 #include "chaos/engine/world/world.hpp"
 #include "chaos/live/event_loop.hpp"
 #include "chaos/live/http_client.hpp"

@@ -5,6 +5,7 @@
 #include <mutex>
 #include <utility>
 
+#include "chaos/discovery/world/discovery_messages.hpp"
 #include "chaos/engine/world/lifecycle_record.hpp"
 
 namespace troupe::chaos {

@@ -4,13 +4,15 @@
 
 #include "chaos/discovery/live/live_actors.hpp"
 #include "chaos/discovery/live/own_process_node.hpp"
+#include "chaos/discovery/world/discovery_messages.hpp"
+#include "chaos/discovery/world/discovery_nodes.hpp"
 #include "chaos/live/live_world.hpp"
 
 namespace troupe::chaos {
 
 /// Runs whole nodes in this process, with real threads, real time and the real stages. There are no
 /// links: a forwarded request is passed directly to the other node.
-class own_process_world final : public live_world {
+class own_process_world final : public live_world, public discovery_nodes {
  public:
   own_process_world(std::uint64_t seed, std::uint32_t nodes, options settings);
   ~own_process_world() override;
@@ -19,6 +21,7 @@ class own_process_world final : public live_world {
   [[nodiscard]] node_controls& node(std::uint32_t number) override { return nodes_.at(number); }
   [[nodiscard]] actor_controls& actors() override { return actors_; }
   [[nodiscard]] machine_controls& machine() override { return processor_; }
+  [[nodiscard]] const message_controls& messages() const override { return discovery_messages(); }
 
   void start() override;
   void stop() override;

@@ -9,7 +9,7 @@
 #include "chaos/discovery/live/attached_world.hpp"
 #include "chaos/discovery/live/child_process_world.hpp"
 #include "chaos/discovery/live/own_process_world.hpp"
-#include "chaos/discovery/model/contents.hpp"
+#include "chaos/discovery/world/clients.hpp"
 #include "chaos/engine/runner/node_options.hpp"
 #include "chaos/engine/runner/scenario_runner.hpp"
 
@@ -32,6 +32,8 @@ live_mode live_mode_of(const fault_plan& plan) {
   }
   return plan.at != nullptr ? live_mode::unsupported : plan.family->live;
 }
+
+bool is_of_discovery(const scenario& scenario) { return scenario.workload->name == "discovery"; }
 
 // Live runs are not repeatable. This hash only distinguishes two runs.
 std::uint64_t hash_of_events(const run_history& history) {
@@ -58,6 +60,10 @@ run_result finish(scenario_runner& runner, world& world, const options& settings
 
 live_support live_support_of(const scenario& scenario) {
   live_support out;
+  if (!is_of_discovery(scenario)) {
+    out.reason = "\n  workload " + scenario.workload->name + ": only in a simulation";
+    return out;
+  }
   bool own_process = true;
   bool child_process = true;
   for (const auto& plan : scenario.faults) {
@@ -74,7 +80,7 @@ live_support live_support_of(const scenario& scenario) {
   const bool uses_warming = std::ranges::any_of(
       scenario.overrides, [](const auto& setting) { return setting.first == "cache.warm_from"; });
   if (uses_warming) out.reason.append("\n  cache.warm_from: only in a simulation");
-  const bool has_operator = !scenario.drills.empty() || scenario.load.visitors > 0;
+  const bool has_operator = !scenario.drills.empty() || discovery_load(scenario.load).visitors > 0;
   if (has_operator) out.reason.append("\n  drills and visitors: only in a simulation");
   out.mode = uses_warming || has_operator ? live_mode::unsupported
              : own_process                ? live_mode::own_process
@@ -85,11 +91,11 @@ live_support live_support_of(const scenario& scenario) {
 
 run_result run_live(const scenario& scenario, const run_options& options, live_mode mode) {
   const auto begin = std::chrono::steady_clock::now();
-  const auto contents = make_contents(scenario.load.contents, options.seed);
   auto settings = live_node_options(scenario);
   if (mode == live_mode::own_process) {
     auto world = std::make_unique<own_process_world>(options.seed, scenario.nodes, settings);
-    scenario_runner runner(*world, scenario, options, contents);
+    clients load(*world, *world, scenario, options);
+    scenario_runner runner(*world, scenario, options, load);
     runner.run();
     // Actors that are left may still record events.
     std::unique_lock hold(world->lock());
@@ -104,7 +110,8 @@ run_result run_live(const scenario& scenario, const run_options& options, live_m
   const bool needs_disk = std::ranges::any_of(
       scenario.faults, [](const auto& plan) { return plan.family->name == "disk_full"; });
   child_process_world world(options.seed, scenario.nodes, scenario.overrides, needs_disk);
-  scenario_runner runner(world, scenario, options, contents);
+  clients load(world, world, scenario, options);
+  scenario_runner runner(world, scenario, options, load);
   runner.run();
   auto out = finish(runner, world, settings, begin, socket_tolerance);
   out.played = "child";
@@ -112,6 +119,7 @@ run_result run_live(const scenario& scenario, const run_options& options, live_m
 }
 
 std::string attach_rejection(const scenario& scenario) {
+  if (!is_of_discovery(scenario)) return "its workload is not discovery";
   if (scenario.nodes != 1) return "it has more than one node";
   if (!scenario.overrides.empty()) return "its `config` is for nodes that it starts itself";
   for (const auto& plan : scenario.faults) {
@@ -126,10 +134,10 @@ std::string attach_rejection(const scenario& scenario) {
 run_result run_attached(const scenario& scenario, const run_options& options,
                         const attachment& attachment) {
   const auto begin = std::chrono::steady_clock::now();
-  const auto contents = make_contents(scenario.load.contents, options.seed);
   const auto settings = live_node_options(scenario);
   attached_world world(options.seed, attachment.url, attachment.key, attachment.token);
-  scenario_runner runner(world, scenario, options, contents);
+  clients load(world, world, scenario, options);
+  scenario_runner runner(world, scenario, options, load);
   runner.run();
   auto out = finish(runner, world, settings, begin, socket_tolerance);
   out.played = "attached";

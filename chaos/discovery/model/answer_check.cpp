@@ -24,7 +24,7 @@ std::string answer_check::find_mismatch(const request_record& record,
                                         const discovery_result& result, duration max_added_age) {
   auto& content = contents_[record.content_index];
   if (result.id.value != record.number) return "the answer is named after another request";
-  if (result.mode != record.mode) return "the answer is of another mode";
+  if (result.mode != request.mode) return "the answer is of another mode";
   if (record.strict && (result.partial || result.fallback_used != fallback::none)) {
     return "the answer is a fallback that was not asked for";
   }

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <troupe/discovery/request.hpp>
+
 #include <optional>
 #include <string>
 #include <vector>

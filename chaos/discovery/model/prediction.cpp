@@ -14,7 +14,7 @@ std::string prediction::compare(const request_record& request) {
   if (request.code != errc::none) return "failed: " + std::string(to_string(request.code));
   if (request.answered > request.deadline) return "was answered late";
   if (request.partial) return "has a partial answer";
-  if (request.fallback_used != fallback::none) return "has a fallback as its answer";
+  if (request.fallback_used) return "has a fallback as its answer";
   return request.varied ? std::string() : compare_origin(request);
 }
 

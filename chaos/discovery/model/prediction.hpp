@@ -28,7 +28,7 @@ class prediction {
 
   const duration kept_for_;
   // The requests that were computed and not cached, by content and mode.
-  std::map<std::pair<std::size_t, quality_mode>, std::vector<request_record>> computed_;
+  std::map<std::pair<std::size_t, std::uint8_t>, std::vector<request_record>> computed_;
 };
 
 }  // namespace troupe::chaos

@@ -2,6 +2,8 @@
 
 #include <stdexcept>
 
+#include "chaos/discovery/world/discovery_messages.hpp"
+
 namespace troupe::chaos {
 
 namespace {
@@ -38,7 +40,7 @@ void add_details(stage_id stage, const worker::stage_input& input, findings& fou
 simulated_stages::simulated_stages(const world_options& options, simulation& simulation,
                                    known_inputs& inputs, fault_injector& faults)
     : options_(options),
-      costs_(options.costs == nullptr ? cost_table::built_in() : *options.costs),
+      costs_(options.stages.costs ? *options.stages.costs : cost_table::built_in()),
       simulation_(simulation),
       inputs_(inputs),
       faults_(faults),
@@ -61,8 +63,7 @@ worker::stage_table simulated_stages::table_of(std::uint32_t node) {
           auto& facts = inputs_.at(input.traffic);
           facts.last_computed = simulation_.now();
           auto error = run(stage, input, facts, found, cut_short);
-          if (record.fixed_cost && options_.stages != stage_implementation::real)
-            add_details(stage, input, found);
+          if (record.fixed_cost && !options_.stages.real_stages) add_details(stage, input, found);
           return error;
         };
   }
@@ -73,8 +74,8 @@ error simulated_stages::run(stage_id stage, const worker::stage_input& input,
                             const known_inputs::input_facts& facts, findings& found,
                             bool& cut_short) {
   if (simulation_.take_scheduled_crash()) throw std::runtime_error("injected crash");
-  if (options_.stages == stage_implementation::real) {
-    return (*options_.real_stages)[static_cast<std::size_t>(stage)](input, found, cut_short);
+  if (options_.stages.real_stages) {
+    return (*options_.stages.real_stages)[static_cast<std::size_t>(stage)](input, found, cut_short);
   }
   const auto& modelled = facts.modelled_findings;
   switch (stage) {

@@ -1,11 +1,57 @@
 #include "chaos/discovery/world/clients.hpp"
 
 #include <algorithm>
+#include <sstream>
 #include <utility>
+
+#include "chaos/discovery/world/lasting_damage.hpp"
 
 namespace troupe::chaos {
 
-void clients::start() {
+namespace {
+
+/// Counts end with their node, and those on their way end with the ingress or the deadline monitor.
+bool may_lose_counts(const event_record& event) {
+  using kind = event_record::event_kind;
+  const bool counts = event.path == "gateway/entrance" || event.path == "sla/deadlines";
+  return event.kind == kind::node_down ||
+         (counts && (event.kind == kind::ended || event.kind == kind::fault));
+}
+
+/// Compares what the metrics of the nodes count with what the clients saw.
+std::vector<std::string> find_wrong_counts(const run_history& history,
+                                           const std::map<std::string, double>& counted) {
+  std::map<std::string, double> seen;
+  for (const auto& request : history.requests) {
+    // A node counts the requests of its own clients.
+    if (request.answer_count == 0 || request.served_by != request.node) continue;
+    ++seen[request.code != errc::none ? "failed"
+           : request.cached           ? "cached"
+           : request.partial          ? "partial"
+                                      : "whole"];
+    if (request.code != errc::rate_limited) ++seen[request.claims_in_time ? "in time" : "missed"];
+  }
+  std::vector<std::string> out;
+  double outcome_excess = 0;
+  double timeliness_excess = 0;
+  for (const auto& [name, count] : counted) {
+    // Each request of a visitor adds to one outcome at most, and to the answers in time.
+    const auto excess = count - seen[name];
+    auto& explained = name == "in time" || name == "missed" ? timeliness_excess : outcome_excess;
+    explained += excess;
+    if (excess == 0 || (excess > 0 && explained <= static_cast<double>(history.other_requests)))
+      continue;
+    std::ostringstream text;
+    text << "the metrics count " << count << " answers as " << name << ", and clients got "
+         << seen[name];
+    out.push_back(std::move(text).str());
+  }
+  return out;
+}
+
+}  // namespace
+
+void clients::start_load() {
   const auto total =
       std::chrono::duration<double>(scenario_.before + scenario_.during + scenario_.after);
   world_.history().requests.reserve(
@@ -28,13 +74,12 @@ void clients::schedule_next() {
 
 // The order of the random numbers must not change, because it defines what a seed means.
 request_record clients::random_request() {
-  const auto& load = scenario_.load;
   const auto nodes = world_.nodes();
   request_record out;
   out.number = world_.history().requests.size() + 1;
   out.node = static_cast<std::uint32_t>(rng_.below(nodes)) + 1;
   out.served_by = out.node;
-  if (nodes > 1 && rng_.chance(load.forwarded)) {
+  if (nodes > 1 && rng_.chance(load_.forwarded)) {
     out.served_by = (out.node + static_cast<std::uint32_t>(rng_.below(nodes - 1))) % nodes + 1;
   }
   // The square of a uniform random number makes the first inputs the most popular.
@@ -42,10 +87,11 @@ request_record clients::random_request() {
   out.content_index =
       static_cast<std::size_t>(popularity * popularity * static_cast<double>(contents_.size()));
   out.intended = next_request_;  // even if this function is called late
-  out.deadline = out.intended + load.deadline;
-  out.mode = rng_.chance(load.other_modes) ? static_cast<quality_mode>(rng_.below(3)) : load.mode;
-  out.fresh = rng_.chance(load.fresh);
-  out.strict = load.strict > 0 && rng_.chance(load.strict);
+  out.deadline = out.intended + scenario_.load.deadline;
+  out.mode = rng_.chance(load_.other_modes) ? static_cast<std::uint8_t>(rng_.below(3))
+                                            : static_cast<std::uint8_t>(load_.mode);
+  out.fresh = rng_.chance(load_.fresh);
+  out.strict = load_.strict > 0 && rng_.chance(load_.strict);
   return out;
 }
 
@@ -72,15 +118,15 @@ void clients::send_request() {
   request.id = {sent.number};
   request.trace = {options_.seed, sent.number};
   request.input = contents_[sent.content_index];
-  request.mode = sent.mode;
+  request.mode = static_cast<quality_mode>(sent.mode);
   request.budget = std::max<duration>(sent.deadline - sent.sent, duration{1});
   request.use_cache = !sent.fresh;
   if (sent.strict) request.fallbacks = {};
-  if (scenario_.load.varied > 0 && variation_rng_.chance(scenario_.load.varied)) {
+  if (load_.varied > 0 && variation_rng_.chance(load_.varied)) {
     sent.varied = true;
     vary(request, sent.strict);
   }
-  world_.submit(sent.node, sent.served_by, request,
+  nodes_.submit(sent.node, sent.served_by, request,
                 [this, alive = std::weak_ptr<bool>(alive_), index = records.size() - 1, request](
                     const discovery_outcome& outcome, time_point time) {
                   if (!alive.expired()) on_outcome(index, request, outcome, time);
@@ -105,10 +151,21 @@ void clients::on_outcome(std::size_t index, const discovery_request& request,
                stage.reason.starts_with(to_string(errc::poisoned));
       });
   record.cached = result.from_cache;
-  record.fallback_used = result.fallback_used;
+  record.fallback_used = result.fallback_used != fallback::none;
+  record.last_resort = result.fallback_used == fallback::cached;
   record.age = result.age;
   record.mismatch =
-      answer_check_.find_mismatch(record, request, result, world_.history().page_request_time);
+      answer_check_.find_mismatch(record, request, result, nodes_.page_request_time());
+}
+
+void clients::measure(run_measurements& measurements) {
+  measurements.extra_attempts = nodes_.extra_attempts();
+  if (std::ranges::none_of(world_.history().events, may_lose_counts)) {
+    measurements.wrong_counts = find_wrong_counts(world_.history(), nodes_.answer_counts());
+  }
+  if (!world_.clock().is_virtual()) return;
+  measurements.lasting_damage = find_lasting_damage(world_, nodes_, options_.seed);
+  measurements.rested = true;
 }
 
 }  // namespace troupe::chaos

@@ -5,31 +5,38 @@
 #include <vector>
 
 #include "chaos/discovery/model/answer_check.hpp"
+#include "chaos/discovery/model/contents.hpp"
+#include "chaos/discovery/world/discovery_load.hpp"
+#include "chaos/discovery/world/discovery_nodes.hpp"
 #include "chaos/engine/runner/run.hpp"
+#include "chaos/engine/runner/workload_run.hpp"
 #include "chaos/engine/world/world.hpp"
 
 namespace troupe::chaos {
 
 /// The clients of a scenario. They send requests in an open loop with exponentially distributed
 /// intervals, and record the answers.
-class clients {
+class clients : public workload_run {
  public:
-  clients(world& world, const scenario& scenario, const run_options& options,
-          const std::vector<traffic_group_ptr>& contents)
+  clients(world& world, discovery_nodes& nodes, const scenario& scenario,
+          const run_options& options)
       : world_(world),
+        nodes_(nodes),
         scenario_(scenario),
         options_(options),
-        contents_(contents),
+        load_(scenario.load),
+        contents_(make_contents(load_.contents, options.seed)),
         answer_check_(
-            contents,
+            contents_,
             {.complete =
                  world.clock().is_virtual() && !scenario.has_fault({"byzantine", "corruption"}),
              .clocks_agree = !scenario.has_fault({"clock_jump", "clock_skew", "store_garbage"})}),
         rng_(options.seed, "load"),
         variation_rng_(options.seed, "variation") {}
 
-  void start();
-  void stop() { stopped_ = true; }
+  void start_load() override;
+  void stop_load() override { stopped_ = true; }
+  void measure(run_measurements& measurements) override;
 
  private:
   void schedule_next();
@@ -40,9 +47,11 @@ class clients {
                   const discovery_outcome& outcome, time_point time);
 
   world& world_;
+  discovery_nodes& nodes_;
   const scenario& scenario_;
   const run_options& options_;
-  const std::vector<traffic_group_ptr>& contents_;
+  const discovery_load load_;
+  const std::vector<traffic_group_ptr> contents_;
   answer_check answer_check_;
   seeded_rng rng_;
   seeded_rng variation_rng_;

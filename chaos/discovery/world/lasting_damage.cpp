@@ -39,8 +39,9 @@ std::string describe_problem(const discovery_outcome& outcome) {
 
 class final_requests {
  public:
-  final_requests(world& world, std::uint64_t seed)
+  final_requests(world& world, discovery_nodes& nodes, std::uint64_t seed)
       : world_(world),
+        nodes_(nodes),
         input_(make_contents(1, ~seed).front()),  // unknown to all caches
         last_id_(world.history().requests.size()) {}
 
@@ -55,7 +56,7 @@ class final_requests {
       request.budget = budget;
       request.use_cache = false;
       ++*open_;
-      world_.submit(node, node, std::move(request),
+      nodes_.submit(node, node, std::move(request),
                     [problems = problems_, open = open_, node, mode, is_judged](
                         const discovery_outcome& outcome, time_point) {
                       --*open;
@@ -77,6 +78,7 @@ class final_requests {
 
  private:
   world& world_;
+  discovery_nodes& nodes_;
   traffic_group_ptr input_;
   std::uint64_t last_id_;
   // Shared with the callbacks, which the world may call later.
@@ -87,10 +89,11 @@ class final_requests {
 
 }  // namespace
 
-std::vector<std::string> find_lasting_damage(world& world, std::uint64_t seed) {
+std::vector<std::string> find_lasting_damage(world& world, discovery_nodes& nodes,
+                                             std::uint64_t seed) {
   auto& clock = world.clock();
   clock.run_until(clock.now() + rest_time);
-  final_requests requests(world, seed);
+  final_requests requests(world, nodes, seed);
   for (int i = 0; i < first_requests; ++i) requests.send(quality_mode::balanced, false);
   for (const auto mode : modes) {
     for (int i = 0; i < requests_per_mode; ++i) requests.send(mode, true);

@@ -1,6 +1,5 @@
 #include "chaos/engine/faults/families.hpp"
-#include "messages/discovery/cache.hpp"
-#include "messages/discovery/stage.hpp"
+#include "chaos/engine/system/message_controls.hpp"
 
 namespace troupe::chaos {
 
@@ -21,47 +20,28 @@ class byzantine final : public fault {
         });
   }
 
-  void end(fault_context&) override {
-    last_result_.reset();
-    last_stage_result_.reset();
-  }
+  void end(fault_context&) override { previous_.clear(); }
 
  private:
-  caf::mailbox_element_ptr falsify(caf::mailbox_element_ptr response, const fault_target& target,
-                                   fault_context& context) {
-    auto& content = response->content();
-    if (content.match_elements<discovery_result_ptr>()) {
-      return replace_response(std::move(response), last_result_, target, context);
-    }
-    if (content.match_elements<stage_response>()) {
-      return replace_response(std::move(response), last_stage_result_, target, context);
-    }
-    return response;
-  }
-
   // With `foreign`, the replacement is an earlier response to another request. Otherwise it is
   // empty.
-  template <class Response>
-  caf::mailbox_element_ptr replace_response(caf::mailbox_element_ptr response,
-                                            std::optional<Response>& previous,
-                                            const fault_target& target, fault_context& context) {
-    auto genuine = response->content().template get_as<Response>(0);
-    Response replacement{};
+  caf::mailbox_element_ptr falsify(caf::mailbox_element_ptr response, const fault_target& target,
+                                   fault_context& context) {
+    auto replacement = context.system().messages().emptied(*response);
+    if (!replacement) return response;
     if (foreign_) {
-      if (!previous) {
-        previous = std::move(genuine);
-        return response;
-      }
-      replacement = std::exchange(*previous, std::move(genuine));
+      replacement->content =
+          std::exchange(previous_[replacement->kind], response->copy_content_to_message());
+      if (replacement->content.empty()) return response;
     }
     context.fire(target);
-    return caf::make_mailbox_element(response->sender, response->mid, {}, std::move(replacement));
+    return caf::make_mailbox_element(response->sender, response->mid, {},
+                                     std::move(replacement->content));
   }
 
   double probability_;
   bool foreign_;
-  std::optional<discovery_result_ptr> last_result_;
-  std::optional<stage_response> last_stage_result_;
+  std::map<std::string_view, caf::message> previous_;  // the latest response of each kind
 };
 
 }  // namespace

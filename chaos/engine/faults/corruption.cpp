@@ -1,45 +1,26 @@
 #include "chaos/engine/faults/families.hpp"
-#include "messages/discovery/cache.hpp"
-#include "messages/discovery/stage.hpp"
+#include "chaos/engine/system/message_controls.hpp"
 
 namespace troupe::chaos {
 
 namespace {
 
-/// Flips one bit of the content hash in a message: in a cache entry on its way to its shard, or in
-/// the job of a stage.
+/// Flips one bit in a message. The workload knows where.
 class corruption final : public fault {
  public:
   explicit corruption(const fault_settings& settings) : probability_(settings.number("share")) {}
 
   void on_message(message_delivery& delivery, fault_context& context) override {
-    const auto& content = delivery.message.content();
-    const bool can_corrupt =
-        content.match_elements<cache_insert>() || content.match_elements<stage_job>();
-    if (!can_corrupt || !context.rng().chance(probability_)) return;
+    const auto& messages = context.system().messages();
+    if (!messages.can_corrupt(delivery.message) || !context.rng().chance(probability_)) return;
     const auto bit = std::uint64_t{1} << context.rng().below(64);
-    delivery.changes.push_back(
-        [bit](caf::mailbox_element_ptr message) { return flip(std::move(message), bit); });
+    delivery.changes.push_back([&messages, bit](caf::mailbox_element_ptr message) {
+      return messages.corrupt(std::move(message), bit);
+    });
     context.fire(delivery.target);
   }
 
  private:
-  static caf::mailbox_element_ptr flip(caf::mailbox_element_ptr message, std::uint64_t bit) {
-    auto& content = message->content();
-    if (content.match_elements<cache_insert>()) {
-      auto entry = content.get_as<cache_insert>(0);
-      // A negative entry has no result and therefore no content hash.
-      if (!entry.result) return message;
-      auto damaged = std::make_shared<discovery_result>(*entry.result);
-      damaged->input.low ^= bit;
-      entry.result = std::move(damaged);
-      return caf::make_mailbox_element(message->sender, message->mid, {}, std::move(entry));
-    }
-    auto job = content.get_as<stage_job>(0);
-    job.content.low ^= bit;
-    return caf::make_mailbox_element(message->sender, message->mid, {}, std::move(job));
-  }
-
   double probability_;
 };
 

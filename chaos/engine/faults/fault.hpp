@@ -53,13 +53,33 @@ struct message_delivery {
   message_changes response_changes;
 };
 
-/// The parameters of a fault as set by a scenario. Numbers are in base units: seconds, fractions,
-/// bytes.
+/// The unit of a parameter, which also defines how a scenario writes its value.
+enum class parameter_unit : std::uint8_t { time, fraction, number, bytes, word };
+
+struct parameter {
+  std::string_view name;
+  parameter_unit unit = parameter_unit::number;
+  double default_value = 0;
+  double min = 0;
+  double max = 0;
+  std::string_view meaning;
+  std::vector<std::string_view> words = {};  // the choices; the first is the default
+};
+
+/// The parameters of a fault or a load as set by a scenario. Numbers are in base units: seconds,
+/// fractions, bytes.
 class fault_settings {
  public:
   std::map<std::string, double, std::less<>> numbers;
   std::map<std::string, std::string, std::less<>> words;
 
+  void set_default(const parameter& field) {
+    if (field.unit == parameter_unit::word) {
+      words[std::string(field.name)] = field.words.front();
+    } else {
+      numbers[std::string(field.name)] = field.default_value;
+    }
+  }
   [[nodiscard]] double number(std::string_view name) const { return numbers.find(name)->second; }
   [[nodiscard]] duration time(std::string_view name) const {
     return duration{static_cast<duration::rep>(number(name) * 1e9)};
@@ -86,19 +106,6 @@ class fault : public interface {
   virtual duration stretch(const fault_target&, duration cost, fault_context&) { return cost; }
   /// Called when one of its targets has been spawned. Returns true if this start shall fail.
   virtual bool fails_start(const fault_target&, fault_context&) { return false; }
-};
-
-/// The unit of a parameter, which also defines how a scenario writes its value.
-enum class parameter_unit : std::uint8_t { time, fraction, number, bytes, word };
-
-struct parameter {
-  std::string_view name;
-  parameter_unit unit = parameter_unit::number;
-  double default_value = 0;
-  double min = 0;
-  double max = 0;
-  std::string_view meaning;
-  std::vector<std::string_view> words = {};  // the choices; the first is the default
 };
 
 /// What the faults of a family affect.

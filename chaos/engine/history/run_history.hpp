@@ -1,9 +1,10 @@
 #pragma once
 
-#include <troupe/discovery/request.hpp>
 #include <troupe/error.hpp>
+#include <troupe/ids.hpp>
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -25,12 +26,13 @@ struct request_record {
   bool strict = false;          // accepts no fallback
   bool claims_in_time = false;  // the answer says that it is in time
   bool partial = false;
-  bool quarantined = false;  // a stage rejected the content as poisonous
+  bool quarantined = false;  // a router rejected the content as poisonous
   bool cached = false;
-  bool varied = false;  // asks for other work than most requests, see `load_plan`
-  fallback fallback_used = fallback::none;
-  duration age{0};  // for cached answers: the age that the answer reports
-  quality_mode mode = quality_mode::balanced;
+  bool varied = false;  // asks for other work than most requests
+  bool fallback_used = false;
+  bool last_resort = false;  // the fallback is a cached answer, which may have expired
+  duration age{0};           // for cached answers: the age that the answer reports
+  std::uint8_t mode = 0;     // requests about one content share their answer if this is equal
   // What in the answer does not belong to this request. Empty if everything does.
   std::string mismatch;
 
@@ -97,19 +99,14 @@ struct trace_record {
 struct run_history {
   std::vector<request_record> requests;
   std::vector<event_record> events;
-  std::vector<trace_record> trace;         // of one request, if it was traced
-  std::uint64_t stages_past_deadline = 0;  // stages that began after the deadline of their job
-  // Stages that began long after their breaker had opened.
-  std::uint64_t stages_behind_open_breaker = 0;
+  std::vector<trace_record> trace;           // of one request, if it was traced
   double probes_lost = 0;                    // breaker probes whose outcome was never reported
-  std::uint64_t understated_ages = 0;        // cached answers that reported too low an age
   std::vector<std::string> unexpected_ends;  // processes that ended, but were not stopped
-  std::vector<violation> violations;         // that operators and HTTP clients have noticed at once
-  std::uint64_t other_requests = 0;          // for discovery, which are not among `requests`
+  std::vector<violation> violations;         // that operators and clients have noticed at once
+  std::uint64_t other_requests = 0;          // that the nodes count, and are not among `requests`
   std::uint64_t dropped_events = 0;          // fault events beyond `max_events`, only counted
-  // The total time of the requests for pages of a cache. A node cannot know when its peer has read
-  // the ages in a page, and so adds the whole time of the request to them (RFC 9111, section 4.2.3).
-  duration page_request_time{0};
+  // How often something has happened that an invariant of the workload forbids, by its name.
+  std::map<std::string, std::uint64_t> breaches;
 
   /// Message faults may fire hundreds of thousands of times. All other events are always kept.
   static constexpr std::size_t max_events = 200'000;

@@ -1,13 +1,14 @@
 #include "chaos/engine/runner/heap.hpp"
 
-#include <gperftools/malloc_extension_c.h>
 #include <malloc.h>
 #include <unistd.h>
 
 #include <cstddef>
 #include <fstream>
 
-#pragma weak MallocExtension_GetNumericProperty
+// Of gperftools. It is null in a program that is not linked with it.
+extern "C" [[gnu::weak]] int MallocExtension_GetNumericProperty(const char* name,
+                                                                std::size_t* value);
 
 namespace troupe::chaos {
 

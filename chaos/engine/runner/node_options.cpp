@@ -8,11 +8,12 @@
 
 namespace troupe::chaos {
 
-result<options> simulated_node_options(const scenario& scenario) {
+options simulated_node_options(const scenario& scenario) {
   config_request request;
   request.overrides = scenario.overrides;
+  request.modules = scenario.workload->modules;
   auto loaded = load_options(request);
-  if (!loaded) return std::move(loaded).error();
+  if (!loaded) throw std::runtime_error(loaded.error().text);
   auto out = std::move(loaded->values);
   out.compute.priority = "normal";  // a simulation has only one thread
   return out;

@@ -2,20 +2,15 @@
 
 #include <functional>
 #include <map>
-#include <memory>
 #include <string>
 #include <vector>
 
-#include "chaos/discovery/simulator/world_options.hpp"
 #include "chaos/engine/verdict/verdict.hpp"
 
 namespace troupe::chaos {
 
 struct run_options {
   std::uint64_t seed = 1;
-  stage_implementation stages = stage_implementation::modelled;
-  std::shared_ptr<const worker::stage_table> real_stages = {};  // for stage_implementation::real
-  const cost_table* costs = nullptr;                            // null means the built-in table
   bool with_faults = true;         // false for the control run of the same seed
   std::uint64_t last_request = 0;  // clients stop after this request; 0 means never
   // Simulated: unless it is 0, the run is the same until an actor first dies, and then goes on with this

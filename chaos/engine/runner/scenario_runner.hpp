@@ -4,22 +4,19 @@
 #include <string>
 #include <vector>
 
-#include "chaos/discovery/drills/operations.hpp"
-#include "chaos/discovery/world/clients.hpp"
 #include "chaos/engine/runner/heap.hpp"
 #include "chaos/engine/runner/run.hpp"
 #include "chaos/engine/runner/schedule.hpp"
 #include "chaos/engine/runner/watcher.hpp"
+#include "chaos/engine/runner/workload_run.hpp"
 
 namespace troupe::chaos {
 
-/// Plays a scenario in an existing world, from the start of its nodes to their stop. Only simulated worlds have
-/// `operator_work`.
+/// Plays a scenario in an existing world, from the start of its nodes to their stop.
 class scenario_runner {
  public:
   scenario_runner(world& world, const scenario& scenario, const run_options& options,
-                  const std::vector<traffic_group_ptr>& contents,
-                  operations* operator_work = nullptr);
+                  workload_run& load);
 
   void run();
 
@@ -37,8 +34,7 @@ class scenario_runner {
   world& world_;
   const scenario& scenario_;
   const run_options& options_;
-  operations* operations_;  // may be null
-  clients clients_;
+  workload_run& load_;
   schedule schedule_;
   watcher watcher_;
   run_phases phases_;

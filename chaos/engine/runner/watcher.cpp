@@ -9,9 +9,8 @@ bool watcher::watch_until(time_point end) {
   while (clock.now() < end) {
     const auto from = clock.now();
     clock.run_until(std::min(end, from + std::chrono::seconds(1)));
-    const auto jobs = world_.count_jobs();
-    max_stage_queue_ = std::max(max_stage_queue_, jobs.max_stage_queue);
-    max_coordinator_queue_ = std::max(max_coordinator_queue_, jobs.max_coordinator_queue);
+    for (const auto& [router, length] : world_.count_jobs().max_queues)
+      max_queues_[router] = std::max(max_queues_[router], length);
     if (!is_good_since(from)) return false;
   }
   return true;

@@ -14,16 +14,16 @@ class watcher {
   /// shall be aborted.
   [[nodiscard]] bool watch_until(time_point end);
 
-  [[nodiscard]] double max_stage_queue() const noexcept { return max_stage_queue_; }
-  [[nodiscard]] double max_coordinator_queue() const noexcept { return max_coordinator_queue_; }
+  [[nodiscard]] const std::map<std::string, double>& max_queues() const noexcept {
+    return max_queues_;
+  }
 
  private:
   [[nodiscard]] bool is_good_since(time_point from) const;
 
   world& world_;
   const scenario& scenario_;
-  double max_stage_queue_ = 0;
-  double max_coordinator_queue_ = 0;
+  std::map<std::string, double> max_queues_;  // by router
 };
 
 }  // namespace troupe::chaos

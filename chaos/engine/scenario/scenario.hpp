@@ -1,10 +1,8 @@
 #pragma once
 
-#include <troupe/discovery/work.hpp>
 #include <troupe/result.hpp>
 
 #include <algorithm>
-#include <array>
 #include <initializer_list>
 #include <optional>
 #include <string>
@@ -14,6 +12,7 @@
 
 #include "chaos/engine/faults/fault.hpp"
 #include "chaos/engine/history/moments.hpp"
+#include "chaos/engine/scenario/workload.hpp"
 #include "chaos/engine/system/selector.hpp"
 
 namespace troupe::chaos {
@@ -21,18 +20,9 @@ namespace troupe::chaos {
 /// The load that clients generate. It is an open loop, so a slow system does not slow the clients
 /// down.
 struct load_plan {
-  double rate = 100;          // requests a second, over all nodes
-  std::size_t contents = 20;  // number of different inputs; if it is small, most answers are cached
-  double fresh = 0.2;         // fraction of requests that accept no cached answer
-  double forwarded = 0;  // fraction of requests that are served by another node than the client's
+  double rate = 100;  // requests a second, over all nodes
   duration deadline = std::chrono::milliseconds(100);
-  quality_mode mode = quality_mode::balanced;
-  double other_modes = 0;  // fraction of requests in a random mode
-  double strict = 0;       // fraction of requests that accept no fallback
-  // Fraction of requests with other stages, another priority, another level or other fallbacks.
-  double varied = 0;
-  // Simulated only: HTTP clients a second that read pages, discover, or misbehave.
-  double visitors = 0;
+  fault_settings settings;  // the `load_parameters` of the workload
 };
 
 /// One fault and its schedule. Times count from the end of the undisturbed phase.
@@ -66,24 +56,16 @@ struct replay_info {
   static constexpr std::size_t version = 3;
 
   std::uint64_t seed = 1;
-  std::uint64_t last_request = 0;  // clients stop after this request; 0 means never
-  std::uint64_t interleaving = 0;  // see `run_options`
+  std::uint64_t last_request = 0;       // clients stop after this request; 0 means never
+  std::uint64_t interleaving = 0;       // see `run_options`
+  std::size_t saved_version = version;  // of the file; an older one is played with a warning
 };
-
-/// The names of the drills, which chaos/operations defines in this order.
-inline constexpr std::array<std::string_view, 32> drill_names{
-    "cache",         "expiry",       "late_work",       "breakers",      "failing_stage",
-    "poison",        "kill",         "overload",        "bulkhead",      "rate_limits",
-    "reload",        "objectives",   "http_requests",   "http_limits",   "stop",
-    "cache_history", "store",        "breaker_history", "deadlines",     "callers",
-    "plans",         "flights",      "cache_counts",    "warming",       "breaker_window",
-    "queues",        "rate_history", "http_routes",     "http_settings", "budgets",
-    "costs",         "trial_calls"};
 
 /// One experiment, as data.
 struct scenario {
   std::string name;
   std::string about;
+  workload_ptr workload;  // null if only the times and the faults were read
   std::uint32_t nodes = 1;
   load_plan load;
   duration before = std::chrono::seconds(5);   // undisturbed phase
@@ -93,8 +75,8 @@ struct scenario {
   steady_state steady;
   // Limits the blast radius: the minimum fraction of good answers in the disturbed phase.
   double good_during = 0;
-  // Whether each answer must be exactly as `prediction` says. Only for load that the nodes can serve,
-  // and without faults.
+  // Whether each answer must be exactly as the workload predicts. Only for load that the nodes can
+  // serve, and without faults.
   bool predictable = false;
   // Live, in this process: how much the heap may grow, as a fraction of the process's memory. 0
   // means no limit.
@@ -118,5 +100,13 @@ struct scenario {
     });
   }
 };
+
+/// A scenario of this workload that has the default of everything.
+[[nodiscard]] inline scenario default_scenario(workload_ptr played) {
+  scenario out;
+  for (const auto& field : played->load_parameters) out.load.settings.set_default(field);
+  out.workload = std::move(played);
+  return out;
+}
 
 }  // namespace troupe::chaos

@@ -1,6 +1,7 @@
 #include "chaos/engine/scenario/scenario_reader.hpp"
 
 #include <troupe/load_options.hpp>
+#include <troupe/module_declaration.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
@@ -15,31 +16,10 @@ namespace troupe::chaos {
 
 namespace {
 
-const std::vector<std::string_view> modes{"fast", "balanced", "accurate"};
-
 std::vector<std::string_view> family_names() {
   std::vector<std::string_view> out;
   for (const auto& family : fault_families()) out.push_back(family.name);
   return out;
-}
-
-void read_load(const YAML::Node& node, load_plan& load, problems& problems) {
-  yaml_fields fields(node, "load", problems);
-  fields.rate("rate", load.rate);
-  fields.count("contents", load.contents, 1, 100'000);
-  fields.fraction("fresh", load.fresh);
-  fields.fraction("forwarded", load.forwarded);
-  fields.time("deadline", load.deadline);
-  fields.fraction("other_modes", load.other_modes);
-  fields.fraction("strict", load.strict);
-  fields.fraction("varied", load.varied);
-  fields.number("visitors", load.visitors, 0, 10'000);
-  std::string mode(to_string(load.mode));
-  fields.word("mode", mode, modes);
-  load.mode = mode == "fast"       ? quality_mode::fast
-              : mode == "accurate" ? quality_mode::accurate
-                                   : quality_mode::balanced;
-  fields.finish();
 }
 
 void read_phases(const YAML::Node& node, scenario& scenario, problems& problems) {
@@ -66,34 +46,42 @@ void read_expectations(const YAML::Node& node, scenario& scenario, problems& pro
 
 void read_overrides(const YAML::Node& node, scenario& scenario, problems& problems) {
   if (!node.IsMap()) return problems.add(node, "config must have lines `section.key: value`");
+  const auto modules =
+      scenario.workload ? scenario.workload->modules : std::vector<module_definition>();
+  const auto keys = config_keys(declarations_of(modules));
+  if (!keys) return problems.add(node, keys.error().text);
+  std::vector<std::string_view> known;
+  for (const auto& known_key : *keys) known.push_back(known_key.name);
   for (const auto& entry : node) {
     const auto key = entry.first.Scalar();
-    if (find_key(key) == nullptr) {
-      std::vector<std::string_view> known;
-      for (const auto& known_key : config_keys()) known.push_back(known_key.name);
+    // A list or a map is passed on as its text, as on the command line.
+    YAML::Emitter flow;
+    flow << YAML::Flow << entry.second;
+    const bool is_collection = entry.second.IsSequence() || entry.second.IsMap();
+    config_request request;
+    request.overrides = {{key, is_collection ? flow.c_str() : entry.second.Scalar()}};
+    request.modules = modules;
+    const auto loaded = load_options(request);
+    if (loaded) {
+      scenario.overrides.push_back(request.overrides.front());
+    } else if (std::ranges::count(known, key) > 0) {
+      problems.add(entry.second, loaded.error().text);
+    } else if (scenario.workload) {  // Otherwise it may be the key of a module.
       auto text = "there is no configuration key '" + key + "'";
       if (const auto suggestion = did_you_mean(key, known))
         text += "; did you mean '" + *suggestion + "'?";
       problems.add(entry.first, text);
-      continue;
     }
-    scenario.overrides.emplace_back(key, entry.second.Scalar());
-    config_request request;
-    request.overrides = {scenario.overrides.back()};
-    const auto loaded = load_options(request);
-    if (!loaded) problems.add(entry.second, loaded.error().text);
   }
 }
 
 void read_parameter(yaml_fields& fields, const parameter& parameter, fault_settings& settings) {
   const std::string name(parameter.name);
+  settings.set_default(parameter);
   if (parameter.unit == parameter_unit::word) {
-    auto& word = settings.words[name];
-    word = parameter.words.front();
-    return fields.word(parameter.name, word, parameter.words);
+    return fields.word(parameter.name, settings.words[name], parameter.words);
   }
   auto& number = settings.numbers[name];
-  number = parameter.default_value;
   switch (parameter.unit) {
     case parameter_unit::fraction: return fields.fraction(parameter.name, number);
     case parameter_unit::bytes: return fields.bytes(parameter.name, number);
@@ -107,6 +95,32 @@ void read_parameter(yaml_fields& fields, const parameter& parameter, fault_setti
     }
     case parameter_unit::word: return;
   }
+}
+
+void read_load(const YAML::Node& node, scenario& scenario, problems& problems) {
+  yaml_fields fields(node, "load", problems);
+  fields.rate("rate", scenario.load.rate);
+  fields.time("deadline", scenario.load.deadline);
+  if (!scenario.workload) return;
+  for (const auto& parameter : scenario.workload->load_parameters)
+    read_parameter(fields, parameter, scenario.load.settings);
+  fields.finish();
+}
+
+// Without a workload if there are none, or if the name is unknown.
+scenario scenario_of_workload(yaml_fields& fields, const workload_list& workloads) {
+  std::string name;
+  if (workloads.empty()) {
+    fields.text("workload", name);
+    return {};
+  }
+  std::vector<std::string_view> names;
+  for (const auto& known : workloads) names.push_back(known->name);
+  name = names.front();
+  fields.section("workload", [&](const YAML::Node&) { name.clear(); });
+  fields.word("workload", name, names);
+  const auto found = std::ranges::find(workloads, name, &workload::name);
+  return found == workloads.end() ? scenario{} : default_scenario(*found);
 }
 
 std::vector<std::string_view> kind_names() {
@@ -123,10 +137,12 @@ std::vector<std::string_view> moment_names() {
 
 void read_drills(const YAML::Node& node, scenario& scenario, problems& problems) {
   if (!node.IsSequence()) return problems.add(node, "this must be a list of names: [cache, stop]");
+  if (!scenario.workload) return;
+  const auto& known = scenario.workload->drills;
   for (const auto& name : node) {
-    if (std::ranges::count(drill_names, name.Scalar()) == 0)
+    if (std::ranges::count(known, name.Scalar()) == 0)
       problems.add(name, "there is no drill named '" + name.Scalar() + "'; there are " +
-                             join(drill_names, ", "));
+                             (known.empty() ? "none" : join(known, ", ")));
     scenario.drills.push_back(name.Scalar());
   }
 }
@@ -192,12 +208,15 @@ void read_replay(const YAML::Node& node, scenario& scenario, problems& problems)
   fields.count("last_request", last_request, 0, max_exact);
   fields.count("interleaving", interleaving, 0, max_exact);
   fields.finish();
-  if (version != replay_info::version) {
-    problems.add(node, "this is a replay of version " + std::to_string(version) + ", and this is " +
-                           std::to_string(replay_info::version) +
-                           ": its seed means another run here");
+  if (version == 0 || version > replay_info::version) {
+    problems.add(node, "this is a replay of version " + std::to_string(version) +
+                           ", and this program reads 1 to " + std::to_string(replay_info::version) +
+                           ": use the release that saved it");
   }
-  scenario.replay = {seed, last_request, interleaving};
+  scenario.replay = {.seed = seed,
+                     .last_request = last_request,
+                     .interleaving = interleaving,
+                     .saved_version = version};
 }
 
 void read_cases(const YAML::Node& node, std::vector<std::string>& cases, problems& problems) {
@@ -227,7 +246,8 @@ bool can_match(const fault_plan& plan, std::uint32_t nodes) {
 
 }  // namespace
 
-result<scenario> read_scenario(const std::string& text, const std::string& file) {
+result<scenario> read_scenario(const std::string& text, const std::string& file,
+                               const workload_list& workloads) {
   scenario out;
   problems problems(file);
   YAML::Node root;
@@ -239,13 +259,14 @@ result<scenario> read_scenario(const std::string& text, const std::string& file)
   }
   try {
     yaml_fields fields(root, "a scenario", problems);
+    out = scenario_of_workload(fields, workloads);
     out.name = std::filesystem::path(file).stem().string();
     fields.text("name", out.name);
     fields.text("about", out.about);
     std::size_t nodes = out.nodes;
     fields.count("nodes", nodes, 1, 32);
     out.nodes = static_cast<std::uint32_t>(nodes);
-    fields.section("load", [&](const YAML::Node& node) { read_load(node, out.load, problems); });
+    fields.section("load", [&](const YAML::Node& node) { read_load(node, out, problems); });
     fields.section("time", [&](const YAML::Node& node) { read_phases(node, out, problems); });
     fields.section("expect",
                    [&](const YAML::Node& node) { read_expectations(node, out, problems); });
@@ -271,8 +292,9 @@ result<scenario> read_scenario(const std::string& text, const std::string& file)
     if (out.predictable && !out.faults.empty()) {
       problems.add(root, "expect.predictable is for scenarios without faults");
     }
-    if (out.load.forwarded > 0 && out.nodes < 2) {
-      problems.add(root, "load.forwarded needs a second node");
+    if (out.workload && out.workload->check) {
+      if (const auto problem = out.workload->check(out); !problem.empty())
+        problems.add(root, problem);
     }
   } catch (const YAML::Exception& exception) {
     problems.add(root, exception.what());
@@ -281,7 +303,7 @@ result<scenario> read_scenario(const std::string& text, const std::string& file)
   return out;
 }
 
-result<scenario> load_scenario(const std::filesystem::path& file) {
+result<scenario> load_scenario(const std::filesystem::path& file, const workload_list& workloads) {
   constexpr std::uintmax_t limit = 1U << 20U;
   std::error_code status;
   const auto size = std::filesystem::file_size(file, status);
@@ -291,7 +313,7 @@ result<scenario> load_scenario(const std::filesystem::path& file) {
   std::ostringstream text;
   text << stream.rdbuf();
   if (!stream) return error{errc::bad_config, file.string() + ": cannot be read"};
-  return read_scenario(text.str(), file.string());
+  return read_scenario(text.str(), file.string(), workloads);
 }
 
 }  // namespace troupe::chaos

@@ -33,14 +33,13 @@ std::string to_yaml(const scenario& scenario) {
   out.precision(17);
   YAML::Emitter about;
   about << YAML::DoubleQuoted << scenario.about;
-  out << "name: " << scenario.name << "\nabout: " << about.c_str() << "\nnodes: " << scenario.nodes
-      << "\nload:\n  rate: " << scenario.load.rate << "\n  contents: " << scenario.load.contents
-      << "\n  fresh: " << scenario.load.fresh << "\n  forwarded: " << scenario.load.forwarded
-      << "\n  deadline: " << format_duration(scenario.load.deadline)
-      << "\n  mode: " << to_string(scenario.load.mode)
-      << "\n  other_modes: " << scenario.load.other_modes << "\n  strict: " << scenario.load.strict
-      << "\n  varied: " << scenario.load.varied << "\n  visitors: " << scenario.load.visitors
-      << "\ntime:\n  before: " << format_duration(scenario.before)
+  out << "name: " << scenario.name << "\nabout: " << about.c_str()
+      << "\nworkload: " << scenario.workload->name << "\nnodes: " << scenario.nodes
+      << "\nload:\n  rate: " << scenario.load.rate
+      << "\n  deadline: " << format_duration(scenario.load.deadline);
+  for (const auto& parameter : scenario.workload->load_parameters)
+    out << "\n  " << parameter.name << ": " << format_parameter(parameter, scenario.load.settings);
+  out << "\ntime:\n  before: " << format_duration(scenario.before)
       << "\n  during: " << format_duration(scenario.during)
       << "\n  after: " << format_duration(scenario.after)
       << "\nexpect:\n  good: " << scenario.steady.good
@@ -50,13 +49,18 @@ std::string to_yaml(const scenario& scenario) {
       << "\n  recovery: " << format_duration(scenario.recovery)
       << "\n  predictable: " << (scenario.predictable ? "true" : "false") << '\n';
   if (scenario.replay) {
-    out << "replay:\n  version: " << replay_info::version << "\n  seed: " << scenario.replay->seed
+    out << "replay:\n  version: " << scenario.replay->saved_version
+        << "\n  seed: " << scenario.replay->seed
         << "\n  last_request: " << scenario.replay->last_request
         << "\n  interleaving: " << scenario.replay->interleaving << '\n';
   }
   if (!scenario.overrides.empty()) {
     out << "config:\n";
-    for (const auto& [key, value] : scenario.overrides) out << "  " << key << ": " << value << '\n';
+    for (const auto& [key, value] : scenario.overrides) {
+      YAML::Emitter quoted;
+      quoted << YAML::DoubleQuoted << value;
+      out << "  " << key << ": " << quoted.c_str() << '\n';
+    }
   }
   if (!scenario.faults.empty()) out << "faults:\n";
   for (const auto& fault : scenario.faults) {

@@ -57,7 +57,10 @@ class simulated_port::event_loop final : public http::server_io,
   void reset_all() {
     is_listening = false;
     is_reset_ = true;
-    for (const auto& [id, socket] : sockets_) socket->is_reset = socket->is_closed = true;
+    for (const auto& [id, socket] : sockets_) {
+      socket->is_reset = socket->is_closed = true;
+      report_end(*socket);
+    }
   }
 
   [[nodiscard]] totals count() const {
@@ -77,6 +80,10 @@ class simulated_port::event_loop final : public http::server_io,
     port_.simulation_.call_after(delay, [weak = weak_from_this(), action = std::move(action)] {
       if (!weak.expired()) action();
     });
+  }
+
+  void report_end(simulated_socket& socket) {
+    if (socket.on_end) port_.simulation_.call_after(duration{0}, std::exchange(socket.on_end, {}));
   }
 
   void tick() {
@@ -132,6 +139,7 @@ class simulated_port::event_loop final : public http::server_io,
   void end_output(connection_id id) override {
     auto& ended = sockets_.at(id)->ended;
     if (!ended && !is_reset_) ended = port_.simulation_.now();
+    report_end(*sockets_.at(id));
   }
   void close(connection_id id) override {
     end_output(id);

@@ -2,6 +2,7 @@
 
 #include <troupe/http.hpp>
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -25,6 +26,8 @@ struct simulated_socket {
   std::optional<time_point> ended;  // when the server said that nothing more will come
   bool is_reset = false;            // its process has ended
   bool reads = true;                // false: the client takes nothing from the network
+  // Is called once, after `ended` or `is_reset` was set. May be empty.
+  std::function<void()> on_end;
 
   // These belong to the port.
   std::uint64_t id = 0;

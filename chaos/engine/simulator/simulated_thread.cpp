@@ -4,7 +4,18 @@
 
 namespace troupe::chaos {
 
-void simulated_thread::post(std::function<void()> task) {
+namespace {
+
+const simulated_thread*& running_thread() noexcept {
+  thread_local const simulated_thread* running = nullptr;  // on the thread of the simulation
+  return running;
+}
+
+}  // namespace
+
+bool simulated_thread::is_on_a_node() noexcept { return running_thread() != nullptr; }
+
+void simulated_thread::add(posted_task task) {
   if (is_finished_) return;
   if (tasks_.empty()) simulation_.add_waiter(*this);
   tasks_.push_back(std::move(task));
@@ -12,6 +23,7 @@ void simulated_thread::post(std::function<void()> task) {
 }
 
 void simulated_thread::finish() {
+  finished_at_ = now();
   if (std::exchange(is_finished_, true) || !thread_.joinable()) return;
   skips_waits_ = true;
   switch_to(turn::thread);
@@ -21,15 +33,35 @@ void simulated_thread::finish() {
 
 time_point simulated_thread::prepare_wait(const std::function<bool()>& is_done,
                                           time_point until) const {
-  if (may_wait() && !skips_waits_) {
-    wait_ = {&is_done, until};
-    switch_to(turn::simulation);
-    wait_ = {};
+  if (may_wait()) {
+    wait_on_thread(is_done, until);
+  } else if (caller_waits_ == caller_waits::let_time_pass && !is_finished_ &&
+             simulation_.running_actor() == 0) {
+    wait_as_caller(is_done, until);
   }
   return time_point{};
 }
 
+void simulated_thread::wait_on_thread(const std::function<bool()>& is_done,
+                                      time_point until) const {
+  if (skips_waits_) return;
+  wait_ = {&is_done, until};
+  switch_to(turn::simulation);
+  wait_ = {};
+}
+
+void simulated_thread::wait_as_caller(const std::function<bool()>& is_done,
+                                      time_point until) const {
+  const auto leave = [](int* callers) { --*callers; };
+  const std::unique_ptr<int, decltype(leave)> waiting(&++waiting_callers_, leave);
+  if (const auto* const other = running_thread()) {
+    return other->wait_on_thread(is_done, other->now() + (until - now()));
+  }
+  static_cast<void>(simulation_.wait_until(is_done, simulation_.now() + (until - now())));
+}
+
 bool simulated_thread::try_continue() {
+  if (waiting_callers_ > 0 && tasks_.front().is_exclusive) return false;
   if (simulation_.is_paused(node_) || !is_wait_over()) return false;
   switch_to(turn::thread);
   if (tasks_.empty()) simulation_.remove_waiter(*this);
@@ -53,9 +85,10 @@ void simulated_thread::run_tasks() {
   std::unique_lock hold(lock_);
   turn_changed_.wait(hold, [this] { return turn_ == turn::thread; });
   hold.unlock();
+  running_thread() = this;
   while (!tasks_.empty() || !is_finished_) {
     try {
-      std::exchange(tasks_.front(), nullptr)();
+      std::exchange(tasks_.front().run, nullptr)();
     } catch (...) {
       thrown_ = std::current_exception();
     }

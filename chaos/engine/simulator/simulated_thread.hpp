@@ -21,19 +21,31 @@ namespace troupe::chaos {
 /// no actor has anything to do, and gives it back when it waits or has no task left.
 class simulated_thread final : public thread_clock, private simulation::waiter {
  public:
+  /// What happens when code on another thread waits by this clock, outside of a handler.
+  enum class caller_waits : std::uint8_t { end_at_once, let_time_pass };
+
   simulated_thread(simulation& simulation, simulation::domain node,
-                   std::shared_ptr<const node_clock> clock)
-      : simulation_(simulation), node_(node), clock_(std::move(clock)) {}
+                   std::shared_ptr<const node_clock> clock,
+                   caller_waits callers = caller_waits::end_at_once)
+      : simulation_(simulation), node_(node), clock_(std::move(clock)), caller_waits_(callers) {}
   ~simulated_thread() override { finish(); }
 
   /// Runs the task after all earlier ones. Its exception is thrown on the thread of the simulation.
-  void post(std::function<void()> task);
+  void post(std::function<void()> task) { add({std::move(task), false}); }
+  /// The same for a task that stands still while a caller waits. That may hold a permit of the node,
+  /// so a stop would block for real, and it may use the node after its wait.
+  void post_exclusive(std::function<void()> task) { add({std::move(task), true}); }
+  /// Whether the calling code runs on the thread of some node.
+  [[nodiscard]] static bool is_on_a_node() noexcept;
   /// While this is on, each wait ends at once, as if its process had been killed.
   void skip_waits(bool skip) noexcept { skips_waits_ = skip; }
   /// Runs the tasks that are left without waiting, and ends the thread. Later tasks are dropped.
   void finish();
 
-  [[nodiscard]] time_point now() const override { return clock_->at(simulation_.now()); }
+  /// It stands still after `finish`, because handles of services may outlive the simulation.
+  [[nodiscard]] time_point now() const override {
+    return is_finished_ ? finished_at_ : clock_->at(simulation_.now());
+  }
   [[nodiscard]] time_point prepare_wait(const std::function<bool()>& is_done,
                                         time_point until) const override;
   [[nodiscard]] bool may_wait() const override {
@@ -47,7 +59,14 @@ class simulated_thread final : public thread_clock, private simulation::waiter {
     time_point until;
     time_point timer = {};  // when the simulation looks at it at the latest
   };
+  struct posted_task {
+    std::function<void()> run;
+    bool is_exclusive = false;
+  };
 
+  void add(posted_task task);
+  void wait_on_thread(const std::function<bool()>& is_done, time_point until) const;
+  void wait_as_caller(const std::function<bool()>& is_done, time_point until) const;
   bool try_continue() override;
   [[nodiscard]] bool is_wait_over();
   void run_tasks();
@@ -57,7 +76,10 @@ class simulated_thread final : public thread_clock, private simulation::waiter {
   simulation& simulation_;
   const simulation::domain node_;
   const std::shared_ptr<const node_clock> clock_;
-  std::deque<std::function<void()>> tasks_;  // the first one has begun if there is a wait
+  const caller_waits caller_waits_;
+  mutable int waiting_callers_ = 0;
+  time_point finished_at_;
+  std::deque<posted_task> tasks_;  // the first one has begun if there is a wait
   bool skips_waits_ = false;
   bool is_finished_ = false;
   std::exception_ptr thrown_;

@@ -53,6 +53,15 @@ class simulation final : public run_clock {
     return advance(end);
   }
 
+  /// Runs until `is_done`, and returns false if it is not by `end`.
+  [[nodiscard]] bool wait_until(const std::function<bool()>& is_done, time_point end) {
+    while (!is_done()) {
+      settle();  // No time passes while the actors may have produced the result.
+      if (is_done() || !advance(end)) break;
+    }
+    return is_done();
+  }
+
   // ---- for the handler that is running
 
   /// Adds to the computing time of the running handler. Its clock shows this at once. The `job_gate`

@@ -14,7 +14,10 @@ namespace troupe::chaos {
 /// Generates a random scenario from a seed: some nodes, some load, and one to six faults of any
 /// family with parameters and schedules within their limits. It only expects that the invariants
 /// hold and that the system is steady again in the end.
-[[nodiscard]] scenario random_scenario(std::uint64_t seed);
+[[nodiscard]] scenario random_scenario(const workload_ptr& played, std::uint64_t seed);
+
+/// Random parameters for a fault, around their defaults.
+[[nodiscard]] fault_settings random_settings(const fault_family& family, seeded_rng& rng);
 
 /// Changes a scenario a little: one fault begins earlier or later, lasts longer or shorter, goes to other
 /// actors or is added, or nothing but the seed of the run differs.

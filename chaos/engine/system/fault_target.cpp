@@ -1,7 +1,6 @@
 #include "chaos/engine/system/fault_target.hpp"
 
 #include <troupe/support/enum_named.hpp>
-#include <troupe/support/text.hpp>
 
 #include <algorithm>
 
@@ -49,10 +48,6 @@ namespace {
 constexpr std::string_view link_prefix = "link/to-n";
 
 }  // namespace
-
-fault_target workers_target(std::uint32_t node, stage_id stage) {
-  return {node, concat({"compute/", to_string(stage), "/workers"}), actor_kind::worker};
-}
 
 fault_target link_target(std::uint32_t from, std::uint32_t to) {
   return {from, std::string(link_prefix) + std::to_string(to), actor_kind::link};

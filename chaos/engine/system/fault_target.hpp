@@ -6,8 +6,6 @@
 #include <string>
 #include <string_view>
 
-#include <troupe/discovery/findings.hpp>
-
 namespace troupe::chaos {
 
 /// The kinds of actors that faults distinguish.
@@ -47,9 +45,6 @@ inline const fault_target machine_target{0, "machine", actor_kind::supervisor};
 
 /// The kind of the actor at this path of a node's tree.
 [[nodiscard]] actor_kind kind_of(std::string_view path) noexcept;
-
-/// All workers of a stage. Faults that affect computations do not distinguish between them.
-[[nodiscard]] fault_target workers_target(std::uint32_t node, stage_id stage);
 
 /// The connection that messages from one node to another use.
 [[nodiscard]] fault_target link_target(std::uint32_t from, std::uint32_t to);

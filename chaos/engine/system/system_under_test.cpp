@@ -1,5 +1,7 @@
 #include "chaos/engine/system/system_under_test.hpp"
 
+#include "chaos/engine/system/message_controls.hpp"
+
 namespace troupe::chaos {
 
 namespace {
@@ -22,5 +24,9 @@ actor_controls& system_under_test::actors() { return unsupported<actor_controls>
 store_controls& system_under_test::store() { return unsupported<store_controls>(); }
 
 machine_controls& system_under_test::machine() { return unsupported<machine_controls>(); }
+
+const message_controls& system_under_test::messages() const {
+  return unsupported<message_controls>();
+}
 
 }  // namespace troupe::chaos

@@ -91,6 +91,8 @@ class machine_controls : public controls {
   }
 };
 
+class message_controls;
+
 /// The system under test, as faults see it.
 class system_under_test : public controls {
  public:
@@ -102,6 +104,7 @@ class system_under_test : public controls {
   [[nodiscard]] virtual actor_controls& actors();
   [[nodiscard]] virtual store_controls& store();
   [[nodiscard]] virtual machine_controls& machine();
+  [[nodiscard]] virtual const message_controls& messages() const;
 };
 
 }  // namespace troupe::chaos

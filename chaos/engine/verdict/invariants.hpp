@@ -2,6 +2,7 @@
 
 #include <troupe/options.hpp>
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -11,20 +12,19 @@ namespace troupe::chaos {
 
 /// What was measured in addition to the history.
 struct run_measurements {
-  std::size_t actors_before = 0;            // running before the first node was started
-  std::size_t actors_left = 0;              // running after all nodes have stopped
-  double extra_attempts = 0;                // retries and hedges beyond the budget of any router
-  std::vector<std::string> held_resources;  // by actors, after all clients had their answers
-  double open_jobs_left = 0;                // in routers, after all clients had their answers
-  double max_stage_queue = 0;               // of one router, in any sample
-  double max_coordinator_queue = 0;
-  bool messages_falsified = false;   // some faults change the content of messages
-  bool messages_duplicated = false;  // some faults deliver messages more than once
-  options settings;                  // of the nodes
-  bool predictable = false;          // see `scenario`
-  bool messages_late = false;        // some faults delay, reorder or drop messages
-  bool clocks_agree = true;          // no fault changes the clock of a node
-  bool rested = false;               // the run ended with a long time without faults and load
+  std::size_t actors_before = 0;             // running before the first node was started
+  std::size_t actors_left = 0;               // running after all nodes have stopped
+  double extra_attempts = 0;                 // retries and hedges beyond the budget of any router
+  std::vector<std::string> held_resources;   // by actors, after all clients had their answers
+  double open_jobs_left = 0;                 // in routers, after all clients had their answers
+  std::map<std::string, double> max_queues;  // in any sample, by router
+  bool messages_falsified = false;           // some faults change the content of messages
+  bool messages_duplicated = false;          // some faults deliver messages more than once
+  options settings;                          // of the nodes
+  bool predictable = false;                  // see `scenario`
+  bool messages_late = false;                // some faults delay, reorder or drop messages
+  bool clocks_agree = true;                  // no fault changes the clock of a node
+  bool rested = false;  // the run ended with a long time without faults and load
   // What the nodes could not do long after all faults had ended.
   std::vector<std::string> lasting_damage;
   std::vector<std::string> wrong_counts;  // metrics that differ from what clients saw
@@ -34,37 +34,26 @@ struct run_measurements {
   duration lateness_tolerance{0};
 };
 
-/// Checks all invariants. Returns the first violations of each, at most `limit`.
-///
-///   answered_once               every request has exactly one answer
-///   right_answer                an answer belongs to its request: the same input and mode
-///   no_defect                   no request ends with `internal`, unless faults falsify messages
-///   not_too_old                 a cached answer is no older than the configuration allows
-///   age_is_true                 no cached answer reports too low an age
-///   late_is_not_good            no answer after its deadline claims to be in time
-///   no_work_past_deadline       no stage begins a job whose deadline has passed
-///   open_breaker_is_left_alone  no stage begins a job long after its breaker has opened
-///   retries_in_budget           no router sends more retries and hedges than its budget allows
-///   poison_stops                a request kills workers only until its jobs are quarantined
-///   restart_intensity           a supervisor of workers gives up when its restart intensity is
-///                               exceeded, and no sooner
-///   start_order                 with rest_for_one, no later sibling runs when a child is restarted
-///   lives_count_on              the incarnation numbers of an actor increase
-///   no_actor_leaked             no actor is left after all nodes have stopped
-///   no_process_died             live: no process ended by itself, or with an error when stopped
-///   no_memory_leaked            live: the heap has not grown by more than the scenario allows
-///   no_job_leaked               no router holds a job after all requests have ended
-///   at_rest                     no actor holds a permit, a slot or anything else for a request
-///                               that has ended, no breaker is open and no node is overloaded when
-///                               nothing has happened for long; simulations only
-///   as_new                      long after the faults, each node gives whole answers without delay;
-///                               simulations only
-///   as_predicted                in a predictable scenario, each answer is as `prediction` says, and
-///                               the metrics of the nodes count what the clients saw
-///   invalidated_for_good        no answer was computed before its node's cache was invalidated
-///   bounded_queues              no router's queue is longer than its limit
-[[nodiscard]] std::vector<violation> check_invariants(const run_history& history,
-                                                      const run_measurements& measurements,
-                                                      std::size_t limit = 5);
+/// Collects violations, at most `limit` for each invariant.
+class violation_list {
+ public:
+  explicit violation_list(std::size_t limit) : limit_(limit) {}
+
+  void add(const std::string& invariant, std::string text, std::uint64_t request = 0) {
+    if (counts_[invariant]++ < limit_) violations_.push_back({invariant, std::move(text), request});
+  }
+  [[nodiscard]] std::vector<violation> take() { return std::move(violations_); }
+
+ private:
+  std::size_t limit_;
+  std::map<std::string, std::size_t> counts_;
+  std::vector<violation> violations_;
+};
+
+/// Checks the invariants that hold for every workload. docs/chaos.md describes them: answered_once,
+/// right_answer, no_defect, late_is_not_good, retries_in_budget, no_actor_leaked, no_process_died,
+/// no_memory_leaked, no_job_leaked, at_rest, as_new and counts_are_true.
+void check_invariants(const run_history& history, const run_measurements& measurements,
+                      violation_list& violations);
 
 }  // namespace troupe::chaos

@@ -20,26 +20,12 @@ std::string_view parent_of(std::string_view path) {
   return cut == path.npos ? std::string_view() : path.substr(0, cut);
 }
 
-// These supervisors of a node's tree (runtime/discovery/tree.cpp) restart only the child that ended, and
-// all of their children are actors.
-bool supervises_workers(std::string_view path) {
-  return path == "sla" || path == "cache" || path == "gateway/coordinators" ||
-         path.ends_with("/workers");
-}
-
-bool restarts_later_siblings(std::string_view path) {
-  return path.empty() || path == "gateway" ||
-         (path.starts_with("compute/") && path.find('/', 8) == path.npos);
-}
-
 /// Checks one node from a start to its end.
 class tree_checker {
  public:
-  using violation_callback = std::function<void(const std::string&, const std::string&)>;
-
-  tree_checker(std::uint32_t node, const options& settings,
-               const violation_callback& report_violation)
-      : node_(node), settings_(settings), report_violation_(report_violation) {}
+  tree_checker(std::uint32_t node, const options& settings, const tree_shape& shape,
+               violation_list& violations)
+      : node_(node), settings_(settings), shape_(shape), violations_(violations) {}
 
   void check(const event_record& event) {
     switch (event.kind) {
@@ -57,6 +43,13 @@ class tree_checker {
     bool exhausted = false;  // one death too many: no child may be restarted
   };
 
+  [[nodiscard]] bool supervises_workers(std::string_view path) const {
+    return path == "sla" || (shape_.supervises_workers && shape_.supervises_workers(path));
+  }
+  [[nodiscard]] bool restarts_later_siblings(std::string_view path) const {
+    return path.empty() || (shape_.restarts_later_siblings && shape_.restarts_later_siblings(path));
+  }
+
   [[nodiscard]] std::string name(std::string_view path) const {
     return concat({"n", std::to_string(node_), "/", path});
   }
@@ -64,15 +57,15 @@ class tree_checker {
   void started(const event_record& event) {
     auto& incarnation = incarnations_[event.path];
     if (event.incarnation <= incarnation) {
-      report_violation_("lives_count_on", concat({name(event.path), " is started as life ",
-                                                  std::to_string(event.incarnation), " after life ",
-                                                  std::to_string(incarnation)}));
+      violations_.add("lives_count_on", concat({name(event.path), " is started as life ",
+                                                std::to_string(event.incarnation), " after life ",
+                                                std::to_string(incarnation)}));
     }
     incarnation = event.incarnation;
     const std::string parent(parent_of(event.path));
     const auto found = windows_.find(parent);
     if (found != windows_.end() && found->second.exhausted) {
-      report_violation_(
+      violations_.add(
           "restart_intensity",
           concat({name(event.path), " is started again, though its supervisor has seen ",
                   std::to_string(found->second.deaths.size()), " deaths in its period"}));
@@ -102,8 +95,8 @@ class tree_checker {
     const auto running_sibling = std::find_if(
         position + 1, order.end(), [&](const auto& sibling) { return running_.contains(sibling); });
     if (running_sibling == order.end()) return;
-    report_violation_("start_order", concat({name(event.path), " is started again while ",
-                                             *running_sibling, " runs, which depends on it"}));
+    violations_.add("start_order", concat({name(event.path), " is started again while ",
+                                           *running_sibling, " runs, which depends on it"}));
   }
 
   void ended(const event_record& event) {
@@ -128,16 +121,17 @@ class tree_checker {
     const auto found = windows_.find(event.path);
     const auto deaths = found == windows_.end() ? 0 : found->second.deaths.size();
     if (supervises_workers(event.path) && deaths <= settings_.supervision.max_restarts) {
-      report_violation_("restart_intensity",
-                        concat({name(event.path), " gave up after only ", std::to_string(deaths),
-                                " deaths in its period"}));
+      violations_.add("restart_intensity",
+                      concat({name(event.path), " gave up after only ", std::to_string(deaths),
+                              " deaths in its period"}));
     }
     windows_.erase(event.path);
   }
 
   std::uint32_t node_;
   const options& settings_;
-  const violation_callback& report_violation_;
+  const tree_shape& shape_;
+  violation_list& violations_;
   std::map<std::string, std::uint64_t> incarnations_;
   std::map<std::string, window> windows_;  // by supervisor
   // By supervisor: its children in the order of their first start.
@@ -147,15 +141,15 @@ class tree_checker {
 
 }  // namespace
 
-void check_supervision(const run_history& history, const options& settings,
-                       const tree_checker::violation_callback& report_violation) {
+void check_supervision(const run_history& history, const options& settings, const tree_shape& shape,
+                       violation_list& violations) {
   // One checker for each start of each node.
   std::map<std::pair<std::uint32_t, std::uint64_t>, tree_checker> nodes;
   for (const auto& event : history.events) {
     const bool concerns_actor = event.kind == kind::started || event.kind == kind::start_failed ||
                                 event.kind == kind::ended || event.kind == kind::gave_up;
     if (!concerns_actor) continue;
-    nodes.try_emplace({event.node, event.node_start}, event.node, settings, report_violation)
+    nodes.try_emplace({event.node, event.node_start}, event.node, settings, shape, violations)
         .first->second.check(event);
   }
 }

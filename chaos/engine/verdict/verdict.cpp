@@ -12,6 +12,7 @@ namespace troupe::chaos {
 namespace {
 
 constexpr duration one_second = std::chrono::seconds(1);
+constexpr std::size_t violations_per_invariant = 5;
 
 std::string percent(double ratio) { return percent_text(ratio, 1); }
 
@@ -245,7 +246,11 @@ run_report evaluate(const scenario& scenario, const run_history& history,
   } else {
     check.after();
   }
-  report.violations = check_invariants(history, measurements);
+  violation_list violations(violations_per_invariant);
+  check_invariants(history, measurements, violations);
+  if (scenario.workload && scenario.workload->invariants)
+    scenario.workload->invariants(history, measurements, violations);
+  report.violations = violations.take();
   if (!report.violations.empty()) {
     report.verdict = run_verdict::fail;
     for (const auto& violation : report.violations)

@@ -5,12 +5,8 @@
 #include <stdexcept>
 #include <utility>
 
-#include "messages/discovery/cache.hpp"
-#include "messages/discovery/coordinator.hpp"
-#include "messages/discovery/stage.hpp"
+#include "chaos/engine/system/message_controls.hpp"
 #include "messages/respond.hpp"
-#include "messages/sla.hpp"
-#include "runtime/discovery/ingress_actor.hpp"
 
 namespace troupe::chaos {
 
@@ -18,23 +14,10 @@ namespace {
 
 /// Faults may affect requests and messages about their results, but not those that hold the
 /// supervision tree together.
-bool is_work(const fault_target& receiver, const caf::mailbox_element& message) {
-  if (message.mid.is_request() || receiver.kind == actor_kind::program) return true;
-  const auto& content = message.content();
-  return content.match_elements<cache_insert>() || content.match_elements<cache_abandon>() ||
-         content.match_elements<sla_counts>() || content.match_elements<detail::ingress_request>();
-}
-
-request_id request_of(const caf::mailbox_element& message) {
-  const auto& content = message.content();
-  if (content.match_elements<stage_job>()) return content.get_as<stage_job>(0).id;
-  if (content.match_elements<coordinator_job>()) {
-    return content.get_as<coordinator_job>(0).request.id;
-  }
-  if (content.match_elements<detail::ingress_request>()) {
-    return content.get_as<detail::ingress_request>(0).job.request.id;
-  }
-  return {};
+bool is_work(const fault_target& receiver, const caf::mailbox_element& message,
+             const message_controls& messages) {
+  return message.mid.is_request() || receiver.kind == actor_kind::program ||
+         messages.is_work(message);
 }
 
 void dispatch(const std::shared_ptr<job_gate>& gate, const caf::strong_actor_ptr& receiver,
@@ -74,14 +57,6 @@ class response_channel final : public message_channel {
 
 }  // namespace
 
-message_label label_of(const caf::mailbox_element& message) {
-  const auto& content = message.content();
-  const auto* const kind = content.match_elements<stage_job>()         ? "stage job"
-                           : content.match_elements<coordinator_job>() ? "coordinator job"
-                                                                       : "order";
-  return {request_of(message).value, kind};
-}
-
 caf::mailbox_element_ptr copy_of(caf::mailbox_element& message) {
   const auto content = message.copy_content_to_message();
   return caf::make_mailbox_element(message.sender, message.mid, message.stages, content);
@@ -98,10 +73,10 @@ std::function<void()> delayed_delivery(caf::mailbox_element_ptr message,
 void faulty_channel::pass(const caf::strong_actor_ptr& receiver, caf::mailbox_element_ptr message,
                           caf::execution_unit* context) {
   if (world_.recorder().is_tracing()) {
-    const auto [request, kind] = label_of(*message);
+    const auto [request, kind] = world_.messages().label_of(*message);
     world_.recorder().add_step(request, {world_.clock().now(), target_.text(), std::string(kind)});
   }
-  if (!world_.faults().any_on() || !is_work(target_, *message)) {
+  if (!world_.faults().any_on() || !is_work(target_, *message, world_.messages())) {
     return dispatch(gate_, receiver, std::move(message), context);
   }
   apply_faults(receiver, std::move(message), context);
@@ -157,7 +132,8 @@ void faulty_channel::send(const caf::strong_actor_ptr& receiver, caf::mailbox_el
 void faulty_channel::crash(const caf::strong_actor_ptr& receiver,
                            const caf::mailbox_element& message) {
   const auto thrown = std::make_exception_ptr(std::runtime_error("injected crash"));
-  respond_to(message, receiver, crash_error(thrown, request_of(message), true));
+  const request_id request{world_.messages().label_of(message).request};
+  respond_to(message, receiver, crash_error(thrown, request, true));
   world_.actors().kill(target_);
 }
 

@@ -35,13 +35,6 @@ class faulty_channel final : public message_channel {
   const std::shared_ptr<job_gate> gate_;
 };
 
-/// The request that a message belongs to (0 means none), and the name of the message in a timeline.
-struct message_label {
-  std::uint64_t request = 0;
-  std::string_view kind;
-};
-[[nodiscard]] message_label label_of(const caf::mailbox_element& message);
-
 [[nodiscard]] caf::mailbox_element_ptr copy_of(caf::mailbox_element& message);
 
 /// Returns a function that delivers the message later. std::function must be copyable, and a

@@ -11,8 +11,7 @@ void add_jobs(const telemetry::metrics& metrics, open_jobs& jobs) {
                         [&](const auto&, double value) { jobs.in_flight += value; });
   metrics.visit_samples("troupe_router_waiting", [&](const auto& labels, double value) {
     jobs.waiting += value;
-    const bool is_coordinator_router = !labels.empty() && labels.front().value == "gateway";
-    auto& max_queue = is_coordinator_router ? jobs.max_coordinator_queue : jobs.max_stage_queue;
+    auto& max_queue = jobs.max_queues[labels.empty() ? std::string() : labels.front().value];
     max_queue = std::max(max_queue, value);
   });
 }

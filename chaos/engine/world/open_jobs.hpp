@@ -1,5 +1,8 @@
 #pragma once
 
+#include <map>
+#include <string>
+
 #include "runtime/telemetry/metrics.hpp"
 
 namespace troupe::chaos {
@@ -8,9 +11,8 @@ namespace troupe::chaos {
 struct open_jobs {
   double waiting = 0;
   double in_flight = 0;
-  double max_stage_queue = 0;  // waiting jobs of one router
-  double max_coordinator_queue = 0;
-  bool known = true;  // false if a node did not report its jobs
+  std::map<std::string, double> max_queues = {};  // most waiting jobs in one node, by router
+  bool known = true;                              // false if a node did not report its jobs
 };
 
 /// Adds the jobs in the routers of one node.

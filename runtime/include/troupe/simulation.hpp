@@ -1,6 +1,6 @@
 #pragma once
 
-// Tests of whole services in virtual time: nodes, load and faults, repeatable from a seed.
+// Tests of whole services and modules in virtual time: nodes, load and faults, repeatable from a seed.
 //
 //   troupe::simulation_report play(const troupe::simulation_options& options) {
 //     troupe::simulation world(options);
@@ -18,6 +18,7 @@
 //   }
 
 #include <troupe/group.hpp>
+#include <troupe/node.hpp>
 #include <troupe/options.hpp>
 #include <troupe/rng.hpp>
 
@@ -28,6 +29,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -91,9 +93,9 @@ struct any_load {
 
 }  // namespace detail
 
-/// Runs nodes with the services and actors of a program in virtual time on the calling thread. The
-/// runtime is the real one; time, processor and faults are simulated. A worker needs no time unless
-/// it calls `call_context::simulated_cost`.
+/// Runs nodes with the services, actors and modules of a program in virtual time. The runtime is the
+/// real one; time, processor, sockets and faults are simulated, and no two threads run at the same
+/// time. A worker needs no time unless it calls `call_context::simulated_cost`.
 ///
 /// Calls without a callback work outside of handlers only: the simulation then runs until the response
 /// is there. Workers that are `blocking` cannot call other services in this way here.
@@ -110,6 +112,46 @@ class simulation {
   /// The node with this name. The first call starts it. Its services are added like those of a real
   /// node, and start again after the node has crashed.
   group& node(const std::string& name);
+  /// Starts a node with these modules. They are constructed anew at each of its starts. Its store is
+  /// a temporary SQLite file that outlasts its crashes. Throws std::runtime_error if it does not
+  /// start, and std::logic_error if the name is taken.
+  group& node(const std::string& name, const std::vector<module_definition>& modules);
+
+  // The functions up to `reload` throw std::invalid_argument if no node has this name.
+
+  /// The module of the node's latest start. The reference is valid until the node starts again.
+  /// Throws std::logic_error if the node has no such module, and std::runtime_error while it starts.
+  template <class Module>
+  [[nodiscard]] Module& find_module(const std::string& node_name) {
+    return detail::find_module<Module>(modules_of(node_name));
+  }
+
+  /// A handle of a module's service that also reaches the service after a crash of the node. `get` is
+  /// a member of the module, or a function of it, that gives the handle of one start.
+  ///
+  ///   world.load(world.find_service<shop>("shop", &shop::prices), {.request = random_order});
+  template <class Module, class Get>
+  [[nodiscard]] auto find_service(const std::string& node_name, Get get) {
+    using handle = std::remove_cvref_t<std::invoke_result_t<const Get&, Module&>>;
+    static_cast<void>(find_module<Module>(node_name));
+    return handle(lasting_client(node_name, [this, node_name, get] {
+      return std::invoke(get, find_module<Module>(node_name)).client();
+    }));
+  }
+
+  /// Sends a request to the HTTP server of the node. Method (else GET), path, parameters, headers and
+  /// body are used. Without a header Authorization it comes from an admin; the tokens are "viewer",
+  /// "operator" and "admin". `done` is called exactly once, with `unavailable` if the node is down or
+  /// crashes.
+  void request(const std::string& node_name, const http_request& sent,
+               std::function<void(result<http_response>)> done);
+  /// The same without a callback.
+  [[nodiscard]] result<http_response> request(const std::string& node_name,
+                                              const http_request& sent);
+
+  /// Like `node::reload`, and a call without a callback. If the node accepts the settings, it also
+  /// has them when it starts again. Returns `unavailable` if it is down.
+  [[nodiscard]] result<reload_report> reload(const std::string& node_name, options settings);
 
   /// Injects a fault while `run` plays. `fault` and `settings` are those of a scenario file
   /// (docs/chaos.md, `troupe-chaos explain faults`), for example "latency" and
@@ -149,14 +191,17 @@ class simulation {
   /// Plays loads and faults for this time, waits for the open requests, and stops all nodes. To be
   /// called once.
   [[nodiscard]] simulation_report run(duration time);
-  /// The same with the times and the faults of a scenario file (docs/chaos.md). Its load and its
-  /// expectations are those of protocol discovery and are not used. Throws std::runtime_error if the
+  /// The same with the times and the faults of a scenario file (docs/chaos.md). Its workload, load,
+  /// drills, settings and expectations are not used. Throws std::runtime_error if the
   /// file is invalid.
   [[nodiscard]] simulation_report play(const std::string& scenario_file);
 
  private:
   friend detail::service_world& detail::world_of(simulation& running);
   void add_load(detail::any_load load);
+  [[nodiscard]] const detail::module_list& modules_of(const std::string& node_name);
+  [[nodiscard]] std::shared_ptr<detail::service_client> lasting_client(
+      const std::string& node_name, std::function<std::shared_ptr<detail::service_client>()> find);
 
   std::unique_ptr<detail::service_world> world_;
 };
@@ -195,5 +240,29 @@ std::ostream& operator<<(std::ostream& out, const exploration& found);
 /// failed, and 2 after wrong usage.
 [[nodiscard]] int chaos_main(int count, const char* const* arguments,
                              const std::function<void(simulation&)>& install);
+
+/// What a scenario asks of its workload.
+struct workload_plan {
+  std::vector<std::string> nodes;  // "n1", "n2", ...; they run already
+  double rate = 0;                 // requests per second, over all nodes
+  duration deadline{0};
+};
+
+/// All that scenarios need to play an application. A scenario chooses it with `workload: NAME`.
+struct workload_definition {
+  std::string name;
+  std::string about = {};
+  std::vector<module_definition> modules = {};  // of each node; `config` may set their keys
+  // Adds services, loads and rules. It is called once for each run.
+  std::function<void(simulation&, const workload_plan&)> install;
+  // What an operator tries on one node when all is at rest, by the names that `drills` may list. A
+  // drill fails by an exception or by `simulation::violate`.
+  std::map<std::string, std::function<void(simulation&, const std::string& node)>> drills = {};
+};
+
+/// The same main function for workloads, of which the first is the default. It plays whole scenarios,
+/// with their nodes, load, settings, drills and expectations, and returns 3 if a run is inconclusive.
+[[nodiscard]] int chaos_main(int count, const char* const* arguments,
+                             const std::vector<workload_definition>& workloads);
 
 }  // namespace troupe

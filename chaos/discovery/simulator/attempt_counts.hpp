@@ -13,13 +13,7 @@ namespace troupe::chaos {
 [[nodiscard]] double attempts_beyond_budget(const telemetry::metrics& metrics,
                                             const retry_section& budget, duration elapsed);
 
-/// Adds the answers that the metrics of a node count: see `world::answer_counts`.
+/// Adds the answers that the metrics of a node count: see `discovery_nodes::answer_counts`.
 void add_answers(const telemetry::metrics& metrics, std::map<std::string, double>& counts);
-
-/// Adds all counters of a node: see `run_result::counters`.
-void add_counters(const telemetry::metrics& metrics, std::map<std::string, double>& counters);
-
-/// The probes of a node's breakers whose outcome was never reported.
-[[nodiscard]] double count_lost_probes(const telemetry::metrics& metrics);
 
 }  // namespace troupe::chaos

@@ -1,0 +1,6 @@
+# chaos_main.cpp and explain.cpp belong to the library troupe_simulation.
+troupe_program(troupe-chaos
+  SOURCES main.cpp html.cpp json.cpp run_command.cpp simulate_command.cpp request_timeline.cpp summary.cpp
+          swarm_command.cpp table_command.cpp cluster_command.cpp
+  LIBRARIES troupe_chaos troupe_chaos_services troupe_selftest troupe_cluster_simulation troupe_report CLI11::CLI11
+            nlohmann_json::nlohmann_json)

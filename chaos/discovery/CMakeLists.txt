@@ -1,0 +1,30 @@
+# The workload "discovery", in simulated and in live worlds.
+troupe_actor_library(troupe_chaos
+  SOURCES live/attached_world.cpp live/child_node.cpp live/child_process_world.cpp live/live_actors.cpp
+          live/live_jobs.cpp live/node_protocol.cpp live/own_process_node.cpp live/own_process_world.cpp
+          live/run_live.cpp model/answer_check.cpp model/answer_model.cpp model/contents.cpp model/prediction.cpp
+          random_scenarios.cpp simulator/attempt_counts.cpp simulator/compute_gate.cpp simulator/cost_table.cpp
+          simulator/links.cpp simulator/modelled_redis.cpp simulator/modelled_store.cpp simulator/peer_actors.cpp
+          simulator/peers.cpp simulator/simulated_discovery.cpp simulator/simulated_discovery_node.cpp
+          simulator/simulated_stages.cpp workload.cpp world/clients.cpp world/discovery_invariants.cpp
+          world/discovery_messages.cpp world/lasting_damage.cpp
+  LIBRARIES troupe_chaos_live troupe_discovery troupe_wire troupe_proto nlohmann_json::nlohmann_json)
+# Their local names are also those of other files, so they are not compiled in a group with them.
+set_source_files_properties(live/own_process_node.cpp simulator/cost_table.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+
+# The operator and the HTTP clients of simulations. Their code runs for moments only, and would take minutes to optimize.
+add_library(troupe_operations OBJECT
+  drills/operations.cpp drills/node_session.cpp drills/http_requests.cpp drills/visitors.cpp drills/inspection.cpp
+  drills/cache_drills.cpp drills/stage_drills.cpp drills/node_drills.cpp drills/http_drills.cpp
+  drills/objective_drill.cpp drills/store_drill.cpp drills/caller_drills.cpp drills/http_input_checks.cpp
+  drills/http_transfer_checks.cpp drills/route_drill.cpp drills/settings_drill.cpp drills/reload_history.cpp
+  drills/connection_history.cpp drills/redis_history.cpp drills/cache_settings_checks.cpp drills/warming_history.cpp
+  drills/random_result.cpp drills/budget_drill.cpp drills/cost_drill.cpp drills/trial_call_drill.cpp
+  drills/busy_cache_checks.cpp drills/cache_history_drill.cpp drills/plan_drill.cpp drills/flight_drill.cpp
+  drills/cache_count_drills.cpp drills/breaker_window_drill.cpp drills/admission_drills.cpp drills/rate_limit_drill.cpp
+  drills/route_request_checks.cpp drills/route_connection_checks.cpp)
+target_link_libraries(troupe_operations PRIVATE troupe_discovery nlohmann_json::nlohmann_json troupe_warnings)
+target_compile_options(troupe_operations PRIVATE $<$<NOT:$<CONFIG:Debug>>:-Og>)
+target_precompile_headers(troupe_operations REUSE_FROM troupe_conversations)
+set_target_properties(troupe_operations PROPERTIES UNITY_BUILD ${TROUPE_UNITY_BUILD} UNITY_BUILD_BATCH_SIZE 5)
+target_sources(troupe_chaos PRIVATE $<TARGET_OBJECTS:troupe_operations>)

@@ -1,0 +1,47 @@
+#pragma once
+
+#include <map>
+#include <memory>
+#include <stdexcept>
+
+#include "chaos/engine/simulator/service_gate.hpp"
+#include "runtime/node/simulated_process.hpp"
+
+namespace troupe::chaos {
+
+/// Connects the workers of the services of one node with their gates.
+class service_work final : public detail::simulated_work {
+ public:
+  explicit service_work(simulation& simulation) : simulation_(&simulation) {}
+
+  [[nodiscard]] std::shared_ptr<service_gate> add_gate(const caf::actor& worker) {
+    std::erase_if(gates_, [](const auto& entry) { return entry.second.expired(); });
+    auto gate = std::make_shared<service_gate>(*simulation_, worker);
+    gates_[worker.id()] = gate;
+    return gate;
+  }
+  /// Handles of services may outlive the simulation. No worker does.
+  void leave_simulation() noexcept { simulation_ = nullptr; }
+
+  void begin_request() override {
+    if (simulation_->take_scheduled_crash()) throw std::runtime_error("injected crash");
+  }
+  void simulate_cost(duration cost) override {
+    if (simulation_ == nullptr) return;
+    simulation_->compute(cost);
+    const auto gate = gates_.find(simulation_->running_actor());
+    if (gate == gates_.end()) return;
+    if (const auto worker = gate->second.lock()) worker->simulate_cost(cost);
+  }
+  [[nodiscard]] error check_blocking() const override {
+    if (simulation_ == nullptr || simulation_->running_actor() == 0) return {};
+    return {errc::bad_input,
+            "a handler cannot wait for a response in a simulation: pass a callback"};
+  }
+
+ private:
+  simulation* simulation_;
+  std::map<caf::actor_id, std::weak_ptr<service_gate>> gates_;  // of the running workers
+};
+
+}  // namespace troupe::chaos

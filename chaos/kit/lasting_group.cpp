@@ -1,0 +1,76 @@
+#include "chaos/kit/lasting_group.hpp"
+
+#include <stdexcept>
+
+namespace troupe::chaos {
+
+lasting_client::lasting_client(const std::shared_ptr<lasting_host>& host, finder find)
+    : hosted_client(host, dynamic_cast<const hosted_client&>(*find()).deadline(), {}),
+      host_(host),
+      find_(std::move(find)) {}
+
+void lasting_client::count_rejection() {
+  if (host_->exists) find_()->count_rejection();
+}
+
+error lasting_client::invalidate(const detail::any_value& request) {
+  return host_->exists ? find_()->invalidate(request) : lasting_host::not_running();
+}
+
+error lasting_client::try_send(detail::outgoing_request& request,
+                               std::function<void(detail::any_result)>& done) {
+  if (!host_->exists) return lasting_host::not_running();
+  find_()->send(std::move(request), std::move(done));
+  return {};
+}
+
+void lasting_group::repeat_in(std::shared_ptr<supervised_group> target) {
+  current_ = std::move(target);
+  for (const auto& [name, added] : additions_) added(*current_);
+}
+
+std::shared_ptr<detail::supervised_group> lasting_group::running() const {
+  if (!host_->is_complete) throw std::runtime_error(lasting_host::not_running().text);
+  return current_;
+}
+
+void lasting_group::add(const std::string& name, addition added) {
+  added(*running());
+  additions_.emplace_back(name, std::move(added));
+}
+
+std::shared_ptr<detail::service_client> lasting_group::add_service(
+    detail::service_definition definition) {
+  const auto latest = std::make_shared<std::shared_ptr<detail::service_client>>();
+  add(definition.name,
+      [latest, definition](supervised_group& target) { *latest = target.add_service(definition); });
+  return std::make_shared<lasting_client>(host_, [latest] { return *latest; });
+}
+
+void lasting_group::every(duration period, const std::string& name, std::function<void()> task,
+                          const task_options& options) {
+  add(name, [period, name, task = std::move(task), options](supervised_group& target) {
+    target.every(period, name, task, options);
+  });
+}
+
+std::shared_ptr<detail::supervised_group> lasting_group::add_group(const std::string& name,
+                                                                   const group_options& options) {
+  const auto inner = std::make_shared<lasting_group>(host_);
+  add(name, [inner, name, options](supervised_group& target) {
+    inner->repeat_in(target.add_group(name, options));
+  });
+  return inner;
+}
+
+void lasting_group::add_actor(supervision::supervised_child child,
+                              const std::shared_ptr<detail::actor_slot>& slot) {
+  add(child.spec.id, [child, slot](supervised_group& target) { target.add_actor(child, slot); });
+}
+
+void lasting_group::remove(const std::string& name) {
+  running()->remove(name);
+  std::erase_if(additions_, [&](const auto& entry) { return entry.first == name; });
+}
+
+}  // namespace troupe::chaos

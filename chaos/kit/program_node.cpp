@@ -1,0 +1,70 @@
+#include "chaos/kit/program_node.hpp"
+
+#include <stdexcept>
+#include <utility>
+
+#include "runtime/service/service_module.hpp"
+
+namespace troupe::chaos {
+
+program_node::program_node(std::uint32_t number, const simulated_environment& environment,
+                           options settings, std::vector<module_definition> modules)
+    : simulated_node(number, environment, {.settings = settings}),
+      modules_(std::move(modules)),
+      host_(std::make_shared<lasting_host>(number, environment.sim.system())),
+      members_(std::make_shared<lasting_group>(host_)),
+      services_(members_) {
+  if (!modules_.empty()) folder_.emplace();
+  replace_settings(confined(std::move(settings)));
+}
+
+// The settings may be those of production. A simulation uses none of their files and databases.
+options program_node::confined(options wanted) const {
+  wanted.http.address = http_section().address;
+  for (auto* file : {&wanted.http.token_file, &wanted.http.certificate_file, &wanted.http.key_file,
+                     &wanted.store.postgresql, &wanted.store.password_file,
+                     &wanted.store.outbox_file, &wanted.store.file}) {
+    file->clear();
+  }
+  if (folder_) wanted.store.file = folder_->path + "/store.sqlite";
+  return detail::with_served_objectives(std::move(wanted),
+                                        detail::serve_built_in_objectives(modules_));
+}
+
+std::unique_ptr<detail::node_core> program_node::make_core(detail::tree_hooks hooks) {
+  ended_core_.reset();
+  return std::make_unique<detail::node_core>(
+      settings(), detail::module_factories(modules_, {detail::make_service_module}),
+      std::move(hooks));
+}
+
+void program_node::on_started() {
+  const auto& root = core().find_module<detail::service_module>().root();
+  host_->current = root->environment().host;
+  host_->exists = true;
+  members_->repeat_in(root);
+  host_->is_complete = true;
+}
+
+void program_node::on_ended(std::unique_ptr<detail::node_core> ended) {
+  host_->exists = false;
+  host_->is_complete = false;
+  ended_metrics_.push_back(ended->parts().readable_metrics);
+  ended_core_ = std::move(ended);
+}
+
+const detail::module_list& program_node::modules() const {
+  if (exists()) return core().modules();
+  if (ended_core_) return ended_core_->modules();
+  throw std::runtime_error("the node has no modules now: it is starting, or its start has failed");
+}
+
+result<reload_report> program_node::reload(options wanted) {
+  if (!is_up()) return lasting_host::not_running();
+  wanted = confined(std::move(wanted));
+  auto report = core().reload(in_simulation(wanted));
+  if (report) replace_settings(std::move(wanted));
+  return report;
+}
+
+}  // namespace troupe::chaos

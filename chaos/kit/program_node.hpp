@@ -1,0 +1,43 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "chaos/engine/base/temporary_folder.hpp"
+#include "chaos/engine/simulator/simulated_node.hpp"
+#include "chaos/kit/lasting_group.hpp"
+
+namespace troupe::chaos {
+
+/// A simulated node with the modules of a program. After them, each start adds the services, tasks
+/// and actors that the program has added so far.
+class program_node final : public simulated_node {
+ public:
+  program_node(std::uint32_t number, const simulated_environment& environment, options settings,
+               std::vector<module_definition> modules);
+
+  [[nodiscard]] group& services() noexcept { return services_; }
+  [[nodiscard]] const std::shared_ptr<lasting_host>& host() const noexcept { return host_; }
+  /// Those of the latest start, which may have ended. Throws std::runtime_error if there are none.
+  [[nodiscard]] const detail::module_list& modules() const;
+  /// For the thread of the node. See `simulation::reload`.
+  [[nodiscard]] result<reload_report> reload(options wanted);
+
+ private:
+  [[nodiscard]] std::unique_ptr<detail::node_core> make_core(detail::tree_hooks hooks) override;
+  void on_started() override;
+  void on_ended(std::unique_ptr<detail::node_core> ended) override;
+  [[nodiscard]] options confined(options wanted) const;
+
+  const std::vector<module_definition> modules_;
+  std::optional<temporary_folder> folder_;  // for the store; only modules can have one
+  const std::shared_ptr<lasting_host> host_;
+  const std::shared_ptr<lasting_group> members_;
+  group services_;
+  // Actors that a stop has left behind still count in these.
+  std::vector<std::shared_ptr<const telemetry::metrics>> ended_metrics_;
+  std::unique_ptr<detail::node_core> ended_core_;  // until the next start
+};
+
+}  // namespace troupe::chaos

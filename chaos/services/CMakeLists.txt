@@ -1,0 +1,1 @@
+troupe_actor_library(troupe_chaos_services SOURCES workload.cpp LIBRARIES troupe_simulation)
