@@ -1,5 +1,6 @@
 #include "chaos/discovery/live/attached_world.hpp"
 
+#include <troupe/support/json_limits.hpp>
 #include <troupe/support/text.hpp>
 
 #include <sys/syscall.h>
@@ -11,7 +12,6 @@
 #include <utility>
 
 #include "chaos/discovery/live/node_protocol.hpp"
-#include "messages/json_limits.hpp"
 #include "runtime/node/process_identity.hpp"
 
 namespace troupe::chaos {

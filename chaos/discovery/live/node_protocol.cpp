@@ -1,11 +1,12 @@
 #include "chaos/discovery/live/node_protocol.hpp"
 
+#include <troupe/support/json_limits.hpp>
+
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <sstream>
 
 #include "messages/discovery.pb.h"
-#include "messages/json_limits.hpp"
 #include "runtime/discovery/wire/discover_body.hpp"
 
 namespace troupe::chaos {
