@@ -115,11 +115,11 @@ class Files(InFolder):
                         self.assertIn("an earlier release saved this replay", played.stderr)
 
     def test_the_ridge_of_0_1_is_accepted(self):
-        self.troupe("train", "grammar", "--ridge", "3", "--made-up", "2", "--output", "own.model", FIRST / "labelled")
+        self.troupe("train", "grammar", "--ridge", "3", "--made-up", "10", "--output", "own.model", FIRST / "labelled")
         self.assertTrue((self.folder / "own.model").read_text().startswith("troupe grammar model"))
 
     def test_each_name_of_0_1_exists(self):
-        with Node(self.programs, "names") as node:
+        with Node(self.programs, "names", "--warm-from", SECOND / "answers.cache") as node:
             self.assertEqual(node.discover(CAPTURES / "ntp.pcap")[0], 200)
             present = {
                 "commands": self.programs.commands("troupe") | self.programs.commands("troupe-chaos"),
