@@ -160,7 +160,8 @@ class random_forwarding_run {
 
   void add_member(const std::string& name) {
     auto& node = world_.node(name);
-    node.implementation()->environment().observer->service_added =
+    const auto& running = detail::world_of(world_).named(name).core().find_module<group>();
+    running.implementation()->environment().observer->service_added =
         [this, name](const auto&, const detail::service_definition& added, auto client) {
           members_[name].services[added.name] = std::move(client);
           check_options(added.name, added.options);

@@ -14,7 +14,8 @@ void router_model::admit(const routing::job_spec& spec) {
     ++(code == errc::poisoned ? report_.counters.quarantined : report_.counters.refused);
     effects_.add(now_, subject_of(spec.id), "leaves the gate as cancelled after 0");
     effects_.add(now_, "gate", "counts a failure");
-    return effects_.add(now_, subject_of(spec.id), to_string(code));
+    effects_.add(now_, subject_of(spec.id), to_string(code));
+    return send_waiting();  // to the slots that were reclaimed
   }
   ++report_.counters.accepted;
   budget_.first_attempt(now_);
