@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "runtime/discovery/discovery_module.hpp"
+#include "runtime/discovery/models.hpp"
 
 namespace troupe {
 
@@ -17,6 +18,8 @@ std::map<std::string_view, std::string_view> discovery_page_files();
 module_definition discovery_module() {
   const auto make = [](const module_context& node) {
     auto parts = detail::configured_node_parts(node.parts.settings);
+    for (const auto& warning : detail::model_warnings(node.parts.settings))
+      node.parts.log.warn("model_replaced", {{"reason", warning}});
     parts.boot = std::random_device{}();
     return std::make_unique<detail::discovery_module>(node, parts);
   };

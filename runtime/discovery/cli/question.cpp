@@ -63,6 +63,10 @@ result<format> infer_for_question(const traffic_group& group, const question_req
                                   const console& io) {
   const auto settings = load_settings(request.settings, io);
   if (!settings) return settings.error();
+  for (const auto& warning : detail::model_warnings(settings->values)) {
+    auto writable = io;
+    print_error(writable, warning);
+  }
   const auto model = detail::configured_grammar_model(settings->values);
   if (!model) return model.error();
   const work_context work{.effort = quality_mode::accurate,

@@ -12,6 +12,7 @@
 #include "runtime/discovery/cli/packet_stream.hpp"
 #include "runtime/discovery/cli/refine_group.hpp"
 #include "runtime/discovery/cli/report/formatting.hpp"
+#include "runtime/discovery/models.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -80,6 +81,7 @@ session::session(console& io, options settings, discovery_parameters parameters)
 session::~session() = default;
 
 exit_code session::run(const std::vector<std::string>& files, result_sink& sink) {
+  for (const auto& warning : detail::model_warnings(settings_)) print_error(io_, warning);
   const auto& interface_name = parameters_.live.interface;
   for (const auto& path : interface_name.empty() ? files : std::vector{interface_name}) {
     if (interrupted() || fatal_error_ || sink.abandoned()) break;

@@ -160,6 +160,7 @@ error teach(const teach_request& request, console& io) {
                         : fs::path(settings->values.config_folder) / "models" / configured;
   if (path.empty())
     return {errc::bad_config, "there is no home folder for the names; give --names FILE"};
+  for (const auto& warning : detail::model_warnings(settings->values)) print_error(io, warning);
   const auto model = detail::configured_classifier_model(settings->values);
   if (!model) return model.error();
   if (*model == nullptr)
