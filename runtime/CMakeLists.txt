@@ -1,7 +1,5 @@
 # Supervision, routing, configuration, telemetry, HTTP, the node and its modules, and the command line.
 foreach(folder supervision routing config telemetry http page report sla_report interceptors node service cli store
                redis cluster discovery app)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
-    add_subdirectory(${folder})
-  endif()
+  add_subdirectory(${folder})
 endforeach()

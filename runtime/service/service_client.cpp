@@ -26,6 +26,18 @@ any_result response_in(caf::type_erased_tuple* content) {
   return error{errc::unavailable, "the request was lost: the service was stopped or restarted"};
 }
 
+class missing_client final : public service_client {
+ public:
+  [[nodiscard]] time_point now() const override { return {}; }
+  void send(outgoing_request request, std::function<void(any_result)> done) override {
+    done(call(std::move(request)));
+  }
+  [[nodiscard]] any_result call(outgoing_request /*request*/) override {
+    return error{errc::unavailable, "this handle has no service: assign it what `add` returns"};
+  }
+  void count_rejection() override {}
+};
+
 /// Responses that arrive while this thread sends a request, because the request was rejected at once.
 /// They are delivered when the permit of the node has been released. A callback may send further
 /// requests, so they wait for their turn instead of filling the stack.
@@ -178,5 +190,7 @@ any_result hosted_client::call(outgoing_request request) {
   if (value) return *std::move(value);
   return error{errc::deadline_exceeded, "no response before the deadline: the node is stuck"};
 }
+
+std::shared_ptr<service_client> missing_service() { return std::make_shared<missing_client>(); }
 
 }  // namespace troupe::detail

@@ -15,6 +15,7 @@
 //    }}
 
 #include <troupe/http.hpp>
+#include <troupe/interface.hpp>
 #include <troupe/options.hpp>
 #include <troupe/result.hpp>
 

@@ -48,6 +48,9 @@ class service_client : public interface {
   }
 };
 
+/// Answers every call with `unavailable`, at once.
+[[nodiscard]] std::shared_ptr<service_client> missing_service();
+
 /// A year at most, so that a caller may pass `duration::max()`.
 [[nodiscard]] inline time_point deadline_after(time_point now, duration max_time) {
   return now + std::min<duration>(max_time, std::chrono::years(1));
@@ -78,6 +81,8 @@ class service {
   using request_type = Request;
   using response_type = Response;
 
+  /// A handle of no service, to assign to later. Its calls get `unavailable`, on the calling thread.
+  service() : client_(detail::missing_service()) {}
   explicit service(std::shared_ptr<detail::service_client> client) : client_(std::move(client)) {}
 
   /// Returns a handle whose calls carry a caller, a routing key or a priority:

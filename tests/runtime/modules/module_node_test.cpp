@@ -44,7 +44,7 @@ struct doubling : node_module {
   void add_services(group& services) override {
     twice = services.add_function("twice", [](const int& number) { return 2 * number; });
   }
-  service<int, int> twice{nullptr};
+  service<int, int> twice;
 };
 
 struct customer : node_module {

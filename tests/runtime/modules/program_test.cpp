@@ -148,7 +148,7 @@ struct member : node_module {
     twice = cluster.service<int, int>("twice");
   }
   cluster_handle& cluster;
-  service<int, int> twice{nullptr};
+  service<int, int> twice;
 };
 
 TEST_F(a_program, can_list_the_cluster_as_a_module_that_another_one_needs) {
