@@ -18,14 +18,19 @@ program_node::program_node(std::uint32_t number, const simulated_environment& en
   replace_settings(confined(std::move(settings)));
 }
 
-// The settings may be those of production. A simulation uses none of their files and databases.
+// The settings may be those of production. A simulation uses none of their files, ports and databases.
 options program_node::confined(options wanted) const {
   wanted.http.address = http_section().address;
-  for (auto* file : {&wanted.http.token_file, &wanted.http.certificate_file, &wanted.http.key_file,
-                     &wanted.store.postgresql, &wanted.store.password_file,
-                     &wanted.store.outbox_file, &wanted.store.file}) {
+  for (auto* file :
+       {&wanted.http.token_file, &wanted.http.certificate_file, &wanted.http.key_file,
+        &wanted.store.postgresql, &wanted.store.password_file, &wanted.store.outbox_file,
+        &wanted.store.file, &wanted.cache.redis_password_file, &wanted.cache.warm_from,
+        &wanted.cache.warm_token_file, &wanted.cache.save_to, &wanted.cluster.listen,
+        &wanted.cluster.join, &wanted.cluster.advertise, &wanted.cluster.certificate_file,
+        &wanted.cluster.key_file, &wanted.cluster.ca_file}) {
     file->clear();
   }
+  wanted.cache.tier = cache_section().tier;
   if (folder_) wanted.store.file = folder_->path + "/store.sqlite";
   return detail::with_served_objectives(std::move(wanted),
                                         detail::serve_built_in_objectives(modules_));

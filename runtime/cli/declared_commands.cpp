@@ -12,6 +12,8 @@
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/node_access.hpp"
 
+#include <csignal>
+
 namespace troupe::cli {
 namespace {
 
@@ -45,6 +47,12 @@ class declared_call final : public command_call {
   }
 
   exit_code run(console& io) {
+    // The function of a module does not look for these signals, so they end it.
+    sigset_t termination;
+    sigemptyset(&termination);
+    sigaddset(&termination, SIGINT);
+    sigaddset(&termination, SIGTERM);
+    pthread_sigmask(SIG_UNBLOCK, &termination, nullptr);
     io_ = &io;
     const error problem = try_run();
     if (!problem) return exit_code::done;

@@ -67,6 +67,8 @@ cluster_module::cluster_module(const module_context& node)
       hub_(std::make_shared<cluster_hub>(parts_, detail::make_threaded_host(*node.runtime),
                                          node.find<durable_store>())) {
   if (is_enabled_) node.find<store::store_module>().serve_cluster();
+  if (node.find<store::store_module>().serves_modules())
+    hub_->desired.update([](desired_state& desired) { desired.uses_store = true; });
   auto addresses = read_addresses(parts_.settings);
   if (!addresses) throw std::runtime_error(addresses.error().text);
   if (addresses->listen) {

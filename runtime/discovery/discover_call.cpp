@@ -167,7 +167,7 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
     request.seed = body_.seed.value_or(settings_->node.seed);
     request.use_cache = body_.use_cache;
     request.client = request_.client;
-    // The body or the parameter wins over the header.
+    // The header counts unless the body or the parameter has another priority than normal.
     request.priority = body_.priority == request_priority::normal
                            ? static_cast<request_priority>(request_.attributes.priority)
                            : body_.priority;

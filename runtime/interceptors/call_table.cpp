@@ -188,6 +188,9 @@ std::optional<call_table::step> call_table::resume(detail::held_call_key key, in
 bool call_table::finish(std::uint32_t index, error failure, detail::any_value value,
                         bool was_accepted, time_point now) {
   call_record& record = calls_[index];
+  // The worker of a singleton has no response once its lease has ended.
+  if (!failure && !value && record.call.request_)
+    failure = {errc::stopping, "the service is moving to another node"};
   if (failure) record.response.failure_ = std::move(failure);
   record.response.value_ = std::move(value);
   record.response.was_accepted_ = was_accepted;

@@ -227,7 +227,16 @@ result<reload_report> node_core::apply(const options& wanted) {
   if (auto problem = telemetry_.reopen_log(settings.log)) return problem;
 
   if (settings.http.enabled) http_.configure(*std::move(server_config), report.changed);
-  for (const auto& module : modules_) module->reload(settings);
+  error module_problem;
+  for (const auto& module : modules_) {
+    try {
+      module->reload(settings);
+    } catch (...) {
+      module_problem = {errc::unavailable,
+                        concat({"all but a module was reloaded: ",
+                                text_of(std::current_exception()), "; reload again"})};
+    }
+  }
   settings.objectives = current_settings_.objectives;
   current_settings_ = std::move(settings);
   if (const auto problem =
@@ -235,6 +244,7 @@ result<reload_report> node_core::apply(const options& wanted) {
     return error{errc::unavailable,
                  concat({"all but the objectives was reloaded: ", problem.text, "; reload again"})};
   }
+  if (module_problem) return module_problem;
   return std::move(report);
 }
 
@@ -278,7 +288,7 @@ void node_core::stop() {
     // Requests that the server has accepted may not have reached their modules yet.
     auto* const server = http_.server();
     if (server != nullptr) server->drain(drained);
-    const bool was_ready = tree_.begin_stop();
+    const bool was_ready = tree_.begin_stop() && has_started_;
     stop_step(modules_, log, [&](node_module* module) { module->close(drained); });
     if (server != nullptr) server->stop(http_stop_timeout);
     stop_step(modules_, log, [&](node_module* module) { module->save(was_ready); });

@@ -104,13 +104,7 @@ void reject_if_newer(sql_connection& connection, const std::string& module, std:
 
 void apply_step(sql_connection& connection, const module_tables& module, std::int64_t version) {
   const migration& step = module.migrations.at(static_cast<std::size_t>(version - 1));
-  try {
-    execute(connection, {step.sql, step.sqlite, step.postgresql});
-  } catch (const sql_error& failure) {
-    throw sql_error(failure.is_rejection ? errc::bad_config : failure.code,
-                    concat({"migration ", std::to_string(version), " of the module '", module.name,
-                            "' failed, and its tables stay as they were: ", failure.what()}));
-  }
+  execute(connection, {step.sql, step.sqlite, step.postgresql});
   connection.execute("INSERT INTO troupe_module_migrations VALUES ($1, $2, $3)",
                      {module.name, version, std::int64_t{step.keeps_older_programs ? 1 : 0}});
 }
@@ -131,22 +125,41 @@ std::vector<module_tables> tables_of(std::span<const module_declaration* const> 
   return out;
 }
 
-std::int64_t upgrade(sql_connection& connection, const module_tables& module) {
-  const auto known = std::ssize(module.migrations);
-  auto before = count_steps(connection, module.name, 0, 0);
-  if (before < known) {
+std::vector<std::int64_t> upgrade(sql_connection& connection,
+                                  std::span<const module_tables> modules) {
+  std::vector<std::int64_t> versions;
+  const auto is_behind = [&] {
+    bool has_missing_steps = false;
+    versions.clear();
+    for (const module_tables& module : modules) {
+      versions.push_back(count_steps(connection, module.name, 0, 0));
+      reject_if_newer(connection, module.name, std::ssize(module.migrations), versions.back());
+      has_missing_steps = has_missing_steps || versions.back() < std::ssize(module.migrations);
+    }
+    return has_missing_steps;
+  };
+  if (!is_behind()) return versions;
+  std::string step = "the migration of the modules";
+  try {
     connection.exclusive_transaction([&] {
       connection.execute_script(
           "CREATE TABLE IF NOT EXISTS troupe_module_migrations (module TEXT NOT NULL, version "
           "BIGINT "
           "NOT NULL, keeps_older_programs BIGINT NOT NULL, PRIMARY KEY (module, version))");
-      before = count_steps(connection, module.name, 0, 0);  // Another node may have been faster.
-      for (auto version = before + 1; version <= known; ++version)
-        apply_step(connection, module, version);
+      if (!is_behind()) return;  // Another node was faster.
+      for (std::size_t index = 0; index < modules.size(); ++index) {
+        const module_tables& module = modules[index];
+        for (auto next = versions[index] + 1; next <= std::ssize(module.migrations); ++next) {
+          step = concat({"migration ", std::to_string(next), " of the module '", module.name, "'"});
+          apply_step(connection, module, next);
+        }
+      }
     });
+  } catch (const sql_error& failure) {
+    throw sql_error(failure.is_rejection ? errc::bad_config : failure.code,
+                    concat({step, " failed, and its tables stay as they were: ", failure.what()}));
   }
-  reject_if_newer(connection, module.name, known, before);
-  return before;
+  return versions;
 }
 
 void migrate(sql_connection& connection, std::uint32_t version) {

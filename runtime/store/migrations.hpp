@@ -29,9 +29,10 @@ struct module_tables {
 [[nodiscard]] std::vector<module_tables> tables_of(
     std::span<const module_declaration* const> modules);
 
-/// Like `upgrade`, for the tables of a module, in one transaction. Returns the version that they had. Also throws
-/// `bad_config` if the database rejects a migration.
-std::int64_t upgrade(sql_connection& connection, const module_tables& module);
+/// Like `upgrade`, for the tables of all modules in one transaction. Returns the versions that they had.
+/// Also throws `bad_config` if the database rejects a migration.
+std::vector<std::int64_t> upgrade(sql_connection& connection,
+                                  std::span<const module_tables> modules);
 
 /// A random text that was chosen when the tables were made.
 [[nodiscard]] std::string store_id(sql_connection& connection);

@@ -51,6 +51,12 @@ void outbox::count(sql_connection& connection) {
       connection.execute("SELECT count(*) FROM outbox WHERE target = $1", {target_}).at(0).at(0));
 }
 
+error outbox::check() {
+  std::error_code unreadable;
+  if (!std::filesystem::exists(file_, unreadable)) return {};
+  return queue_.run([&](sql_connection& connection) { count(connection); });
+}
+
 error outbox::add(const audited_write& write) {
   return queue_.run([&](sql_connection& connection) {
     count(connection);

@@ -19,6 +19,8 @@ class outbox {
   /// the default file.
   outbox(std::string file, std::string target, duration timeout);
 
+  /// Returns `bad_config` if a newer release has written the file.
+  [[nodiscard]] error check();
   [[nodiscard]] error add(const audited_write& write);
   /// Passes the writes to `apply` in their order, and removes each one that it accepts. After a crash it may
   /// pass one again. Returns an error if any are left after the timeout.

@@ -32,12 +32,14 @@ sql_rows rows_of(const PGresult* response) {
 }
 
 // Classes of SQLSTATE (PostgreSQL's manual, appendix A): unsupported feature, cardinality, data, constraint,
-// dependent objects, syntax or access rule. 08P01 is the answer to a wrong number of parameters.
+// dependent objects, schema, syntax or access rule, program limit, PL/pgSQL. The whole codes stand for a wrong
+// number of parameters, a statement that no transaction may contain, and one after a rejected one.
 bool rejects_statement(const PGresult* response) {
   const char* field = PQresultErrorField(response, PG_DIAG_SQLSTATE);
   const std::string_view state = field != nullptr ? field : "";
-  return std::ranges::any_of(std::array{"0A", "21", "22", "23", "2B", "42", "08P01"},
-                             [&](const char* prefix) { return state.starts_with(prefix); });
+  return std::ranges::any_of(
+      std::array{"0A", "21", "22", "23", "2B", "3F", "42", "54", "P0", "08P01", "25001", "25P02"},
+      [&](const char* prefix) { return state.starts_with(prefix); });
 }
 
 /// Uses the asynchronous functions of libpq, because the others wait for ever for a server that hangs.
@@ -101,6 +103,11 @@ class postgresql_connection final : public sql_connection {
   }
 
   void execute_script(const std::string& statements) override {
+    // The server would take a COMMIT for a ROLLBACK, and report success.
+    if (PQtransactionStatus(handle_.get()) == PQTRANS_INERROR) {
+      throw sql_error(errc::bad_input,
+                      "PostgreSQL commits no transaction with a rejected statement", true);
+    }
     if (PQsendQuery(handle_.get(), statements.c_str()) == 0) fail();
     last_result();
   }

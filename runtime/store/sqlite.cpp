@@ -90,10 +90,16 @@ class sqlite_connection final : public sql_connection {
     if (const auto found = statements_.find(text); found != statements_.end()) return found->second;
     auto numbered = text;
     bool is_quoted = false;
-    for (char& letter : numbered) {
+    const auto last = numbered.find_last_not_of("; \t\r\n");
+    for (std::size_t offset = 0; offset < numbered.size(); ++offset) {
+      char& letter = numbered[offset];
       if (letter == '\'') is_quoted = !is_quoted;
       if (letter == '$' && !is_quoted) letter = '?';
+      if (letter == ';' && !is_quoted && offset < last)  // SQLite would ignore the rest.
+        throw SQLite::Exception("pass one statement, or use execute_script", SQLITE_ERROR);
     }
+    constexpr std::size_t max_statements = 256;
+    if (statements_.size() >= max_statements) statements_.clear();
     return statements_.try_emplace(text, database_, numbered).first->second;
   }
 

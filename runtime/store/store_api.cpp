@@ -133,9 +133,7 @@ error run_for_module(store::shared_state& state, const std::function<void(sql_co
 
 error store::shared_state::prepare_module_tables() {
   if (has_module_tables) return {};
-  auto problem = pool.run([&](sql_connection& connection) {
-    for (const auto& module : modules) upgrade(connection, module);
-  });
+  auto problem = pool.run([&](sql_connection& connection) { upgrade(connection, modules); });
   if (!problem) has_module_tables = true;
   return problem;
 }
@@ -245,6 +243,9 @@ result<store::sql_rows> durable_store::query(const std::string& statement,
 
 error durable_store::recover() const {
   if (!status().problem.empty()) {
+    if (!state_->modules.empty()) {
+      if (auto problem = state_->prepare_module_tables()) return problem;
+    }
     // It writes, because a full disk can still be read.
     const auto touch = [](sql_connection& connection) {
       static_cast<void>(store::acquire_lease(connection, ":probe", "", {}));

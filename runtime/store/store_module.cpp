@@ -43,6 +43,8 @@ store_module::store_module(const module_context& node)
 
 // Without tables of modules, it creates nothing.
 error store_module::check_tables() const {
+  if (auto problem = implementation()->queued.check(); problem.code == errc::bad_config)
+    return problem;
   if (implementation()->modules.empty()) {
     const result<std::uint32_t> version = schema_version();
     if (!version || *version <= latest_schema) return {};

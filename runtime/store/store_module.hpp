@@ -13,6 +13,7 @@ class store_module final : public node_module, public durable_store {
 
   /// For a cluster that runs: the store is in use, and the cluster calls `recover`.
   void serve_cluster() noexcept { serves_cluster_ = true; }
+  [[nodiscard]] bool serves_modules() const noexcept { return serves_modules_; }
 
   void add_services(group& services) override;
   [[nodiscard]] std::vector<component_health> health_report() const override;

@@ -100,12 +100,16 @@ result<exit_code> migrate_tables(const durable_store& target, const migration_re
   io.out << "The tables had version " << *before << ", and have version " << request.version
          << ".\n";
   if (request.version < store::latest_schema) return exit_code::done;
-  for (const auto& module : store::tables_of(declarations_of(io.modules))) {
-    const auto found = target.implementation()->pool.query(
-        [&](store::sql_connection& connection) { return store::upgrade(connection, module); });
-    if (!found) return found.error();
-    io.out << "Those of the module " << module.name << " had version " << *found
-           << ", and have version " << std::max(*found, std::ssize(module.migrations)) << ".\n";
+  const auto modules = store::tables_of(declarations_of(io.modules));
+  auto patient = target.implementation()->settings;
+  patient.timeout = std::chrono::hours(1);
+  const auto found = durable_store(patient).implementation()->pool.query(
+      [&](store::sql_connection& connection) { return store::upgrade(connection, modules); });
+  if (!found) return found.error();
+  for (std::size_t index = 0; index < modules.size(); ++index) {
+    const auto& [name, migrations] = modules[index];
+    io.out << "Those of the module " << name << " had version " << found->at(index)
+           << ", and have version " << std::max(found->at(index), std::ssize(migrations)) << ".\n";
   }
   return exit_code::done;
 }

@@ -108,6 +108,29 @@ TEST(a_module_that_throws, ends_the_start_and_those_before_it_are_stopped) {
   EXPECT_EQ(steps, (journal{"construct a", "close a", "destroy a"}));
 }
 
+struct fragile : node_module {
+  fragile(const module_context& /*node*/, journal* notes) : steps(notes) {}
+  void add_services(group& /*services*/) override {
+    if (!steps->empty()) throw std::runtime_error("no second start");
+  }
+  void reload(const options& /*settings*/) override { throw std::runtime_error("no such file"); }
+  void save(bool was_ready) override { steps->emplace_back(was_ready ? "ready" : "not ready"); }
+  journal* steps;
+};
+
+TEST(a_module_that_throws, fails_a_reload_alone_and_learns_that_its_start_has_failed) {
+  journal steps;
+  const std::vector<module_definition> modules{define_module<fragile>("fragile", &steps)};
+  {
+    node running(quiet(), modules);
+    EXPECT_EQ(running.reload(quiet()).error().text,
+              "all but a module was reloaded: no such file; reload again");
+    EXPECT_TRUE(running.ready());
+  }
+  EXPECT_EQ(defect_of(modules), "no second start");
+  EXPECT_EQ(steps, (journal{"ready", "not ready"}));
+}
+
 TEST(modules_that_contradict_each_other, end_the_start_before_any_is_constructed) {
   journal steps;
   EXPECT_NE(defect_of({define_module<recorder<'a'>>("a", &steps).needs("store")}), "none");

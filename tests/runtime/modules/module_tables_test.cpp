@@ -74,6 +74,26 @@ TEST_P(tables_of_modules, of_a_newer_release_end_the_start_unless_each_step_keep
   EXPECT_EQ(*sql("SELECT * FROM items"), (sql_rows{{"tea", "7"}}));
 }
 
+TEST_P(tables_of_modules, all_stay_as_they_were_if_those_of_one_module_fail) {
+  store_tea();
+  EXPECT_THROW(node(node_settings(),
+                    {define_module<idle>("shop").tables({"items"}, {create_items, add_count}),
+                     define_module<idle>("till").tables({"sales"}, {{"DROP TABLE missing"}}),
+                     store_module()}),
+               std::runtime_error);
+  EXPECT_EQ(defect_of({create_items}), "none");
+}
+
+TEST_P(tables_of_modules, a_transaction_that_ignores_a_rejection_succeeds_only_if_it_is_kept) {
+  const auto running = start({create_items});
+  const error problem =
+      running->find_module<durable_store>().transaction([](sql_connection& connection) {
+        insert_tea(connection);
+        EXPECT_THROW(insert_tea(connection), sql_error);
+      });
+  EXPECT_EQ(sql("SELECT * FROM items")->size(), problem ? 0U : 1U);
+}
+
 TEST_P(tables_of_modules, a_cluster_does_not_start_on_a_store_of_a_newer_release) {
   ASSERT_TRUE(sql("INSERT INTO troupe_migrations VALUES (3)"));
   EXPECT_THROW(cluster_node{node_settings()}, std::runtime_error);
@@ -95,6 +115,8 @@ TEST_P(tables_of_modules, a_mistake_in_a_transaction_changes_nothing_and_is_no_o
             errc::crashed);
   EXPECT_EQ(shared.query("SELEC 1").error().code, errc::bad_input);
   EXPECT_EQ(shared.query("SELECT * FROM items WHERE name = $1").error().code, errc::bad_input);
+  EXPECT_EQ(shared.query("SELECT 1; SELECT 2").error().code, errc::bad_input);
+  EXPECT_EQ(*shared.query("SELECT ';' ; "), (sql_rows{{";"}}));
   EXPECT_EQ(shared.status().failures, 0U);
   EXPECT_EQ(*shared.query("SELECT count(*), '$1' FROM items"), (sql_rows{{"0", "$1"}}));
 }
