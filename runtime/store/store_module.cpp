@@ -7,7 +7,6 @@
 #include "runtime/store/shared_state.hpp"
 
 namespace troupe::store {
-namespace {
 
 void define_store_metrics(telemetry::metrics& metrics, const durable_store& store) {
   const auto reader = [&](std::uint64_t store_status::*number) {
@@ -26,8 +25,6 @@ void define_store_metrics(telemetry::metrics& metrics, const durable_store& stor
                              "Reads that were answered from the snapshot",
                              reader(&store_status::stale_reads));
 }
-
-}  // namespace
 
 store_module::store_module(const module_context& node)
     : durable_store(node.parts.settings.store, node.parts.log), node_(node) {

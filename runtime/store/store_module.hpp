@@ -3,7 +3,11 @@
 #include <troupe/module.hpp>
 #include <troupe/store.hpp>
 
+#include "runtime/telemetry/metrics.hpp"
+
 namespace troupe::store {
+
+void define_store_metrics(telemetry::metrics& metrics, const durable_store& store);
 
 /// The store of a node as a module: its tables, outbox, health and metrics. While nothing but a cluster
 /// without members rests on it, it starts nothing and does not open the database.

@@ -74,7 +74,7 @@ struct fake_member {
       const std::lock_guard hold(lock);
       state.invalidated.push_back(version);
     };
-    others = share_discovery(node, backend);
+    others = share_discovery(node, node, backend);
   }
   ~fake_member() {
     responds_with(error{errc::stopping, "the test is over"});
@@ -322,7 +322,7 @@ TEST(forwarding_headers, name_the_node_and_say_whether_it_is_partitioned) {
   lone_node node(settings_of("alpha", folder, {}));
   discovery_backend backend;
   backend.settings = [] { return std::make_shared<options>(); };
-  const auto others = share_discovery(node, backend);
+  const auto others = share_discovery(node, node, backend);
   const auto& view = node.find_module<cluster::cluster_module>().hub()->view;
   view->set({.self = "alpha"});
   EXPECT_EQ(others.headers(), (http_fields{{"Troupe-Node", "alpha"}}));

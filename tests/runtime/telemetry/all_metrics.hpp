@@ -20,6 +20,7 @@
 #include "runtime/service/periodic_task_actor.hpp"
 #include "runtime/service/service_fallback.hpp"
 #include "runtime/service/service_metrics.hpp"
+#include "runtime/store/store_module.hpp"
 #include "runtime/telemetry/log_metrics.hpp"
 #include "runtime/telemetry/metrics.hpp"
 
@@ -60,7 +61,7 @@ namespace troupe::telemetry {
   sla::objective_metrics(metrics.registry(), "answered_in_time").update({});
   discovery::discovery_metrics(metrics.registry(), "coordinator-1").flush(0);
   worker::stage_metrics(metrics.registry()).record_run(stage_id::grammar, {}, errc::none);
-  cluster::define_store_metrics(metrics, durable_store(store_section()));
+  store::define_store_metrics(metrics, durable_store(store_section()));
   cluster::certificate_expiry(metrics).Set(0);
   auto members = std::make_shared<cluster::cluster_metrics>(
       std::shared_ptr<telemetry::metrics>(&metrics, [](auto*) {}));

@@ -14,7 +14,6 @@ namespace troupe::test {
 namespace {
 
 namespace fs = std::filesystem;
-using output_file;
 using file_names = std::set<std::string>;
 
 class output_file_test : public ::testing::Test {
