@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "runtime/cli/settings.hpp"
+#include "runtime/discovery/cli/commands.hpp"
 #include "tests/runtime/cli/cli_run.hpp"
 #include "tests/support/contains.hpp"
 
