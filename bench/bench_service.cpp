@@ -1,12 +1,13 @@
 // Claim: a request through a service with supervision, router, breaker, metrics and objective takes
 // at most 3 us more (p50) than a request to a plain CAF actor, and one service answers at least
 // 300,000 requests per second. Without breaker and objective it takes at most 1 us more. An
-// interceptor that passes each call adds at most 50 ns.
+// interceptor or a validator that passes each call adds at most 50 ns.
 //
 // All paths are used by the same client actor and are interleaved in one run, so that a noisy
 // machine disturbs all of them alike.
 
 #include <troupe/caf.hpp>
+#include <troupe/validate.hpp>
 
 #include <array>
 #include <cstdio>
@@ -55,10 +56,17 @@ void measure(std::uint32_t threads) {
     intercepted.interceptors.push_back(interceptor_of<interceptor>(std::to_string(number)));
   }
   const auto idle = running.add_function("idle", pricing, intercepted);
+  for (auto& definition : intercepted.interceptors) {
+    validate::rules<bench_order> rules;
+    rules.request(&bench_order::count, validate::number_bounds("count", 1, 9));
+    definition.make = rules.rejecting().make;
+  }
+  const auto validated = running.add_function("validated", pricing, intercepted);
   std::array paths{path{"plain CAF actor", system.spawn(plain_pricing)},
                    path{"service, everything on", actor_of(whole)},
                    path{"service, everything off", actor_of(bare)},
-                   path{"everything on, 16 idle interceptors", actor_of(idle)}};
+                   path{"everything on, 16 idle interceptors", actor_of(idle)},
+                   path{"everything on, 16 validators", actor_of(validated)}};
   for (const std::size_t outstanding : {1U, 8U, 64U}) {
     for (auto& each : paths) each.p50 = each.rate = {};
     for (int round = 0; round < rounds; ++round) {
@@ -75,9 +83,13 @@ void measure(std::uint32_t threads) {
                   outstanding, each.name, median(each.p50),
                   median(each.p50) - median(paths.front().p50), median(each.rate));
     }
-    const double added_seconds = 1 / median(paths[3].rate) - 1 / median(paths[1].rate);
-    std::printf("threads %u, outstanding %2zu: %-36s %.0f ns for each call\n", threads, outstanding,
-                "one idle interceptor", added_seconds * 1e9 / idle_interceptors);
+    const auto print_cost = [&](const char* name, const path& longer) {
+      const double added_seconds = 1 / median(longer.rate) - 1 / median(paths[1].rate);
+      std::printf("threads %u, outstanding %2zu: %-36s %.0f ns for each call\n", threads,
+                  outstanding, name, added_seconds * 1e9 / idle_interceptors);
+    };
+    print_cost("one idle interceptor", paths[3]);
+    print_cost("one validator", paths[4]);
   }
   caf::anon_send_exit(paths.front().target, caf::exit_reason::user_shutdown);
 }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <troupe/cache/redis_io.hpp>
+#include <troupe/validate.hpp>
 
 #include "actors/discovery/breaker/circuit_breaker_metrics.hpp"
 #include "actors/discovery/cache/cache_metrics.hpp"
@@ -45,6 +46,8 @@ namespace troupe::telemetry {
   const interceptor_context pricing{{.name = "services/pricing"}, {&metrics, [](auto*) {}}, {}};
   static_cast<void>(
       interceptors::make_chain(pricing, interceptors::limits_of({.admission = {.enabled = true}})));
+  static_cast<void>(validate::rules<int>().concurrency(1).counting().make(
+      {{.name = "services/pricing", .request_type = &typeid(int)}, pricing.metrics, {}}));
   const interceptors::response_cache responses(
       {.context = pricing, .rules = {}, .codecs = {}, .now = {}});
   const interceptors::shared_tier redis(*cache::make_redis_io({}), {},
