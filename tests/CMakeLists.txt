@@ -13,7 +13,7 @@ foreach(folder ingest ingest/logs pipeline/statistics pipeline/grammar pipeline/
                pipeline/validator pipeline/formats pipeline/questions pipeline/worker breaker cache coordinator deadlines)
   add_subdirectory(actors/discovery/${folder})
 endforeach()
-foreach(folder supervision routing config telemetry http report sla_report node modules service interceptors store cluster discovery discovery/wire discovery/cache cli)
+foreach(folder supervision routing config telemetry http report sla_report node modules service interceptors store cluster bridge discovery discovery/wire discovery/cache cli)
   add_subdirectory(runtime/${folder})
 endforeach()
 add_subdirectory(bench)

@@ -11,7 +11,7 @@ constexpr std::string_view public_folder = "runtime/include/";
 
 bool may_show_caf(std::string_view path) {
   path.remove_prefix(public_folder.size());
-  return path == "troupe/caf.hpp" || path == "troupe/module.hpp" ||
+  return path == "troupe/caf.hpp" || path == "troupe/bridge.hpp" || path == "troupe/module.hpp" ||
          path.starts_with("troupe/module/");
 }
 
@@ -39,7 +39,7 @@ violations public_headers(const source_tree& tree) {
     } else if (!may_show_caf(path) &&
                (is_caf || include_chain_to_caf(tree, path_of(include), seen))) {
       found.push_back({location_of(path, include.line),
-                       target + ": only <troupe/caf.hpp> and the headers for modules show CAF"});
+                       target + ": only caf.hpp, bridge.hpp and the headers for modules show CAF"});
     }
   });
   return found;

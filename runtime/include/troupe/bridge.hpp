@@ -1,0 +1,198 @@
+#pragma once
+
+// Connects services with plain CAF nodes, over CAF's protocol BASP. A program that includes this
+// header links the target troupe::bridge. docs/caf-bridge.md names the risks.
+
+#include <troupe/caf.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <exception>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <tuple>
+#include <utility>
+
+namespace troupe {
+
+struct bridge_options {
+  // Registers types under the names that the other nodes use: `config.add_message_type<order>("order")`.
+  std::function<void(caf::actor_system_config& config)> configure = {};
+  // With these three files in PEM format, all connections have TLS. They are needed beyond loopback.
+  std::string certificate_file = {};
+  std::string key_file = {};
+  std::string ca_file = {};
+  // For an attempt to connect, and for a host to acknowledge what was sent to it. 1 ms to 1 h.
+  duration timeout = std::chrono::seconds(5);
+  // After a failed attempt to connect, calls get `unavailable` at once for this long. 0 to 1 h.
+  duration reconnect_pause = std::chrono::milliseconds(100);
+  // A node that sends a larger message loses its connection. At least 1024.
+  std::uint32_t message_limit_bytes = 16U << 20U;
+};
+
+struct bridge_address {
+  std::string host = "127.0.0.1";  // an IP address; with TLS also a DNS name
+  std::uint16_t port = 0;          // for `publish`, 0 takes a free one
+  // For `add_remote`: the name that the certificate of the other node must have. Empty: `host`.
+  std::string certificate_name = {};
+};
+
+namespace detail {
+
+/// A service whose request and response are messages of CAF. It does not block.
+using bridge_callback = std::function<void(result<caf::message>)>;
+using bridge_call = std::function<void(caf::message request, duration max_time, bridge_callback)>;
+
+template <class T>
+concept sent_as_bytes = serializable<T> && !caf::detail::is_inspectable<caf::serializer, T>::value;
+
+/// The values of the message that stands for a request or a response.
+template <class T>
+[[nodiscard]] auto caf_values(const T& value) {
+  if constexpr (sent_as_bytes<T>) {
+    return std::tuple<std::string>(serialize(value));
+  } else {
+    return std::tuple<T>(value);
+  }
+}
+template <class... Values>
+[[nodiscard]] std::tuple<Values...> caf_values(const std::tuple<Values...>& values) {
+  return values;
+}
+[[nodiscard]] inline std::tuple<> caf_values(success /*value*/) { return {}; }
+
+/// Throws std::invalid_argument if CAF cannot send the type.
+void require_caf_type(const caf::actor_system& system, std::uint16_t number,
+                      const std::type_info& type);
+
+/// Converts between a `T` and a message of CAF.
+template <class T, class Tuple = decltype(caf_values(std::declval<const T&>()))>
+struct caf_codec;
+
+template <class T, class... Values>
+struct caf_codec<T, std::tuple<Values...>> {
+  static void require_types([[maybe_unused]] const caf::actor_system& system) {
+    (require_caf_type(system, caf::type_nr<Values>::value, typeid(Values)), ...);
+  }
+
+  [[nodiscard]] static caf::message encode(const T& value) {
+    return std::apply([](Values... values) { return caf::make_message(std::move(values)...); },
+                      caf_values(value));
+  }
+
+  [[nodiscard]] static result<T> decode(const caf::message& message) {
+    if (message.empty() ? sizeof...(Values) > 0 : !message.content().match_elements<Values...>()) {
+      return error{
+          errc::bad_input,
+          "the message has other types than the service: use the same types on both nodes, "
+          "and register them under the same names"};
+    }
+    try {
+      return read(message, std::index_sequence_for<Values...>());
+    } catch (const std::exception& problem) {  // `from_proto` may throw to reject a message.
+      return error{errc::bad_input, problem.what()};
+    } catch (...) {
+      return error{errc::bad_input, "the type of the service has rejected the message"};
+    }
+  }
+
+ private:
+  template <std::size_t... Index>
+  static result<T> read([[maybe_unused]] const caf::message& message,
+                        std::index_sequence<Index...> /*indices*/) {
+    if constexpr (sizeof...(Values) == 1 && sent_as_bytes<T>) {
+      if (auto value = deserialize<T>(message.get_as<std::string>(0))) return *std::move(value);
+      return error{errc::bad_input, "the string is no Protobuf message of the service's type"};
+    } else {
+      return T(message.get_as<Values>(Index)...);
+    }
+  }
+};
+
+}  // namespace detail
+
+/// Lets plain CAF nodes call services, and lets programs call their actors as services.
+///
+///   troupe::caf_bridge bridge({.configure = register_types});
+///   bridge.publish(prices, {.port = 7100});
+///   auto taxes = bridge.add_remote<order, double>(node, "taxes", {.port = 7200});
+///
+/// A request or a response is a message of one value. A `std::tuple` stands for several values and
+/// `success` for none. A `serializable` type without CAF's `inspect` is a `std::string` with its Protobuf
+/// bytes.
+///
+/// The bridge has an actor system of its own, so other nodes reach no actor of a `node`. It has real
+/// sockets, and is not for simulations. Thread-safe, but not for use on the threads of a node.
+class caf_bridge {
+ public:
+  /// Opens no port. Throws std::invalid_argument if an option is invalid or a file cannot be used.
+  explicit caf_bridge(const bridge_options& options = bridge_options());
+  /// Closes all ports and connections. Open and later calls get `stopping`. The bridge may be
+  /// destroyed before or after the nodes of its services.
+  ~caf_bridge();
+  caf_bridge(const caf_bridge&) = delete;
+  caf_bridge& operator=(const caf_bridge&) = delete;
+
+  /// Publishes a service for `middleman().remote_actor<Handle>(host, port)`, and returns the port.
+  /// Each request gets `deadline`, because CAF does not send its timeout. Errors arrive as
+  /// `to_caf_error` makes them.
+  ///
+  /// Throws std::invalid_argument for a type that is not registered or an address beyond loopback
+  /// without TLS, and std::runtime_error if the port cannot be opened.
+  template <class Handle = caf::actor, class Request, class Response>
+  std::uint16_t publish(const service<Request, Response>& target, const bridge_address& address,
+                        duration deadline = std::chrono::seconds(1)) {
+    require_types<Request, Response>();
+    const auto call = [target](const caf::message& message, duration max_time,
+                               const detail::bridge_callback& done) {
+      result<Request> request = detail::caf_codec<Request>::decode(message);
+      if (!request) return done(std::move(request).error());
+      target.call(*std::move(request), max_time, [done](const result<Response>& response) {
+        if (!response) return done(response.error());
+        done(detail::caf_codec<Response>::encode(*response));
+      });
+    };
+    return publish_call(call, system().message_types<Handle>(), address, deadline);
+  }
+
+  /// Adds a service that sends each request to the actor that is published at `address`. The first
+  /// call connects, and so does the first one after the connection or the actor has ended. Calls get
+  /// `unavailable` if that fails, or if it ends while they are open. No request is sent twice.
+  ///
+  /// Throws like `group::add`, and std::invalid_argument like `publish`.
+  template <class Request, class Response>
+  service<Request, Response> add_remote(group& parent, const std::string& name,
+                                        const bridge_address& address,
+                                        const service_options& options = service_options()) {
+    require_types<Request, Response>();
+    const auto worker = [call = make_link(address)](const Request& request, call_context& context,
+                                                    reply<Response> respond) {
+      call(detail::caf_codec<Request>::encode(request), context.remaining(),
+           [respond = std::move(respond)](const result<caf::message>& response) {
+             if (!response) return respond(response.error());
+             respond(detail::caf_codec<Response>::decode(*response));
+           });
+    };
+    return parent.add_function(name, worker, options);
+  }
+
+ private:
+  template <class Request, class Response>
+  void require_types() const {
+    detail::caf_codec<Request>::require_types(system());
+    detail::caf_codec<Response>::require_types(system());
+  }
+
+  [[nodiscard]] const caf::actor_system& system() const;
+  std::uint16_t publish_call(detail::bridge_call call, std::set<std::string> signatures,
+                             const bridge_address& address, duration deadline);
+  [[nodiscard]] detail::bridge_call make_link(const bridge_address& address);
+
+  struct parts;
+  std::unique_ptr<parts> parts_;
+};
+
+}  // namespace troupe

@@ -1,0 +1,6 @@
+# The other side of the bridge: a program that links nothing of Troupe.
+troupe_executable(plain_caf_node SOURCES plain_caf_node.cpp LIBRARIES CAF::openssl)
+target_compile_features(plain_caf_node PRIVATE cxx_std_20)
+
+troupe_test(bridge_test SOURCES bridge_test.cpp LIBRARIES troupe_bridge troupe_cluster LABELS integration)
+add_dependencies(bridge_test plain_caf_node)
