@@ -7,6 +7,8 @@
 namespace troupe {
 namespace {
 
+bool is_either(char byte, char first, char second) { return byte == first || byte == second; }
+
 // Returns the offset of the quote that ends the string, or one that is not less than the size.
 std::size_t end_of_string(std::string_view text, std::size_t offset) {
   const char quote = text[offset];
@@ -25,8 +27,8 @@ error check_json_limits(std::string_view text, const json_limits& limits) {
   for (std::size_t offset = 0; offset < text.size(); ++offset) {
     const char byte = text[offset];
     if (static_cast<unsigned char>(byte) <= ' ') continue;
-    const bool opens = byte == '[' || byte == '{';
-    const bool closes = byte == ']' || byte == '}';
+    const bool opens = is_either(byte, '[', '{');
+    const bool closes = is_either(byte, ']', '}');
     if (expects_value && !closes && ++values > limits.max_values) {
       return {errc::too_large,
               concat({"the JSON has more than ", std::to_string(limits.max_values),
@@ -41,7 +43,7 @@ error check_json_limits(std::string_view text, const json_limits& limits) {
     if (closes && depth > 0) --depth;
     expects_value = opens || byte == ',';
     // The parser of Protobuf also accepts single quotes, and a double quote between them is text.
-    if (byte == '"' || byte == '\'') offset = end_of_string(text, offset);
+    if (is_either(byte, '"', '\'')) offset = end_of_string(text, offset);
   }
   return {};
 }

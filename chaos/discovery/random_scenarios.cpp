@@ -125,6 +125,34 @@ scenario with_short_expiry_times(scenario out) {
   return out;
 }
 
+void add_cache_settings(scenario& out, seeded_rng& rng) {
+  if (rng.chance(0.3)) out.overrides.emplace_back("cache.near_bytes", "0B");
+  if (rng.chance(0.2)) out.overrides.emplace_back("cache.bytes", "16KiB");
+  if (rng.chance(0.3)) {
+    out.overrides.emplace_back("cache.time_to_live", "500ms");
+    out.overrides.emplace_back("cache.stale_while_revalidate", rng.chance(0.5) ? "200ms" : "0s");
+  }
+  if (rng.chance(0.4)) {
+    out.overrides.emplace_back("cache.tier", rng.chance(0.5) ? "hybrid" : "redis");
+  }
+}
+
+void add_limits(scenario& out, seeded_rng& rng) {
+  if (rng.chance(0.2)) out.overrides.emplace_back("discovery.coordinators", "3");
+  if (rng.chance(0.2)) out.overrides.emplace_back("compute.workers_per_stage", "3");
+  if (rng.chance(0.2)) out.overrides.emplace_back("compute.waiting_limit", "4");
+  if (rng.chance(0.2)) out.overrides.emplace_back("bulkhead.concurrent", "4");
+  if (rng.chance(0.2)) out.overrides.emplace_back("breaker.minimum_calls", "5");
+  if (rng.chance(0.2)) out.overrides.emplace_back("cache.warm_from", "http://peer");
+  if (rng.chance(0.2)) load_field(out, "strict") = 0.2;
+  if (rng.chance(0.2)) {  // enough for all clients, as long as tokens come back
+    const auto rate = static_cast<std::uint64_t>(2 * out.load.rate);
+    out.overrides.emplace_back("rate_limit.total", std::to_string(rate));
+    out.overrides.emplace_back("rate_limit.total_burst", std::to_string(rate));
+    out.drills.clear();  // They send more than that.
+  }
+}
+
 scenario random_base_scenario(scenario out, std::uint64_t seed) {
   seeded_rng rng(seed, "swarm");
   out.nodes = static_cast<std::uint32_t>(1 + rng.below(5));
@@ -150,28 +178,8 @@ scenario random_base_scenario(scenario out, std::uint64_t seed) {
     out.overrides.emplace_back("supervision.root_max_restarts", "1000");
   }
   if (rng.chance(0.3)) out.overrides.emplace_back("supervision.period", "1s");
-  if (rng.chance(0.3)) out.overrides.emplace_back("cache.near_bytes", "0B");
-  if (rng.chance(0.2)) out.overrides.emplace_back("cache.bytes", "16KiB");
-  if (rng.chance(0.3)) {
-    out.overrides.emplace_back("cache.time_to_live", "500ms");
-    out.overrides.emplace_back("cache.stale_while_revalidate", rng.chance(0.5) ? "200ms" : "0s");
-  }
-  if (rng.chance(0.4)) {
-    out.overrides.emplace_back("cache.tier", rng.chance(0.5) ? "hybrid" : "redis");
-  }
-  if (rng.chance(0.2)) out.overrides.emplace_back("discovery.coordinators", "3");
-  if (rng.chance(0.2)) out.overrides.emplace_back("compute.workers_per_stage", "3");
-  if (rng.chance(0.2)) out.overrides.emplace_back("compute.waiting_limit", "4");
-  if (rng.chance(0.2)) out.overrides.emplace_back("bulkhead.concurrent", "4");
-  if (rng.chance(0.2)) out.overrides.emplace_back("breaker.minimum_calls", "5");
-  if (rng.chance(0.2)) out.overrides.emplace_back("cache.warm_from", "http://peer");
-  if (rng.chance(0.2)) load_field(out, "strict") = 0.2;
-  if (rng.chance(0.2)) {  // enough for all clients, as long as tokens come back
-    const auto rate = static_cast<std::uint64_t>(2 * out.load.rate);
-    out.overrides.emplace_back("rate_limit.total", std::to_string(rate));
-    out.overrides.emplace_back("rate_limit.total_burst", std::to_string(rate));
-    out.drills.clear();  // They send more than that.
-  }
+  add_cache_settings(out, rng);
+  add_limits(out, rng);
   add_random_faults(out, out.workload->fault_targets, rng);
   return out;
 }

@@ -169,6 +169,7 @@ class socket_stream final : public network::stream {
   }
 
   std::unique_ptr<SSL, decltype(&SSL_free)> tls_;
+  // NOLINTNEXTLINE(clang-analyzer-webkit.NoUncountedMemberChecker): CAF's stream owns it and this object
   network::stream_manager* waiting_writer_ = nullptr;
   bool is_rejected_ = false;
 };

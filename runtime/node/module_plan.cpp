@@ -64,7 +64,7 @@ class module_sorter {
   result<std::vector<std::size_t>> sort() && {
     std::vector<std::size_t> all(modules_.size());
     std::iota(all.begin(), all.end(), 0);
-    std::ranges::stable_partition(all, [&](std::size_t index) {
+    std::stable_partition(all.begin(), all.end(), [&](std::size_t index) {
       return (modules_[index] != nullptr && modules_[index]->is_foundation) == for_start_;
     });
     for (const std::size_t index : all) {

@@ -1,4 +1,4 @@
-"""Runs clang-tidy on the files of a folder at once, because most of its time goes into the headers that they share."""
+"""Runs clang-tidy on the files of a top folder at once, because most of its time goes into the headers that they share."""
 import json
 import os
 import re
@@ -7,8 +7,11 @@ import subprocess
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import IO
 
 FINDING = re.compile(r"^(/.+?):\d+:\d+: (?:fatal )?(?:error|warning): .*\[([\w.,+-]+)\]$", re.MULTILINE)
+ERROR = re.compile(r"^(/.+?):\d+:\d+: (?:fatal )?error: ", re.MULTILINE)
+SHALLOW_ANALYSIS = ["-Xclang", "-analyzer-config", "-Xclang", "mode=shallow"]  # `./dev check tidy` has the deep one.
 
 
 def flags_of(database: Path) -> list[str]:
@@ -22,12 +25,11 @@ def flags_of(database: Path) -> list[str]:
 
 
 def batches_of(files: list[str]) -> list[list[str]]:
-    """One batch for each folder with sources, and one for the headers of all other folders."""
-    with_sources = {os.path.dirname(file) for file in files if file.endswith(".cpp")}
-    batches: dict[str | None, list[str]] = {}
-    for file in files:
-        folder = os.path.dirname(file)
-        batches.setdefault(folder if folder in with_sources or folder.startswith("tests/") else None, []).append(file)
+    """One batch for each top folder. The small ones go with `runtime`, whose headers they include."""
+    batches: dict[str, list[str]] = {}
+    for file in sorted(files, key=lambda file: "/deprecated/" in file):  # Those headers redefine `troupe`.
+        top = file.split("/")[0]
+        batches.setdefault(top if top in ("tests", "chaos") else "runtime", []).append(file)
     return sorted(batches.values(), key=len, reverse=True)
 
 
@@ -37,21 +39,38 @@ class Tidy:
 
     def findings(self) -> list[str]:
         with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-            return sorted({finding for batch in pool.map(self.check, batches_of(self.files)) for finding in batch})
+            batches = [part for parts in pool.map(self.compiling_parts, batches_of(self.files)) for part in parts]
+            batches.sort(key=len, reverse=True)
+            return sorted({finding for batch in pool.map(self.check, batches) for finding in batch})
+
+    def source_of(self, batch: list[str]) -> IO[str]:
+        # It is below the tree, where .clang-tidy applies. Its name makes the static analyzer look into the included sources.
+        source = tempfile.NamedTemporaryFile("w", dir=self.tree / "build", prefix="UnifiedSource", suffix=".cpp")
+        source.write("".join(f'#include "{self.tree / file}"\n' for file in batch))
+        source.flush()
+        return source
+
+    def compiling_parts(self, batch: list[str]) -> list[list[str]]:
+        """Takes out files until the others compile together: two may use the same local name, or one has an error."""
+        kept = batch
+        while len(kept) > 1:
+            with self.source_of(kept) as source:
+                process = self.run(f"clang++-{self.version}", "-fsyntax-only", "-w", "-ferror-limit=0", source.name)
+            if process.returncode == 0:
+                break
+            blamed = {match[1].removeprefix(f"{self.tree}/") for match in ERROR.finditer(process.stdout)}
+            others = [file for file in kept if file not in blamed]
+            kept = others if 0 < len(others) < len(kept) else kept[:len(kept) // 2]
+        rest = [file for file in batch if file not in kept]
+        return [kept, *self.compiling_parts(rest)] if rest else [kept]
 
     def check(self, batch: list[str]) -> list[str]:
-        # The generated source is below the tree, where .clang-tidy applies. Its name makes the static analyzer look
-        # into the included sources.
-        with tempfile.NamedTemporaryFile("w", dir=self.tree / "build", prefix="UnifiedSource", suffix=".cpp") as source:
-            source.write("".join(f'#include "{self.tree / file}"\n' for file in batch))
-            source.flush()
-            if len(batch) > 1 and self.run(f"clang++-{self.version}", "-fsyntax-only", source.name).returncode != 0:
-                # Two files use the same local name, or one does not compile.
-                return self.check(batch[:len(batch) // 2]) + self.check(batch[len(batch) // 2:])
-            settings = "tests/.clang-tidy" if batch[0].startswith("tests/") else ".clang-tidy"
-            only_new = json.dumps([{"name": str(self.tree / file)} for file in self.files])
+        settings = "tests/.clang-tidy" if batch[0].startswith("tests/") else ".clang-tidy"
+        only_new = json.dumps([{"name": str(self.tree / file)} for file in self.files])
+        with self.source_of(batch) as source:
             process = self.run(f"clang-tidy-{self.version}", "--quiet", f"--config-file={settings}", "--header-filter=.*",
-                               f"--line-filter={only_new}", source.name, "--")
+                               f"--line-filter={only_new}", source.name, "--", *SHALLOW_ANALYSIS)
+        print(f"lint: clang-tidy has read {batch[0]} and {len(batch) - 1} more", flush=True)
         findings = [match[0].removeprefix(f"{self.tree}/") for match in FINDING.finditer(process.stdout)]
         if process.returncode != 0 and not findings:
             return [f"clang-tidy failed on {' '.join(batch)}:\n{process.stdout}"]

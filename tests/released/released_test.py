@@ -101,7 +101,8 @@ class Files(InFolder):
             self.assertEqual((status, '"NTP"' in text), (200, True), text)
             for log in (node.output(), self.discover(CAPTURES / "ntp.pcap").stderr):
                 for kind in ("grammar", "classifier"):
-                    self.assertRegex(log, f"{kind}.model is a model of release 0.1.0.*train it again with `troupe train {kind}")
+                    self.assertRegex(log, f"{kind}.model is a model of release 0.1.0.*"
+                                          f"train it again with `troupe train {kind}")
 
     def test_replays_are_played(self):
         for release in (FIRST, SECOND):

@@ -136,16 +136,15 @@ void check_invalidations(const run_history& history, const run_measurements& mea
     if (!request.cached) continue;
     const auto& times = invalidated[request.served_by];
     const auto next = std::ranges::lower_bound(times, request.sent);
-    if (next != times.begin()) {
-      const auto time = *(next - 1);  // of the latest invalidation before the request
-      const bool is_new = request.answered - request.age >= time;
-      if (is_new && (request.varied || was_computed_after(time, request, history))) continue;
-      if (was_computed_by_itself(request, history)) continue;
-      violations.add("invalidated_for_good",
-                     concat({"request ", std::to_string(request.number),
-                             " has an answer from before the cache was invalidated"}),
-                     request.number);
-    }
+    if (next == times.begin()) continue;
+    const auto time = *(next - 1);  // of the latest invalidation before the request
+    const bool is_new = request.answered - request.age >= time;
+    if (is_new && (request.varied || was_computed_after(time, request, history))) continue;
+    if (was_computed_by_itself(request, history)) continue;
+    violations.add("invalidated_for_good",
+                   concat({"request ", std::to_string(request.number),
+                           " has an answer from before the cache was invalidated"}),
+                   request.number);
   }
 }
 

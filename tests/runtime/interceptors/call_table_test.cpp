@@ -114,7 +114,7 @@ class random_calls {
       for (const auto& [id, opened] : open_) EXPECT_TRUE(now_ < opened.deadline || has_passed(id));
     }
   }
-  bool has_passed(std::uint64_t id) const {
+  [[nodiscard]] bool has_passed(std::uint64_t id) const {
     return std::ranges::any_of(passed_, [&](auto index) { return id_by_index_.at(index) == id; });
   }
   void finish() {

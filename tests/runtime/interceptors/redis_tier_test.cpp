@@ -40,9 +40,11 @@ class warehouse {
         service_(node_.add_function("stock", [this](const std::string&) { return stock{count}; },
                                     {.cache = {.time_to_live = 1h, .tier = tier}})) {}
 
-  int ask(const std::string& item) const { return service_.call(item, 3 * long_time)->count; }
+  [[nodiscard]] int ask(const std::string& item) const {
+    return service_.call(item, 3 * long_time)->count;
+  }
   /// Returns when Redis has executed what this node has sent, because the call goes there, too.
-  void flush() { ask("flush " + std::to_string(++flushes_)); }
+  void flush() { static_cast<void>(ask("flush " + std::to_string(++flushes_))); }
   [[nodiscard]] bool shows(const std::string& sample) const {
     return node_.metrics_text().find("troupe_service_cache_" + sample + "\n") != std::string::npos;
   }
@@ -101,7 +103,7 @@ TEST_F(redis_tier, nodes_share_responses_and_a_hybrid_cache_keeps_them_in_memory
 }
 
 TEST_F(redis_tier, an_invalidation_holds_at_once_on_its_node_and_reaches_the_others) {
-  for (const char* item : {"tea", "milk", "salt"}) first_.ask(item);
+  for (const char* item : {"tea", "milk", "salt"}) static_cast<void>(first_.ask(item));
   first_.count = 3;
   EXPECT_EQ(first_.handle().invalidate("tea"), error{});
   EXPECT_EQ(first_.ask("tea"), 3);
@@ -113,7 +115,7 @@ TEST_F(redis_tier, an_invalidation_holds_at_once_on_its_node_and_reaches_the_oth
 
 TEST_F(redis_tier, a_value_that_cannot_be_read_is_computed_again) {
   first_.count = -1;
-  first_.ask("tea");
+  static_cast<void>(first_.ask("tea"));
   first_.flush();
   EXPECT_EQ(second_.ask("tea"), 2);
 }
@@ -128,13 +130,13 @@ TEST_F(redis_tier, calls_succeed_while_redis_hangs_or_is_down_and_use_it_when_it
   EXPECT_EQ(first_.ask("tea"), 1);
   server_.start();
   ASSERT_TRUE(first_.becomes_connected(true));
-  first_.ask("tea");
+  static_cast<void>(first_.ask("tea"));
   first_.count = 3;
   EXPECT_EQ(first_.ask("tea"), 1);
 }
 
 TEST_F(redis_tier, an_invalidation_without_a_connection_is_repeated_when_there_is_one) {
-  first_.ask("tea");
+  static_cast<void>(first_.ask("tea"));
   first_.flush();
   first_.count = 3;
   server_.stall();

@@ -39,21 +39,25 @@ TEST(a_plan, keeps_the_order_of_the_list_but_foundations_start_first_and_stop_la
   EXPECT_EQ(plan->stop_order, (indexes{0, 3, 1, 2}));
 }
 
+std::vector<module_declaration> random_modules(std::mt19937_64& random) {
+  std::vector<module_declaration> modules;
+  for (int count = 0; count < 8; ++count) {
+    module_declaration added{.name = "m" + std::to_string(count)};
+    for (const auto& earlier : modules) {
+      if (random() % 3 == 0) (random() % 2 == 0 ? added.needs : added.uses).push_back(earlier.name);
+    }
+    modules.push_back(added);
+  }
+  std::ranges::shuffle(modules, random);
+  return modules;
+}
+
 TEST(a_plan, starts_each_module_after_those_it_rests_on_and_stops_it_before_them) {
   const std::uint64_t seed = std::random_device{}();
   SCOPED_TRACE("seed " + std::to_string(seed));
   std::mt19937_64 random(seed);
   for (int round = 0; round < 20; ++round) {
-    std::vector<module_declaration> modules;
-    for (int count = 0; count < 8; ++count) {
-      module_declaration added{.name = "m" + std::to_string(count)};
-      for (const auto& earlier : modules) {
-        if (random() % 3 == 0)
-          (random() % 2 == 0 ? added.needs : added.uses).push_back(earlier.name);
-      }
-      modules.push_back(added);
-    }
-    std::ranges::shuffle(modules, random);
+    const auto modules = random_modules(random);
     const auto plan = plan_of(modules);
     const auto position = [&](const indexes& order, const std::string& name) {
       return std::ranges::find(order, name, [&](std::size_t index) { return modules[index].name; });
