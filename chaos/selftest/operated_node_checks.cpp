@@ -143,7 +143,7 @@ class operated_node_checks {
     std::vector<std::pair<call_context, reply<int>>> kept;
     for (const auto* subject : {"finished", "unfinished"}) {
       outer.call({[&](auto& context, const auto& respond) { kept.emplace_back(context, respond); }},
-                 1s, recorder<int>(subject));
+                 1h, recorder<int>(subject));
     }
     pool.run<int>(
         1s, []() -> int { throw std::runtime_error("a defect"); }, recorder<int>("throws"));
@@ -162,6 +162,7 @@ class operated_node_checks {
       if (!fails([&] { node_.add_group("new"); })) actual_.add(world_.now(), "a new member");
       world_.settle();
     };
+    const auto begun = world_.now();
     node_.stop();
     pool.run<int>(
         1s, [] { return 7; }, recorder<int>("stopped"));
@@ -173,7 +174,9 @@ class operated_node_checks {
                                         {"pool", "too_large"},
                                         {"pool without time", "deadline_exceeded"},
                                         {"stopped", "stopping"}}) {
-      expected.add(world_.now(), subject, code);
+      const bool awaits_drain =
+          subject == std::string_view("unfinished") || subject == std::string_view("stopped");
+      expected.add(begun + (awaits_drain ? node_section().drain_time : 0s), subject, code);
     }
     compare_with_model("the requests of a node that stops", actual_.take(), expected.take());
   }

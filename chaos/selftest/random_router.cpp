@@ -180,6 +180,7 @@ class random_router_run {
     if (front_->is_cached || front_->rejects) {
       if (front_->is_cached) ++cached_;
       expected_.add(now_, subject, front_->is_cached ? "none" : "rate_limited");
+      if (!front_->is_cached) model_->send_waiting();
     } else {
       model_->admit(spec);
     }

@@ -55,6 +55,9 @@ class router_model {
     return concat({subject_of(id), " to ", path, "#", std::to_string(incarnation.value)});
   }
 
+  /// The router does this after each event, also after a job that its gate has rejected.
+  void send_waiting();
+
  private:
   static constexpr duration millisecond = std::chrono::milliseconds(1);
   static constexpr duration second = std::chrono::seconds(1);
@@ -114,7 +117,6 @@ class router_model {
 
   [[nodiscard]] errc rejection_of(const job& added);
   void send(job& open, std::size_t index);
-  void send_waiting();
   [[nodiscard]] job* job_led_by(std::size_t number);
   void hedge(std::size_t number);
   void record_slowdown(const job& answered);

@@ -15,6 +15,7 @@ import re
 import subprocess
 import sys
 
+FROZEN = ("tests/released/", "runtime/include/troupe/deprecated/")  # They have the names of old releases.
 FORBIDDEN = {"one", "what", "which", "how", "why", "who", "whom", "whose", "given", "asked", "told", "made", "got", "here",
              "with"}
 SOURCES = ("messages", "actors", "runtime", "chaos", "bench", "tests", "docs")
@@ -110,7 +111,7 @@ def structured_bindings(path, source):
 def read_tree(root):
     """({path: Source}, [declaration]) of all C++ files below `root`."""
     paths = [str(path.relative_to(root)) for folder in SOURCES for path in sorted((root / folder).rglob("*.[ch]pp"))]
-    paths = [path for path in paths if not path.startswith("tests/released/")]  # These files never change.
+    paths = [path for path in paths if not path.startswith(FROZEN)]
     sources = {path: Source(root / path) for path in paths}
     declarations = list(tags(root, paths))
     for path, source in sources.items():

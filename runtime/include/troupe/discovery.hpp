@@ -75,12 +75,13 @@ void discovery_commands(cli::command_table& program);
 /// nodes; `discover` always runs here. Without them, only `view` and `store` of `cluster_node` work.
 ///
 /// Thread-safe. The constructor also throws std::runtime_error if a model is missing or damaged.
-class discovery_node : public cluster_node, public discovery_handle {
+class discovery_node : public cluster_node {
  public:
   explicit discovery_node(const options& settings);
 
-  [[nodiscard]] pending_answer discover(discovery_request request) override;
-  void discover(discovery_request request, std::function<void(discovery_outcome)> done) override;
+  /// See `discovery_handle`.
+  [[nodiscard]] pending_answer discover(discovery_request request);
+  void discover(discovery_request request, std::function<void(discovery_outcome)> done);
 
  private:
   discovery_handle& discovery_;

@@ -1,7 +1,5 @@
 #pragma once
 
-#include <sys/types.h>
-
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -19,7 +17,7 @@ class output_file {
   /// `mode` holds the permissions of a file that does not exist yet, before the umask applies. An
   /// existing file keeps its permissions.
   [[nodiscard]] static result<std::unique_ptr<output_file>> open(const std::filesystem::path& path,
-                                                                 mode_t mode = 0666);
+                                                                 unsigned mode = 0666);
   output_file(const output_file&) = delete;
   output_file& operator=(const output_file&) = delete;
   /// Removes the temporary file if it was not committed.
