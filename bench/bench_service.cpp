@@ -1,7 +1,8 @@
 // Claim: a request through a service with supervision, router, breaker, metrics and objective takes
 // at most 3 us more (p50) than a request to a plain CAF actor, and one service answers at least
 // 300,000 requests per second. Without breaker and objective it takes at most 1 us more. An
-// interceptor or a validator that passes each call adds at most 50 ns.
+// interceptor or a validator that passes each call adds at most 50 ns, and co_await at most
+// 0.3 us more than a callback.
 //
 // All paths are used by the same client actor and are interleaved in one run, so that a noisy
 // machine disturbs all of them alike.
@@ -62,11 +63,20 @@ void measure(std::uint32_t threads) {
     definition.make = rules.rejecting().make;
   }
   const auto validated = running.add_function("validated", pricing, intercepted);
+  const auto calling = running.add_function(
+      "calling", [whole](const bench_order& request, call_context& context,
+                         const reply<double>& respond) { whole.call(request, context, respond); });
+  const auto awaiting =
+      running.add_function("awaiting", [whole](const bench_order& request) -> task<double> {
+        co_return co_await whole.call(request);
+      });
   std::array paths{path{"plain CAF actor", system.spawn(plain_pricing)},
                    path{"service, everything on", actor_of(whole)},
                    path{"service, everything off", actor_of(bare)},
                    path{"everything on, 16 idle interceptors", actor_of(idle)},
-                   path{"everything on, 16 validators", actor_of(validated)}};
+                   path{"everything on, 16 validators", actor_of(validated)},
+                   path{"two services, a callback", actor_of(calling)},
+                   path{"two services, co_await", actor_of(awaiting)}};
   for (const std::size_t outstanding : {1U, 8U, 64U}) {
     for (auto& each : paths) each.p50 = each.rate = {};
     for (int round = 0; round < rounds; ++round) {

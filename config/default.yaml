@@ -1,4 +1,4 @@
-# All configuration keys of Troupe with their defaults. Generated from runtime/config/keys.cpp; a
+# All configuration keys of Troupe with their defaults. Generated from the tables of keys; a
 # test compares the two. Later sources override this file: <environment>.yaml, your own file
 # (--config), variables such as TROUPE__HTTP__PORT, and the command line. `troupe config show`
 # prints the result. Durations have the unit ns, us, ms, s, m or h, sizes B, KiB, MiB or GiB.
@@ -6,7 +6,7 @@
 node:
   # name in logs and in a cluster, where the default stands for its host and cluster port
   name: troupe
-  # threads of the actor pool: 1 when embedded, 2 or more for a server
+  # threads of the actor pool; 0: one for each core, as `troupe node` has by default
   scheduler_threads: 1
   # messages that an actor may handle before it yields its thread
   max_throughput: 5
@@ -66,6 +66,52 @@ http:
   key_file: ""
   # header in which a trusted proxy names the client; empty: the address is used
   client_header: ""
+
+retry:
+  # additional attempts, as a fraction of the first attempts of the last 10 s
+  share: 0.1
+  # the same for second attempts at slow jobs, within retry.share; 0: none
+  hedge_share: 0.05
+  # additional attempts in 10 s that are always allowed
+  reserve: 10
+  # longest random pause before a job that killed its worker is retried; doubles each time
+  pause: 1ms
+  # upper limit of this pause
+  longest_pause: 100ms
+
+compute:
+  # workers of each stage with a thread of their own, for jobs above compute.pool_cost
+  workers_per_stage: 2
+  # jobs with a lower predicted cost run on the actor pool
+  pool_cost: 200us
+  # jobs that may wait in each router
+  waiting_limit: 4096
+  # a job that has killed this many workers is poisoned and not tried again
+  kills_limit: 2
+  # how long content that was poisoned twice is rejected at once; 0s: not at all
+  quarantine_time: 5m
+  # how the operating system schedules workers with a thread of their own
+  priority: normal
+
+supervision:
+  # restarts within supervision.period; with one more, the supervisor gives up
+  max_restarts: 5
+  # period in which restarts are counted
+  period: 30s
+  # the same limit for the root supervisor
+  root_max_restarts: 3
+  # pause before the second restart in a row, doubled each time; 0s: restart at once
+  backoff_base: 0s
+  # longest pause before a restart
+  backoff_max: 10s
+  # time for each actor to end; after that it is killed
+  shutdown_time: 5s
+
+chaos:
+  # whether `troupe-chaos run --node` may pause this node and load it; not for production
+  allowed: false
+  # file with the key that troupe-chaos must send
+  key_file: ""
 
 discovery:
   # mode of requests that name none: how much time to spend
@@ -133,46 +179,6 @@ bulkhead:
   # jobs of one stage that may wait to be run; beyond that, the stage is skipped
   waiting: 256
 
-retry:
-  # additional attempts, as a fraction of the first attempts of the last 10 s
-  share: 0.1
-  # the same for second attempts at slow jobs, within retry.share; 0: none
-  hedge_share: 0.05
-  # additional attempts in 10 s that are always allowed
-  reserve: 10
-  # longest random pause before a job that killed its worker is retried; doubles each time
-  pause: 1ms
-  # upper limit of this pause
-  longest_pause: 100ms
-
-compute:
-  # workers of each stage with a thread of their own, for jobs above compute.pool_cost
-  workers_per_stage: 2
-  # jobs with a lower predicted cost run on the actor pool
-  pool_cost: 200us
-  # jobs that may wait in each router
-  waiting_limit: 4096
-  # a job that has killed this many workers is poisoned and not tried again
-  kills_limit: 2
-  # how long content that was poisoned twice is rejected at once; 0s: not at all
-  quarantine_time: 5m
-  # how the operating system schedules workers with a thread of their own
-  priority: normal
-
-supervision:
-  # restarts within supervision.period; with one more, the supervisor gives up
-  max_restarts: 5
-  # period in which restarts are counted
-  period: 30s
-  # the same limit for the root supervisor
-  root_max_restarts: 3
-  # pause before the second restart in a row, doubled each time; 0s: restart at once
-  backoff_base: 0s
-  # longest pause before a restart
-  backoff_max: 10s
-  # time for each actor to end; after that it is killed
-  shutdown_time: 5s
-
 cache:
   # whether answers are stored and returned again for equal requests
   enabled: true
@@ -238,12 +244,6 @@ models:
   names: ""
   # model file with the weights for field boundaries; a node does not start without it
   grammar: grammar.model
-
-chaos:
-  # whether `troupe-chaos run --node` may pause this node and load it; not for production
-  allowed: false
-  # file with the key that troupe-chaos must send
-  key_file: ""
 
 cluster:
   # address and port for other nodes, such as 127.0.0.1:7000; beyond loopback it needs TLS
@@ -340,6 +340,17 @@ objectives:
     threshold: 0.02
     window: 24h
     target: 0.99
+  # hit ratio of the cache; enable it if requests repeat
+  cache_hits:
+    metric: troupe_cache_lookups_total{outcome="hit"}
+    of: troupe_cache_lookups_total
+    kind: counter
+    aggregation: ratio
+    operator: ">="
+    threshold: 0.5
+    window: 24h
+    target: 0.95
+    enabled: false
   # restarts of actors per second
   restarts:
     metric: troupe_actor_restarts_total
@@ -358,14 +369,3 @@ objectives:
     threshold: 2147483648
     window: 24h
     target: 0.99
-  # hit ratio of the cache; enable it if requests repeat
-  cache_hits:
-    metric: troupe_cache_lookups_total{outcome="hit"}
-    of: troupe_cache_lookups_total
-    kind: counter
-    aggregation: ratio
-    operator: ">="
-    threshold: 0.5
-    window: 24h
-    target: 0.95
-    enabled: false

@@ -1,7 +1,7 @@
 # For a server: log lines as JSON, two threads in the actor pool, and more time for running requests
 # when the node stops.
 node:
-  scheduler_threads: 2
+  scheduler_threads: 0
   drain_time: 10s
 log:
   format: json

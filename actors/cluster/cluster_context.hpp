@@ -1,6 +1,7 @@
 #pragma once
 
 #include <troupe/interface.hpp>
+#include <troupe/key_timers.hpp>
 #include <troupe/log.hpp>
 #include <troupe/options.hpp>
 #include <troupe/result.hpp>
@@ -11,8 +12,10 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "messages/cluster.pb.h"
 
@@ -40,6 +43,14 @@ class network : public interface {
 struct key_state {
   std::optional<std::string> bytes = {};  // `nullopt` for a new key
   std::shared_ptr<void> worker = {};      // If it is null, a worker is made from the bytes.
+  detail::key_timers timers = {};
+  bool is_erased = false;  // in a response: the key shall have nothing from now on
+};
+
+struct call_control {
+  std::stop_token cancel = {};
+  // Lets the next requests of the key run. This one then changes nothing. It may be empty.
+  std::function<void()> release_key = {};
 };
 
 class local_services : public interface {
@@ -47,7 +58,8 @@ class local_services : public interface {
   using callback = std::function<void(wire::Reply, key_state)>;
 
   /// Calls `done` exactly once. After a success of a keyed service it gets the new state.
-  virtual void execute(wire::Call call, time_point deadline, key_state state, callback done) = 0;
+  virtual void execute(wire::Call call, time_point deadline, key_state state, call_control control,
+                       callback done) = 0;
   /// The singleton may run until this time. The fencing number 0 stops it.
   virtual void set_lease(const std::string& service, std::uint64_t fencing,
                          time_point valid_until) = 0;
@@ -62,17 +74,21 @@ struct store_request {
     renew,
     release,
     claim_key,  // takes the lease from any owner, and returns the state of the key as the value
-    write_key
+    write_key,
+    erase_key,
+    find_timers  // of the next keys whose leases begin with `lease`, after the lease `value`
   };
   action kind = action::identify;
   std::string lease = {};
   std::uint64_t fencing = 0;
   std::string value = {};
+  std::optional<std::string> timers = {};  // of a key; `nullopt` if its service has none
 };
 
 struct store_response {
   std::uint64_t fencing = 0;
   std::optional<std::string> value = {};
+  std::vector<std::vector<std::string>> timers = {};  // pairs of a lease and the timers of its key
 };
 
 class lease_store : public interface {

@@ -71,7 +71,7 @@ std::optional<wire::Reply> incoming_calls::check(const wire::Call& call) {
   return std::nullopt;
 }
 
-void incoming_calls::serve(wire::Call call, reply_callback done) {
+void incoming_calls::serve(wire::Call call, const std::stop_token& cancel, reply_callback done) {
   auto& context = parts_.context;
   const auto deadline =
       context.now + std::clamp<duration>(duration(call.remaining_ns()), {}, std::chrono::years(1));
@@ -81,7 +81,8 @@ void incoming_calls::serve(wire::Call call, reply_callback done) {
                                .deadline = deadline,
                                .done = std::move(done),
                                .has_one_attempt = true,
-                               .may_be_relayed = false});
+                               .may_be_relayed = false,
+                               .cancel = cancel});
   }
   if (auto reply = check(call)) return done(*std::move(reply));
   if (const auto problem = slots_.acquire(call)) return done(failure(problem));
@@ -92,10 +93,11 @@ void incoming_calls::serve(wire::Call call, reply_callback done) {
     done(std::move(reply));
   };
   if (!is_keyed(*parts_.directory.own_offer(call.service()))) {
-    return context.services.execute(std::move(call), deadline, {}, std::move(respond));
+    return context.services.execute(std::move(call), deadline, {}, {.cancel = cancel},
+                                    std::move(respond));
   }
   auto& table = key_tables_.at(call.service());
-  table.submit(std::move(call), deadline, std::move(respond));
+  table.submit(std::move(call), deadline, cancel, std::move(respond));
 }
 
 void incoming_calls::apply_placement() {

@@ -1,9 +1,12 @@
 #include "actors/cluster/key_table.hpp"
 
-#include <troupe/support/hex.hpp>
+#include <troupe/resilience/retry_backoff.hpp>
 #include <troupe/support/text.hpp>
 
+#include <algorithm>
 #include <utility>
+
+#include "actors/cluster/key_lease.hpp"
 
 namespace troupe::cluster {
 namespace {
@@ -13,6 +16,11 @@ constexpr std::size_t max_handover_bytes = 1U << 20U;
 constexpr std::size_t min_key_bytes = max_handover_bytes / 128;
 constexpr duration handover_time_per_byte = std::chrono::microseconds(1);
 constexpr int handover_intervals = 10;
+constexpr duration timer_time = std::chrono::seconds(10);  // the deadline of a timer's request
+constexpr duration timer_pause = std::chrono::seconds(1);  // after a failure; it doubles
+constexpr duration max_timer_pause = std::chrono::minutes(1);
+// A former owner may set a timer after the search that follows a change of the owners.
+constexpr duration search_period = std::chrono::seconds(30);
 
 }  // namespace
 
@@ -47,21 +55,26 @@ key_table::entry_ptr key_table::use(const std::string& key) {
   return found;
 }
 
-void key_table::submit(wire::Call call, time_point deadline, reply_callback done) {
+bool key_table::make_room() {
+  if (entries_.size() < limits_.max_keys) return true;
+  if (!is_stored_ || by_use_.front()->is_busy) return false;
+  drop(by_use_.front());
+  return true;
+}
+
+void key_table::submit(wire::Call call, time_point deadline, std::stop_token cancel,
+                       reply_callback done) {
   const bool is_handover = call.handover_version() != 0;
   // The limit does not hold for a handover, or its state would be lost. The cluster as a whole stays bounded.
-  if (!is_handover && entries_.size() >= limits_.max_keys && !entries_.contains(call.key())) {
-    if (!is_stored_ || by_use_.front()->is_busy) {
-      return done(failure({errc::overloaded, concat({"the service '", service_,
-                                                     "' has as many keys as max_keys allows"})}));
-    }
-    drop(by_use_.front());
+  if (!is_handover && !entries_.contains(call.key()) && !make_room()) {
+    return done(failure({errc::overloaded, concat({"the service '", service_,
+                                                   "' has as many keys as max_keys allows"})}));
   }
   const auto key = use(call.key());
   if (is_handover) {
     done(adopt(*key, call));
   } else {
-    key->waiting.push_back({std::move(call), deadline, std::move(done)});
+    key->waiting.push_back({std::move(call), deadline, std::move(done), std::move(cancel)});
   }
   advance(key);
 }
@@ -71,7 +84,10 @@ wire::Reply key_table::adopt(entry& key, wire::Call& call) {
   if (call.handover_version() < key.version || is_stored_) return {};
   if (key.is_busy || owner(key.name) != &parts_.members.self())
     return misrouted("the new owner is not ready");
-  key.state = {.bytes = std::move(*call.mutable_payload())};
+  auto timers = decode_timers(call.handover_timers(), parts_.context);
+  if (!timers) return failure(timers.error());
+  key.state = {.bytes = std::move(*call.mutable_payload()), .timers = *std::move(timers)};
+  schedule_timers(key);
   key.version = call.handover_version();
   key.may_have_moved = call.handover_repeated();
   return {};
@@ -90,14 +106,24 @@ void key_table::advance(const entry_ptr& key) {
         problem ? misrouted(problem.text)
                 : failure({errc::deadline_exceeded, "earlier requests for the key took too long"}));
   }
-  if (!key->state.bytes || (is_stored_ && problem)) drop(key);
+  if (key->state.bytes && !(is_stored_ && problem)) return;
+  // Until the others have settled, one of them may repeat a handover of the state that was erased.
+  const bool keeps_version = !is_stored_ && key->version > 0 &&
+                             owner(key->name) == &parts_.members.self() &&
+                             !parts_.directory.find(service_)->others_have_settled;
+  if (!keeps_version) return drop(key);
+  erased_.insert(key->name);
 }
 
 void key_table::claim(const entry_ptr& key) {
   const auto claimed = [this, key](result<store_response> response) {
+    const bool has_timers = response && !response->timers.empty();
+    auto timers = decode_timers(has_timers ? response->timers[0].at(1) : "", parts_.context);
+    if (!timers) response = timers.error();
     if (response) {
       key->fencing = response->fencing;
-      key->state = {.bytes = std::move(response->value)};
+      key->state = {.bytes = std::move(response->value), .timers = *std::move(timers)};
+      schedule_timers(*key);
     } else {
       for (const auto& request : std::exchange(key->waiting, {}))
         request.done(failure(response.error()));
@@ -105,8 +131,10 @@ void key_table::claim(const entry_ptr& key) {
     key->is_busy = false;
     advance(key);
   };
-  parts_.context.store.execute({.kind = store_request::action::claim_key, .lease = lease_of(*key)},
-                               claimed);
+  store_request request{.kind = store_request::action::claim_key,
+                        .lease = lease_of(service_, key->name)};
+  if (limits_.max_timers > 0) request.timers.emplace();
+  parts_.context.store.execute(std::move(request), claimed);
 }
 
 // The worker leaves with the request, so one that fails or is late is never used again.
@@ -114,10 +142,34 @@ void key_table::execute(const entry_ptr& key) {
   auto request = std::move(key->waiting.front());
   key->waiting.pop_front();
   key->may_have_moved = false;
+  key_state state{key->state.bytes, nullptr, key->state.timers};
+  const auto is_free = std::make_shared<bool>(false);  // The request no longer holds the key.
+  call_control control{.cancel = request.cancel};
+  if (request.is_timer) {
+    const auto first = std::ranges::min_element(state.timers, {},
+                                                [](const auto& named) { return named.second.due; });
+    // Earlier requests may have cancelled or moved it.
+    if (first == state.timers.end() || first->second.due > parts_.context.now)
+      return commit(key, {}, {}, request.done);
+    // If it fails, the other timers have their turn first.
+    detail::key_timer& kept = key->state.timers.at(first->first);
+    kept.due = parts_.context.now +
+               resilience::exponential_backoff(timer_pause, max_timer_pause, ++kept.attempts);
+    request.call.set_payload(std::move(first->second.request));
+    state.timers.erase(first);
+  } else {
+    control.release_key = [this, key, is_free] {
+      if (std::exchange(*is_free, true)) return;
+      key->is_busy = false;
+      advance(key);
+    };
+  }
+  state.worker = std::move(key->state.worker);
   parts_.context.services.execute(
-      std::move(request.call), request.deadline, {key->state.bytes, std::move(key->state.worker)},
-      [this, key, done = std::move(request.done)](wire::Reply reply, key_state state) {
-        commit(key, std::move(reply), std::move(state), done);
+      std::move(request.call), request.deadline, std::move(state), std::move(control),
+      [this, key, is_free, done = std::move(request.done)](wire::Reply reply, key_state changed) {
+        if (std::exchange(*is_free, true)) return done(std::move(reply));
+        commit(key, std::move(reply), std::move(changed), done);
       });
 }
 
@@ -130,29 +182,40 @@ void key_table::commit(const entry_ptr& key, wire::Reply reply, key_state state,
   };
   if (!state.bytes) return respond(std::move(reply));
   if (key->is_dropped) return respond(uncommitted("the node has lost the key during the request"));
-  if (state.bytes->size() > parts_.context.settings.message_limit_bytes / 2) {
+  if (state.bytes->size() + encode_timers(state.timers, parts_.context).size() >
+      parts_.context.settings.message_limit_bytes / 2) {
     return respond(
         failure({errc::too_large,
                  "the state of the key would exceed half of cluster.message_limit_bytes"}));
   }
   if (const auto problem = is_stored_ ? parts_.members.check_writing() : error{})
     return respond(uncommitted(problem.text));
-  key->state = std::move(state);
+  const bool is_erased = state.is_erased;
+  key->state = is_erased ? key_state{} : std::move(state);
   ++key->version;
+  schedule_timers(*key);
   if (!is_stored_) return respond(std::move(reply));
-  parts_.context.store.execute(
-      {.kind = store_request::action::write_key,
-       .lease = lease_of(*key),
-       .fencing = key->fencing,
-       .value = *key->state.bytes},
-      [this, key, respond, reply = std::move(reply)](const result<store_response>& response) {
-        if (response) return respond(reply);
-        key->fencing = 0;  // Only a new claim shows what the store has.
-        key->state = {};
-        respond(response.error().code == errc::fenced
-                    ? uncommitted("another node has claimed the key during the request")
-                    : failure(response.error()));
-      });
+  write(key, is_erased, std::move(reply), respond);
+}
+
+void key_table::write(const entry_ptr& key, bool is_erased, wire::Reply reply,
+                      const reply_callback& respond) {
+  using action = store_request::action;
+  store_request request{.kind = is_erased ? action::erase_key : action::write_key,
+                        .lease = lease_of(service_, key->name),
+                        .fencing = key->fencing,
+                        .value = key->state.bytes.value_or("")};
+  if (limits_.max_timers > 0) request.timers = encode_timers(key->state.timers, parts_.context);
+  parts_.context.store.execute(std::move(request), [this, key, respond, reply = std::move(reply)](
+                                                       const result<store_response>& response) {
+    if (response) return respond(reply);
+    key->fencing = 0;  // Only a new claim shows what the store has.
+    key->state = {};
+    if (limits_.max_timers > 0) timers_.set(key->name, parts_.context.now + timer_pause);
+    respond(response.error().code == errc::fenced
+                ? uncommitted("another node has claimed the key during the request")
+                : failure(response.error()));
+  });
 }
 
 // The request was executed, but has certainly not changed the state.
@@ -172,6 +235,7 @@ void key_table::apply_placement() {
   if (placement == nullptr) return;
   if (std::exchange(placement_hash_, placement->hash) != placement->hash) {
     leaving_.clear();
+    if (next_search_ != time_point::max()) next_search_ = {};
     for (const auto& key : std::list(by_use_)) {
       if (owner(key->name) == &self) continue;
       if (!is_stored_) leaving_.insert(key->name);
@@ -186,6 +250,7 @@ void key_table::hand_over(const entry_ptr& key, const member& successor, std::si
   call.set_service(service_);
   call.set_key(key->name);
   call.set_payload(*key->state.bytes);
+  call.set_handover_timers(encode_timers(key->state.timers, parts_.context));
   call.set_handover_version(key->version);
   call.set_handover_repeated(std::exchange(key->may_have_moved, true));
   call.set_target(successor.name());
@@ -232,9 +297,72 @@ void key_table::continue_handovers() {
 void key_table::tick() {
   while (limits_.idle_time > duration{0} && !by_use_.empty() && !by_use_.front()->is_busy &&
          parts_.context.now - by_use_.front()->used >= limits_.idle_time) {
-    drop(by_use_.front());
+    const entry_ptr key = by_use_.front();
+    if (is_stored_ || key->state.timers.empty()) {
+      drop(key);
+    } else {
+      static_cast<void>(use(key->name));
+    }
   }
   apply_placement();
+  if (is_stored_ && limits_.max_timers > 0 && parts_.context.now >= next_search_)
+    find_stored_timers("", placement_hash_);
+  for (const auto& name : std::exchange(erased_, {})) {
+    if (const auto found = entries_.find(name); found != entries_.end())
+      advance(entry_ptr(found->second));
+  }
+  while (const auto name = timers_.next(parts_.context.now)) run_timer(*name);
+}
+
+void key_table::schedule_timers(const entry& key) {
+  if (!key.awaits_timer) timers_.set(key.name, first_due(key.state.timers));
+}
+
+void key_table::run_timer(const std::string& name) {
+  const auto now = parts_.context.now;
+  const auto* offer = parts_.directory.own_offer(service_);
+  const bool is_known = entries_.contains(name);
+  if (offer == nullptr || (!is_known && (!is_stored_ || owner(name) != &parts_.members.self())))
+    return;
+  if (!is_known && !make_room()) return timers_.set(name, now + timer_pause);
+  const entry_ptr key = use(name);
+  if (std::exchange(key->awaits_timer, true)) return;
+  const auto done = [this, key](const wire::Reply& reply) {
+    key->awaits_timer = false;
+    const error problem = error_in(reply);
+    if (!problem) return schedule_timers(*key);
+    if (!reply.misrouted())
+      parts_.context.log.warn("key_timer_failed",
+                              {{"service", service_}, {"reason", problem.text}});
+    timers_.set(key->name, parts_.context.now + timer_pause);
+  };
+  wire::Call call;
+  call.set_service(service_);
+  call.set_signature(offer->signature());
+  call.set_key(name);
+  key->waiting.push_back(
+      {.call = std::move(call), .deadline = now + timer_time, .done = done, .is_timer = true});
+  advance(key);
+}
+
+// A key is claimed when its time has come. If that is too early, it learns the right one.
+void key_table::find_stored_timers(const std::string& after, std::uint64_t placement) {
+  next_search_ = time_point::max();
+  const auto found = [this, placement](const result<store_response>& response) {
+    const auto now = parts_.context.now;
+    next_search_ = now + (response && placement == placement_hash_ ? search_period : timer_pause);
+    if (!response || response->timers.empty()) return;
+    for (const auto& row : response->timers) {
+      const std::string name = key_of(service_, row.at(0));
+      if (owner(name) != &parts_.members.self()) continue;
+      const auto timers = decode_timers(row.at(1), parts_.context);
+      timers_.bring_forward(name, timers ? first_due(*timers) : now);
+    }
+    find_stored_timers(response->timers.back().at(0), placement);
+  };
+  parts_.context.store.execute(
+      {.kind = store_request::action::find_timers, .lease = lease_of(service_, ""), .value = after},
+      found);
 }
 
 void key_table::drop_all() {
@@ -251,21 +379,9 @@ void key_table::drop(entry_ptr key) {
   by_use_.erase(key->position);
   entries_.erase(key->name);
   leaving_.erase(key->name);
+  if (!is_stored_) timers_.set(key->name, time_point::max());
   for (const auto& request : std::exchange(key->waiting, {}))
     request.done(misrouted("the key has moved"));
-}
-
-// A key may have any bytes, and the name of a lease is text.
-std::string key_table::lease_of(const entry& key) const {
-  auto name = concat({service_, ":"});
-  for (const auto byte : as_bytes(key.name)) {
-    if (is_printable(byte) && byte != '%') {
-      name += static_cast<char>(byte);
-    } else {
-      append_hex(name += '%', byte);
-    }
-  }
-  return name;
 }
 
 }  // namespace troupe::cluster

@@ -7,12 +7,14 @@
 #include <string>
 
 #include "actors/cluster/cluster_parts.hpp"
+#include "actors/cluster/timer_schedule.hpp"
 
 namespace troupe::cluster {
 
 struct key_limits {
   std::uint32_t max_keys = 100'000;
   duration idle_time{0};  // A key without requests is dropped after this time; 0 means never.
+  std::uint32_t max_timers = 0;
 };
 
 /// The keys of one keyed service on this node. The requests of a key are executed one at a time, and only
@@ -24,6 +26,8 @@ struct key_limits {
 ///
 /// In the store: the first request claims the key, which raises its fencing number. Each response waits
 /// for a write with that number, so a former owner can neither change the state nor serve a stale one.
+///
+/// Timers are a part of the state. The request of one removes it, so it comes again until it succeeds.
 class key_table {
  public:
   key_table(cluster_parts parts, std::string service)
@@ -31,10 +35,10 @@ class key_table {
 
   /// Drops all keys, and follows this offer from now on.
   void configure(const wire::Offer& offer, key_limits limits);
-  void submit(wire::Call call, time_point deadline, reply_callback done);
+  void submit(wire::Call call, time_point deadline, std::stop_token cancel, reply_callback done);
   /// To be called after records have changed.
   void apply_placement();
-  /// Drops idle keys and repeats handovers that have failed.
+  /// Drops idle keys, runs timers and repeats handovers that have failed.
   void tick();
 
   [[nodiscard]] std::size_t size() const noexcept { return entries_.size(); }
@@ -45,6 +49,8 @@ class key_table {
     wire::Call call;
     time_point deadline;
     reply_callback done;
+    std::stop_token cancel = {};
+    bool is_timer = false;  // It gets its payload when its turn has come.
   };
   struct entry {
     std::string name;
@@ -55,6 +61,7 @@ class key_table {
     bool is_busy = false;         // with a request, the store or a handover
     bool may_have_moved = false;  // A handover has begun, so another node may have a newer state.
     bool is_dropped = false;
+    bool awaits_timer = false;  // The request of a timer waits or runs.
     time_point used = {};
     std::list<std::shared_ptr<entry>>::iterator position = {};  // in `by_use_`
   };
@@ -69,11 +76,16 @@ class key_table {
   void execute(const entry_ptr& key);
   void commit(const entry_ptr& key, wire::Reply reply, key_state state, const reply_callback& done);
   [[nodiscard]] wire::Reply uncommitted(const std::string& reason) const;
+  void write(const entry_ptr& key, bool is_erased, wire::Reply reply,
+             const reply_callback& respond);
+  [[nodiscard]] bool make_room();
+  void schedule_timers(const entry& key);
+  void run_timer(const std::string& name);
+  void find_stored_timers(const std::string& after, std::uint64_t placement);
   void continue_handovers();
   void hand_over(const entry_ptr& key, const member& successor, std::size_t bytes);
   void drop(entry_ptr key);
   void drop_all();
-  [[nodiscard]] std::string lease_of(const entry& key) const;
 
   cluster_parts parts_;
   std::string service_;
@@ -82,11 +94,14 @@ class key_table {
   std::map<std::string, entry_ptr> entries_;
   std::list<entry_ptr> by_use_;     // the least recently used one first
   std::set<std::string> leaving_;   // keys in memory that belong to other nodes
+  std::set<std::string> erased_;    // keys in memory that stay only for their version
   std::size_t handover_bytes_ = 0;  // under way
   // The keys take turns, so that one owner that fails holds up no other.
   std::string last_handover_;
   std::uint64_t placement_hash_ = 0;
   std::uint64_t evictions_ = 0;
+  timer_schedule timers_;
+  time_point next_search_;  // for timers in the store; `time_point::max()` while one runs
 };
 
 }  // namespace troupe::cluster

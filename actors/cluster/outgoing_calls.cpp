@@ -29,6 +29,8 @@ outgoing_calls::outgoing_calls(cluster_context& context, membership& members,
       last_id_(context.random() / 2) {}
 
 void outgoing_calls::start(call_request request) {
+  if (request.cancel.stop_requested())
+    return request.done(failure({errc::cancelled, "the call was cancelled"}));
   if (const auto problem = slots_.acquire(request.call)) {
     context_.count(event::call_failed);
     return request.done(failure(problem));
@@ -36,6 +38,11 @@ void outgoing_calls::start(call_request request) {
   auto& open = calls_[++last_id_] = {.request = std::move(request)};
   auto& call = *open.frame.mutable_call() = std::move(open.request.call);
   call.set_id(last_id_);
+  call.set_cancellable(open.request.cancel.stop_possible());
+  if (call.cancellable()) {
+    open.on_cancel = std::make_unique<std::stop_callback<std::function<void()>>>(
+        open.request.cancel, [this, id = last_id_] { cancel(id); });
+  }
   open.fixed_target = call.target();
   budget_.first_attempt(context_.now);
   if (open.request.local_rejection) {
@@ -43,6 +50,15 @@ void outgoing_calls::start(call_request request) {
     if (!choose(open)) return finish(open, failure(open.request.local_rejection));
   }
   dispatch(open);
+}
+
+// If a frame is lost, the work goes on until its deadline.
+void outgoing_calls::cancel(std::uint64_t id) {
+  auto& open = calls_.at(id);
+  wire::Frame frame;
+  frame.mutable_cancel()->set_id(id);
+  for (const auto& sent : open.attempts) static_cast<void>(send_(sent.hop, frame));
+  finish(open, failure({errc::cancelled, "the call was cancelled"}));
 }
 
 // The call has no attempt under way.

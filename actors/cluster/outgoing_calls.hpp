@@ -24,6 +24,7 @@ struct call_request {
   bool prefers_local = false;  // This node has a free worker for it.
   // The service on this node has rejected it. That is the reply if no other member can take it.
   error local_rejection = {};
+  std::stop_token cancel = {};  // It may be stopped only within `cluster_state::run`.
 };
 
 /// Brings each call to a member that runs its service, and gives it exactly one reply by its deadline.
@@ -72,12 +73,14 @@ class outgoing_calls {
     std::uint32_t pauses = 0;
     std::string wait_reason = {};
     time_point due = {};
+    std::unique_ptr<std::stop_callback<std::function<void()>>> on_cancel = {};
   };
   struct route {
     const member* hop = nullptr;
     provider target;
   };
 
+  void cancel(std::uint64_t id);
   void dispatch(open_call& open);
   bool try_extra_attempt(open_call& open, resilience::retry_budget::extra kind);
   [[nodiscard]] error send(open_call& open, const route& chosen);

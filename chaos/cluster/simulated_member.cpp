@@ -126,7 +126,7 @@ void simulated_member::closed(std::uint64_t socket) {
 }
 
 void simulated_member::execute(cluster::wire::Call call, time_point, cluster::key_state key,
-                               local_services::callback done) {
+                               cluster::call_control, local_services::callback done) {
   const auto& offers = state_.members().self().record.offers();
   cluster::wire::Reply reply;
   if (const auto problem = world_.on_execution(host_, call)) {

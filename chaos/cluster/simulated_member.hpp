@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "chaos/cluster/simulated_network.hpp"
+#include "chaos/engine/network/simulated_network.hpp"
 #include "runtime/cluster/cluster_state.hpp"
 #include "runtime/store/database.hpp"
 
@@ -86,7 +86,7 @@ class simulated_member final : public std::enable_shared_from_this<simulated_mem
     return true;
   }
   void execute(cluster::wire::Call call, time_point deadline, cluster::key_state key,
-               local_services::callback done) override;
+               cluster::call_control control, local_services::callback done) override;
   void set_lease(const std::string& service, std::uint64_t fencing,
                  time_point valid_until) override;
   [[nodiscard]] std::uint32_t load() const override { return open_requests_ + extra_load; }

@@ -1,3 +1,5 @@
+troupe_library(troupe_simulated_network SOURCES network/simulated_network.cpp LIBRARIES troupe_messages)
+
 # Faults, scenarios, the simulated node, and the verdict on a run. It knows no module.
 troupe_actor_library(troupe_chaos_engine
   SOURCES faults/byzantine.cpp faults/cascade.cpp faults/clock_jump.cpp faults/clock_skew.cpp faults/corruption.cpp
@@ -13,4 +15,4 @@ troupe_actor_library(troupe_chaos_engine
           verdict/invariants.cpp verdict/supervision_rules.cpp verdict/verdict.cpp world/decorated_actors.cpp
           world/fault_injector.cpp world/faulty_channel.cpp world/injected_fault.cpp world/lifecycle_record.cpp
           world/open_jobs.cpp
-  LIBRARIES troupe_runtime yaml-cpp)
+  LIBRARIES troupe_runtime troupe_simulated_network yaml-cpp)

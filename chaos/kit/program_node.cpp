@@ -8,13 +8,21 @@
 namespace troupe::chaos {
 
 program_node::program_node(std::uint32_t number, const simulated_environment& environment,
-                           options settings, std::vector<module_definition> modules)
+                           options settings, std::vector<module_definition> modules,
+                           const std::string& name, cluster_surroundings& surroundings)
     : simulated_node(number, environment, {.settings = settings}),
       modules_(std::move(modules)),
       host_(std::make_shared<lasting_host>(number, environment.sim.system())),
       members_(std::make_shared<lasting_group>(host_)),
       services_(members_) {
-  if (!modules_.empty()) folder_.emplace();
+  if (!modules_.empty()) {
+    const bool is_member = has_module(modules_, "cluster");
+    store_file_ = folder_.emplace().path + "/store.sqlite";
+    if (is_member) store_file_ = surroundings.shared_file();
+    if (is_member) surroundings_.links = surroundings.links_of(number, name);
+    surroundings_.store = surroundings.store_of(
+        settings.store.timeout, std::bind_front(&service_work::simulate_cost, work()));
+  }
   replace_settings(confined(std::move(settings)));
 }
 
@@ -31,13 +39,16 @@ options program_node::confined(options wanted) const {
     file->clear();
   }
   wanted.cache.tier = cache_section().tier;
-  if (folder_) wanted.store.file = folder_->path + "/store.sqlite";
+  wanted.store.file = store_file_;
+  if (folder_) wanted.store.outbox_file = folder_->path + "/outbox.sqlite";
+  if (surroundings_.links) wanted.cluster.join = surroundings_.links->address();
   return detail::with_served_objectives(std::move(wanted),
                                         detail::serve_built_in_objectives(modules_));
 }
 
 std::unique_ptr<detail::node_core> program_node::make_core(detail::tree_hooks hooks) {
   ended_core_.reset();
+  if (hooks.simulated) hooks.simulated->surroundings = surroundings_;
   return std::make_unique<detail::node_core>(
       settings(), detail::module_factories(modules_, {detail::make_service_module}),
       std::move(hooks));

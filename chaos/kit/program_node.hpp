@@ -6,6 +6,7 @@
 
 #include "chaos/engine/base/temporary_folder.hpp"
 #include "chaos/engine/simulator/simulated_node.hpp"
+#include "chaos/kit/cluster_surroundings.hpp"
 #include "chaos/kit/lasting_group.hpp"
 
 namespace troupe::chaos {
@@ -15,7 +16,8 @@ namespace troupe::chaos {
 class program_node final : public simulated_node {
  public:
   program_node(std::uint32_t number, const simulated_environment& environment, options settings,
-               std::vector<module_definition> modules);
+               std::vector<module_definition> modules, const std::string& name,
+               cluster_surroundings& surroundings);
 
   [[nodiscard]] group& services() noexcept { return services_; }
   [[nodiscard]] const std::shared_ptr<lasting_host>& host() const noexcept { return host_; }
@@ -32,6 +34,8 @@ class program_node final : public simulated_node {
 
   const std::vector<module_definition> modules_;
   std::optional<temporary_folder> folder_;  // for the store; only modules can have one
+  detail::simulated_services surroundings_;
+  std::string store_file_;
   const std::shared_ptr<lasting_host> host_;
   const std::shared_ptr<lasting_group> members_;
   group services_;

@@ -39,7 +39,7 @@ chaos::program_node& service_world::start_node(const std::string& name,
   if (has_node(name)) {
     throw std::logic_error("the node '" + name + "' runs already: name its modules the first time");
   }
-  auto& added = add_node<chaos::program_node>(options_.settings, modules);
+  auto& added = add_node<chaos::program_node>(options_.settings, modules, name, surroundings_);
   const auto& observed = added.observed();
   added.start();
   const auto has_started = [&] { return added.is_up() || !observed.start_problem.empty(); };
@@ -103,16 +103,17 @@ void service_world::inject(const std::string& fault, const std::string& settings
     throw std::invalid_argument("there are two faults named '" + plan.name +
                                 "': give one of them a name, for example \"name: second\"");
   }
-  if (plan.family->scope == chaos::fault_scope::links) {
-    throw std::invalid_argument(
-        "fault '" + fault + "': the nodes of this simulation have no links that it could affect");
+  if (plan.family->scope == chaos::fault_scope::links && !has_links()) {
+    throw std::invalid_argument("fault '" + fault +
+                                "': the nodes of this simulation have no links that it could "
+                                "affect: start a cluster first");
   }
   scenario_.faults.push_back(std::move(plan));
 }
 
 void service_world::add_faults(const chaos::scenario& scenario) {
   for (auto plan : scenario.faults) {
-    if (plan.family->scope == chaos::fault_scope::links) continue;
+    if (plan.family->scope == chaos::fault_scope::links && !has_links()) continue;
     if (plan.after.empty()) plan.from += scenario.before;  // otherwise it counts from the cause
     plan.until += scenario.before;
     scenario_.faults.push_back(std::move(plan));
@@ -162,7 +163,9 @@ void service_world::send(const any_load& load, any_value request) {
       violate(std::string("on_response threw: ") + thrown.what());
     }
   };
-  load.client->send({.content = request, .deadline = load.client->now() + load.deadline},
+  load.client->send({.content = request,
+                     .deadline = load.client->now() + load.deadline,
+                     .attributes = load.attributes},
                     on_response);
 }
 

@@ -32,7 +32,7 @@ class service_world final : public chaos::simulated_world {
   [[nodiscard]] result<reload_report> reload(const std::string& name, options settings);
 
   void inject(const std::string& fault, const std::string& settings);
-  /// Adds the faults of a scenario, except for those that need links between nodes.
+  /// Adds the faults of a scenario, except for those that need links if there is no cluster.
   void add_faults(const chaos::scenario& scenario);
   void add_load(any_load load) {
     check_not_started();
@@ -59,8 +59,10 @@ class service_world final : public chaos::simulated_world {
 
   /// Each node starts when the program first names it.
   void start() override {}
+  [[nodiscard]] chaos::store_controls& store() override { return surroundings_; }
 
  private:
+  [[nodiscard]] bool has_links() const noexcept override { return surroundings_.has_members(); }
   void check_not_started() const {
     if (planned_faults_) throw std::logic_error("loads, faults and actions are added before `run`");
   }
@@ -73,6 +75,7 @@ class service_world final : public chaos::simulated_world {
 
   const simulation_options options_;
   const std::size_t actors_before_;
+  chaos::cluster_surroundings surroundings_{clock(), *this, options_.seed};
   std::map<std::string, chaos::program_node*> named_;
   chaos::scenario scenario_;  // only its faults are used
   std::vector<any_load> loads_;

@@ -19,10 +19,10 @@ constexpr const char* node_help =
 
 // Only the user or the service manager can start the node again: nothing inside this process can.
 exit_code report_node_failure(const std::string& name, console& io) {
-  print_error(io,
-              "node " + name +
-                  ": its tree of actors has given up after too many failures; the log says which. "
-                  "Start it again");
+  print_error(io, "node " + name +
+                      ": its tree of actors has given up after too many failures, or too many "
+                      "threads hang; the log says which. "
+                      "Start it again");
   return exit_code::some_rejected;
 }
 
@@ -33,6 +33,7 @@ result<options> load_for_node(const settings_request& request, const extension_l
   auto loaded = load_settings(request, io);
   if (!loaded) return loaded.error();
   make_server(loaded->values, io);
+  if (has_default(*loaded, "node.scheduler_threads")) loaded->values.node.scheduler_threads = 0;
   for (const auto& extension : extensions) {
     if (extension.adjust) extension.adjust(*loaded, io);
   }

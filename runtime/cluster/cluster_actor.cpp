@@ -1,8 +1,6 @@
 #include "runtime/cluster/cluster_actor.hpp"
 
 #include <troupe/module/actor_base.hpp>
-#include <troupe/module/alarm.hpp>
-#include <troupe/support/hex.hpp>
 #include <troupe/support/text.hpp>
 
 #include <unistd.h>
@@ -12,57 +10,46 @@
 #include <random>
 #include <thread>
 
-#include "runtime/cluster/cluster_metrics.hpp"
+#include "runtime/cluster/cluster_driver.hpp"
 #include "runtime/cluster/socket_network.hpp"
-#include "runtime/cluster/store_requests.hpp"
 #include "runtime/node/scheduler.hpp"
-#include "runtime/store/shared_state.hpp"
 
 namespace troupe::cluster {
 
 using poll_atom = caf::atom_constant<caf::atom("poll")>;
 
-/// Connects a `cluster_state` with the sockets, the services and the store of its node.
-class cluster_driver final : private local_services, private lease_store {
+/// The state of the cluster's actor in a real node.
+class broker_state {
  public:
-  cluster_driver(caf::io::broker& self, std::shared_ptr<cluster_hub> hub,
-                 std::shared_ptr<telemetry::metrics> metrics, std::uint64_t seed)
+  broker_state(caf::io::broker& self, const std::shared_ptr<cluster_hub>& hub,
+               std::shared_ptr<telemetry::metrics> metrics, std::uint64_t seed)
       : self_(self),
-        hub_(std::move(hub)),
-        metrics_(std::move(metrics)),
-        sockets_(self, *hub_),
-        state_({.settings = hub_->settings,
-                .peers = sockets_,
-                .services = *this,
-                .store = *this,
-                .log = hub_->log,
-                .random = rng(seed),
-                .now = now(),
-                .wall_clock_offset =
-                    std::chrono::system_clock::now().time_since_epoch() - now().time_since_epoch()},
-               hub_->identity) {}
-
-  ~cluster_driver() override {
-    for (const auto& [name, service] : desired_->services) service->set_lease(0, {});
-    hub_->view->update(
-        [](cluster_view& view) { view.problem = "the links of this node do not run"; });
-  }
+        hub_(hub),
+        sockets_(self, *hub),
+        driver_({.actor = self.address(),
+                 .hub = hub,
+                 .metrics = std::move(metrics),
+                 .peers = sockets_,
+                 .seed = seed,
+                 .now = now(),
+                 .wall_clock_offset = std::chrono::system_clock::now().time_since_epoch() -
+                                      now().time_since_epoch()}) {}
 
   caf::behavior make_behavior() {
     using namespace caf::io;
-    run([] {});
+    run([](cluster_state&) {});
     return {
-        [this](const cluster_task& task) { run([&] { task.run(state_); }); },
+        [this](const cluster_task& task) { run(task.run); },
         [this](const new_data_msg& data) {
-          run([&] {
-            sockets_.received(data.handle, {data.buf.data(), data.buf.size()}, state_.links());
+          run([&](cluster_state& state) {
+            sockets_.received(data.handle, {data.buf.data(), data.buf.size()}, state.links());
           });
         },
         [this](const new_connection_msg& added) {
-          run([&] { sockets_.accepted(added.handle, state_.links()); });
+          run([&](cluster_state& state) { sockets_.accepted(added.handle, state.links()); });
         },
         [this](const connection_closed_msg& ended) {
-          run([&] { sockets_.closed(ended.handle, state_.links()); });
+          run([&](cluster_state& state) { sockets_.closed(ended.handle, state.links()); });
         },
         [this](const data_transferred_msg& progress) {
           sockets_.written(progress.handle, progress.written);
@@ -71,7 +58,12 @@ class cluster_driver final : private local_services, private lease_store {
         [this](const acceptor_closed_msg&) {
           self_.quit(make_error(errc::unavailable, "the cluster port was closed"));
         },
-        [this](tick_atom) { run([&] { alarm_.rang(now()); }); },
+        [this](tick_atom) {
+          run([&](cluster_state& state) {
+            driver_.timer_rang();
+            sockets_.close_expired(state.links());
+          });
+        },
     };
   }
 
@@ -82,17 +74,12 @@ class cluster_driver final : private local_services, private lease_store {
   template <class Action>
   void run(const Action& action) try {
     const auto time = now();
-    state_.run(time, [&] {
-      apply_desired_state();
-      action();
-    });
+    const auto delay = driver_.run(time, action);
     // Under load, the frames of several messages share one system call.
     constexpr unsigned max_batch = 16;
     if (++runs_ % max_batch == 0 || self_.mailbox().blocked() || self_.mailbox().empty())
       sockets_.flush();
-    if (const auto delay = alarm_.set(state_.next_due(), time, std::chrono::microseconds(200)))
-      self_.delayed_send(&self_, *delay, tick_atom::value);
-    publish(time);
+    if (delay) self_.delayed_send(&self_, *delay, tick_atom::value);
     const auto poll_time = hub_->settings.busy_poll;
     if (poll_time > duration{0} && !std::exchange(polls_until_, time + poll_time))
       self_.send(&self_, poll_atom::value);
@@ -109,99 +96,13 @@ class cluster_driver final : private local_services, private lease_store {
     self_.send(&self_, poll_atom::value);
   }
 
-  void apply_desired_state() {
-    const auto wanted = hub_->desired.get();
-    if (wanted == desired_) return;
-    for (const auto& [name, service] : desired_->services) {
-      if (wanted->find(name) != service.get()) state_.incoming().withdraw(name);
-    }
-    desired_ = wanted;
-    for (const auto& [name, service] : desired_->services) {
-      if (!service->offer.signature().empty())
-        state_.incoming().offer(service->offer, service->limits);
-    }
-    state_.links().schedule().set_seeds(desired_->seeds);
-    state_.links().connect();
-    if (desired_->uses_store) state_.incoming().announce_store();
-    state_.set_draining(desired_->draining);
-    if (desired_->leave_deadline) state_.leave(*desired_->leave_deadline);
-  }
-
-  void publish(time_point time) {
-    const std::tuple summary(state_.members().self().record.revision(),
-                             state_.members().is_partitioned(), state_.has_departed());
-    if (std::exchange(published_summary_, summary) == summary && time < next_publication_) return;
-    next_publication_ = time + state_.context().interval / 3;
-    auto view = state_.view();
-    metrics_.update(view, state_.context().counters);
-    hub_->view->set(std::move(view));
-  }
-
-  /// Returns a function for any thread, which calls `done` on this actor.
-  template <class Callback>
-  auto on_actor(Callback done) {
-    return [actor = self_.address(), done = std::move(done)](auto... results) mutable {
-      post_to(actor, {[done = std::move(done), ... results = std::move(results)](
-                          cluster_state&) mutable { done(std::move(results)...); }});
-    };
-  }
-
-  void execute(wire::Call call, time_point deadline, key_state state,
-               local_services::callback done) override {
-    const auto& service = *desired_->services.at(call.service());
-    service.execute(std::move(call), deadline, std::move(state), on_actor(std::move(done)));
-  }
-
-  void set_lease(const std::string& name, std::uint64_t fencing, time_point valid_until) override {
-    if (const auto* service = desired_->find(name)) service->set_lease(fencing, valid_until);
-  }
-
-  [[nodiscard]] std::uint32_t load() const override {
-    std::uint64_t open = 0;
-    for (const auto& [name, service] : desired_->services)
-      open += service->client ? service->client->open_requests() : 0;
-    return static_cast<std::uint32_t>(open);
-  }
-
-  void execute(store_request request, lease_store::callback done) override {
-    using action = store_request::action;
-    const auto shared = hub_->store.implementation();
-    const auto lease_time = hub_->settings.lease_time;
-    const auto* service = desired_->find(request.lease);
-    const auto slot = service == nullptr ? nullptr : service->lease;
-    const bool is_release = request.kind == action::release;
-    lease_store::callback respond = on_actor(std::move(done));
-    if (slot && !is_release && slot->has_failed_within(2 * lease_time)) {
-      return respond(error{errc::fenced, "its worker cannot be made on this node"});
-    }
-    const auto work = [shared, lease_time, owner = owner_, request = std::move(request)] {
-      return execute_in(shared->pool, request, owner, lease_time);
-    };
-    const auto submit = [threads = slot ? hub_->lease_threads : hub_->store_threads, work, respond,
-                         max_time = 2 * shared->settings.timeout] {
-      threads.run<store_response>(max_time, work, respond);
-    };
-    // The work of a singleton ends before its successor begins, unless it outlasts the lease.
-    if (slot && is_release) return slot->when_returned(submit);
-    submit();
-  }
-
   caf::io::broker& self_;
   const std::shared_ptr<cluster_hub> hub_;
-  published<desired_state>::version desired_ = std::make_shared<desired_state>();
-  cluster_metrics metrics_;
   socket_network sockets_;
-  cluster_state state_;
-  const std::string owner_ =
-      concat({hub_->identity.name, "#", hex_number(state_.members().self().record.node_id())});
-  alarm alarm_;
+  cluster_driver driver_;
   std::optional<time_point> polls_until_;
   unsigned polls_ = 0;
   unsigned runs_ = 0;
-  time_point next_publication_;
-  // The revision of the own record, and whether the node is partitioned or has departed. A change of these
-  // is published at once.
-  std::tuple<std::uint64_t, bool, bool> published_summary_;
 };
 
 class cluster_broker final : public caf::io::broker {
@@ -239,13 +140,13 @@ class cluster_broker final : public caf::io::broker {
  private:
   caf::behavior make_behavior() override {
     take_over(this);
-    detail::mark_thread_as_shared();
+    detail::mark_thread_as_links(system());
     if (listener_ >= 0) add_doorman(listener_);
     return driver_->make_behavior();
   }
 
   int listener_;
-  std::optional<cluster_driver> driver_;
+  std::optional<broker_state> driver_;
 };
 
 void load_io_module(caf::actor_system_config& config) {

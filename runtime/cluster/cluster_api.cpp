@@ -1,10 +1,12 @@
 // The functions of the public interface (runtime/include/troupe/cluster.hpp).
 
 #include <troupe/cluster.hpp>
+#include <troupe/cluster_simulation.hpp>
 #include <troupe/support/text.hpp>
 
 #include "runtime/cluster/cluster_client.hpp"
 #include "runtime/cluster/cluster_module.hpp"
+#include "runtime/cluster/key_runner.hpp"
 #include "runtime/service/service_module.hpp"
 
 namespace troupe {
@@ -25,6 +27,12 @@ const std::shared_ptr<cluster::cluster_hub>& running_hub(const cluster::cluster_
   return module.hub();
 }
 
+std::shared_ptr<cluster::lease_slot> make_slot(const std::string& name,
+                                               const cluster::cluster_hub& hub) {
+  return std::make_shared<cluster::lease_slot>(name, hub.store,
+                                               [host = hub.host] { return host->now(); });
+}
+
 // The workers are added without codecs, so the service is not offered before its caller has completed it.
 cluster::local_service add_runners(group& root, const cluster::cluster_hub& hub,
                                    detail::service_definition definition,
@@ -40,7 +48,27 @@ cluster::local_service add_runners(group& root, const cluster::cluster_hub& hub,
   return added;
 }
 
+class installing_module final : public node_module {
+ public:
+  installing_module(const module_context& node, cluster_simulation::installer install)
+      : cluster_(node.find<cluster_handle>()), install_(std::move(install)) {}
+  void add_services(group& services) override { install_(services, cluster_); }
+
+ private:
+  cluster_handle& cluster_;
+  cluster_simulation::installer install_;
+};
+
 }  // namespace
+
+template cluster_handle& detail::find_module<cluster_handle>(const module_list&);
+
+std::vector<module_definition> detail::with_installer(std::vector<module_definition> modules,
+                                                      cluster_simulation::installer install) {
+  modules.push_back(
+      define_module<installing_module>("program", std::move(install)).needs("cluster"));
+  return with_cluster(std::move(modules), when_unconfigured::cluster_of_one);
+}
 
 std::shared_ptr<detail::service_client> detail::client_for_key(const service_client& client,
                                                                std::string key) {
@@ -86,13 +114,12 @@ void cluster_handle::add_keyed_service(const std::string& name, const keyed_opti
                                        detail::keyed_factory make) {
   if (settings.max_keys == 0) throw std::invalid_argument("max_keys: at least 1");
   auto& hub = *running_hub(module_);
-  const auto make_runner = [make = std::move(make)](worker_context&) {
-    return cluster::make_key_runner(make);
-  };
+  const cluster::key_runner_setup setup{std::move(make), codecs.request.type, settings.max_timers};
+  const auto make_runner = [setup](worker_context&) { return cluster::make_key_runner(setup); };
   auto added = add_runners(
       module_.services(), hub, {name, settings.service, make_runner}, codecs,
       settings.recovery == key_recovery::store ? Offer::KEYED_IN_STORE : Offer::KEYED_IN_MEMORY);
-  added.limits = {settings.max_keys, settings.idle_time};
+  added.limits = {settings.max_keys, settings.idle_time, settings.max_timers};
   hub.offer(std::move(added));
 }
 
@@ -100,14 +127,18 @@ void cluster_handle::add_singleton_service(const std::string& name, service_opti
                                            const detail::service_codecs& codecs,
                                            detail::singleton_factory make) {
   auto& hub = *running_hub(module_);
-  const auto slot = std::make_shared<cluster::lease_slot>(name, hub.store);
+  const auto slot = make_slot(name, hub);
   const auto make_runner = [make = std::move(make), slot](worker_context&) {
     return cluster::make_singleton_runner(make, slot);
   };
   settings.blocking = true;
   settings.breaker.enabled = false;  // It would also reject the notice that the lease has ended.
-  auto added =
-      add_runners(module_.services(), hub, {name, settings, make_runner}, codecs, Offer::SINGLETON);
+  auto added = add_runners(module_.services(), hub,
+                           {.name = name,
+                            .options = settings,
+                            .make_worker = make_runner,
+                            .on_hang = [slot] { slot->give_up(); }},
+                           codecs, Offer::SINGLETON);
   if (added.concurrency != 1) {  // The configuration may have changed the options.
     module_.services().remove(name);
     throw std::invalid_argument(
@@ -117,10 +148,11 @@ void cluster_handle::add_singleton_service(const std::string& name, service_opti
   hub.offer(std::move(added));
 }
 
-void cluster_handle::every_in_cluster(duration period, const std::string& name,
+void cluster_handle::every_in_cluster(time_limit interval, const std::string& name,
                                       std::function<void(const lease&)> task) {
+  const duration period = interval.value;
   auto& hub = *running_hub(module_);
-  const auto slot = std::make_shared<cluster::lease_slot>(name, hub.store);
+  const auto slot = make_slot(name, hub);
   // Each run takes a second lease that lasts for the period, so the database decides when the next is due.
   // An attempt whose response was lost is repeated under the same owner, which the database allows.
   const auto period_lease =
@@ -147,9 +179,9 @@ void cluster_handle::every_in_cluster(duration period, const std::string& name,
 cluster_view cluster_handle::view() const { return *module_.hub()->view->get(); }
 
 bool cluster_handle::wait_until(const std::function<bool(const cluster_view&)>& condition,
-                                duration max_time) const {
+                                time_limit max_time) const {
   const auto& hub = *module_.hub();
-  return hub.view->wait_until(detail::deadline_after(hub.host->now(), max_time), condition);
+  return hub.wait_for_view(detail::deadline_after(hub.host->now(), max_time), condition);
 }
 
 void cluster_handle::drain() {

@@ -34,10 +34,14 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
   call.set_key(key);
   call.set_target(target->calls.member);
   call.set_payload(*std::move(payload));
-  auto respond = [target, done = std::move(done)](const wire::Reply& reply) mutable {
+  // The attributes may hold what forwards a cancellation.
+  auto respond = [target, attributes = request.attributes,
+                  caller =
+                      detail::watched_callback(target->hub->watch.get(), request.deadline,
+                                               std::move(done))](const wire::Reply& reply) mutable {
     auto problem = error_in(reply);
     detail::deliver_response(
-        std::move(done),
+        caller.take(),
         problem ? std::move(problem) : decode(target->codecs.response, reply.payload()),
         target->hub->log);
   };
@@ -49,7 +53,8 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
                      .hedge_budget = target->calls.hedges_as_retries ? extra::retry : extra::hedge,
                      .cancels_if_local = target->calls.cancels_if_local,
                      .prefers_local = prefers_local,
-                     .local_rejection = std::move(local_rejection)});
+                     .local_rejection = std::move(local_rejection),
+                     .cancel = detail::or_defaults(request.attributes).cancel});
 }
 
 }  // namespace

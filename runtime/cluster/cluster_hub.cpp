@@ -1,5 +1,6 @@
 #include "runtime/cluster/cluster_hub.hpp"
 
+#include "runtime/node/scheduler.hpp"
 #include "runtime/store/shared_state.hpp"
 
 namespace troupe::cluster {
@@ -20,16 +21,34 @@ class pending_reply {
   }
 
   void deliver(wire::Reply reply) {
-    std::exchange(done_, {})(std::move(reply));
-    open_->remove();
+    detail::run_off_links(
+        [done = std::exchange(done_, {}), reply = std::move(reply), open = open_]() mutable {
+          std::exchange(done, {})(std::move(reply));
+          open->remove();
+        });
+  }
+
+  /// Returns a token that is stopped on the actor after `cancel` was stopped on any thread.
+  [[nodiscard]] std::stop_token forward(const std::stop_token& cancel, caf::actor_addr actor) {
+    const std::stop_source on_actor;
+    on_cancel_.emplace(cancel, [on_actor, actor = std::move(actor)] {
+      post_to(actor, {[on_actor](cluster_state&) { std::stop_source(on_actor).request_stop(); }});
+    });
+    return on_actor.get_token();
   }
 
  private:
   reply_callback done_;
   std::shared_ptr<detail::open_request_count> open_;
+  std::optional<std::stop_callback<std::function<void()>>> on_cancel_;
 };
 
 }  // namespace
+
+void post_to(const caf::actor_addr& actor, cluster_task task) {
+  if (const auto receiver = caf::actor_cast<caf::actor>(actor))
+    caf::anon_send(receiver, std::move(task));
+}
 
 cluster_hub::cluster_hub(const detail::tree_parts& parts,
                          std::shared_ptr<detail::service_host> node, durable_store node_store)
@@ -66,11 +85,23 @@ void cluster_hub::call(call_request request) const {
     return request.done(failure(
         {errc::overloaded, "as many calls between nodes are open as may (cluster.max_calls)"}));
   }
-  request.done = std::bind_front(&pending_reply::deliver, std::make_shared<pending_reply>(
-                                                              std::move(request.done), open_calls));
-  post({[request = std::move(request)](cluster_state& state) mutable {
-    state.outgoing().start(std::move(request));
-  }});
+  const auto pending = std::make_shared<pending_reply>(std::move(request.done), open_calls);
+  request.done = std::bind_front(&pending_reply::deliver, pending);
+  const auto permit = host->enter_nested();
+  const auto receiver = permit ? actor.get() : nullptr;
+  if (!receiver) return;
+  if (request.cancel.stop_possible())
+    request.cancel = pending->forward(request.cancel, receiver.address());
+  caf::anon_send(receiver,
+                 cluster_task{[request = std::move(request)](cluster_state& state) mutable {
+                   state.outgoing().start(std::move(request));
+                 }});
+}
+
+bool cluster_hub::wait_for_view(time_point until,
+                                const std::function<bool(const cluster_view&)>& condition) const {
+  return view->wait_until(host->prepare_wait([&] { return condition(*view->get()); }, until),
+                          condition);
 }
 
 }  // namespace troupe::cluster

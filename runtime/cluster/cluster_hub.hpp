@@ -8,6 +8,7 @@
 #include "runtime/cluster/node_addresses.hpp"
 #include "runtime/cluster/published.hpp"
 #include "runtime/cluster/tls.hpp"
+#include "runtime/node/simulated_process.hpp"
 
 namespace troupe::cluster {
 
@@ -15,6 +16,9 @@ namespace troupe::cluster {
 struct cluster_task {
   std::function<void(cluster_state&)> run;
 };
+
+/// Sends a task to one incarnation of the cluster's actor, if that still runs. Thread-safe.
+void post_to(const caf::actor_addr& actor, cluster_task task);
 
 /// What the node wants of the cluster's actor. An actor that is restarted finds it all again.
 struct desired_state {
@@ -44,13 +48,19 @@ struct cluster_hub {
   void change_desired(const std::function<void(desired_state&)>& change);
   /// Adds a service to the desired state, or replaces the one with its name.
   void offer(local_service service);
-  /// Calls `request.done` exactly once: on the actor, or at once with a rejection.
+  /// Calls `request.done` exactly once, and never on the thread of the links. Any thread may stop
+  /// `request.cancel`.
   void call(call_request request) const;
+  /// Blocks until the view meets the condition. Returns false if it has not by `until`.
+  bool wait_for_view(time_point until,
+                     const std::function<bool(const cluster_view&)>& condition) const;
 
   const cluster_section settings;
   const std::shared_ptr<detail::service_host> host;
   const logger log;
   const durable_store store;
+  std::shared_ptr<detail::simulated_links> simulated;  // null in a real node
+  const std::shared_ptr<detail::watchdog> watch = host->watch();
   node_addresses addresses;
   node_identity identity;
   // Renewals have a thread of their own, so that no load on the store costs a lease.

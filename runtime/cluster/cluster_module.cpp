@@ -6,6 +6,7 @@
 #include "runtime/cluster/cluster_actor.hpp"
 #include "runtime/cluster/cluster_metrics.hpp"
 #include "runtime/cluster/cluster_routes.hpp"
+#include "runtime/cluster/simulated_actor.hpp"
 #include "runtime/service/service_module.hpp"
 #include "runtime/store/store_module.hpp"
 
@@ -63,13 +64,14 @@ void withdraw_services(const std::shared_ptr<cluster_hub>& hub, const std::strin
 cluster_module::cluster_module(const module_context& node)
     : cluster_handle(*this),
       parts_(node.runtime->parts),
-      is_enabled_(node.actors.system().has_middleman()),
+      is_enabled_(node.actors.system().has_middleman() || node.runtime->tree.surroundings().links),
       hub_(std::make_shared<cluster_hub>(parts_, detail::make_threaded_host(*node.runtime),
                                          node.find<durable_store>())) {
   if (is_enabled_) node.find<store::store_module>().serve_cluster();
   if (node.find<store::store_module>().serves_modules())
     hub_->desired.update([](desired_state& desired) { desired.uses_store = true; });
-  auto addresses = read_addresses(parts_.settings);
+  const auto& simulated = hub_->simulated = node.runtime->tree.surroundings().links;
+  auto addresses = simulated ? node_addresses{} : read_addresses(parts_.settings);
   if (!addresses) throw std::runtime_error(addresses.error().text);
   if (addresses->listen) {
     socket_ = std::make_shared<listening_socket>(*addresses->listen);
@@ -77,8 +79,12 @@ cluster_module::cluster_module(const module_context& node)
   }
   hub_->addresses = *addresses;
   const auto& identity = hub_->identity = identity_of(parts_.settings, addresses->listen);
+  if (simulated) {
+    hub_->identity.name = simulated->name();
+    hub_->identity.address = simulated->address();
+  }
   if (socket_) throw_if(read_certificate(*hub_, *parts_.readable_metrics));
-  const bool joins = !addresses->seeds.empty();
+  const bool joins = simulated || !addresses->seeds.empty();
   const auto state = joins ? member_state::joining : member_state::up;
   hub_->view->set({.self = identity.name,
                    .address = identity.address,
@@ -110,7 +116,9 @@ void cluster_module::add_services(group& root) {
 
   auto links = leaf_child(
       parts_, "links", [hub, metrics, socket = socket_](supervision::spawn_context& context) {
-        auto actor = spawn_cluster_actor(context.system, hub, metrics, socket.get());
+        auto actor = hub->simulated
+                         ? spawn_simulated_actor(context, hub, metrics)
+                         : spawn_cluster_actor(context.system, hub, metrics, socket.get());
         hub->actor.set(actor);
         return actor;
       });
@@ -122,11 +130,11 @@ void cluster_module::add_services(group& root) {
   own.every(1s, "outbox", [hub] { static_cast<void>(hub->store.recover()); });
   if (hub->desired.get()->credentials.context)
     own.every(10s, "certificate", [hub, metrics] { throw_if(read_certificate(*hub, *metrics)); });
-  if (!hub->addresses.seeds.empty()) {
+  if (hub->simulated || !hub->addresses.seeds.empty()) {
     const auto look_up = [hub] {
-      hub->change_desired([seeds = resolve_seeds(hub->addresses)](desired_state& desired) {
-        desired.seeds = seeds;
-      });
+      hub->change_desired(
+          [seeds = hub->simulated ? hub->simulated->seeds() : resolve_seeds(hub->addresses)](
+              desired_state& desired) { desired.seeds = seeds; });
     };
     own.every(2s, "seeds", look_up, {.first_after = 1ms});
   }
@@ -168,17 +176,18 @@ void cluster_module::prepare_stop(time_point until) {
   hub_->change_desired([](desired_state& desired) { desired.draining = true; });
   // The node accepts requests meanwhile, and those need the other half of the time.
   const auto now = hub_->host->now();
-  hub_->view->wait_until(now + (until - now) / 2,
-                         [](const cluster_view& view) { return view.drained; });
+  hub_->wait_for_view(now + (until - now) / 2,
+                      [](const cluster_view& view) { return view.drained; });
 }
 
 void cluster_module::close(time_point until) {
   if (!has_started_) return;
-  hub_->open_calls->wait_for_none(until);
+  const auto is_drained = [this] { return open_requests() == 0; };
+  hub_->open_calls->wait_for_none(hub_->host->prepare_wait(is_drained, until));
   hub_->change_desired([&](desired_state& desired) { desired.leave_deadline = until; });
   const auto has_left = [](const cluster_view& view) { return view.state == member_state::left; };
-  hub_->view->wait_until(until, has_left);
-  hub_->view->wait_until(hub_->host->now() + goodbye_time, [&](const cluster_view& view) {
+  hub_->wait_for_view(until, has_left);
+  hub_->wait_for_view(hub_->host->now() + goodbye_time, [&](const cluster_view& view) {
     return has_left(view) && view.connections == 0;
   });
 }

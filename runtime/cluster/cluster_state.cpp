@@ -76,6 +76,11 @@ void cluster_state::receive(const std::string& name, wire::Frame frame) {
       return members_.receive(name, std::move(*frame.mutable_heartbeat()));
     case wire::Frame::kCall: return serve(name, std::move(*frame.mutable_call()));
     case wire::Frame::kReply: return outgoing_.receive(name, std::move(*frame.mutable_reply()));
+    case wire::Frame::kCancel:
+      if (const auto found = cancellable_.find({name, frame.cancel().id()});
+          found != cancellable_.end())
+        std::stop_source(found->second).request_stop();  // The copy outlives the end of the call.
+      return;
     case wire::Frame::kView:
       members_.receive(frame.view());
       for (const auto& record : frame.view().members()) {
@@ -89,7 +94,12 @@ void cluster_state::receive(const std::string& name, wire::Frame frame) {
 }
 
 void cluster_state::serve(const std::string& caller, wire::Call call) {
-  const auto respond = [this, caller, id = call.id()](wire::Reply reply) {
+  const auto source = call.cancellable()
+                          ? cancellable_.emplace(std::pair(caller, call.id()), std::stop_source())
+                          : cancellable_.end();
+  const auto cancel = call.cancellable() ? source->second.get_token() : std::stop_token();
+  const auto respond = [this, caller, id = call.id(), source](wire::Reply reply) {
+    if (source != cancellable_.end()) cancellable_.erase(source);
     wire::Frame frame;
     (*frame.mutable_reply() = std::move(reply)).set_id(id);
     auto problem = send(caller, frame);
@@ -101,7 +111,7 @@ void cluster_state::serve(const std::string& caller, wire::Call call) {
     (*frame.mutable_reply() = failure(problem)).set_id(id);
     send(caller, frame);
   };
-  incoming_.serve(std::move(call), respond);
+  incoming_.serve(std::move(call), cancel, respond);
 }
 
 void cluster_state::apply_records() {

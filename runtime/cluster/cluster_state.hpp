@@ -3,6 +3,7 @@
 #include <troupe/cluster_view.hpp>
 
 #include <deque>
+#include <map>
 #include <string>
 
 #include "actors/cluster/incoming_calls.hpp"
@@ -71,6 +72,8 @@ class cluster_state final : private link_listener {
   outgoing_calls outgoing_;
   incoming_calls incoming_;
   std::deque<wire::Frame> own_frames_;  // calls of this node to itself, and their replies
+  // The calls under way here that may be cancelled, by their caller and their id.
+  std::multimap<std::pair<std::string, std::uint64_t>, std::stop_source> cancellable_;
   std::uint64_t applied_version_ = 0;
   time_point next_tick_;
   time_point last_drain_notice_;  // when a member has last learned of the drain, also by a new link

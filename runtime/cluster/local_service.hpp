@@ -19,7 +19,7 @@ struct local_service {
   std::shared_ptr<lease_slot> lease = {};  // of a singleton
 
   /// Decodes the request, sends it to a worker, and encodes the response. `done` is called on any thread.
-  void execute(wire::Call call, time_point deadline, key_state state,
+  void execute(wire::Call call, time_point deadline, key_state state, call_control control,
                local_services::callback done) const;
   /// Makes or destroys the worker of a singleton.
   void set_lease(std::uint64_t fencing, time_point valid_until) const;
@@ -29,8 +29,6 @@ struct local_service {
 [[nodiscard]] result<std::string> encode(const detail::codec& type, const detail::any_value& value);
 [[nodiscard]] detail::any_result decode(const detail::codec& type, const std::string& bytes);
 
-/// The supervised worker behind a keyed service. Each request brings the worker of its key along.
-[[nodiscard]] std::unique_ptr<detail::any_worker> make_key_runner(detail::keyed_factory make);
 /// The supervised worker behind a singleton. It has the program's worker while the node has the lease.
 [[nodiscard]] std::unique_ptr<detail::any_worker> make_singleton_runner(
     detail::singleton_factory make, std::shared_ptr<lease_slot> slot);

@@ -15,11 +15,6 @@ int descriptor_of(caf::io::connection_handle handle) { return static_cast<int>(h
 
 }  // namespace
 
-void post_to(const caf::actor_addr& actor, cluster_task task) {
-  if (const auto receiver = caf::actor_cast<caf::actor>(actor))
-    caf::anon_send(receiver, std::move(task));
-}
-
 // CAF would wait until all is written, and the node could not stop while a peer does not read.
 socket_network::~socket_network() {
   for (const auto& handle : self_.connections()) ::shutdown(descriptor_of(handle), SHUT_RDWR);
@@ -103,6 +98,19 @@ void socket_network::closed(caf::io::connection_handle handle, link_table& links
   ::shutdown(descriptor_of(handle), SHUT_RDWR);
   sockets_.erase(found.mapped());
   links.closed(found.mapped(), "the peer has refused or closed the connection");
+}
+
+void socket_network::close_expired(link_table& links) {
+  const std::time_t now = std::time(nullptr);
+  if (std::exchange(last_expiry_check_, now) == now) return;
+  std::vector<connection_id> expired;
+  for (const auto& [id, open] : sockets_) {
+    if (open.tls && open.tls->has_expired(now)) expired.push_back(id);
+  }
+  for (const auto id : expired) {
+    if (sockets_.contains(id))
+      links.reject(id, {rejection::tls, "a certificate of the link has expired"});
+  }
 }
 
 void socket_network::send(connection_id id, std::string_view bytes) {

@@ -10,9 +10,6 @@
 
 namespace troupe::cluster {
 
-/// Sends a task to one incarnation of the cluster's actor, if that still runs. Thread-safe.
-void post_to(const caf::actor_addr& actor, cluster_task task);
-
 /// The sockets of the cluster's actor, on CAF's I/O thread, with TLS if the node has a certificate.
 class socket_network final : public network {
  public:
@@ -23,6 +20,8 @@ class socket_network final : public network {
   void received(caf::io::connection_handle handle, std::string_view bytes, link_table& links);
   void closed(caf::io::connection_handle handle, link_table& links);
   void written(caf::io::connection_handle handle, std::uint64_t bytes);
+  /// Ends the links whose certificates have expired. The nodes connect again with their present ones.
+  void close_expired(link_table& links);
   /// Writes what `send` has collected.
   void flush();
 
@@ -50,6 +49,7 @@ class socket_network final : public network {
   std::map<connection_id, socket> sockets_;
   std::unordered_map<caf::io::connection_handle, connection_id> ids_;
   std::vector<connection_id> unflushed_;
+  std::time_t last_expiry_check_ = 0;
 };
 
 }  // namespace troupe::cluster

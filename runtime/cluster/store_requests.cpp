@@ -18,11 +18,25 @@ result<store_response> execute_in(store::database& pool, const store_request& re
         break;
       case action::renew: store::renew_lease(connection, term, lease_time); break;
       case action::release: store::release_lease(connection, term); break;
-      case action::write_key: store::write_value(connection, term, "state", request.value); break;
+      case action::write_key:
+        if (request.timers) {
+          store::write_values(connection, term,
+                              {{{"state", request.value}, {"timers", *request.timers}}});
+        } else {
+          store::write_value(connection, term, "state", request.value);
+        }
+        break;
+      case action::erase_key: store::erase_values(connection, term); break;
+      case action::find_timers:
+        response.timers = store::find_values(connection, term.name, "timers", request.value);
+        break;
       case action::claim_key:
         // In this order, no former owner can write after the state was read.
         response.fencing = store::acquire_lease(connection, term.name, owner, duration{0});
         response.value = store::read_value(connection, term.name, "state");
+        if (request.timers)
+          response.timers = {
+              {term.name, store::read_value(connection, term.name, "timers").value_or("")}};
         break;
     }
     return response;

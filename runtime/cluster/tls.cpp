@@ -148,6 +148,17 @@ std::string tls_session::take_output() {
   return output;
 }
 
+bool tls_session::has_expired(std::time_t now) const {
+  const auto is_over = [&](const X509* certificate) {
+    return ASN1_TIME_cmp_time_t(X509_get0_notAfter(certificate), now) < 0;
+  };
+  const auto* chain = SSL_get0_verified_chain(session_.get());  // null before the handshake
+  for (int index = 0; index < sk_X509_num(chain); ++index) {
+    if (is_over(sk_X509_value(chain, index))) return true;
+  }
+  return chain != nullptr && is_over(SSL_get_certificate(session_.get()));
+}
+
 bool tls_session::certifies(const std::string& name) const {
   return is_issued_for(SSL_get0_peer_certificate(session_.get()), name);
 }

@@ -5,6 +5,7 @@
 
 #include <openssl/ssl.h>
 
+#include <ctime>
 #include <memory>
 #include <string>
 
@@ -37,6 +38,8 @@ class tls_session {
 
   /// Whether the peer's certificate lists the name, or the host of a name like "host:7000".
   [[nodiscard]] bool certifies(const std::string& name) const;
+  /// Whether a certificate that this session was made with has expired by then, on either side.
+  [[nodiscard]] bool has_expired(std::time_t now) const;
 
  private:
   std::unique_ptr<SSL, decltype(&SSL_free)> session_;

@@ -12,8 +12,8 @@ std::vector<config_key> make_keys() {
   std::vector<config_key> all{
       text("node.name", slot_of<&o::node, &node_section::name>,
            "name in logs and in a cluster, where the default stands for its host and cluster port"),
-      number("node.scheduler_threads", slot_of<&o::node, &node_section::scheduler_threads>, 1, 256,
-             "threads of the actor pool: 1 when embedded, 2 or more for a server"),
+      number("node.scheduler_threads", slot_of<&o::node, &node_section::scheduler_threads>, 0, 256,
+             "threads of the actor pool; 0: one for each core, as `troupe node` has by default"),
       number("node.max_throughput", slot_of<&o::node, &node_section::max_throughput>, 1, 1000,
              "messages that an actor may handle before it yields its thread"),
       time("node.drain_time", slot_of<&o::node, &node_section::drain_time>, 0 * ms, hour,

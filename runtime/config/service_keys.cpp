@@ -77,6 +77,8 @@ std::vector<service_key> make_keys() {
       key("waiting_limit", slot_of<&o::waiting_limit>, count, 0, 1e9,
           "requests that wait for a worker"),
       key("deadline", slot_of<&o::deadline>, time, 1, hour, "for requests that name none"),
+      key("hang_time", slot_of<&o::hang_time>, time, 0, year,
+          "a blocking worker is replaced this long after its deadline; 0: never"),
       key("objective.latency", slot_in<&o::objective, &service_objective::latency>, time, 0, hour,
           "promised response time; 0: there is no objective"),
       key("objective.target", slot_in<&o::objective, &service_objective::target>, count, 0.01,

@@ -126,7 +126,7 @@ void forward_discovery(const cluster_access& members, std::uint64_t message_limi
                            .hedges_as_retries = true,
                            .cancels_if_local = true};
   members.discovery(discovery_service, calls, affinity_key_of(body))
-      .with(request.attributes)
+      .with_attributes(request.attributes)
       .call(std::move(forwarded), deadline, {request.id, request.trace},
             [done = std::move(done)](result<ForwardedResponse> response) {
               done(http_response_of(std::move(response)));

@@ -124,7 +124,8 @@ void call_service(const detail::protobuf_service& target, duration max_time,
        .deadline = deadline,
        .id = request.id,
        .trace = request.trace,
-       .attributes = std::make_shared<const call_attributes>(request.attributes)},
+       .attributes = detail::merged(target.attributes,
+                                    std::make_shared<const call_attributes>(request.attributes))},
       [respond, is_json, view = target.view_response](const detail::any_result& response) {
         if (!response) return respond(error_response(response.error()));
         respond.resume([=] { respond(encode(view(*response), is_json)); });

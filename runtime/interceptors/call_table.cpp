@@ -185,6 +185,15 @@ std::optional<call_table::step> call_table::resume(detail::held_call_key key, in
   return end_early(record, link, std::move(decision), now);
 }
 
+std::optional<call_table::step> call_table::cancel(detail::held_call_key key, error reason,
+                                                   time_point now) {
+  call_record& record = calls_.at(key.index);
+  if (record.reached == phase::free || record.call.key_.serial != key.serial) return std::nullopt;
+  if (record.reached == phase::passed) return step{key.index, phase::passed};
+  release(record);
+  return end(record, std::move(reason), now);
+}
+
 bool call_table::finish(std::uint32_t index, error failure, detail::any_value value,
                         bool was_accepted, time_point now) {
   call_record& record = calls_[index];

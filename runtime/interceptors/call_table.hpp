@@ -45,6 +45,13 @@ class call_table {
   /// Returns `nullopt` if the call is not held at that interceptor any more.
   [[nodiscard]] std::optional<step> resume(detail::held_call_key key, interception decision,
                                            time_point now);
+  /// The key by which `cancel` finds an open call.
+  [[nodiscard]] detail::held_call_key cancellation_key(std::uint32_t index) const {
+    return {calls_[index].call.key_.serial, index, detail::held_call_key::cancellation};
+  }
+  /// Ends a held call with this error. One that has passed stays as it is. `nullopt` means that the call
+  /// had ended before.
+  [[nodiscard]] std::optional<step> cancel(detail::held_call_key key, error reason, time_point now);
   /// Ends a call that has passed, with an error or else a value. Returns whether an interceptor has
   /// replaced that.
   [[nodiscard]] bool finish(std::uint32_t index, error failure, detail::any_value value,

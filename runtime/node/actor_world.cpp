@@ -1,5 +1,8 @@
 #include "runtime/node/actor_world.hpp"
 
+#include <algorithm>
+#include <thread>
+
 #include "runtime/node/scheduler.hpp"
 
 namespace troupe::detail {
@@ -7,7 +10,9 @@ namespace troupe::detail {
 system_config::system_config(const node_section& settings, const system_extension& extend) {
   register_troupe(*this);
   use_own_scheduler(*this);
-  set("scheduler.max-threads", static_cast<std::size_t>(settings.scheduler_threads));
+  const auto cores = std::clamp(std::thread::hardware_concurrency(), 1U, 256U);
+  const std::size_t threads = settings.scheduler_threads == 0 ? cores : settings.scheduler_threads;
+  set("scheduler.max-threads", threads);
   set("scheduler.max-throughput", static_cast<std::size_t>(settings.max_throughput));
   if (extend) extend(*this);
 }

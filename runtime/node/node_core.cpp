@@ -12,6 +12,7 @@
 #include "runtime/node/node_metrics.hpp"
 #include "runtime/node/node_routes.hpp"
 #include "runtime/node/sla_branch.hpp"
+#include "runtime/node/watchdog.hpp"
 #include "runtime/page/page_routes.hpp"
 
 namespace troupe::detail {
@@ -89,6 +90,7 @@ node_core::node_core(options settings, const std::vector<module_factory>& module
       http_(*telemetry_.metrics, telemetry_.log, hooks.simulated) {
   // Actors refer to their metrics without owning the registry.
   tree_.keep_for_actors(telemetry_.metrics);
+  if (!hooks.simulated) parts_.watch = std::make_shared<watchdog>(telemetry_.log);
   try {
     construct_modules();
     start(std::move(hooks));
@@ -126,6 +128,7 @@ void node_core::start(tree_hooks hooks) {
   };
   define_node_metrics(*telemetry_.metrics, {.ready = [this] { return !check_readiness(); },
                                             .supervision = read_counters});
+  if (parts_.watch) define_watchdog_metrics(*telemetry_.metrics, parts_.watch);
   if (parts_.settings.http.enabled) start_http();
   start_tree(std::move(hooks));
   if (auto* services = find_module_if_present<group>(modules_)) {
@@ -170,6 +173,11 @@ http_handler node_core::once_started(http_handler handler) const {
     if (!has_started_) return respond(error_response(still_starting()));
     handler(std::move(request), std::move(respond));
   };
+}
+
+bool node_core::live() const noexcept {
+  return tree_.lifecycle().live() &&
+         (!parts_.watch || parts_.watch->hung_threads() <= watchdog::max_hung_threads);
 }
 
 error node_core::check_readiness() const {
@@ -251,9 +259,14 @@ result<reload_report> node_core::apply(const options& wanted) {
 std::vector<component_health> node_core::health_report() const {
   auto report = evaluate_node({.tree = snapshot(),
                                .ready = ready(),
-                               .live = live(),
+                               .live = tree_.lifecycle().live(),
                                .objectives = objectives(),
                                .breakers = breakers()});
+  if (const auto hung = parts_.watch ? parts_.watch->hung_threads() : 0; hung > 0) {
+    report.push_back(
+        {"threads", live() ? health::degraded : health::unhealthy,
+         concat({std::to_string(hung), " threads of workers hang; see worker_hangs in the log"})});
+  }
   for (const auto& module : modules_) {
     std::ranges::move(module->health_report(), std::back_inserter(report));
   }
@@ -292,7 +305,9 @@ void node_core::stop() {
     stop_step(modules_, log, [&](node_module* module) { module->close(drained); });
     if (server != nullptr) server->stop(http_stop_timeout);
     stop_step(modules_, log, [&](node_module* module) { module->save(was_ready); });
+    if (parts_.watch && parts_.watch->hung_threads() > 0) tree_.expect_lost_threads();
     tree_.stop([&] {
+      if (parts_.watch) parts_.watch->stop();
       stop_step(modules_, log, &node_module::release);
       parts_.objectives->clear();
     });

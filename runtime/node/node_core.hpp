@@ -39,7 +39,7 @@ class node_core {
   node_core& operator=(const node_core&) = delete;
 
   [[nodiscard]] bool ready() const noexcept { return tree_.lifecycle().ready(); }
-  [[nodiscard]] bool live() const noexcept { return tree_.lifecycle().live(); }
+  [[nodiscard]] bool live() const noexcept;
   /// Returns why clients should not send requests to this node, if there is a reason. Never blocks.
   [[nodiscard]] error check_readiness() const;
   [[nodiscard]] std::uint64_t open_requests() const;

@@ -3,6 +3,8 @@
 #include <array>
 #include <utility>
 
+#include "runtime/node/watchdog.hpp"
+
 namespace troupe::detail {
 
 prometheus::Gauge& last_reload_gauge(telemetry::metrics& registry) {
@@ -25,6 +27,15 @@ void define_node_metrics(telemetry::metrics& registry, const node_readings& read
           &report::deaths);
   counted("troupe_actor_restarts_total", "Restarts decided by supervisors", &report::restarts);
   counted("troupe_supervisors_gave_up_total", "Supervisors that gave up", &report::gave_up);
+}
+
+void define_watchdog_metrics(telemetry::metrics& registry,
+                             const std::shared_ptr<const watchdog>& source) {
+  registry.observable_counter("troupe_workers_given_up_total",
+                              "Blocking workers that hung and were replaced",
+                              [source] { return static_cast<double>(source->workers_given_up()); });
+  registry.observable_gauge("troupe_threads_hung", "Threads of workers that hang",
+                            [source] { return static_cast<double>(source->hung_threads()); });
 }
 
 void define_router_metrics(metric_registry& registry, const std::string& router,

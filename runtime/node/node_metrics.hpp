@@ -20,6 +20,10 @@ struct node_readings {
 
 void define_node_metrics(telemetry::metrics& registry, const node_readings& readings);
 
+class watchdog;
+void define_watchdog_metrics(telemetry::metrics& registry,
+                             const std::shared_ptr<const watchdog>& source);
+
 /// Is 0 while the last reload has failed, and otherwise 1.
 prometheus::Gauge& last_reload_gauge(telemetry::metrics& registry);
 

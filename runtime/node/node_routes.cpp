@@ -30,6 +30,8 @@ http_response json_response(const json& body) {
 
 http_response liveness(node_core& node, const http_request&) {
   if (node.live()) return {.body = "{\"status\":\"live\"}\n"};
+  if (node.tree().lifecycle().live())
+    return error_response({errc::unavailable, "too many threads of workers hang"});
   return error_response({errc::unavailable, "the node's tree of actors has given up"});
 }
 

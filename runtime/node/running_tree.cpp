@@ -47,6 +47,7 @@ running_tree::running_tree(const node_section& settings, logger log, const syste
       system_(simulated ? simulated->system : world_->system),
       clock_(simulated ? simulated->thread_time : std::make_shared<thread_clock>()),
       work_(simulated ? simulated->work : nullptr),
+      surroundings_(simulated ? simulated->surroundings : simulated_services{}),
       simulated_boot_(simulated ? simulated->boot : 0) {
   // Creating the actor system has used it as well. `start` may never be called, if a port is in use.
   const foreign_thread_guard guard;
@@ -136,13 +137,16 @@ bool running_tree::destroy_system() {
         world.reset();
         destroyed->set(true);
       });
-  if (destroyed->wait_until(std::chrono::steady_clock::now() + stop_time_)) {
+  const duration patience = has_lost_threads_ ? std::chrono::milliseconds(100) : stop_time_;
+  if (destroyed->wait_until(std::chrono::steady_clock::now() + patience)) {
     destroyer.join();
     return true;
   }
   destroyer.detach();
-  log_.error("actor_system_left_behind",
-             {{"reason", "the program still uses actors that it has spawned itself"}});
+  log_.error(
+      "actor_system_left_behind",
+      {{"reason", has_lost_threads_ ? "threads of workers hang"
+                                    : "the program still uses actors that it has spawned itself"}});
   return false;
 }
 

@@ -61,6 +61,8 @@ class running_tree final : public running_actors {
   /// Stops the tree, calls `release_handles`, and destroys the actor system, which waits for every
   /// actor. Requires `begin_stop`.
   void stop(const std::function<void()>& release_handles);
+  /// `stop` then does not wait for the actor system, which cannot end before these threads do.
+  void expect_lost_threads() noexcept { has_lost_threads_ = true; }
   /// Whether a stop left actors behind because they did not end in time.
   [[nodiscard]] bool left_actors() const noexcept { return left_actors_; }
 
@@ -68,6 +70,7 @@ class running_tree final : public running_actors {
   [[nodiscard]] std::uint64_t new_seed() const;
   /// Null outside of simulations.
   [[nodiscard]] const std::shared_ptr<simulated_work>& work() const noexcept { return work_; }
+  [[nodiscard]] const simulated_services& surroundings() const noexcept { return surroundings_; }
 
  private:
   template <class Response, class Request>
@@ -85,7 +88,9 @@ class running_tree final : public running_actors {
   caf::actor_system& system_;
   std::shared_ptr<const thread_clock> clock_;
   std::shared_ptr<simulated_work> work_;
+  simulated_services surroundings_;
   std::uint64_t simulated_boot_;
+  bool has_lost_threads_ = false;
   supervision::supervisor root_;
   std::atomic<bool> left_actors_ = false;
 };

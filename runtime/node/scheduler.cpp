@@ -13,6 +13,27 @@ namespace {
 
 thread_local caf::execution_unit* unit_of_this_thread = nullptr;
 thread_local bool is_marked_shared = false;
+thread_local caf::actor_system* system_of_links = nullptr;
+
+class function_job final : public caf::ref_counted, public caf::resumable {
+ public:
+  explicit function_job(std::function<void()> function) : function_(std::move(function)) {}
+  ~function_job() override { run(); }  // A scheduler that stops only releases its jobs.
+
+  resume_result resume(caf::execution_unit*, std::size_t) override {
+    run();
+    return resumable::done;
+  }
+  void intrusive_ptr_add_ref_impl() override { ref(); }
+  void intrusive_ptr_release_impl() override { deref(); }
+
+ private:
+  void run() {
+    if (const auto function = std::exchange(function_, {})) function();
+  }
+
+  std::function<void()> function_;
+};
 
 /// The interface that CAF's `coordinator` and `worker` expect of a policy.
 class local_first : public caf::policy::unprofiled {
@@ -72,5 +93,17 @@ caf::execution_unit* current_unit(const caf::actor_system& system) noexcept {
 bool on_shared_thread() noexcept { return unit_of_this_thread != nullptr || is_marked_shared; }
 
 void mark_thread_as_shared() noexcept { is_marked_shared = true; }
+
+void mark_thread_as_links(caf::actor_system& system) noexcept {
+  mark_thread_as_shared();
+  system_of_links = &system;
+}
+
+void run_off_links(std::function<void()> function) {
+  if (system_of_links == nullptr) return function();
+  // The scheduler takes over the reference.
+  system_of_links->scheduler().enqueue(
+      caf::make_counted<function_job>(std::move(function)).release());
+}
 
 }  // namespace troupe::detail

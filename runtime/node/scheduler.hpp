@@ -2,6 +2,8 @@
 
 #include <troupe/module/caf.hpp>
 
+#include <functional>
+
 namespace troupe::detail {
 
 /// Makes the actors of a system share its threads as `job_queues` describes, in place of CAF's own
@@ -14,5 +16,12 @@ void use_own_scheduler(caf::actor_system_config& config);
 
 /// Makes `on_shared_thread` true on the calling thread, which is not of the pool but must not block either.
 void mark_thread_as_shared() noexcept;
+
+/// The same for the thread that serves the links of a cluster, which runs no code of the program.
+void mark_thread_as_links(caf::actor_system& system) noexcept;
+
+/// Calls the function exactly once: on the pool if the caller is such a thread, and else at once. It must
+/// not throw.
+void run_off_links(std::function<void()> function);
 
 }  // namespace troupe::detail

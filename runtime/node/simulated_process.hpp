@@ -5,7 +5,10 @@
 #include <troupe/module/thread_clock.hpp>
 
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <string>
+#include <vector>
 
 #include "runtime/http/http_server.hpp"
 
@@ -19,6 +22,44 @@ class simulated_work : public interface {
   [[nodiscard]] virtual error check_blocking() const = 0;
 };
 
+/// The sockets by which a simulated node reaches the others. No function calls back before it has returned.
+class simulated_links : public interface {
+ public:
+  struct listener {
+    std::function<void(std::uint64_t socket, std::string address)> accepted;
+    std::function<void(std::uint64_t socket, std::string bytes)> received;
+    std::function<void(std::uint64_t socket)> closed;
+  };
+
+  [[nodiscard]] virtual std::string name() const = 0;
+  [[nodiscard]] virtual std::string address() const = 0;
+  /// The addresses of all nodes so far.
+  [[nodiscard]] virtual std::vector<std::string> seeds() const = 0;
+  virtual void listen(listener events) = 0;
+  /// Closes all sockets, and ends `listen`.
+  virtual void shut_down() = 0;
+  [[nodiscard]] virtual std::uint64_t connect(const std::string& address) = 0;
+  virtual void send(std::uint64_t socket, std::string_view bytes) = 0;
+  virtual void close(std::uint64_t socket) = 0;
+};
+
+/// The clock and the faults of the database of a simulated node.
+class simulated_store : public interface {
+ public:
+  /// A simulated `time_point` plus this is the time since 1970.
+  static constexpr duration epoch = std::chrono::years(50);
+
+  [[nodiscard]] virtual time_point now() const = 0;
+  /// Executes a call, unless a fault drops it. After an error it may have been executed.
+  [[nodiscard]] virtual error use(const std::function<void()>& call) = 0;
+};
+
+/// Both are null outside of simulations, and in those that do not play them.
+struct simulated_services {
+  std::shared_ptr<simulated_links> links = {};
+  std::shared_ptr<simulated_store> store = {};
+};
+
 /// What a simulation gives a node in place of threads, clocks, sockets and the random device. Such a node
 /// lacks the metrics of a process.
 struct simulated_process {
@@ -28,6 +69,7 @@ struct simulated_process {
   std::uint64_t boot = 0;  // see `request_id_generator`
   http::server_factory start_server;
   std::shared_ptr<simulated_work> work = {};  // may be null
+  simulated_services surroundings = {};
 };
 
 }  // namespace troupe::detail

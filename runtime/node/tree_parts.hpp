@@ -10,6 +10,8 @@
 
 namespace troupe::detail {
 
+class watchdog;
+
 /// What the runtime's own parts of a supervision tree may use, beyond what modules get.
 struct tree_parts : module_parts {
   tree_parts(options node_settings, const std::shared_ptr<telemetry::metrics>& metrics,
@@ -19,6 +21,7 @@ struct tree_parts : module_parts {
 
   std::shared_ptr<telemetry::metrics> readable_metrics;  // the same object as `node_metrics`
   std::shared_ptr<objective_registry> objectives = std::make_shared<objective_registry>();
+  std::shared_ptr<watchdog> watch = {};  // null in a simulation
 };
 
 }  // namespace troupe::detail

@@ -31,7 +31,8 @@ class table_router final : public detail::router_core {
         sender_(sender),
         table_(deps.rules),
         deps_(std::move(deps)),
-        calls_(deps_.gate, resume_at(self->address())),
+        resume_(resume_at(self->address())),
+        calls_(deps_.gate, resume_),
         random_(deps_.seed) {}
 
   ~table_router() override {
@@ -48,14 +49,18 @@ class table_router final : public detail::router_core {
   void accept(const job_spec& job, time_point now) override {
     auto promise = self_->make_response_promise();
     auto message = self_->current_mailbox_element()->move_content_to_message();
-    const auto step = calls_.open(
-        job.id, job.deadline,
-        calls_.has_interceptors() ? sender_.content_of(message) : detail::call_content{}, now);
+    auto content = calls_.has_interceptors() ? sender_.content_of(message) : detail::call_content{};
+    const std::stop_token cancel = detail::or_defaults(content.attributes).cancel;
+    const auto step = calls_.open(job.id, job.deadline, std::move(content), now);
     if (step.index >= open_jobs_.size()) open_jobs_.resize(step.index + 1);
     auto& entry = open_jobs_[step.index];
     entry.job = std::move(message);
     entry.promise = std::move(promise);
     entry.spec = job;
+    if (cancel.stop_possible()) {
+      entry.on_cancel = std::make_unique<cancel_callback>(
+          cancel, [this, key = calls_.cancellation_key(step.index)] { resume_(key, {}); });
+    }
     execute(step, now);
     send_waiting(now);
     arm(now);
@@ -64,8 +69,11 @@ class table_router final : public detail::router_core {
 
   void resume(resumed_call call) override {
     const auto now = deps_.time.now(self_);
-    if (const auto step = calls_.resume(call.key, std::move(call.decision), now))
+    if (call.key.interceptor_index == detail::held_call_key::cancellation) {
+      cancel(call.key, now);
+    } else if (const auto step = calls_.resume(call.key, std::move(call.decision), now)) {
       execute(*step, now);
+    }
     send_waiting(now);
     arm(now);
     publish_metrics();
@@ -158,11 +166,25 @@ class table_router final : public detail::router_core {
   }
 
  private:
+  using cancel_callback = std::stop_callback<std::function<void()>>;
+
   struct open_job {
     caf::message job;
     caf::response_promise promise;
     job_spec spec;
+    job_key admitted;
+    std::unique_ptr<cancel_callback> on_cancel;
   };
+
+  void cancel(detail::held_call_key key, time_point now) {
+    const error reason{errc::cancelled, "the call was cancelled"};
+    const auto step = calls_.cancel(key, reason, now);
+    if (!step) return;
+    if (step->reached == call_table::phase::ended) return deliver_intercepted(step->index);
+    const job_key job = open_jobs_[step->index].admitted;
+    table_.cancel(job, now);
+    reject(job, reason.code, reason.text);
+  }
 
   void execute(call_table::step step, time_point now) {
     if (step.reached == call_table::phase::ended) return deliver_intercepted(step.index);
@@ -174,6 +196,7 @@ class table_router final : public detail::router_core {
     }
     if (key.index >= call_of_.size()) call_of_.resize(key.index + 1);
     call_of_[key.index] = step.index;
+    open_jobs_[step.index].admitted = key;
   }
 
   static caf::error rejection(routing_table::admission verdict) {
@@ -264,7 +287,9 @@ class table_router final : public detail::router_core {
     auto& entry = open_jobs_[call];
     entry.job = caf::message{};
     auto promise = std::exchange(entry.promise, caf::response_promise{});
+    entry.on_cancel.reset();
     calls_.close(call);
+    publish_metrics();  // The caller may read them as soon as it has its response.
     promise.deliver(std::forward<Response>(response));
   }
 
@@ -295,6 +320,7 @@ class table_router final : public detail::router_core {
   routing_table table_;
   router_setup deps_;
   std::uint64_t cached_answers_ = 0;
+  const detail::resume_function resume_;
   call_table calls_;
   std::vector<open_job> open_jobs_;     // by the index of their call
   std::vector<std::uint32_t> call_of_;  // that index, by `job_key::index`

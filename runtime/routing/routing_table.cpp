@@ -16,7 +16,8 @@ routing_table::routing_table(routing_options settings)
 }
 
 routing_table::admission_result routing_table::admit(const job_spec& spec, time_point now) {
-  if (jobs_.waiting() >= settings_.waiting_limit) workers_.reclaim_overdue(now);
+  if (settings_.reclaims_slots && jobs_.waiting() >= settings_.waiting_limit)
+    workers_.reclaim_overdue(now);
   const auto verdict = check_admission(spec, now);
   if (verdict != admission::accepted) {
     ++(verdict == admission::quarantined ? counters_.quarantined : counters_.refused);
@@ -58,14 +59,15 @@ std::optional<dispatch> routing_table::next(time_point now) {
     if (const auto* job = jobs_.find(*key)) queue_.add(job->lane, *key);
   }
   if (jobs_.waiting() == 0) return std::nullopt;
-  workers_.reclaim_overdue(now);
+  if (settings_.reclaims_slots) workers_.reclaim_overdue(now);
   auto sent = next_of(placement::pool, now);
   if (!sent) sent = next_of(placement::detached, now);
   return sent;
 }
 
 std::optional<dispatch> routing_table::next_of(placement lane, time_point now) {
-  const auto key = queue_.front(lane);
+  auto key = queue_.front(lane);
+  for (; key && !is_open(*key); key = queue_.front(lane)) queue_.pop(lane);
   if (!key) return std::nullopt;
   auto& job = *jobs_.find(*key);
   if (job.spec.deadline <= now) {
@@ -94,6 +96,16 @@ std::optional<dispatch> routing_table::next_hedge(time_point now) {
     return dispatch{.job = slow->job, .attempt = job->hedge};
   }
   return std::nullopt;
+}
+
+// To search the queue for each cancelled job would take quadratic time.
+void routing_table::cancel(job_key job, time_point now) {
+  const bool was_waiting = jobs_.find(job)->is_waiting();
+  end(*jobs_.find(job), now);
+  ++counters_.abandoned;
+  if (!was_waiting || ++cancelled_in_queue_ <= jobs_.waiting()) return;
+  cancelled_in_queue_ = 0;
+  queue_.remove_if([this](job_key key) { return !is_open(key); });
 }
 
 std::vector<job_key> routing_table::sweep(time_point now) {

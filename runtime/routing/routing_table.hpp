@@ -93,6 +93,8 @@ class routing_table {
   [[nodiscard]] std::optional<dispatch> next(time_point now);
   /// Returns the next job to send to a second worker. Call it until it returns `nullopt`.
   [[nodiscard]] std::optional<dispatch> next_hedge(time_point now);
+  /// Ends an open job that nobody waits for. It counts as abandoned.
+  void cancel(job_key job, time_point now);
   /// Ends all jobs whose deadline has passed, and returns their keys.
   [[nodiscard]] std::vector<job_key> sweep(time_point now);
   /// When the caller must call `sweep`, `next` and `next_hedge` again if nothing happens before:
@@ -140,7 +142,7 @@ class routing_table {
 
   routing_options settings_;
   job_table jobs_;
-  job_queue queue_;            // waiting jobs that do not pause
+  job_queue queue_;            // waiting jobs that do not pause, and cancelled ones
   due_queue<job_key> pauses_;  // before retries; may hold jobs that have ended
   worker_set workers_;
   hedge_schedule hedges_;
@@ -148,6 +150,7 @@ class routing_table {
   quarantine quarantine_;
   dead_letter_log dead_letters_;
   router_counters counters_;
+  std::size_t cancelled_in_queue_ = 0;  // at most
   bool stopping_ = false;
 };
 

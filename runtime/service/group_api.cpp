@@ -13,9 +13,9 @@ std::shared_ptr<detail::service_client> group::add_service(detail::service_defin
   return implementation_->add_service(std::move(definition));
 }
 
-void group::every(duration period, const std::string& name, std::function<void()> task,
+void group::every(time_limit period, const std::string& name, std::function<void()> task,
                   const task_options& options) {
-  implementation_->every(period, name, std::move(task), options);
+  implementation_->every(period.value, name, std::move(task), options);
 }
 
 group group::add_group(const std::string& name, const group_options& options) {

@@ -92,6 +92,9 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
       parts, id,
       [factory, host = connections.host, log = parts.log, runs_on,
        as_caller = std::make_shared<const call_attributes>(call_attributes{connections.path}),
+       timer_time = std::min<duration>(definition.options.deadline, std::chrono::years(1)),
+       hang_time = definition.options.direct ? duration{0} : definition.options.hang_time,
+       on_hang = definition.on_hang,
        repeats = definition.options.retries.attempts > 1](spawn_context& context) {
         const bool has_own_thread =
             runs_on == placement::detached && !context.environment->single_threaded;
@@ -110,7 +113,11 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
                 .time = context.environment->time,
                 .has_own_thread = has_own_thread,
                 .repeats_begun_requests = repeats,
-                .as_caller = as_caller});
+                .as_caller = as_caller,
+                .timer_time = timer_time,
+                .hang_time = hang_time,
+                .on_hang = on_hang,
+                .supervisor = context.parent});
       },
       runs_on);
   auto& backoff = child.spec.restart_backoff;
@@ -124,6 +131,10 @@ supervised_child router_child(const tree_parts& parts, const service_definition&
                               const service_connections& connections) {
   auto setup = observed_router(parts, connections.path, routing_rules(definition.options));
   setup.gate = connections.chain;
+  // Only a simulation loses messages, and it has no watchdog.
+  const auto& options = definition.options;
+  setup.rules.reclaims_slots =
+      !parts.watch || !options.blocking || options.hang_time == duration{0};
   auto child = leaf_child(parts, "router", [setup](spawn_context& context) {
     return caf::actor_cast<caf::actor>(routing::spawn_router<service_job, service_response>(
         context.system, for_incarnation(setup, context)));
@@ -143,6 +154,8 @@ error check(const service_options& options) {
   }
   if (options.concurrent == 0) return reject("concurrent: at least 1");
   if (options.deadline <= duration{0}) return reject("deadline: more than 0");
+  if (options.hang_time < duration{0} || options.hang_time > std::chrono::years(1))
+    return reject("hang_time: 0 to one year");
   const auto& objective = options.objective;
   if (objective.latency < duration{0}) return reject("objective.latency: not negative");
   if (!(objective.target > 0 && objective.target < 1)) {

@@ -51,7 +51,7 @@ thread_local early_responses early;
 // delivers the response.
 void invoke(const std::function<void(any_result)>& done, any_result response, const logger& log) {
   try {
-    done(std::move(response));
+    if (done) done(std::move(response));
   } catch (...) {
     log.error("callback_threw", {{"reason", text_of(std::current_exception())}});
   }
@@ -69,7 +69,8 @@ void deliver(Delivery delivery) {
 }  // namespace
 
 error check_attributes(const shared_attributes& attributes) {
-  const auto& [caller, routing_key, priority] = or_defaults(attributes);
+  const auto& [caller, routing_key, priority, cancel] = or_defaults(attributes);
+  if (cancel.stop_requested()) return {errc::cancelled, "the call was cancelled"};
   if (caller.size() > max_caller_bytes) {
     return {errc::too_large, "the name of a caller has at most 256 bytes"};
   }
@@ -138,7 +139,7 @@ error routed_service_client::send_to_router(outgoing_request& request,
     count_failure();
     return {errc::unavailable, "the service '" + deps_.name + "' does not run"};
   }
-  if (open_in_service_->value() >= deps_.max_open) {
+  if (open_requests() >= deps_.max_open) {
     count_failure();
     return {errc::overloaded, "as many requests wait for a worker as may (waiting_limit)",
             std::chrono::milliseconds(100)};
@@ -150,17 +151,18 @@ error routed_service_client::send_to_router(outgoing_request& request,
     return {errc::crashed, "work_id threw: " + text_of(std::current_exception())};
   }
   host.assign_ids(request.id, request.trace);
-  deps_.open_in_node->add();
-  open_in_service_->add();
+  account_->in_node->add();
+  account_->in_service.add();
   // It is called once, so it passes on what it holds.
-  auto finish = [in_node = deps_.open_in_node, in_service = open_in_service_, log = deps_.log,
-                 done = std::move(done)](caf::type_erased_tuple* content) mutable {
-    deliver([in_node = std::move(in_node), in_service = std::move(in_service), log = std::move(log),
-             done = std::move(done), response = response_in(content)]() mutable {
-      in_service->remove();  // first, because the caller may send its next request at once
-      invoke(done, std::move(response), log);
-      in_node->remove();
-    });
+  auto finish = [open = account_, caller = watched_callback(account_->watch.get(), request.deadline,
+                                                            std::move(done))](
+                    caf::type_erased_tuple* content) mutable {
+    deliver(
+        [done = caller.take(), open = std::move(open), response = response_in(content)]() mutable {
+          open->in_service.remove();  // first, because the caller may send its next request at once
+          invoke(done, std::move(response), open->log);
+          open->in_node->remove();
+        });
   };
   send_request(host.system(), router, std::move(finish),
                service_job{.id = request.id,

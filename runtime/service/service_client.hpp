@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "runtime/node/watchdog.hpp"
 #include "runtime/service/open_request_count.hpp"
 #include "runtime/service/service_host.hpp"
 #include "runtime/service/service_policies.hpp"
@@ -37,8 +38,31 @@ class actor_slot {
 /// happens afterwards.
 void deliver_response(std::function<void(any_result)> done, any_result response, logger log);
 
-/// Returns `too_large` if a text is longer than allowed.
+/// Returns `too_large` if a text is longer than allowed, and `cancelled` if the call is.
 [[nodiscard]] error check_attributes(const shared_attributes& attributes);
+
+/// The callback of an open call, which the watchdog of the node may have called before its response comes.
+class watched_callback {
+ public:
+  /// `watch` may be null, and must outlive the call of `take`.
+  watched_callback(watchdog* watch, time_point deadline, watchdog::callback done) : watch_(watch) {
+    if (watch == nullptr) {
+      done_ = std::move(done);
+    } else {
+      index_ = watch->add_call(deadline, std::move(done));
+    }
+  }
+
+  /// To be called exactly once, for all copies together. The result is empty if the call has ended.
+  [[nodiscard]] watchdog::callback take() {
+    return watch_ == nullptr ? std::move(done_) : watch_->take(index_);
+  }
+
+ private:
+  watchdog* watch_;
+  std::uint32_t index_ = 0;
+  watchdog::callback done_;
+};
 
 /// What all clients in a node have in common: how they wait, and how they deliver a rejection.
 class hosted_client : public service_client {
@@ -92,9 +116,23 @@ class routed_service_client final : public hosted_client {
 
   [[nodiscard]] error invalidate(const any_value& request) override;
 
-  [[nodiscard]] std::uint64_t open_requests() const noexcept { return open_in_service_->value(); }
+  [[nodiscard]] std::uint64_t open_requests() const noexcept {
+    return account_->in_service.value();
+  }
 
  private:
+  /// What each open call needs at its end.
+  struct account {
+    account(std::shared_ptr<open_request_count> node_count, std::shared_ptr<watchdog> node_watch,
+            logger node_log)
+        : in_node(std::move(node_count)), watch(std::move(node_watch)), log(std::move(node_log)) {}
+
+    open_request_count in_service;
+    const std::shared_ptr<open_request_count> in_node;
+    const std::shared_ptr<watchdog> watch;
+    const logger log;
+  };
+
   // The metrics belong to the node, so this needs a permit.
   void count_failure() const {
     if (deps_.metrics) deps_.metrics->count_failure();
@@ -105,8 +143,8 @@ class routed_service_client final : public hosted_client {
                                      std::function<void(any_result)>& done, bool is_nested);
 
   const dependencies deps_;
-  const std::shared_ptr<open_request_count> open_in_service_ =
-      std::make_shared<open_request_count>();
+  const std::shared_ptr<account> account_ =
+      std::make_shared<account>(deps_.open_in_node, deps_.host->watch(), deps_.log);
 };
 
 }  // namespace troupe::detail

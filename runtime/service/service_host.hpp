@@ -28,6 +28,9 @@ class service_host : public interface {
   /// waits for its open requests.
   [[nodiscard]] virtual result<node_lifecycle::permit> enter_nested() const { return enter(); }
 
+  /// Null in a simulation. It may outlive the node.
+  [[nodiscard]] virtual std::shared_ptr<watchdog> watch() const { return nullptr; }
+
   [[nodiscard]] virtual time_point now() const = 0;
   /// The running handler has worked for this long. Only simulations need to know.
   virtual void simulate_cost(duration /*cost*/) {}

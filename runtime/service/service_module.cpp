@@ -22,6 +22,7 @@ class threaded_host final : public service_host {
         lifecycle_(node.tree.shared_lifecycle()),
         clock_(node.tree.clock()),
         work_(node.tree.work()),
+        watch_(node.parts.watch),
         ids_(node.tree.new_seed()),
         entropy_(node.tree.new_seed()) {}
 
@@ -33,6 +34,7 @@ class threaded_host final : public service_host {
   [[nodiscard]] result<node_lifecycle::permit> enter_nested() const override {
     return lifecycle_->enter_nested();
   }
+  [[nodiscard]] std::shared_ptr<watchdog> watch() const override { return watch_; }
   [[nodiscard]] time_point now() const override { return clock_->now(); }
   [[nodiscard]] std::uint64_t entropy() const override { return entropy_; }
   void assign_ids(request_id& id, trace_id& trace) override { ids_.assign(id, trace); }
@@ -62,6 +64,7 @@ class threaded_host final : public service_host {
   std::shared_ptr<const node_lifecycle> lifecycle_;
   std::shared_ptr<const thread_clock> clock_;
   const std::shared_ptr<simulated_work> work_;  // null outside of simulations
+  const std::shared_ptr<watchdog> watch_;
   request_id_generator ids_;
   const std::uint64_t entropy_;
 };

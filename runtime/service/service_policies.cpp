@@ -22,6 +22,11 @@ bool keeps_responses(const service_options& options) {
   return options.cache.time_to_live > duration{0} || options.fallback.stale > duration{0};
 }
 
+bool needs_router(const service_options& options) {
+  return keeps_responses(options) || options.fallback.service || !options.interceptors.empty() ||
+         !interceptors::limits_of(options).empty();
+}
+
 interceptor_definition definition_of(const char* name, int position,
                                      std::shared_ptr<interceptor> code) {
   return {name, position, [code = std::move(code)](const interceptor_context&) { return code; }};
@@ -48,6 +53,9 @@ std::shared_ptr<response_cache> make_cache(const interceptor_context& context,
     throw problem(
         "cache and fallback.stale must recognise equal requests: define `std::string "
         "cache_key(const Request&)` beside the type of the request");
+  }
+  if (!definition.codecs.response.is_copyable) {
+    throw problem("cache and fallback.stale need responses that can be copied");
   }
   const service_options& options = definition.options;
   const tree_parts& parts = host->parts();
@@ -83,9 +91,7 @@ error check_policies(const service_options& options) {
   const auto is_time = [](duration time) {
     return time >= duration{0} && time <= std::chrono::days(365);
   };
-  if (options.direct &&
-      (keeps_responses(options) || options.fallback.service || !options.interceptors.empty() ||
-       !interceptors::limits_of(options).empty())) {
+  if (options.direct && needs_router(options)) {
     return reject(
         "direct: not with interceptors, rate_limit, admission, bulkhead, cache or fallback");
   }

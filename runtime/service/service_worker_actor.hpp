@@ -8,8 +8,10 @@
 
 #include <memory>
 
+#include "runtime/node/watchdog.hpp"
 #include "runtime/service/service_host.hpp"
 #include "runtime/service/service_job.hpp"
+#include "runtime/service/timer_table.hpp"
 
 namespace troupe::detail {
 
@@ -31,8 +33,12 @@ class service_worker_state {
     actor_clock time = {};
     // A worker that blocks may do so in its constructor, too, so that runs on the worker's thread.
     bool has_own_thread = false;
-    bool repeats_begun_requests = true;  // see `service_retries::attempts`
-    shared_attributes as_caller = {};    // see `worker_scope`
+    bool repeats_begun_requests = true;             // see `service_retries::attempts`
+    shared_attributes as_caller = {};               // see `worker_scope`
+    duration timer_time = std::chrono::seconds(1);  // for each run of a timer or a callback
+    duration hang_time{0};                          // see `service_options`
+    std::function<void()> on_hang = {};
+    caf::actor_addr supervisor = {};
   };
 
   service_worker_state(handle::pointer self, dependencies deps);
@@ -45,14 +51,25 @@ class service_worker_state {
 
  private:
   class scope;
+  class running_handler;
 
   caf::result<service_response> handle_request(const service_job& job);
+  void run_later_work(std::uint64_t key, const std::function<void()>& work);
+  void run_timers();
+  void watch(dependencies& deps);
   void set_timer();
   void blame(std::uint64_t key, request_id request);
 
   handle::pointer self_;
   std::shared_ptr<service_host> host_;
-  std::shared_ptr<worker_scope> scope_;
+  // The supervisor and the watchdog can tell the worker to stop.
+  std::stop_source stop_;
+  std::stop_callback<std::function<void()>> supervisor_stop_;
+  std::shared_ptr<scope> scope_;
+  std::shared_ptr<worker_activity> activity_;  // null without a watchdog
+  const duration timer_time_;
+  timer_table timers_;
+  bool has_started_ = false;
   std::unique_ptr<any_worker> worker_;
   std::function<void()> create_;  // until the thread of the worker runs
   bool repeats_begun_requests_;

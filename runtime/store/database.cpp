@@ -28,7 +28,11 @@ error database::run(const std::function<void(sql_connection&)>& work) {
   error outcome;
   try {
     if (!connection || !connection->begin_use(deadline)) connection = settings_.connect();
-    work(*connection);
+    if (settings_.intercept != nullptr && *settings_.intercept) {
+      outcome = (*settings_.intercept)([&] { work(*connection); });
+    } else {
+      work(*connection);
+    }
   } catch (const sql_error& failure) {
     outcome = {failure.code, failure.what()};
   } catch (const std::exception& failure) {

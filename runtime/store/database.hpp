@@ -15,11 +15,15 @@ namespace troupe::store {
 /// logs when the database goes down and comes back. Thread-safe.
 class database {
  public:
+  /// Decides whether a use of the database is executed, and whether it fails.
+  using interception = std::function<error(const std::function<void()>& use)>;
+
   struct options {
     connector connect;
     std::uint32_t max_connections = 1;
     duration timeout = std::chrono::seconds(2);
     logger log = {};
+    const interception* intercept = nullptr;  // may be null or empty
   };
 
   explicit database(options settings) : settings_(std::move(settings)) {}

@@ -57,6 +57,35 @@ void write_value(sql_connection& connection, const lease_term& term, const std::
                      {term.name, key, blob{value}, number_of(term)});
 }
 
+void write_values(sql_connection& connection, const lease_term& term,
+                  const std::array<std::pair<std::string, std::string>, 2>& values) {
+  connection.execute(R"(
+      INSERT INTO troupe_values (lease, fencing, key, value) VALUES ($1, $2, $3, $4), ($1, $2, $5, $6)
+      ON CONFLICT (lease, key) DO UPDATE SET value = excluded.value, fencing = excluded.fencing)",
+                     {term.name, number_of(term), values[0].first, blob{values[0].second},
+                      values[1].first, blob{values[1].second}});
+}
+
+// No trigger checks a deletion, so the statement does. If nothing was deleted, the lease tells why.
+void erase_values(sql_connection& connection, const lease_term& term) {
+  const auto owned = concat({"SELECT 1 FROM troupe_leases WHERE name = $1 AND fencing = $2",
+                             connection.language() == dialect::postgresql ? " FOR SHARE" : ""});
+  const auto deleted = connection.execute(
+      concat({"DELETE FROM troupe_values WHERE lease = $1 AND EXISTS (", owned, ") RETURNING 1"}),
+      {term.name, number_of(term)});
+  if (deleted.empty())
+    require_owner(connection.execute(owned, {term.name, number_of(term)}), term.name);
+}
+
+sql_rows find_values(sql_connection& connection, const std::string& prefix, const std::string& key,
+                     const std::string& after) {
+  return connection.execute(R"(
+      SELECT lease, value FROM troupe_values
+      WHERE key = $2 AND lease > $3 AND length(value) > 0 AND substr(lease, 1, length(CAST($1 AS TEXT))) = $1
+      ORDER BY lease LIMIT 1000)",
+                            {prefix, key, after});
+}
+
 std::optional<std::string> read_value(sql_connection& connection, const std::string& lease,
                                       const std::string& key) {
   auto rows = connection.execute("SELECT value FROM troupe_values WHERE lease = $1 AND key = $2",

@@ -1,6 +1,8 @@
 #pragma once
 
+#include <array>
 #include <optional>
+#include <utility>
 
 #include <troupe/sql.hpp>
 
@@ -23,6 +25,15 @@ void release_lease(sql_connection& connection, const lease_term& term);
 
 void write_value(sql_connection& connection, const lease_term& term, const std::string& key,
                  const std::string& value);
+/// Writes two values at once.
+void write_values(sql_connection& connection, const lease_term& term,
+                  const std::array<std::pair<std::string, std::string>, 2>& values);
+/// Deletes all values of the lease. The lease stays, so that its numbers never begin again.
+void erase_values(sql_connection& connection, const lease_term& term);
+/// Returns the leases whose names begin with `prefix` and whose value of `key` is not empty, each with that
+/// value: the first 1,000 after the name `after`.
+[[nodiscard]] sql_rows find_values(sql_connection& connection, const std::string& prefix,
+                                   const std::string& key, const std::string& after = {});
 [[nodiscard]] std::optional<std::string> read_value(sql_connection& connection,
                                                     const std::string& lease,
                                                     const std::string& key);

@@ -11,6 +11,11 @@ struct shared_state {
   shared_state(const store_section& configured, logger log);
 
   const store_section settings;  // with the names of both files
+  // A simulation sets these before the store is used.
+  struct {
+    std::function<std::int64_t()> clock_ms;
+    database::interception use;
+  } simulated;
   database pool;
   outbox queued;
   snapshot last_seen;

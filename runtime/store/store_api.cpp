@@ -37,8 +37,13 @@ std::unique_ptr<sql_connection> open_engine(const store_section& settings) {
                                      : store::open_postgresql(settings);
 }
 
-std::unique_ptr<sql_connection> open_upgraded(const store_section& settings) {
-  auto connection = open_engine(settings);
+std::unique_ptr<sql_connection> open_upgraded(const store::shared_state& state) {
+  const auto& clock_ms = state.simulated.clock_ms;
+  auto connection = clock_ms
+                        ? store::open_sqlite(state.settings.file, state.settings.timeout, clock_ms)
+                        : open_engine(state.settings);
+  // No simulated crash takes the machine with it.
+  if (clock_ms) connection->execute_script("PRAGMA synchronous = OFF");
   store::upgrade(*connection);
   return connection;
 }
@@ -140,10 +145,11 @@ error store::shared_state::prepare_module_tables() {
 
 store::shared_state::shared_state(const store_section& configured, logger log)
     : settings(resolve_files(configured)),
-      pool({.connect = std::bind_front(open_upgraded, settings),
+      pool({.connect = [this] { return open_upgraded(*this); },
             .max_connections = settings.postgresql.empty() ? 1 : settings.connections,
             .timeout = settings.timeout,
-            .log = std::move(log)}),
+            .log = std::move(log),
+            .intercept = &simulated.use}),
       queued(settings.outbox_file, configured.outbox_file.empty() ? settings.postgresql : "",
              settings.timeout),
       last_seen(settings.snapshot_bytes) {}
@@ -168,9 +174,9 @@ error lease::put(const std::string& key, const std::string& value) const {
   return problem;
 }
 
-error lease::renew(duration time) const {
+error lease::renew(time_limit time) const {
   return write_to(*state_, [&](sql_connection& connection) {
-    store::renew_lease(connection, {name_, fencing_}, time);
+    store::renew_lease(connection, {name_, fencing_}, time.value);
   });
 }
 
@@ -187,11 +193,11 @@ durable_store::durable_store(const store_section& settings, logger log)
 }
 
 result<lease> durable_store::acquire(const std::string& name, const std::string& owner,
-                                     duration time) const {
+                                     time_limit time) const {
   if (auto problem = check_texts({name, owner})) return problem;
   std::uint64_t fencing = 0;
   auto problem = write_to(*state_, [&](sql_connection& connection) {
-    fencing = store::acquire_lease(connection, name, owner, time);
+    fencing = store::acquire_lease(connection, name, owner, time.value);
   });
   if (problem) return problem;
   return lease(state_, name, fencing);

@@ -30,6 +30,14 @@ store_module::store_module(const module_context& node)
     : durable_store(node.parts.settings.store, node.parts.log), node_(node) {
   const auto modules = node.runtime->declarations;
   implementation()->modules = tables_of(modules);
+  if (const auto& simulated = node.runtime->tree.surroundings().store) {
+    implementation()->simulated = {
+        [simulated] {
+          return (simulated->now().time_since_epoch() + detail::simulated_store::epoch) /
+                 std::chrono::milliseconds(1);
+        },
+        [simulated](const std::function<void()>& call) { return simulated->use(call); }};
+  }
   const auto is_user = [](const module_declaration* module) {
     return module->name != "cluster" && (std::ranges::count(module->needs, "store") > 0 ||
                                          std::ranges::count(module->uses, "store") > 0);

@@ -4,7 +4,7 @@ troupe_test(structure_rules_test SOURCES structure_rules.cpp interface_rules.cpp
 if(TARGET troupe_runtime AND NOT TROUPE_SANITIZE)
   add_test(NAME embed.the_examples_build_against_an_installed_copy_and_run
     COMMAND ${CMAKE_COMMAND} -DBINARY_DIR=${PROJECT_BINARY_DIR} -DSOURCE_DIR=${PROJECT_SOURCE_DIR}
-            -DCONFIG=${CMAKE_BUILD_TYPE} -DCOMPILER=${CMAKE_CXX_COMPILER}
+            -DCOMPILER=${CMAKE_CXX_COMPILER}
             -P ${CMAKE_CURRENT_SOURCE_DIR}/embed_test.cmake)
   set_tests_properties(embed.the_examples_build_against_an_installed_copy_and_run PROPERTIES
     LABELS integration TIMEOUT 900)

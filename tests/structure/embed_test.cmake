@@ -22,7 +22,7 @@ endfunction()
 
 step(${CMAKE_COMMAND} --install ${BINARY_DIR} --prefix ${work}/prefix)
 step(${CMAKE_COMMAND} -S ${SOURCE_DIR}/docs/examples -B ${work}/build -G Ninja
-  -DCMAKE_PREFIX_PATH=${work}/prefix -DCMAKE_BUILD_TYPE=${CONFIG} -DCMAKE_CXX_COMPILER=${COMPILER})
+  -DCMAKE_PREFIX_PATH=${work}/prefix -DCMAKE_CXX_COMPILER=${COMPILER})
 step(${CMAKE_COMMAND} --build ${work}/build)
 
 expect("two teas cost 5" ${work}/build/first_service)
@@ -31,6 +31,8 @@ expect("tea is on its way\ncoffee is sold out" ${work}/build/nested_calls)
 expect("the actor crashed while it handled the request.*sum after the restart: 6" ${work}/build/caf_actors)
 expect("the empty word is poisoned, troupe has 6 letters" ${work}/build/module)
 expect("PASSED  . 1 test" ${work}/build/pricing_test)
+expect("vase goes to alice\nsold out\nsold out" ${work}/build/orders ${work}/orders.sqlite)
+expect("PASSED  . 2 tests" ${work}/build/orders_test)
 expect("Modbus, [1-9]" ${work}/build/discovery ${SOURCE_DIR}/tests/captures/modbus_poll.pcap)
 # The server reads the output of the caller, and so ends after it.
 expect("asks 5, and alice owes 5" sh -c "cd ${work} && mkfifo ended && build/cluster serve 127.0.0.1:0 <>ended |

@@ -1,3 +1,7 @@
+#include <troupe/module/actor_base.hpp>
+
+#include <stdexcept>
+
 #include "chaos/engine/faults/families.hpp"
 
 namespace troupe::chaos {
@@ -8,16 +12,28 @@ namespace {
 class crash_on_message final : public fault {
  public:
   explicit crash_on_message(const fault_settings& settings)
-      : probability_(settings.number("share")) {}
+      : probability_(settings.number("share")), is_late_(settings.word("when") == "after") {}
 
   void on_message(message_delivery& delivery, fault_context& context) override {
+    if (is_late_ && !delivery.message.mid.is_request()) return;
     if (delivery.lost || !context.rng().chance(probability_)) return;
-    delivery.kills_receiver = true;
     context.fire(delivery.target);
+    if (!is_late_) {
+      delivery.kills_receiver = true;
+      return;
+    }
+    delivery.response_changes.emplace_back(
+        [&context, target = delivery.target](caf::mailbox_element_ptr response) {
+          context.system().actors().kill(target);
+          const auto thrown = std::make_exception_ptr(std::runtime_error("injected crash"));
+          return caf::make_mailbox_element(response->sender, response->mid, {},
+                                           crash_error(thrown, {}, true));
+        });
   }
 
  private:
   double probability_;
+  bool is_late_;  // The handler has done its work.
 };
 
 // Kills actors at any moment, whatever they are doing.
@@ -89,7 +105,15 @@ fault_family crash_family() {
                          {"share", parameter_unit::fraction, 0.01, 0, 1,
                           "of messages that kill their receiver (exception)"},
                          {"count", parameter_unit::number, 1, 1, 1000,
-                          "actors killed, or starts that fail, each time"}},
+                          "actors killed, or starts that fail, each time"},
+                         {"when",
+                          parameter_unit::word,
+                          0,
+                          0,
+                          0,
+                          "before or after the request was handled (exception)",
+                          {"before", "after"},
+                          false}},
           .make = [](const fault_settings& settings) -> std::unique_ptr<fault> {
             const auto& cause = settings.word("how");
             if (cause == "kill") return std::make_unique<kill>(settings);

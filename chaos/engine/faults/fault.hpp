@@ -64,6 +64,7 @@ struct parameter {
   double max = 0;
   std::string_view meaning;
   std::vector<std::string_view> words = {};  // the choices; the first is the default
+  bool is_drawn = true;  // by the swarm; otherwise only a scenario changes the default
 };
 
 /// The parameters of a fault or a load as set by a scenario. Numbers are in base units: seconds,

@@ -97,6 +97,7 @@ class simulated_node : public node_controls {
   void replace_settings(options wanted) { setup_.settings = std::move(wanted); }
   [[nodiscard]] const simulated_environment& environment() const noexcept { return environment_; }
   [[nodiscard]] actor_clock actor_time() const { return {clock_}; }
+  [[nodiscard]] const std::shared_ptr<service_work>& work() const noexcept { return work_; }
   /// Records an event of this node that happens now.
   void record(event_record event);
 

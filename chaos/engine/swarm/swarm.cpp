@@ -65,6 +65,10 @@ bool fails_the_same(const run_result& result, const run_result& reference) {
 fault_settings random_settings(const fault_family& family, seeded_rng& rng) {
   fault_settings out;
   for (const auto& parameter : family.parameters) {
+    if (!parameter.is_drawn) {
+      out.set_default(parameter);
+      continue;
+    }
     const std::string name(parameter.name);
     if (parameter.unit == parameter_unit::word) {
       out.words[name] = parameter.words[rng.below(parameter.words.size())];

@@ -67,12 +67,14 @@ class node_controls : public controls {
   [[nodiscard]] virtual disk_controls& disk();
 };
 
-/// The cache store that the nodes share.
+/// The store that the nodes share: a cache, or the database of a program.
 class store_controls : public controls {
  public:
   /// Makes the store accept calls without replying. `on_call` is called for each. An empty function
   /// ends this, and all waiting calls get their replies.
   virtual void stall(std::function<void()> /*on_call*/) {}
+  /// Makes each call take the time that `call_time` returns. An empty function ends this.
+  virtual void slow(std::function<duration()> /*call_time*/) {}
   /// Changes the values that the store returns. An empty function ends this.
   virtual void corrupt(std::function<std::string(std::string)> /*transform*/) {}
 };

@@ -36,6 +36,7 @@ class injected_fault final : public fault_context {
         fault_(family.make(settings)) {}
 
   [[nodiscard]] const std::string& name() const noexcept { return name_; }
+  [[nodiscard]] const fault_family& family() const noexcept { return family_; }
   [[nodiscard]] bool is_on() const noexcept { return is_on_; }
   /// How often the fault has had an effect.
   [[nodiscard]] std::uint64_t fired() const noexcept { return fired_; }

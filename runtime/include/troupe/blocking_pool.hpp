@@ -10,23 +10,37 @@
 
 namespace troupe {
 
+namespace detail {
+
+template <class Function>
+constexpr void check_temporary_function() {
+  static_assert(has_safe_temporaries || std::is_lvalue_reference_v<Function> ||
+                    std::is_trivially_destructible_v<Function>,
+                "GCC 12 destroys a temporary lambda in co_await twice: pass it as a variable");
+}
+
+}  // namespace detail
+
 /// Runs functions that block. It is a supervised service whose requests are these functions, so it has
 /// deadlines, a bounded queue and metrics. It still takes work while the node drains. Thread-safe.
 class blocking_pool {
  public:
   blocking_pool() = default;
-  blocking_pool(group& parent, const std::string& name, std::uint32_t threads)
+  /// With a `hang_time` (see `service_options`), more than `threads` functions may run at once.
+  blocking_pool(group& parent, const std::string& name, std::uint32_t threads,
+                time_limit hang_time = {})
       : client_(parent
                     .add_function(name, [](const job& work) { return work(); },
                                   {.workers = threads,
                                    .blocking = true,
                                    .breaker = {.enabled = false},
-                                   .retries = {.attempts = 1}})
+                                   .retries = {.attempts = 1},
+                                   .hang_time = hang_time.value})
                     .client()) {}
 
   /// Calls `done` exactly once on any thread, with an error if the work has not ended within `max_time`.
   template <class T>
-  void run(duration max_time, std::function<result<T>()> work,
+  void run(time_limit max_time, std::function<result<T>()> work,
            std::function<void(result<T>)> done) const {
     // The error of the work travels as a value, because it is no failure of the pool.
     detail::outgoing_request request{
@@ -36,12 +50,43 @@ class blocking_pool {
     client_->send(std::move(request), [done = std::move(done)](detail::any_result response) {
       const auto outcome = detail::typed<detail::any_value>(std::move(response));
       if (!outcome) return done(outcome.error());
-      done(*static_cast<const result<T>*>(outcome->get()));
+      done(take<T>(*outcome));
     });
+  }
+
+  /// For coroutines. `work` returns a value, a `result` or an `error`. It may outlast the frame of the
+  /// coroutine, so it captures by value.
+  template <class Work>
+  [[nodiscard]] auto run(Work&& work) const {
+    detail::check_temporary_function<Work>();
+    using value = typename detail::response_of<decltype(as_result(work()))>::type;
+    job wrapped = [work = std::forward<Work>(work)] { return detail::to_any(as_result(work())); };
+    return unwrap<value>(detail::call_task<detail::any_value>(
+        {client_, detail::to_any(std::move(wrapped)), nullptr}));
   }
 
  private:
   using job = std::function<detail::any_value()>;
+
+  template <class T>
+  static result<typename detail::response_of<T>::type> as_result(T outcome) {
+    return outcome;
+  }
+  static result<success> as_result(error problem) {
+    if (problem) return problem;
+    return success{};
+  }
+  // Nobody else has the outcome of a job.
+  template <class T>
+  static result<T> take(const detail::any_value& outcome) {
+    return std::move(*std::static_pointer_cast<result<T>>(std::const_pointer_cast<void>(outcome)));
+  }
+  template <class T>
+  static task<T> unwrap(task<detail::any_value> call) {
+    result<detail::any_value> outcome = co_await std::move(call);
+    if (!outcome) co_return outcome.error();
+    co_return take<T>(*outcome);
+  }
 
   /// A request with ids counts as part of an accepted one, which a node takes while it drains.
   void assign_ids(detail::outgoing_request& request) const;

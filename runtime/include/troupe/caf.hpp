@@ -92,9 +92,9 @@ struct waiting_sender {
 /// It also works in a simulation, which then runs until the response is there.
 template <class Response, class... Content>
 [[nodiscard]] result<Response> call_actor(const group& caller, const caf::actor& target,
-                                          duration max_time, Content... content) {
+                                          time_limit max_time, Content... content) {
   auto response =
-      detail::call_actor(caller, target, max_time, caf::make_message(std::move(content)...));
+      detail::call_actor(caller, target, max_time.value, caf::make_message(std::move(content)...));
   if (!response) return std::move(response).error();
   if (response->template match_elements<Response>()) return response->template get_as<Response>(0);
   return error{errc::internal, "the response of the actor has another type"};
@@ -108,13 +108,15 @@ using service_actor = caf::typed_actor<typename caf::replies_to<Request>::templa
 /// response (CAF_ALLOW_UNSAFE_MESSAGE_TYPE). Each request has `service_options::deadline`.
 template <class Request, class Response>
 [[nodiscard]] service_actor<Request, Response> actor_of(const service<Request, Response>& target) {
-  const auto receive = [client = target.client()](const caf::type_erased_tuple& content,
-                                                  const detail::waiting_sender& sender) {
+  const auto receive = [client = target.client(), attributes = target.attributes()](
+                           const caf::type_erased_tuple& content,
+                           const detail::waiting_sender& sender) {
     if (!content.match_elements<Request>()) {
       return sender.respond(caf::make_message(caf::make_error(caf::sec::unexpected_message)));
     }
     client->send({.content = detail::to_any<Request>(content.get_as<Request>(0)),
-                  .deadline = client->now() + detail::deadline_of(*client)},
+                  .deadline = client->now() + detail::deadline_of(*client),
+                  .attributes = attributes},
                  [sender](detail::any_result response) {
                    auto value = detail::typed<Response>(std::move(response));
                    sender.respond(value ? caf::make_message(*std::move(value))

@@ -3,7 +3,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
+#include <stop_token>
 #include <string>
+#include <utility>
 
 namespace troupe {
 
@@ -24,6 +27,8 @@ struct call_attributes {
   // Marks calls that belong together, such as those of one user. Empty means none.
   std::string routing_key = {};
   call_priority priority = call_priority::normal;
+  // A stop request ends the call with `cancelled`, and reaches its worker and the calls of that.
+  std::stop_token cancel = {};
 
   friend bool operator==(const call_attributes&, const call_attributes&) = default;
 };
@@ -38,7 +43,30 @@ using shared_attributes = std::shared_ptr<const call_attributes>;
   return attributes ? *attributes : defaults;
 }
 
-/// Returns `own`, with the members of `inherited` for those that have their defaults.
+/// Attributes whose token is stopped by either of two others.
+struct linked_attributes : call_attributes {
+  struct forward {
+    std::stop_source target;
+    // The copy outlives a callback that destroys this object.
+    void operator()() const { std::stop_source(target).request_stop(); }
+  };
+
+  void link(const shared_attributes& own, const shared_attributes& inherited) {
+    sources = {own, inherited};
+    cancel = own->cancel.stop_possible() ? own->cancel : inherited->cancel;
+    if (cancel == inherited->cancel || !inherited->cancel.stop_possible()) return;
+    const forward either{};
+    cancel = either.target.get_token();
+    own_link.emplace(own->cancel, either);
+    inherited_link.emplace(inherited->cancel, either);
+  }
+
+  std::pair<shared_attributes, shared_attributes> sources;  // They may be links themselves.
+  std::optional<std::stop_callback<forward>> own_link;
+  std::optional<std::stop_callback<forward>> inherited_link;
+};
+
+/// Returns `own`, with the members of `inherited` for those that have their defaults. Both can cancel.
 [[nodiscard]] inline shared_attributes merged(const shared_attributes& own,
                                               const shared_attributes& inherited) {
   if (!own || !inherited) return own ? own : inherited;
@@ -46,11 +74,14 @@ using shared_attributes = std::shared_ptr<const call_attributes>;
   const bool takes_key = own->routing_key.empty() && !inherited->routing_key.empty();
   const bool takes_priority =
       own->priority == call_priority::normal && inherited->priority != call_priority::normal;
-  if (!takes_caller && !takes_key && !takes_priority) return own;
-  return std::make_shared<const call_attributes>(
-      call_attributes{.caller = (takes_caller ? inherited : own)->caller,
-                      .routing_key = (takes_key ? inherited : own)->routing_key,
-                      .priority = (takes_priority ? inherited : own)->priority});
+  const bool takes_cancel = inherited->cancel.stop_possible() && inherited->cancel != own->cancel;
+  if (!takes_caller && !takes_key && !takes_priority && !takes_cancel) return own;
+  auto out = std::make_shared<linked_attributes>();
+  out->caller = (takes_caller ? inherited : own)->caller;
+  out->routing_key = (takes_key ? inherited : own)->routing_key;
+  out->priority = (takes_priority ? inherited : own)->priority;
+  out->link(own, inherited);
+  return out;
 }
 
 }  // namespace detail

@@ -57,9 +57,6 @@ struct construct {
 /// A call whose node fails is sent to another, so its handler may run twice. The state of a key changes
 /// once at most. With `retries.attempts = 1` nothing is repeated: the caller gets an error, and cannot
 /// know whether the call was executed.
-///
-/// Callbacks, `from_proto` and the destructors of keyed workers run on the thread that serves all links.
-/// If they take long, the node looks dead to the others.
 template <class Request, class Response>
 class cluster_service : public service<Request, Response> {
  public:
@@ -103,7 +100,7 @@ class cluster_handle {
   /// Adds a service with one `blocking` worker in the whole cluster, on one of the nodes that add it. The
   /// worker is made when its node gets the lease `name`: by `make(lease)`, or by a constructor with the
   /// lease or without. It is destroyed when the lease ends, so no callback may refer to it. If it
-  /// cannot be made, another node gets the lease. If it hangs, its node keeps the lease.
+  /// cannot be made or hangs (`service_options::hang_time`), another node gets the lease.
   template <detail::service_worker Worker, class Make = detail::construct<Worker>>
   auto add_singleton(const std::string& name, const service_options& settings = {},
                      Make make = {}) {
@@ -118,14 +115,14 @@ class cluster_handle {
   /// Like `every`, but on one node of the cluster, under the lease `name`. The first run begins at once.
   /// At least `period` passes between the beginnings of two runs, also if the node changes or all restart.
   /// A run that its node does not survive is not repeated.
-  void every_in_cluster(duration period, const std::string& name,
+  void every_in_cluster(time_limit period, const std::string& name,
                         std::function<void(const lease&)> task);
 
   /// It is at most half a heartbeat interval old. Does not block.
   [[nodiscard]] cluster_view view() const;
   /// Blocks until the view meets the condition. Returns false after `max_time`.
   bool wait_until(const std::function<bool(const cluster_view&)>& condition,
-                  duration max_time) const;
+                  time_limit max_time) const;
 
   /// A node that drains hands over its keys and singletons, gets no calls that another can take, and is
   /// not ready for HTTP clients. These two do not wait; see `cluster_view::drained`.

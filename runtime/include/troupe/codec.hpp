@@ -93,13 +93,14 @@ struct codec {
   // The next three members are empty if the type is not serializable.
   std::string message_name = {};
   std::string (*encode)(const any_value&) = nullptr;
-  any_value (*decode)(const std::string&) = nullptr;  // returns null if the bytes are invalid
+  any_value (*decode)(const std::string&) = nullptr;     // returns null if the bytes are invalid
   std::string (*key_bytes)(const any_value&) = nullptr;  // null unless the type is `cacheable`
+  bool is_copyable = true;
 };
 
 template <class T>
 [[nodiscard]] codec codec_of() {
-  codec out{.type = &typeid(T)};
+  codec out{.type = &typeid(T), .is_copyable = is_copyable<T>()};
   if constexpr (protobuf_message<T>) {
     out.message_name = T().GetTypeName();
   } else if constexpr (protobuf_convertible<T>) {

@@ -46,6 +46,7 @@ struct service_definition {
   service_codecs codecs = {};
   // The types of a keyed service or a singleton, which has no `codecs` because it is offered later.
   service_codecs unoffered_codecs = {};
+  std::function<void()> on_hang = {};  // is called on any thread when a worker is told to stop
 };
 
 class supervised_group;
@@ -114,7 +115,7 @@ class group {
 
   /// Calls `task` once in each period, on a thread of its own, never twice at the same time. If it
   /// throws, that is logged and counted, and the next run follows after the period.
-  void every(duration period, const std::string& name, std::function<void()> task,
+  void every(time_limit period, const std::string& name, std::function<void()> task,
              const task_options& options = task_options());
 
   /// Adds a group within this one.

@@ -18,7 +18,8 @@
 //   void operator()(const Request&, reply<Response>);                 // responds later
 //   void operator()(const Request&, call_context&, reply<Response>);  // responds later
 //
-// `Response` may be `result<T>` to respond with an error, or `void`.
+// `Response` may be `result<T>` to respond with an error, or `void`. The first two may also be
+// coroutines that return `task<Response>`; their arguments stay valid until they end.
 
 namespace troupe::detail {
 
@@ -38,6 +39,16 @@ template <class T>
 struct response_of<reply<T>> {
   using type = T;
 };
+
+template <class T>
+struct response_of<task<T>> {
+  using type = typename task<T>::value_type;
+};
+
+template <class T>
+inline constexpr bool is_task = false;
+template <class T>
+inline constexpr bool is_task<task<T>> = true;
 
 /// The types in the signature of a handler. `last` is the last argument.
 template <class Return, class Request, class... Rest>
@@ -61,6 +72,9 @@ struct handler_signature {
   static_assert(!std::is_same_v<std::remove_cvref_t<Return>, error>,
                 "a handler returns result<T>, which may be an error, and not an error alone");
   static_assert(!std::is_reference_v<Return>, "a handler returns a value and not a reference");
+  static constexpr bool is_coroutine = is_task<Return>;
+  static_assert(!is_coroutine || !responds_later, "a coroutine responds with co_return");
+  using return_type = Return;
   static constexpr bool takes_context = sizeof...(Rest) == (responds_later ? 2 : 1);
   using response = typename response_of<
       std::conditional_t<responds_later, last, std::remove_cv_t<Return>>>::type;
@@ -108,13 +122,26 @@ class typed_worker final : public any_worker {
   typed_worker(Make& make, Argument& argument) : worker_(make(argument)) {}
 
   [[nodiscard]] Worker& worker() noexcept { return worker_; }
+  [[nodiscard]] bool has_open_tasks() const noexcept { return !tasks_.empty(); }
 
   [[nodiscard]] std::optional<any_result> handle(const any_value& content, call_context& context,
                                                  const make_late_response& later) override {
     using handler = handler_of<Worker>;
     using response = typename handler::response;
     const auto& request = *static_cast<const typename handler::request*>(content.get());
-    if constexpr (handler::responds_later) {
+    if constexpr (handler::is_coroutine) {
+      auto target = later();  // It changes the context.
+      const auto added = tasks_.add({content, context, std::move(target), [](task_frame& ended) {
+                                       return to_any_result(handler::return_type::take(ended));
+                                     }});
+      if constexpr (handler::takes_context) {
+        added->frame = std::move(worker_(request, added->context).frame());
+      } else {
+        added->frame = std::move(worker_(request).frame());
+      }
+      tasks_.start(added);
+      return std::nullopt;
+    } else if constexpr (handler::responds_later) {
       if constexpr (handler::takes_context) {
         worker_(request, context, reply<response>(later()));
       } else {
@@ -135,13 +162,12 @@ class typed_worker final : public any_worker {
       call();
       return to_any(success{});
     } else {
-      result<Response> response = call();
-      if (!response) return std::move(response).error();
-      return to_any<Response>(*std::move(response));
+      return to_any_result<Response>(call());
     }
   }
 
   Worker worker_;
+  task_set tasks_;  // Their frames refer to the worker.
 };
 
 /// Two requests with the same number do the same work; 0 means that this is not known. If such

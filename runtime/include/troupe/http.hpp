@@ -45,7 +45,7 @@ struct http_request {
   time_point received = {};   // when its last byte arrived, by std::chrono::steady_clock
   std::stop_token stop = {};  // signals that nobody waits for the response any more
   std::string user = {};      // the name of its token; empty if it needed none
-  // For `service::with`. The caller is what `http.client_header` names, or else `user`, or else the
+  // For `service::with_attributes`. The caller is what `http.client_header` names, or else `user`, or else the
   // client's address. The others are from the headers X-Routing-Key and Troupe-Priority.
   call_attributes attributes = {};
 

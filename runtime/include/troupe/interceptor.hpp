@@ -85,6 +85,8 @@ struct held_call_key {
   std::uint64_t serial = 0;
   std::uint32_t index = 0;
   std::uint32_t interceptor_index = 0;
+
+  static constexpr std::uint32_t cancellation = UINT32_MAX;  // as the index: wherever it is
 };
 
 /// What interceptors see of a job, besides its id and its deadline.
@@ -258,7 +260,7 @@ struct interceptor_definition {
 /// `interceptor_context` if it takes one. It is made for every target, unless its class has a
 /// function `static bool applies_to(const call_target&)` that declines.
 template <class Interceptor, class... Arguments>
-[[nodiscard]] interceptor_definition interceptor_of(std::string name,
+[[nodiscard]] interceptor_definition interceptor_of(const std::string& name,
                                                     int position = interceptor_position::standard,
                                                     Arguments... arguments) {
   auto make = [... arguments = std::move(arguments)](
@@ -273,7 +275,7 @@ template <class Interceptor, class... Arguments>
       return std::make_shared<Interceptor>(arguments...);
     }
   };
-  return {.name = std::move(name), .position = position, .make = std::move(make)};
+  return {.name = name, .position = position, .make = std::move(make)};
 }
 
 }  // namespace troupe

@@ -2,6 +2,7 @@
 
 #include <troupe/codec.hpp>
 #include <troupe/handler.hpp>
+#include <troupe/key_timers.hpp>
 #include <troupe/service_options.hpp>
 
 #include <functional>
@@ -25,22 +26,27 @@ struct keyed_options {
   key_recovery recovery = key_recovery::empty;
   // On each node. Beyond it, keys in the store make room, and with `empty` new keys get `overloaded`.
   std::uint32_t max_keys = 100'000;
-  // A key leaves the memory after this time without requests, and with `empty` it is lost then. 0: never.
+  // A key leaves the memory after this time without requests, and with `empty` it is lost then,
+  // unless it has a timer. 0: never.
   duration idle_time{0};
-  service_options service = {};  // Its `workers` are the number of keys that run at the same time.
+  // Its `workers` are the number of keys that compute at the same time. While keys wait, each of these has
+  // up to `concurrent` of them, and a crash of one restarts the requests of all.
+  service_options service = {};
+  std::uint32_t max_timers = 0;  // of one key, see `key_context::set_timer`
 };
 
 /// A worker that belongs to one key. Its state is what `save` returns:
 ///
 ///   struct cart {
-///     shop::Total operator()(const shop::Item& item);  // or with a call_context&
+///     shop::Total operator()(const shop::Item& item);  // or any other form of a handler
 ///     shop::Cart save() const;
 ///     void restore(const shop::Cart& saved);
 ///   };
 ///
-/// The state is saved after each request. If the handler throws, returns an error or is late, the worker
-/// is destroyed, and the next one is restored from the state before that request. So nothing outside of a
-/// handler, such as a callback, may refer to the worker.
+/// The state is saved with each response. If the handler throws, returns an error or is late, the worker
+/// is destroyed, and the next one is restored from the state before that request. If the handler
+/// responds later, the callbacks of calls with its context end with its response or its deadline. No other
+/// callback may refer to the worker.
 template <class Worker>
 concept keyed_worker = detail::service_worker<Worker> && requires(Worker& worker) {
   { worker.save() } -> serializable;
@@ -49,9 +55,20 @@ concept keyed_worker = detail::service_worker<Worker> && requires(Worker& worker
 
 namespace detail {
 
-class any_keyed_worker : public interface {
+/// What one request does to its key besides changing the worker.
+struct key_session : key_lifetime {
+  std::string key;
+  const std::type_info* request_type = nullptr;
+  std::uint32_t max_timers = 0;
+  key_timers timers = {};
+  std::function<void()> release = {};  // empty for the request of a timer
+  bool is_erased = false;
+  bool is_released = false;
+};
+
+class any_keyed_worker : public any_worker {
  public:
-  [[nodiscard]] virtual any_result handle(const any_value& request, call_context& context) = 0;
+  [[nodiscard]] virtual bool has_open_tasks() const = 0;
   [[nodiscard]] virtual std::string save() = 0;
   virtual void restore(const std::string& bytes) = 0;
 };
@@ -61,14 +78,14 @@ using keyed_factory = std::function<std::shared_ptr<any_keyed_worker>(const std:
 template <keyed_worker Worker>
 class typed_keyed_worker final : public any_keyed_worker {
  public:
-  static_assert(!handler_of<Worker>::responds_later, "a keyed worker returns its response");
-
   template <class Make>
   typed_keyed_worker(const Make& make, const std::string& key) : typed_(make, key) {}
 
-  [[nodiscard]] any_result handle(const any_value& request, call_context& context) override {
-    return *typed_.handle(request, context, {});
+  [[nodiscard]] std::optional<any_result> handle(const any_value& request, call_context& context,
+                                                 const make_late_response& later) override {
+    return typed_.handle(request, context, later);
   }
+  [[nodiscard]] bool has_open_tasks() const override { return typed_.has_open_tasks(); }
   [[nodiscard]] std::string save() override { return serialize(typed_.worker().save()); }
   void restore(const std::string& bytes) override {
     auto saved = deserialize<decltype(typed_.worker().save())>(bytes);
@@ -81,4 +98,42 @@ class typed_keyed_worker final : public any_keyed_worker {
 };
 
 }  // namespace detail
+
+/// The key of the request that a keyed worker handles. Its changes take effect with the state, that is,
+/// only if the request succeeds. Only the handler may use it.
+class key_context {
+ public:
+  /// Throws std::logic_error if the worker is not keyed.
+  explicit key_context(const call_context& context);
+
+  [[nodiscard]] const std::string& name() const noexcept { return session_->key; }
+
+  /// Deletes the worker, its timers and its stored state. The next request finds a new key.
+  void erase() const noexcept { session_->is_erased = true; }
+
+  /// The key gets `request` after the delay, in its turn like any other. A timer with the same name is
+  /// replaced. If the handler fails, it gets the request again. Throws std::invalid_argument for another
+  /// type than the service's, and std::length_error beyond `keyed_options::max_timers`.
+  template <serializable Request>
+  void set_timer(const std::string& timer_name, time_limit delay, const Request& request) const {
+    add_timer(timer_name, delay.value, typeid(Request), detail::serialize(request));
+  }
+  void cancel_timer(const std::string& timer_name) const { session_->timers.erase(timer_name); }
+
+  /// Lets the next requests of the key run while this one goes on. It keeps a worker of its own, and
+  /// nothing that it changes is kept. It has no effect in the request of a timer.
+  void release() const;
+
+ private:
+  void add_timer(const std::string& timer_name, duration delay, const std::type_info& type,
+                 std::string request) const;
+
+  std::shared_ptr<detail::key_session> session_;
+  std::shared_ptr<detail::worker_scope> scope_;
+};
+
+[[nodiscard]] inline key_context this_key(const call_context& context) {
+  return key_context(context);
+}
+
 }  // namespace troupe

@@ -94,7 +94,8 @@ class node : public group {
   error order_breaker(std::string_view dependency, breaker_order order);
   /// Whether the node accepts requests: its tree has started and is not stopping.
   [[nodiscard]] bool ready() const noexcept;
-  /// False once the tree has given up. Only a new node, or a restart of the process, helps then.
+  /// False once the tree has given up, and while more than 32 threads of workers hang.
+  /// Only a new node, or a restart of the process, helps then.
   [[nodiscard]] bool live() const noexcept;
 
   /// Metrics of the embedding program. They appear in `metrics_text` and can be used in objectives.

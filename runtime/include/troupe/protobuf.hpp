@@ -32,6 +32,7 @@ struct protobuf_service {
   const google::protobuf::Descriptor* response_type = nullptr;
   any_value (*take_request)(google::protobuf::Message&) = nullptr;
   const google::protobuf::Message& (*view_response)(const any_value&) = nullptr;
+  shared_attributes attributes = {};  // of the handle; they win over those of the request
 };
 
 [[nodiscard]] http_route protobuf_route(const std::string& name, const protobuf_service& target,
@@ -50,7 +51,7 @@ struct protobuf_service {
 template <class Request, class Response>
 [[nodiscard]] http_route service_route(const std::string& name,
                                        const service<Request, Response>& target,
-                                       duration max_time) {
+                                       time_limit max_time) {
   using google::protobuf::Message;
   return detail::protobuf_route(
       name,
@@ -61,8 +62,9 @@ template <class Request, class Response>
            [](Message& request) { return detail::to_any(static_cast<Request&&>(request)); },
        .view_response = [](const detail::any_value& response) -> const Message& {
          return *static_cast<const Response*>(response.get());
-       }},
-      max_time);
+       },
+       .attributes = target.attributes()},
+      max_time.value);
 }
 
 }  // namespace troupe

@@ -4,6 +4,7 @@
 #include <troupe/ids.hpp>
 #include <troupe/interface.hpp>
 #include <troupe/result.hpp>
+#include <troupe/task.hpp>
 #include <troupe/worker.hpp>
 
 #include <algorithm>
@@ -15,9 +16,6 @@
 #include <utility>
 
 namespace troupe {
-
-/// The response of a service whose handler returns nothing.
-struct success {};
 
 namespace detail {
 
@@ -52,16 +50,54 @@ class service_client : public interface {
 [[nodiscard]] std::shared_ptr<service_client> missing_service();
 
 /// A year at most, so that a caller may pass `duration::max()`.
-[[nodiscard]] inline time_point deadline_after(time_point now, duration max_time) {
-  return now + std::min<duration>(max_time, std::chrono::years(1));
+[[nodiscard]] inline time_point deadline_after(time_point now, time_limit max_time) {
+  return now + std::min<duration>(max_time.value, std::chrono::years(1));
+}
+
+/// The standard's containers claim to be copyable whatever they hold. A class of the program that has such a
+/// member deletes its copy constructor.
+template <class T>
+constexpr bool is_copyable() {
+  if constexpr (requires {
+                  typename T::allocator_type;
+                  typename T::value_type;
+                }) {
+    if constexpr (!std::is_same_v<typename T::value_type, T>)
+      return std::is_copy_constructible_v<T> && is_copyable<typename T::value_type>();
+  }
+  return std::is_copy_constructible_v<T>;
 }
 
 template <class Response>
 [[nodiscard]] result<Response> typed(any_result response) {
   if (!response) return std::move(response).error();
-  // A copy, because others may read the same response.
-  return *static_cast<const Response*>(response->get());
+  const auto& value = *static_cast<const Response*>(response->get());
+  if constexpr (is_copyable<Response>()) {
+    return value;  // Others may read the same response.
+  } else {
+    // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast): no cache takes it, so nobody else has it
+    return std::move(const_cast<Response&>(value));
+  }
 }
+
+/// A call that is part of the request of this context.
+[[nodiscard]] inline outgoing_request nested_request(any_value content, const call_context& context,
+                                                     const shared_attributes& attributes) {
+  return {.content = std::move(content),
+          .deadline = context.deadline(),
+          .id = context.id(),
+          .trace = context.trace(),
+          .attributes = merged(attributes, context.nested_attributes())};
+}
+
+template <class Response>
+task<Response> call_task(awaited_call call) {
+  any_result response = co_await std::move(call);
+  co_return typed<Response>(std::move(response));
+}
+
+template <class Service>
+class service_with_attributes;
 
 }  // namespace detail
 
@@ -70,7 +106,7 @@ template <class Response>
 /// Every call gets exactly one response: the value of a worker or its error; `poisoned` if the
 /// request crashed its workers; `crashed` if it crashed one and was not tried again, or if its
 /// `work_id` threw; `overloaded` or `unavailable` if no worker could take it; `deadline_exceeded`;
-/// what an interceptor decides, such as `rate_limited`;
+/// `cancelled`; what an interceptor decides, such as `rate_limited`;
 /// or `stopping` while the node stops. All of these errors but `poisoned` are of the moment: the same
 /// request may succeed later, after `retry_after` if that is set.
 ///
@@ -85,13 +121,14 @@ class service {
   service() : client_(detail::missing_service()) {}
   explicit service(std::shared_ptr<detail::service_client> client) : client_(std::move(client)) {}
 
-  /// Returns a handle whose calls carry a caller, a routing key or a priority:
+  /// Returns a handle whose calls carry a caller, a routing key or a priority, or can be cancelled:
   ///
-  ///   prices.with({.caller = "billing", .routing_key = user}).call(order, 50ms);
+  ///   prices.with_attributes({.caller = "billing", .routing_key = user}).call(order, 50ms);
   ///
   /// Members that have their defaults are taken from this handle, or else from the `call_context`.
-  [[nodiscard]] service with(call_attributes attributes) const {
-    service out = *this;
+  [[nodiscard]] detail::service_with_attributes<service> with_attributes(
+      call_attributes attributes) const {
+    detail::service_with_attributes<service> out(*this);
     out.attributes_ =
         detail::merged(std::make_shared<const call_attributes>(std::move(attributes)), attributes_);
     return out;
@@ -100,7 +137,7 @@ class service {
   /// Blocks until the response is there, for `max_time` at most. Returns `bad_input` on the threads
   /// that the actors of a node share, because blocking them could stop the node: pass a callback
   /// there.
-  [[nodiscard]] result<Response> call(Request request, duration max_time) const {
+  [[nodiscard]] result<Response> call(Request request, time_limit max_time) const {
     return detail::typed<Response>(
         client_->call({.content = detail::to_any(std::move(request)),
                        .deadline = detail::deadline_after(client_->now(), max_time),
@@ -109,7 +146,8 @@ class service {
 
   /// Does not block. `done` is called exactly once, on a thread of the node, and must not block
   /// either. Its exceptions are logged.
-  void call(Request request, duration max_time, std::function<void(result<Response>)> done) const {
+  void call(Request request, time_limit max_time,
+            std::function<void(result<Response>)> done) const {
     call(std::move(request), detail::deadline_after(client_->now(), max_time), {}, std::move(done));
   }
 
@@ -139,12 +177,25 @@ class service {
   void call(Request request, const call_context& context,
             std::function<void(result<Response>)> done) const {
     client_->send(part_of(std::move(request), context),
-                  [scope = context.scope(), key = context.open_request_key(),
+                  [scope = context.scope(), key = context.open_request_key(), keyed = context.key(),
                    done = std::move(done)](detail::any_result response) mutable {
-                    scope->post(key, [done = std::move(done), response = std::move(response)] {
-                      done(detail::typed<Response>(response));
-                    });
+                    scope->post(key,
+                                [keyed, done = std::move(done), response = std::move(response)] {
+                                  if (!keyed || !keyed->is_over)
+                                    done(detail::typed<Response>(response));
+                                });
                   });
+  }
+
+  /// For coroutines: `co_await prices.call(order)` has the deadline, the ids and the attributes of the
+  /// request that the task handles.
+  task<Response> call(const Request& request) const& { return task_of(request); }
+  task<Response> call(Request&& request) const& {
+    static_assert(detail::has_safe_temporaries || !std::is_aggregate_v<Request> ||
+                      std::is_trivially_destructible_v<Request>,
+                  "GCC 12 destroys a temporary aggregate in co_await twice: pass the request as a "
+                  "variable, or give its type a constructor");
+    return task_of(std::move(request));
   }
 
   /// Removes the cached response to this request, or all of them. Later calls on this node get none
@@ -157,19 +208,33 @@ class service {
   [[nodiscard]] const std::shared_ptr<detail::service_client>& client() const noexcept {
     return client_;
   }
+  /// Those that `with_attributes` has given this handle.
+  [[nodiscard]] const detail::shared_attributes& attributes() const noexcept { return attributes_; }
 
  private:
+  task<Response> task_of(Request request) const {
+    return detail::call_task<Response>({client_, detail::to_any(std::move(request)), attributes_});
+  }
   [[nodiscard]] detail::outgoing_request part_of(Request request,
                                                  const call_context& context) const {
-    return {.content = detail::to_any(std::move(request)),
-            .deadline = context.deadline(),
-            .id = context.id(),
-            .trace = context.trace(),
-            .attributes = detail::merged(attributes_, context.nested_attributes())};
+    return detail::nested_request(detail::to_any(std::move(request)), context, attributes_);
   }
 
   std::shared_ptr<detail::service_client> client_;
   detail::shared_attributes attributes_;
+};
+
+/// A `service` in all but one point: GCC 12 would destroy the argument of `with_attributes` twice in
+/// `co_await prices.with_attributes({...}).call(order)`. Keep the handle in a variable there.
+template <class Service>
+class detail::service_with_attributes : public Service {
+ public:
+  // NOLINTNEXTLINE(google-explicit-constructor): a variable of this type takes any handle
+  service_with_attributes(Service plain) : Service(std::move(plain)) {}
+
+  using Service::call;
+  void call(const typename Service::request_type&) const&& requires(!has_safe_temporaries) = delete;
+  void call(typename Service::request_type&&) const&& requires(!has_safe_temporaries) = delete;
 };
 
 }  // namespace troupe

@@ -118,8 +118,8 @@ struct service_options {
   service_objective objective = {};
   service_breaker breaker = {};
   // Requests go straight to the only worker, which saves 1 to 2 us for each. There are no interceptors,
-  // no breaker, no further attempts, no objective and no metrics. A response may come after the deadline
-  // if the worker is busy for that long. Restarts of the worker count as those of a member of its group.
+  // no breaker, no further attempts, no objective and no metrics, and a worker that hangs is not
+  // replaced. Restarts of the worker count as those of a member of its group.
   bool direct = false;
   service_retries retries = {};
   service_restarts restarts = {};
@@ -129,6 +129,9 @@ struct service_options {
   service_cache cache = {};
   service_fallback fallback = {};
   std::vector<interceptor_definition> interceptors = {};  // in addition to those of the node
+  // A `blocking` worker that still runs this long after the deadline of its request is given up and
+  // replaced. After half of this time it is told to stop. 0: never.
+  duration hang_time = std::chrono::seconds(4);
 };
 
 }  // namespace troupe

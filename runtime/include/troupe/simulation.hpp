@@ -89,6 +89,7 @@ struct any_load {
   std::shared_ptr<service_client> client;
   std::function<any_value(rng&)> request;
   std::function<void(const any_value& request, const any_result& response)> on_response;
+  shared_attributes attributes = {};
 };
 
 }  // namespace detail
@@ -113,7 +114,8 @@ class simulation {
   /// node, and start again after the node has crashed.
   group& node(const std::string& name);
   /// Starts a node with these modules. They are constructed anew at each of its starts. Its store is
-  /// a temporary SQLite file that outlasts its crashes. Throws std::runtime_error if it does not
+  /// a temporary SQLite file that outlasts its crashes. Nodes with `cluster_module` join and share
+  /// one, see <troupe/cluster_simulation.hpp>. Throws std::runtime_error if it does not
   /// start, and std::logic_error if the name is taken.
   group& node(const std::string& name, const std::vector<module_definition>& modules);
 
@@ -170,7 +172,8 @@ class simulation {
         .client = target.client(),
         .request =
             [make = load.request](rng& random) { return detail::to_any<Request>(make(random)); },
-        .on_response = {}};
+        .on_response = {},
+        .attributes = target.attributes()};
     if (load.on_response) {
       any.on_response = [call = load.on_response](const detail::any_value& request,
                                                   const detail::any_result& response) {

@@ -5,6 +5,7 @@
 #include <troupe/options.hpp>
 #include <troupe/result.hpp>
 #include <troupe/sql.hpp>
+#include <troupe/time_limit.hpp>
 
 #include <cstdint>
 #include <functional>
@@ -20,7 +21,8 @@
 //   if (lease) report(lease->put("last_invoice", "42"));
 //
 // All functions that use the database block, for about `store.timeout` at most, so they are for
-// `blocking` workers, tasks and the program's own threads. They return `unavailable` if the database
+// `blocking` workers, tasks and the program's own threads; coroutines have <troupe/async_store.hpp>.
+// They return `unavailable` if the database
 // cannot be used. A write may then have taken effect or not, but never in part. Names and keys are
 // text of at most 2,000 bytes together, and values are any bytes.
 
@@ -55,7 +57,7 @@ class lease {
   /// These return `fenced` if the lease has had another owner since, or was released. The cluster renews
   /// and releases the lease of a singleton itself.
   [[nodiscard]] error put(const std::string& key, const std::string& value) const;
-  [[nodiscard]] error renew(duration time) const;
+  [[nodiscard]] error renew(time_limit time) const;
   [[nodiscard]] error release() const;
 
  private:
@@ -111,7 +113,7 @@ class durable_store {
 
   /// Returns `fenced` while another owner has the lease. `time` is measured by the database's clock.
   [[nodiscard]] result<lease> acquire(const std::string& name, const std::string& owner,
-                                      duration time) const;
+                                      time_limit time) const;
   /// Reads what the owners of a lease have written.
   [[nodiscard]] result<stored_value> get(const std::string& lease_name,
                                          const std::string& key) const;
@@ -131,11 +133,11 @@ class durable_store {
   /// a `last_hash` of an earlier day that was kept outside of the database.
   [[nodiscard]] result<audit_verdict> verify_audit(const std::string& known_hash = {}) const;
 
-  /// For the tables of modules: calls `work` once, in a transaction that no other runs beside. If `work`
-  /// throws, nothing is changed. Returns `bad_input` if the database rejects a statement, and `bad_config`
+  /// For the tables of modules: calls `work` once, in a transaction that no other runs beside. It may use
+  /// only the connection that it gets. If it throws, nothing is changed. Returns `bad_input` if the database rejects a statement, and `bad_config`
   /// if the tables cannot be brought to the version of this program.
   [[nodiscard]] error transaction(const std::function<void(store::sql_connection&)>& work) const;
-  /// The same for one statement that only reads. It waits for no transaction, and also works while the
+  /// The same for one statement that only reads. It takes no lock, and also works while the
   /// node is partitioned. Texts of users belong in `values`, which stand for $1, $2 and so on.
   [[nodiscard]] result<store::sql_rows> query(
       const std::string& statement, std::initializer_list<store::sql_value> values = {}) const;

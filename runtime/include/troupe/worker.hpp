@@ -8,6 +8,7 @@
 #include <troupe/log.hpp>
 #include <troupe/result.hpp>
 #include <troupe/rng.hpp>
+#include <troupe/time_limit.hpp>
 
 #include <functional>
 #include <memory>
@@ -17,6 +18,51 @@
 
 namespace troupe {
 
+class call_context;
+
+namespace detail {
+class worker_scope;
+
+/// The part of a `key_session` that callbacks need.
+struct key_lifetime {
+  bool is_over =
+      false;  // The request has responded late or expired, and its worker is not its own any more.
+};
+}  // namespace detail
+
+/// A timer that a worker has set. It also runs without this handle. Only that worker may use it.
+class worker_timer {
+ public:
+  worker_timer() = default;
+  worker_timer(const std::shared_ptr<detail::worker_scope>& scope, std::uint64_t id)
+      : scope_(scope), id_(id) {}
+
+  /// Its function is not called any more. Has no effect on a timer that has ended.
+  void cancel() const;
+
+ private:
+  std::weak_ptr<detail::worker_scope> scope_;
+  std::uint64_t id_ = 0;
+};
+
+/// Sets timers that end with their worker, which alone may use this object. Their functions run on the
+/// worker, between two requests, and an exception is a crash. Each run gets a context with new ids and the
+/// `deadline` of the service's options. More than 100,000 timers of one worker throw std::length_error.
+class worker_timers {
+ public:
+  using function = std::function<void(call_context&)>;
+
+  worker_timers() = default;
+  explicit worker_timers(const std::shared_ptr<detail::worker_scope>& scope) : scope_(scope) {}
+
+  worker_timer after(time_limit delay, function call) const;
+  /// Runs that the worker has missed are left out. Throws std::invalid_argument unless `period` is above 0.
+  worker_timer every(time_limit period, function call) const;
+
+ private:
+  std::weak_ptr<detail::worker_scope> scope_;
+};
+
 /// What the constructor of a worker can learn about it.
 struct worker_context {
   std::string path;  // in the supervision tree, for example "services/pricing/workers/worker-1"
@@ -25,6 +71,7 @@ struct worker_context {
   std::stop_token stop;           // signals that this incarnation must end
   logger log;
   heir_slot& heir;  // keeps state over restarts: `state_(context.heir.get<my_state>())`
+  worker_timers timers = {};
 };
 
 namespace detail {
@@ -35,8 +82,25 @@ using any_result = result<any_value>;
 
 template <class T>
 [[nodiscard]] any_value to_any(T value) {
-  return std::make_shared<const T>(std::move(value));
+  return std::make_shared<T>(std::move(value));  // not const, see `typed`
 }
+
+template <class T>
+[[nodiscard]] any_result to_any_result(result<T> response) {
+  if (!response) return std::move(response).error();
+  return to_any<T>(*std::move(response));
+}
+
+struct sleep_time {
+  duration value;
+};
+
+struct timer_order {
+  time_point due;
+  duration period{0};                  // 0: once
+  std::uint64_t open_request_key = 0;  // see `worker_scope::post`
+  worker_timers::function call = {};
+};
 
 /// What a worker's handlers can use. One object for each incarnation of a worker.
 class worker_scope : public interface {
@@ -51,6 +115,10 @@ class worker_scope : public interface {
   virtual void post(std::uint64_t open_request_key, std::function<void()> function) = 0;
   /// See `call_context::simulated_cost`.
   virtual void simulate_cost(duration cost) = 0;
+  /// Returns the id of the timer. These three are for the worker's own thread.
+  virtual std::uint64_t start_timer(timer_order /*order*/) { return 0; }
+  virtual void cancel_timer(std::uint64_t /*id*/) {}
+  virtual void cancel_timers() {}
 
   rng random;
   const std::stop_token stop;
@@ -72,7 +140,7 @@ class late_response : public interface {
 /// Pass it to the calls of other services, so that they get the remaining time, the same ids and the
 /// same attributes.
 /// Copies stay valid after the handler has returned. Only `deadline`, `id`, `trace`,
-/// `attributes`, `expired` and `remaining` may then be used on other threads than the worker's.
+/// `attributes`, `cancelled`, `expired` and `remaining` may then be used on other threads than the worker's.
 class call_context {
  public:
   call_context(request_id request, trace_id request_trace, time_point request_deadline,
@@ -93,7 +161,12 @@ class call_context {
   /// After this time nobody waits for a response any more.
   [[nodiscard]] time_point deadline() const noexcept { return deadline_; }
   [[nodiscard]] duration remaining() const { return deadline_ - now(); }
-  [[nodiscard]] bool expired() const { return now() >= deadline_; }
+  /// Whether the caller has withdrawn the request. `attributes().cancel` takes a `std::stop_callback`.
+  [[nodiscard]] bool cancelled() const {
+    return attributes_ && attributes_->cancel.stop_requested();
+  }
+  /// Whether nobody waits any more: the deadline has passed, or the request was cancelled.
+  [[nodiscard]] bool expired() const { return cancelled() || now() >= deadline_; }
 
   /// The time of the node's clock, which is virtual in a simulation.
   [[nodiscard]] time_point now() const { return scope_->now(); }
@@ -102,6 +175,12 @@ class call_context {
   /// Signals that this worker must end. Long work checks it and `expired`.
   [[nodiscard]] const std::stop_token& stop() const noexcept { return scope_->stop; }
   [[nodiscard]] const logger& log() const noexcept { return scope_->log; }
+
+  /// For `co_await`. If the request is cancelled or its deadline comes first, the task ends there, with
+  /// that error as its result.
+  [[nodiscard]] detail::sleep_time sleep(time_limit time) const { return {time.value}; }
+  /// Throws std::logic_error in a keyed worker, which has the timers of `this_key`.
+  [[nodiscard]] worker_timers timers() const;
 
   /// Says that the work for this request takes this long. Only a simulation uses it: there, time
   /// passes only where somebody says so.
@@ -116,6 +195,10 @@ class call_context {
   }
   [[nodiscard]] std::uint64_t open_request_key() const noexcept { return open_request_key_; }
   void set_open_request_key(std::uint64_t key) noexcept { open_request_key_ = key; }
+  [[nodiscard]] const std::shared_ptr<detail::key_lifetime>& key() const noexcept { return key_; }
+  void set_key(std::shared_ptr<detail::key_lifetime> session) noexcept {
+    key_ = std::move(session);
+  }
 
  private:
   request_id id_;
@@ -123,7 +206,8 @@ class call_context {
   time_point deadline_;
   std::shared_ptr<detail::worker_scope> scope_;
   detail::shared_attributes attributes_;
-  std::uint64_t open_request_key_ = 0;  // 0 unless the worker responds later
+  std::uint64_t open_request_key_ = 0;         // 0 unless the worker responds later
+  std::shared_ptr<detail::key_lifetime> key_;  // null unless the worker is keyed
 };
 
 /// Lets a worker respond later. Copies belong to the same request. If all are destroyed without a
@@ -135,11 +219,7 @@ class reply {
 
   /// Responds with a value or an error. Only the first call has an effect.
   void operator()(result<Response> response) const {
-    if (response) {
-      target_->deliver(detail::to_any<Response>(*std::move(response)));
-    } else {
-      target_->deliver(std::move(response).error());
-    }
+    target_->deliver(detail::to_any_result(std::move(response)));
   }
 
  private:

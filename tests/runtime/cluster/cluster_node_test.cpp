@@ -1,4 +1,6 @@
+#include <troupe/caf.hpp>
 #include <troupe/cluster.hpp>
+#include <troupe/module/external_request.hpp>
 #include <troupe/support/text.hpp>
 
 #include <google/protobuf/wrappers.pb.h>
@@ -120,6 +122,66 @@ class two_nodes : public testing::Test {
   cluster_node alpha{settings_of("alpha")};
   cluster_node beta{settings_of("beta", alpha.view().address)};
 };
+
+TEST_F(two_nodes, callbacks_and_destructors_of_keys_run_on_the_pool_and_not_with_the_links) {
+  struct brief {
+    std::shared_ptr<void> on_end;
+    word operator()(const word& text) const { return text; }
+    [[nodiscard]] word save() const { return {}; }
+    void restore(const word&) {}
+  };
+  std::promise<bool> destructor;
+  std::promise<bool> callback;
+  const auto report = [](std::promise<bool>& on_pool, const cluster_node& node) {
+    on_pool.set_value(detail::current_unit(actor_system_of(node)) != nullptr);
+  };
+  alpha.add_keyed<brief>("brief", {.idle_time = 1ms}, [&](const std::string&) {
+    return brief{{nullptr, [&](void*) { report(destructor, alpha); }}};
+  });
+  wait_for_providers(beta, "brief", 1);
+  beta.service<word, word>("brief").for_key("a").call(
+      {}, patience, [&](const result<word>&) { report(callback, beta); });
+  EXPECT_TRUE(callback.get_future().get());
+  EXPECT_TRUE(destructor.get_future().get());
+}
+
+TEST(a_singleton_that_hangs, loses_its_lease_to_another_node) {
+  struct stuck {
+    word operator()(const word& text) const {
+      if (text.text.empty()) return {name};
+      begun->count_down();
+      released->wait();
+      EXPECT_TRUE(held.has_ended());
+      return {};
+    }
+    std::string name;
+    lease held;
+    std::latch* begun;
+    std::latch* released;
+  };
+  const test::temporary_folder folder;
+  std::latch begun(1);
+  std::latch released(1);
+  options settings;
+  settings.log.level = "off";
+  settings.store.file = folder / "store";
+  settings.cluster = {.listen = "127.0.0.1:0", .lease_time = 2s};
+  const auto add = [&](cluster_node& node, const std::string& name) {
+    return node.add_singleton<stuck>("one", {.hang_time = 200ms}, [&, name](const lease& held) {
+      return stuck{name, held, &begun, &released};
+    });
+  };
+  cluster_node first(settings);
+  const auto single = add(first, "first");
+  EXPECT_EQ(ask(single), "first");
+  settings.cluster.join = first.view().address;
+  cluster_node second(settings);
+  add(second, "second");
+  while (!begun.try_wait()) static_cast<void>(single.call({"hang"}, 500ms));
+  EXPECT_EQ(ask(single), "second");
+  released.count_down();
+  while (!contains(first.metrics_text(), "\ntroupe_threads_hung 0\n")) std::this_thread::yield();
+}
 
 TEST_F(two_nodes, a_call_goes_to_the_member_that_it_names_or_is_cancelled_if_it_would_stay) {
   alpha.add_function("name", [](const word&) { return word{"alpha"}; });

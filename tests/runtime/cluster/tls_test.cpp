@@ -53,6 +53,21 @@ TEST_F(cluster_tls,
   EXPECT_TRUE(client.certifies("10.0.0.2:1"));
 }
 
+TEST_F(cluster_tls, a_session_expires_on_both_sides_with_the_first_of_its_certificates) {
+  const auto brief = *load(issue("alpha", 1h), "alpha");
+  tls_session client(brief, true);
+  tls_session server(*load(issue("beta", 9h), "beta"), false);
+  EXPECT_FALSE(server.has_expired(brief.expiry_seconds + 1));
+  for (int flight = 0; flight < 2; ++flight) {
+    ASSERT_TRUE(server.receive(client.take_output()));
+    ASSERT_TRUE(client.receive(server.take_output()));
+  }
+  for (const auto* side : {&client, &server}) {
+    EXPECT_FALSE(side->has_expired(brief.expiry_seconds));
+    EXPECT_TRUE(side->has_expired(brief.expiry_seconds + 1));
+  }
+}
+
 TEST_F(cluster_tls, a_node_rejects_its_own_files_if_others_would) {
   EXPECT_TRUE(contains(load(issue("alpha"), "beta").error().text, "not issued for beta"));
   EXPECT_TRUE(contains(load(issue("alpha", -1s), "alpha").error().text, "expired"));

@@ -100,8 +100,9 @@ TEST_F(intercepted_cluster, attributes_reach_another_node) {
   const cluster_node beta(settings_of("beta", alpha_.view().members.at(0).address));
   const auto echo = beta.service<StringValue, StringValue>("echo");
   EXPECT_EQ(ask(echo), "||1");
-  EXPECT_EQ(ask(echo.with({"billing", "user-7", call_priority::background})), "billing|user-7|0");
-  EXPECT_EQ(ask(echo.with({.routing_key = std::string(513, 'k')})),
+  EXPECT_EQ(ask(echo.with_attributes({"billing", "user-7", call_priority::background})),
+            "billing|user-7|0");
+  EXPECT_EQ(ask(echo.with_attributes({.routing_key = std::string(513, 'k')})),
             "a routing key has at most 512 bytes");
   const call_options urgent{.priority = call_priority::urgent};
   EXPECT_EQ(ask(beta.service<StringValue, StringValue>("echo", urgent)), "||2");
@@ -141,7 +142,7 @@ TEST_F(intercepted_cluster, the_interceptors_of_a_singleton_see_calls_and_no_not
   }};
   const auto echo =
       alpha_.add_singleton<attribute_echo>("one", {.interceptors = {playing("guard", steps)}});
-  EXPECT_EQ(ask(echo.with({.caller = "billing"})), "billing||1");
+  EXPECT_EQ(ask(echo.with_attributes({.caller = "billing"})), "billing||1");
 }
 
 }  // namespace

@@ -62,7 +62,7 @@ TEST_F(intercepted_service, one_sees_the_target_the_attributes_the_request_and_t
                std::to_string(*response.template value<int>())};
     return interception::pass();
   }});
-  send(target.with({"billing", "user-7", call_priority::urgent}), 5);
+  send(target.with_attributes({"billing", "user-7", call_priority::urgent}), 5);
   advance(3ms);
   respond(0, 6);
   EXPECT_EQ(events_, (texts{"services/a", "billing|user-7|2", "5", "6"}));
@@ -225,11 +225,13 @@ TEST_F(intercepted_service, nested_calls_inherit_what_their_handle_does_not_set)
     events_.push_back(text_of_attributes(context.attributes()));
     return 0;
   });
-  const auto outer = services_.add_function(
-      "outer", [inner](const int& number, call_context& context, const troupe::reply<int>& done) {
-        (number == 0 ? inner : inner.with({.routing_key = "own"})).call(0, context, done);
-      });
-  const auto named = outer.with({.caller = "web"}).with({"", "user-7", call_priority::background});
+  const auto outer = services_.add_function("outer", [inner](const int& number,
+                                                             call_context& context,
+                                                             const troupe::reply<int>& done) {
+    (number == 0 ? inner : inner.with_attributes({.routing_key = "own"})).call(0, context, done);
+  });
+  const auto named = outer.with_attributes({.caller = "web"})
+                         .with_attributes({"", "user-7", call_priority::background});
   send(outer, 0);
   send(named, 0);
   send(named, 1);
@@ -238,10 +240,11 @@ TEST_F(intercepted_service, nested_calls_inherit_what_their_handle_does_not_set)
 
 TEST_F(intercepted_service, a_caller_has_at_most_256_bytes_and_a_routing_key_512) {
   const auto target = add_holding("a");
-  EXPECT_EQ(*send(target.with({std::string(256, 'c'), std::string(512, 'k')}), 1), "open");
-  EXPECT_EQ(*send(target.with({.caller = std::string(257, 'c')}), 1),
+  EXPECT_EQ(*send(target.with_attributes({std::string(256, 'c'), std::string(512, 'k')}), 1),
+            "open");
+  EXPECT_EQ(*send(target.with_attributes({.caller = std::string(257, 'c')}), 1),
             "too_large: the name of a caller has at most 256 bytes");
-  EXPECT_EQ(*send(target.with({.routing_key = std::string(513, 'k')}), 1),
+  EXPECT_EQ(*send(target.with_attributes({.routing_key = std::string(513, 'k')}), 1),
             "too_large: a routing key has at most 512 bytes");
 }
 

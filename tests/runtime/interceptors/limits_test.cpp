@@ -11,13 +11,13 @@ using limited_service = virtual_node;
 
 TEST_F(limited_service, each_caller_has_its_own_rate_and_learns_when_to_come_back) {
   const auto target = add_holding("a", {.rate_limit = {.per_caller = 2}});
-  const auto greedy = target.with({.caller = "greedy"});
+  const auto greedy = target.with_attributes({.caller = "greedy"});
   send(greedy, 1);
   send(greedy, 2);
   const error rejection = greedy.call(3, 1s).error();
   EXPECT_EQ(rejection.code, errc::rate_limited);
   EXPECT_EQ(rejection.retry_after, 500ms);
-  send(target.with({.caller = "modest"}), 4);
+  send(target.with_attributes({.caller = "modest"}), 4);
   advance(500ms - 1ns);
   send(greedy, 5);
   advance(1ns);
@@ -28,9 +28,9 @@ TEST_F(limited_service, each_caller_has_its_own_rate_and_learns_when_to_come_bac
 
 TEST_F(limited_service, the_total_rate_holds_for_callers_that_change_their_names) {
   const auto target = add_holding("a", {.rate_limit = {.total = 1, .total_burst = 2}});
-  EXPECT_EQ(*send(target.with({.caller = "1"}), 1), "open");
-  EXPECT_EQ(*send(target.with({.caller = "2"}), 1), "open");
-  EXPECT_EQ(*send(target.with({.caller = "3"}), 1),
+  EXPECT_EQ(*send(target.with_attributes({.caller = "1"}), 1), "open");
+  EXPECT_EQ(*send(target.with_attributes({.caller = "2"}), 1), "open");
+  EXPECT_EQ(*send(target.with_attributes({.caller = "3"}), 1),
             "rate_limited: services/a gets more calls than it may (rate_limit.total)");
 }
 
@@ -55,9 +55,9 @@ TEST_F(limited_service, admission_serves_urgent_calls_first_and_sheds_background
   const auto target = add_holding(
       "a", {.admission = {.enabled = true, .min_running = 1, .max_running = 1, .waiting = 2}});
   send(target, 1);
-  const auto background = send(target.with({.priority = call_priority::background}), 2);
+  const auto background = send(target.with_attributes({.priority = call_priority::background}), 2);
   const auto normal = send(target, 3);
-  send(target.with({.priority = call_priority::urgent}), 4);
+  send(target.with_attributes({.priority = call_priority::urgent}), 4);
   EXPECT_EQ(*background,
             "overloaded: services/a has more calls than it can serve in time (admission)");
   respond(0, 1);

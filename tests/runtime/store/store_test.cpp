@@ -29,6 +29,35 @@ TEST_P(any_store, a_lease_has_one_owner_and_a_former_one_can_do_nothing) {
   EXPECT_GT(store.acquire("job", "a", 1h)->fencing(), second.fencing());
 }
 
+TEST_P(any_store, only_the_owner_writes_two_values_at_once_or_erases_all) {
+  const auto code_of = [&](const std::function<void(sql_connection&)>& work) {
+    return store.implementation()->pool.run(work).code;
+  };
+  const auto find = [&] {
+    return *store.implementation()->pool.query(
+        [](sql_connection& connection) { return find_values(connection, "a:", "timers"); });
+  };
+  const auto write = [&](const lease_term& term, const std::string& timers) {
+    return code_of([&](auto& connection) {
+      write_values(connection, term, {{{"state", "s"}, {"timers", timers}}});
+    });
+  };
+  const auto erase = [&](const lease_term& term) {
+    return code_of([&](auto& connection) { erase_values(connection, term); });
+  };
+  for (const char* name : {"a:1", "a:1", "a:2", "ab:1"}) ASSERT_TRUE(store.acquire(name, "x", 0s));
+  EXPECT_EQ(write({"a:1", 2}, "t"), errc::none);
+  EXPECT_EQ(write({"a:2", 1}, ""), errc::none);
+  EXPECT_EQ(write({"ab:1", 1}, "t"), errc::none);
+  EXPECT_EQ(write({"a:1", 1}, "late"), errc::fenced);
+  EXPECT_EQ(erase({"a:1", 1}), errc::fenced);
+  EXPECT_EQ(find(), (sql_rows{{"a:1", "t"}}));
+  for (int round = 0; round < 2; ++round) EXPECT_EQ(erase({"a:1", 2}), errc::none);
+  EXPECT_EQ(find(), sql_rows{});
+  EXPECT_EQ(store.get("a:1", "state")->value, std::nullopt);
+  EXPECT_EQ(store.get("a:2", "state")->value, "s");
+}
+
 TEST_P(any_store, the_database_itself_rejects_a_wrong_fencing_number) {
   EXPECT_FALSE(store.acquire("job", "a", 0s)->put("key", "value"));
   EXPECT_TRUE(sql("UPDATE troupe_values SET value = 'still fine'"));

@@ -18,6 +18,7 @@
 #include "runtime/interceptors/chain.hpp"
 #include "runtime/interceptors/limits.hpp"
 #include "runtime/node/node_metrics.hpp"
+#include "runtime/node/watchdog.hpp"
 #include "runtime/service/periodic_task_actor.hpp"
 #include "runtime/service/service_fallback.hpp"
 #include "runtime/service/service_metrics.hpp"
@@ -40,6 +41,7 @@ namespace troupe::telemetry {
   detail::define_node_metrics(metrics,
                               {.ready = [] { return true; },
                                .supervision = [] { return supervision::supervision_report{}; }});
+  detail::define_watchdog_metrics(metrics, std::make_shared<detail::watchdog>(logger()));
   detail::define_module_metrics(metrics, {.objective_met = [] { return true; },
                                           .cached_answers = [] { return std::uint64_t{0}; }});
   const detail::service_metrics service("services/pricing", {}, metrics);

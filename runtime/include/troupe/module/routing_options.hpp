@@ -26,6 +26,9 @@ struct routing_options {
   // `kills_limit`.
   resilience::retry_backoff backoff = {std::chrono::milliseconds(1), std::chrono::milliseconds(100),
                                        0};
+  // A worker that has not answered a job gets its slot back after a second, because the job may have been
+  // lost. Without this, no job waits behind one that hangs.
+  bool reclaims_slots = true;
 };
 
 }  // namespace troupe::routing

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <troupe/ids.hpp>
+#include <troupe/interface.hpp>
 
 #include <algorithm>
 #include <functional>
@@ -9,16 +10,23 @@
 
 namespace troupe::chaos {
 
-/// Virtual time. Events that are due at the same time run in the order in which they were added.
-class event_queue {
+/// What a simulated network needs of its simulation.
+class timeline : public interface {
  public:
   using action = std::function<void()>;
 
-  [[nodiscard]] time_point now() const noexcept { return now_; }
+  [[nodiscard]] virtual time_point now() const noexcept = 0;
+  virtual void after(duration delay, action work) = 0;
+};
+
+/// Virtual time. Events that are due at the same time run in the order in which they were added.
+class event_queue final : public timeline {
+ public:
+  [[nodiscard]] time_point now() const noexcept override { return now_; }
   /// The number of events so far. Two runs that differ rarely have the same.
   [[nodiscard]] std::uint64_t count() const noexcept { return count_; }
 
-  void after(duration delay, action work) {
+  void after(duration delay, action work) override {
     heap_.push_back({now_ + std::max(delay, duration{0}), ++count_, std::move(work)});
     std::push_heap(heap_.begin(), heap_.end());
   }

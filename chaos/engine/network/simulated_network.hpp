@@ -9,7 +9,7 @@
 #include <string>
 #include <unordered_map>
 
-#include "chaos/cluster/event_queue.hpp"
+#include "chaos/engine/network/event_queue.hpp"
 
 namespace troupe::chaos {
 
@@ -25,7 +25,7 @@ class socket_owner : public interface {
 /// it and is sent again after 200 ms, then 400 ms and so on, and a lost SYN after a second.
 class simulated_network {
  public:
-  simulated_network(event_queue& events, std::uint64_t seed) : events_(events), random_(seed) {}
+  simulated_network(timeline& events, std::uint64_t seed) : events_(events), random_(seed) {}
 
   [[nodiscard]] static std::string address_of(std::size_t host);
 
@@ -41,6 +41,8 @@ class simulated_network {
   void cut(std::size_t from, std::size_t to) { cuts_.try_emplace({from, to}, events_.now()); }
   void heal() { cuts_.clear(); }
 
+  /// Returns the further delay of a segment, or `nullopt` if it is lost. It may be empty.
+  std::function<std::optional<duration>(std::size_t from, std::size_t to)> transit;
   double loss = 0;  // the fraction of segments that are lost
   duration max_latency = std::chrono::milliseconds(1);
   std::uint64_t sent_segments = 0;
@@ -58,10 +60,11 @@ class simulated_network {
   void try_connect(std::uint64_t socket);
   void enqueue(std::uint64_t socket, std::optional<std::string> segment);
   void transmit(std::uint64_t socket, duration timeout);
-  [[nodiscard]] bool drops(std::size_t from, std::size_t to);
+  void deliver(std::uint64_t socket);
+  [[nodiscard]] std::optional<duration> pass(std::size_t from, std::size_t to);
   [[nodiscard]] duration latency() { return random_.between(max_latency / 10, max_latency); }
 
-  event_queue& events_;
+  timeline& events_;
   rng random_;
   std::map<std::size_t, socket_owner*> owners_;
   std::unordered_map<std::uint64_t, socket_state> sockets_;

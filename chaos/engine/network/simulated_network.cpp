@@ -1,4 +1,4 @@
-#include "chaos/cluster/simulated_network.hpp"
+#include "chaos/engine/network/simulated_network.hpp"
 
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
@@ -27,11 +27,13 @@ void simulated_network::detach(std::size_t host) {
   for (const auto socket : open) close(socket);
 }
 
-bool simulated_network::drops(std::size_t from, std::size_t to) {
+std::optional<duration> simulated_network::pass(std::size_t from, std::size_t to) {
   const auto reverse = cuts_.find({to, from});
   const bool is_stalled =
       reverse != cuts_.end() && events_.now() - reverse->second >= first_retransmission;
-  return is_stalled || cuts_.contains({from, to}) || (loss > 0 && random_.chance(loss));
+  if (is_stalled || cuts_.contains({from, to}) || (loss > 0 && random_.chance(loss)))
+    return std::nullopt;
+  return transit ? transit(from, to) : duration{0};
 }
 
 std::uint64_t simulated_network::connect(std::size_t host, const std::string& address) {
@@ -48,7 +50,7 @@ void simulated_network::try_connect(std::uint64_t socket) {
   if (found == sockets_.end() || found->second.is_closed) return;
   const auto from = found->second.host;
   const auto to = found->second.peer_host;
-  if (drops(from, to) || drops(to, from))
+  if (!pass(from, to) || !pass(to, from))
     return events_.after(std::chrono::seconds(1), [this, socket] { try_connect(socket); });
   if (!owners_.contains(to)) {
     close(socket);
@@ -77,9 +79,16 @@ void simulated_network::enqueue(std::uint64_t socket, std::optional<std::string>
 }
 
 void simulated_network::transmit(std::uint64_t socket, duration timeout) {
-  auto& state = sockets_.at(socket);
-  if (drops(state.host, state.peer_host))
+  const auto& state = sockets_.at(socket);
+  const auto delay = pass(state.host, state.peer_host);
+  if (!delay)
     return events_.after(timeout, [this, socket, timeout] { transmit(socket, 2 * timeout); });
+  if (*delay == duration{0}) return deliver(socket);
+  events_.after(*delay, [this, socket] { deliver(socket); });
+}
+
+void simulated_network::deliver(std::uint64_t socket) {
+  auto& state = sockets_.at(socket);
   const auto peer_socket = socket ^ 1U;
   for (auto& segment : std::exchange(state.unsent, {})) {
     if (!segment) sockets_.erase(socket);

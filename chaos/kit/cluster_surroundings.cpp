@@ -1,0 +1,126 @@
+#include "chaos/kit/cluster_surroundings.hpp"
+
+#include <troupe/module/child_spec.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::chaos {
+
+class cluster_surroundings::node_links final : public detail::simulated_links,
+                                               private socket_owner {
+ public:
+  node_links(cluster_surroundings& owner, std::uint32_t node, std::string name)
+      : owner_(owner), node_(node), name_(std::move(name)) {}
+
+  [[nodiscard]] std::string name() const override { return name_; }
+  [[nodiscard]] std::string address() const override {
+    return simulated_network::address_of(node_);
+  }
+  [[nodiscard]] std::vector<std::string> seeds() const override { return owner_.addresses_; }
+  void listen(listener events) override {
+    events_ = std::move(events);
+    owner_.network_.attach(node_, *this);
+  }
+  void shut_down() override {
+    owner_.network_.detach(node_);
+    events_ = {};
+  }
+  [[nodiscard]] std::uint64_t connect(const std::string& target) override {
+    return owner_.network_.connect(node_, target);
+  }
+  void send(std::uint64_t socket, std::string_view bytes) override {
+    owner_.network_.send(socket, bytes);
+  }
+  void close(std::uint64_t socket) override { owner_.network_.close(socket); }
+
+ private:
+  void accepted(std::uint64_t socket, const std::string& peer) override {
+    events_.accepted(socket, peer);
+  }
+  void received(std::uint64_t socket, std::string bytes) override {
+    events_.received(socket, std::move(bytes));
+  }
+  void closed(std::uint64_t socket) override { events_.closed(socket); }
+
+  cluster_surroundings& owner_;
+  const std::uint32_t node_;
+  const std::string name_;
+  listener events_;
+};
+
+class cluster_surroundings::node_store final : public detail::simulated_store {
+ public:
+  node_store(const cluster_surroundings& owner, duration timeout,
+             std::function<void(duration)> spend)
+      : owner_(owner.alive_), timeout_(timeout), spend_(std::move(spend)) {}
+
+  [[nodiscard]] time_point now() const override {
+    return *owner_ == nullptr ? time_point{} : (*owner_)->now();
+  }
+
+  // Half of the calls that fail have taken effect.
+  [[nodiscard]] error use(const std::function<void()>& call) override {
+    if (*owner_ == nullptr) return {errc::unavailable, "the simulation has ended"};
+    cluster_surroundings& owner = **owner_;
+    duration time = owner.call_time_ ? owner.call_time_() : duration{0};
+    if (owner.on_stalled_call_) {
+      owner.on_stalled_call_();
+      time = timeout_;
+    }
+    spend_(std::min(time, timeout_));
+    if (time < timeout_ || owner.random_.chance(0.5)) call();
+    if (time < timeout_) return {};
+    return {errc::unavailable, "the simulated store did not respond within store.timeout"};
+  }
+
+ private:
+  const std::shared_ptr<cluster_surroundings*> owner_;
+  const duration timeout_;
+  const std::function<void(duration)> spend_;
+};
+
+cluster_surroundings::cluster_surroundings(simulation& clock, faulty_world& world,
+                                           std::uint64_t seed)
+    : clock_(clock),
+      world_(world),
+      random_(supervision::seed_for(seed, "surroundings")),
+      network_(*this, random_()) {
+  network_.transit = std::bind_front(&cluster_surroundings::transit, this);
+}
+
+std::shared_ptr<detail::simulated_links> cluster_surroundings::links_of(std::uint32_t node,
+                                                                        const std::string& name) {
+  addresses_.push_back(simulated_network::address_of(node));
+  return std::make_shared<node_links>(*this, node, name);
+}
+
+std::shared_ptr<detail::simulated_store> cluster_surroundings::store_of(
+    duration timeout, std::function<void(duration)> spend) {
+  return std::make_shared<node_store>(*this, timeout, std::move(spend));
+}
+
+std::string cluster_surroundings::shared_file() {
+  if (!folder_) folder_.emplace();
+  return folder_->path + "/store.sqlite";
+}
+
+// TCP repairs what the other faults would do to a segment.
+std::optional<duration> cluster_surroundings::transit(std::size_t from, std::size_t to) {
+  if (!world_.faults().any_on()) return duration{0};
+  const fault_target link =
+      link_target(static_cast<std::uint32_t>(from), static_cast<std::uint32_t>(to));
+  target_faults faults = world_.faults().faults_at(link);
+  std::erase_if(faults, [](const injected_fault* fault) {
+    const std::string_view family = fault->family().name;
+    return family != "partition" && family != "loss" && family != "latency";
+  });
+  const auto segment =
+      caf::make_mailbox_element(nullptr, caf::make_message_id(), {}, caf::message());
+  message_delivery delivery(link, *segment);
+  world_.faults().decide(delivery, faults);
+  if (delivery.lost) return std::nullopt;
+  return delivery.delay;
+}
+
+}  // namespace troupe::chaos

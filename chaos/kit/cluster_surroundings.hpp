@@ -1,0 +1,57 @@
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "chaos/engine/base/temporary_folder.hpp"
+#include "chaos/engine/network/simulated_network.hpp"
+#include "chaos/engine/simulator/simulation.hpp"
+#include "chaos/engine/world/faulty_world.hpp"
+#include "runtime/node/simulated_process.hpp"
+
+namespace troupe::chaos {
+
+/// The network and the databases around the nodes of a program, with the faults of their world.
+class cluster_surroundings final : public store_controls, private timeline {
+ public:
+  cluster_surroundings(simulation& clock, faulty_world& world, std::uint64_t seed);
+  ~cluster_surroundings() override { *alive_ = nullptr; }
+
+  /// Makes the node a member of the cluster.
+  [[nodiscard]] std::shared_ptr<detail::simulated_links> links_of(std::uint32_t node,
+                                                                  const std::string& name);
+  /// `spend` lets time pass for the handler that calls the store.
+  [[nodiscard]] std::shared_ptr<detail::simulated_store> store_of(
+      duration timeout, std::function<void(duration)> spend);
+  /// The database that the members share.
+  [[nodiscard]] std::string shared_file();
+  [[nodiscard]] bool has_members() const noexcept { return !addresses_.empty(); }
+
+  void stall(std::function<void()> on_call) override { on_stalled_call_ = std::move(on_call); }
+  void slow(std::function<duration()> call_time) override { call_time_ = std::move(call_time); }
+
+ private:
+  class node_links;
+  class node_store;
+
+  [[nodiscard]] time_point now() const noexcept override { return clock_.now(); }
+  void after(duration delay, action work) override { clock_.call_after(delay, std::move(work)); }
+  [[nodiscard]] std::optional<duration> transit(std::size_t from, std::size_t to);
+
+  simulation& clock_;
+  faulty_world& world_;
+  rng random_;
+  simulated_network network_;
+  std::vector<std::string> addresses_;
+  std::optional<temporary_folder> folder_;
+  std::function<void()> on_stalled_call_;
+  std::function<duration()> call_time_;
+  // The program may keep its store after the simulation.
+  const std::shared_ptr<cluster_surroundings*> alive_ =
+      std::make_shared<cluster_surroundings*>(this);
+};
+
+}  // namespace troupe::chaos

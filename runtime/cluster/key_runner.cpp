@@ -1,0 +1,134 @@
+#include "runtime/cluster/key_runner.hpp"
+
+#include <map>
+#include <utility>
+
+#include "runtime/node/scheduler.hpp"
+
+namespace troupe::cluster {
+namespace {
+
+using detail::any_keyed_worker;
+using detail::any_result;
+using detail::any_value;
+
+/// Brings a response from any thread to a function on the runner, where the state can be saved.
+class posted_response final : public detail::late_response {
+ public:
+  posted_response(const call_context& context, std::function<void(any_result)> receive)
+      : scope_(context.scope()), key_(context.open_request_key()), receive_(std::move(receive)) {}
+  ~posted_response() override {
+    if (!delivered_)
+      deliver(error{errc::unavailable, "the worker dropped the request without a response"});
+  }
+
+  void deliver(any_result response) override {
+    if (!delivered_.exchange(true))
+      scope_->post(key_, std::bind_front(std::move(receive_), std::move(response)));
+  }
+
+ private:
+  const std::shared_ptr<detail::worker_scope> scope_;
+  const std::uint64_t key_;
+  std::function<void(any_result)> receive_;
+  std::atomic<bool> delivered_ = false;
+};
+
+class key_runner final : public detail::any_worker {
+ public:
+  explicit key_runner(key_runner_setup setup) : setup_(std::move(setup)) {}
+
+  [[nodiscard]] std::optional<any_result> handle(const any_value& content, call_context& context,
+                                                 const make_late_response& later) override {
+    const keyed_request& job = *envelope_of<keyed_request>(content);
+    const attempt current{content, worker_for(job), session_for(content)};
+    context.set_key(current.session);
+    const auto keep_open = [&] { return keep(current, later(), context); };
+    auto response = current.worker->handle(job.request, context, keep_open);
+    if (!response) return std::nullopt;
+    return conclude(current, *std::move(response));
+  }
+
+ private:
+  struct attempt {
+    any_value content;
+    std::shared_ptr<any_keyed_worker> worker;
+    std::shared_ptr<detail::key_session> session;
+    std::shared_ptr<detail::late_response> response = {};
+    worker_timer expiry = {};
+  };
+
+  [[nodiscard]] std::shared_ptr<any_keyed_worker> worker_for(const keyed_request& job) const {
+    if (!job.is_worker_taken.exchange(true) && job.state.worker)
+      return std::static_pointer_cast<any_keyed_worker>(std::exchange(job.state.worker, {}));
+    std::shared_ptr<any_keyed_worker> fresh = setup_.make(job.key);
+    if (job.state.bytes) fresh->restore(*job.state.bytes);
+    auto* const address = fresh.get();
+    return {address, [owner = std::move(fresh)](any_keyed_worker*) mutable {
+              detail::run_off_links([ending = std::move(owner)] {});
+            }};
+  }
+
+  [[nodiscard]] std::shared_ptr<detail::key_session> session_for(const any_value& content) const {
+    const keyed_request& job = *envelope_of<keyed_request>(content);
+    auto session = std::make_shared<detail::key_session>(
+        detail::key_session{{}, job.key, setup_.request_type, setup_.max_timers, job.state.timers});
+    if (!job.release) return session;
+    // The program may keep the session for any time.
+    session->release = [weak = std::weak_ptr(content)] {
+      const any_value alive = weak.lock();
+      const auto* request = alive ? envelope_of<keyed_request>(alive) : nullptr;
+      if (request != nullptr && !request->is_released.exchange(true)) request->release();
+    };
+    return session;
+  }
+
+  // A coroutine always ends by itself. A worker that keeps its `reply` may not.
+  std::shared_ptr<detail::late_response> keep(attempt current,
+                                              std::shared_ptr<detail::late_response> response,
+                                              const call_context& context) {
+    const std::uint64_t id = context.open_request_key();
+    const auto expire = [this, id](call_context&) {
+      open_.at(id).session->is_over = true;
+      if (!open_.at(id).worker->has_open_tasks()) open_.erase(id);
+    };
+    current.response = std::move(response);
+    current.expiry = {context.scope(),
+                      context.scope()->start_timer({.due = context.deadline(), .call = expire})};
+    open_.emplace(id, std::move(current));
+    return std::make_shared<posted_response>(context, [this, id](any_result outcome) {
+      const auto found = open_.find(id);
+      if (found == open_.end()) return;
+      found->second.expiry.cancel();
+      found->second.session->is_over = true;
+      found->second.response->deliver(conclude(found->second, std::move(outcome)));
+      open_.erase(found);
+    });
+  }
+
+  static any_result conclude(const attempt& ended, any_result response) {
+    if (!response) return response;
+    const keyed_request& job = *envelope_of<keyed_request>(ended.content);
+    if (job.is_released && !ended.session->is_released)
+      return error{errc::unavailable, "an earlier attempt at the request has released its key"};
+    key_state state;
+    if (ended.session->is_erased) {
+      state = {.bytes = std::string(), .is_erased = true};
+    } else if (!job.is_released) {
+      state = {ended.worker->save(), ended.worker, std::move(ended.session->timers)};
+    }
+    return enclose(*response, std::make_shared<const keyed_response>(
+                                  keyed_response{*response, std::move(state), job.request}));
+  }
+
+  const key_runner_setup setup_;
+  std::map<std::uint64_t, attempt> open_;  // by the keys of their open requests
+};
+
+}  // namespace
+
+std::unique_ptr<detail::any_worker> make_key_runner(key_runner_setup setup) {
+  return std::make_unique<key_runner>(std::move(setup));
+}
+
+}  // namespace troupe::cluster

@@ -1,0 +1,82 @@
+#pragma once
+
+// A program's cluster in a `simulation`. It links troupe::simulation and troupe::cluster.
+//
+//   void install(troupe::group& node, troupe::cluster_handle& cluster);  // `main` calls it, too
+//
+//   troupe::simulation world(options);
+//   troupe::cluster_simulation cluster(world, 3, install);
+//   world.inject("partition", "from: 2s, lasts: 6s");
+//   world.load(cluster.service<order, receipt>("n1", "orders"), {.request = random_order});
+
+#include <troupe/cluster.hpp>
+#include <troupe/simulation.hpp>
+
+#include <algorithm>
+#include <functional>
+#include <stdexcept>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace troupe {
+
+namespace detail {
+
+/// Adds the cluster, the store, and a module that calls `install` at each start.
+[[nodiscard]] std::vector<module_definition> with_installer(
+    std::vector<module_definition> modules, std::function<void(group&, cluster_handle&)> install);
+
+// It needs <troupe/module.hpp>, and with that CAF.
+extern template cluster_handle& find_module<cluster_handle>(const module_list&);
+
+}  // namespace detail
+
+/// Nodes that join over a simulated network and share one simulated store. All else is the real cluster.
+class cluster_simulation {
+ public:
+  /// Adds the services of one node. It is called at each start of that node.
+  using installer = std::function<void(group& node, cluster_handle& cluster)>;
+
+  /// Starts the nodes "n1", "n2" and so on, like `add_node`. `world` must outlive this object.
+  cluster_simulation(simulation& world, std::size_t nodes, const installer& install)
+      : world_(world) {
+    for (std::size_t number = 1; number <= nodes; ++number)
+      add_node(std::string("n").append(std::to_string(number)), install);
+  }
+
+  /// Starts a node, and lets time pass until it sees all others as up. Throws std::runtime_error if it
+  /// does not.
+  void add_node(const std::string& name, const installer& install,
+                std::vector<module_definition> modules = {}) {
+    world_.node(name, detail::with_installer(std::move(modules), install));
+    const auto has_joined = [count = ++nodes_](const cluster_view& view) {
+      return view.problem.empty() &&
+             std::ranges::count(view.members, member_state::up, &cluster_member::state) == count;
+    };
+    if (!handle(name).wait_until(has_joined, std::chrono::minutes(1)))
+      throw std::runtime_error("the node '" + name + "' did not join the cluster");
+  }
+
+  /// For `view`, `drain` and `store`. It is valid until the node starts again.
+  [[nodiscard]] cluster_handle& handle(const std::string& node_name) const {
+    return world_.find_module<cluster_handle>(node_name);
+  }
+
+  /// Calls a service from this node, for this key unless that is empty. It stays valid over crashes.
+  template <class Request, class Response>
+  [[nodiscard]] troupe::service<Request, Response> service(const std::string& node_name,
+                                                           const std::string& name,
+                                                           const std::string& key = {}) const {
+    return world_.find_service<cluster_handle>(node_name, [name, key](cluster_handle& cluster) {
+      const auto found = cluster.service<Request, Response>(name);
+      return key.empty() ? troupe::service<Request, Response>(found) : found.for_key(key);
+    });
+  }
+
+ private:
+  simulation& world_;
+  std::ptrdiff_t nodes_ = 0;
+};
+
+}  // namespace troupe

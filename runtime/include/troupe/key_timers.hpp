@@ -1,0 +1,20 @@
+#pragma once
+
+#include <troupe/ids.hpp>
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+namespace troupe::detail {
+
+struct key_timer {
+  time_point due;
+  std::string request;         // serialized
+  std::uint32_t attempts = 0;  // on this node
+};
+
+/// The timers of one key by their names. See `key_context::set_timer`.
+using key_timers = std::map<std::string, key_timer>;
+
+}  // namespace troupe::detail

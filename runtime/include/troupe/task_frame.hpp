@@ -1,0 +1,195 @@
+#pragma once
+
+// What runs a `task` (<troupe/task.hpp>), without its types. Only the worker of the request uses it, so
+// nothing here has a lock. No coroutine resumes another one: `task_frame::resume` does, from outside.
+
+#include <troupe/worker.hpp>
+
+#include <coroutine>
+#include <exception>
+#include <functional>
+#include <list>
+#include <memory>
+#include <optional>
+#include <stop_token>
+#include <type_traits>
+#include <vector>
+
+namespace troupe::detail {
+
+/// GCC before version 13 destroys the members of an aggregate and the captures of a lambda twice, if that
+/// is a temporary in the operand of `co_await` (its bugs 99576 and 101367).
+#if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 13
+inline constexpr bool has_safe_temporaries = false;
+#else
+inline constexpr bool has_safe_temporaries = true;
+#endif
+
+/// The base of all that a task may await. Anything else might resume it on another thread.
+struct awaitable {
+  [[nodiscard]] static bool await_ready() noexcept { return false; }
+};
+
+class awaited_sleep;
+
+/// The promise of a task.
+class task_frame {
+ public:
+  [[nodiscard]] static std::suspend_always initial_suspend() noexcept { return {}; }
+  [[nodiscard]] static std::suspend_always final_suspend() noexcept { return {}; }
+  void unhandled_exception() noexcept { thrown = std::current_exception(); }
+  template <std::derived_from<awaitable> Awaitable>
+  static Awaitable await_transform(Awaitable awaited) {
+    return awaited;
+  }
+  static awaited_sleep await_transform(sleep_time time);
+
+  /// Returns true if the task has ended without a wait. Otherwise `on_end` is called later; it may
+  /// destroy the frame. `inherited` must outlive the frame.
+  [[nodiscard]] bool start(const call_context& inherited, std::function<void()> on_end);
+  void resume();
+  /// Ends the task where it waits.
+  void interrupt(error reason);
+  [[nodiscard]] const call_context& context() const noexcept { return *context_; }
+
+  std::coroutine_handle<> handle;
+  std::exception_ptr thrown;
+  error interruption;
+  std::optional<duration> max_time;  // see `task::within`
+  bool is_shielded = false;
+
+ private:
+  const call_context* context_ = nullptr;
+  std::unique_ptr<const call_context> own_context_;
+  std::function<void()> on_end_;
+};
+
+struct frame_deleter {
+  void operator()(task_frame* frame) const { std::coroutine_handle<>(frame->handle).destroy(); }
+};
+using owned_frame = std::unique_ptr<task_frame, frame_deleter>;
+
+/// A wait for something outside of the worker. What arrives after the frame was destroyed is dropped.
+class suspension : public awaitable {
+ public:
+  struct state {
+    task_frame* frame = nullptr;  // null once the wait has ended
+    std::optional<any_result> response = {};
+    std::shared_ptr<void> cleanup = {};  // is released when the wait ends
+  };
+
+  suspension() = default;
+  suspension(suspension&&) noexcept = default;
+  suspension(const suspension&) = delete;
+  suspension& operator=(const suspension&) = delete;
+  suspension& operator=(suspension&&) = delete;
+  ~suspension() {
+    if (state_) *state_ = {};
+  }
+
+ protected:
+  std::shared_ptr<state> state_;
+};
+
+class awaited_sleep : public suspension {
+ public:
+  explicit awaited_sleep(duration time) : time_(time) {}
+  template <class Promise>
+  void await_suspend(std::coroutine_handle<Promise> awaiting) {
+    begin(awaiting.promise());
+  }
+  static void await_resume() noexcept {}
+
+ private:
+  void begin(task_frame& frame);
+
+  duration time_;
+};
+
+inline awaited_sleep task_frame::await_transform(sleep_time time) {
+  return awaited_sleep(time.value);
+}
+
+class service_client;
+
+class awaited_call : public suspension {
+ public:
+  awaited_call(std::shared_ptr<service_client> client, any_value request,
+               shared_attributes attributes)
+      : client_(std::move(client)),
+        request_(std::move(request)),
+        attributes_(std::move(attributes)) {}
+  template <class Promise>
+  void await_suspend(std::coroutine_handle<Promise> awaiting) {
+    begin(awaiting.promise());
+  }
+  any_result await_resume() { return std::move(state_->response).value(); }
+
+ private:
+  void begin(task_frame& frame);
+
+  std::shared_ptr<service_client> client_;
+  any_value request_;
+  shared_attributes attributes_;
+};
+
+/// Waits for several tasks: until all have ended, one has thrown, or one has won the race.
+class task_join : public awaitable {
+ public:
+  template <class Promise>
+  bool await_suspend(std::coroutine_handle<Promise> awaiting) {
+    return !begin(awaiting.promise());
+  }
+
+ protected:
+  explicit task_join(bool (*wins)(task_frame&) = nullptr) : wins_(wins) {}
+
+  void add(owned_frame added) { children_.push_back({.frame = std::move(added)}); }
+  [[nodiscard]] std::size_t size() const noexcept { return children_.size(); }
+  [[nodiscard]] task_frame& child(std::size_t index) const { return *children_[index].frame; }
+  void rethrow_any() const;
+  /// Cancels and destroys the others, and returns the task that has ended last.
+  [[nodiscard]] task_frame& end_race();
+
+ private:
+  struct runner {
+    // In a race, each has a token of its own.
+    std::stop_source cancellation = std::stop_source(std::nostopstate);
+    std::unique_ptr<const call_context> context = {};
+    owned_frame frame;
+  };
+
+  /// These return whether the wait is over.
+  [[nodiscard]] bool begin(task_frame& parent);
+  [[nodiscard]] bool count_end(task_frame& ended);
+
+  bool (*wins_)(task_frame&);
+  std::vector<runner> children_;
+  std::size_t ended_ = 0;
+  task_frame* last_ = nullptr;
+};
+
+/// The handlers of one worker that have not ended. Their frames are destroyed with it.
+class task_set {
+ public:
+  struct handler {
+    any_value request;
+    call_context context;
+    std::shared_ptr<late_response> response;
+    any_result (*take)(task_frame&) = nullptr;
+    owned_frame frame = {};  // refers to the request and the context
+  };
+  using position = std::list<handler>::iterator;
+
+  [[nodiscard]] position add(handler added) { return open_.insert(open_.end(), std::move(added)); }
+  /// An exception of the handler leaves this function, or the one that resumes it.
+  void start(position added);
+  [[nodiscard]] bool empty() const noexcept { return open_.empty(); }
+
+ private:
+  void finish(position ended);
+
+  std::list<handler> open_;
+};
+
+}  // namespace troupe::detail

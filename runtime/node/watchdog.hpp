@@ -1,0 +1,109 @@
+#pragma once
+
+#include <troupe/log.hpp>
+#include <troupe/worker.hpp>
+
+#include <atomic>
+#include <condition_variable>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <thread>
+#include <vector>
+
+namespace troupe::detail {
+
+/// What one incarnation of a worker is doing, as the watchdog sees it.
+struct worker_activity {
+  static constexpr time_point idle = time_point::max();
+
+  std::string path;
+  bool shares_thread = true;
+  duration hang_time{0};  // see `service_options`
+  // The watchdog calls each of these once at most.
+  std::function<void()> stop = {};
+  std::function<void()> give_up = {};
+  // The worker sets these while a handler runs.
+  std::atomic<time_point> begun = idle;
+  std::atomic<time_point> deadline = idle;
+};
+
+/// A thread beside the actors of a node that keeps the promises which they cannot keep while code of the
+/// program holds their thread. It ends calls whose router cannot run, and gives up workers that hang.
+/// Thread-safe.
+class watchdog {
+ public:
+  using callback = std::function<void(any_result)>;
+
+  /// Beyond this many, no further worker is replaced and the node is not live.
+  static constexpr std::uint32_t max_hung_threads = 32;
+  /// A call is ended this long after its deadline if a handler holds a shared thread,
+  static constexpr duration held_grace = std::chrono::milliseconds(10);
+  /// and else after this time. A handler that runs this long is named in the log.
+  static constexpr duration period = std::chrono::milliseconds(100);
+
+  explicit watchdog(logger log) : log_(std::move(log)) {}
+  ~watchdog() { stop(); }
+  watchdog(const watchdog&) = delete;
+  watchdog& operator=(const watchdog&) = delete;
+
+  /// Starts the thread, unless it runs or was stopped.
+  void start();
+  /// Ends the thread, and the calls that are left with `stopping`.
+  void stop();
+
+  /// Keeps the callback of a call. `take` must follow exactly once, with the returned index.
+  [[nodiscard]] std::uint32_t add_call(time_point deadline, callback done);
+  /// Returns the callback, which is empty if the watchdog has called it.
+  [[nodiscard]] callback take(std::uint32_t index);
+
+  /// Watches a worker for as long as the object exists.
+  void add_worker(const std::shared_ptr<const worker_activity>& added);
+
+  /// Does what is due, and returns when to call it again. Only one thread calls it.
+  time_point check(time_point now);
+
+  /// The threads that were given up, or would have been, and have not come back.
+  [[nodiscard]] std::uint32_t hung_threads() const noexcept { return hung_threads_; }
+  [[nodiscard]] std::uint64_t workers_given_up() const noexcept { return workers_given_up_; }
+
+ private:
+  struct open_call {
+    time_point deadline = time_point::max();
+    callback done = {};
+  };
+  struct watched_worker {
+    enum class phase : std::uint8_t { running, told_to_stop, given_up };
+
+    std::weak_ptr<const worker_activity> activity;
+    phase reached = phase::running;
+    time_point next_report = {};
+  };
+
+  void run();
+  /// Returns whether a handler holds a shared thread.
+  [[nodiscard]] bool check_workers(time_point now);
+  [[nodiscard]] bool holds_thread(watched_worker& worker, const worker_activity& activity,
+                                  time_point now) const;
+  [[nodiscard]] bool is_hung(watched_worker& worker, const worker_activity& activity,
+                             time_point now, bool may_replace);
+  time_point end_calls(time_point latest_deadline, const error& reason);
+
+  const logger log_;
+  std::mutex lock_;
+  std::condition_variable changed_;
+  std::vector<open_call> calls_;
+  std::vector<std::uint32_t> free_;  // indexes of `calls_`
+  std::vector<watched_worker> new_workers_;
+  time_point next_check_ = time_point::max();
+  bool is_stopped_ = false;
+  std::thread thread_;
+
+  std::vector<watched_worker> workers_;  // only `check` uses them
+  std::atomic<std::uint32_t> hung_threads_ = 0;
+  std::atomic<std::uint64_t> workers_given_up_ = 0;
+};
+
+}  // namespace troupe::detail

@@ -1,0 +1,152 @@
+#include <troupe/service.hpp>
+#include <troupe/task_frame.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::detail {
+
+namespace {
+
+std::unique_ptr<const call_context> derived_context(const call_context& base, time_point deadline,
+                                                    shared_attributes attributes) {
+  auto out = std::make_unique<call_context>(base.id(), base.trace(), deadline, base.scope(),
+                                            std::move(attributes));
+  out->set_open_request_key(base.open_request_key());
+  return out;
+}
+
+shared_attributes without_cancellation(const shared_attributes& attributes) {
+  call_attributes out = or_defaults(attributes);
+  out.cancel = {};
+  return std::make_shared<const call_attributes>(std::move(out));
+}
+
+void interrupt(suspension::state& wait, errc code, const char* reason) {
+  if (auto* frame = std::exchange(wait.frame, nullptr)) frame->interrupt({code, reason});
+}
+
+/// What can end a sleep.
+struct sleep_triggers {
+  sleep_triggers(worker_timer started, const std::stop_token& cancel,
+                 std::function<void()> on_cancel)
+      : alarm(std::move(started)), cancellation(cancel, std::move(on_cancel)) {}
+  sleep_triggers(const sleep_triggers&) = delete;
+  sleep_triggers& operator=(const sleep_triggers&) = delete;
+  ~sleep_triggers() { alarm.cancel(); }
+
+  worker_timer alarm;
+  std::stop_callback<std::function<void()>> cancellation;
+};
+
+}  // namespace
+
+bool task_frame::start(const call_context& inherited, std::function<void()> on_end) {
+  context_ = &inherited;
+  if (max_time) {
+    const time_point end = deadline_after(inherited.now(), *max_time);
+    const shared_attributes attributes = inherited.nested_attributes();
+    own_context_ =
+        is_shielded ? derived_context(inherited, end, without_cancellation(attributes))
+                    : derived_context(inherited, std::min(end, inherited.deadline()), attributes);
+    context_ = own_context_.get();
+  }
+  handle.resume();
+  on_end_ = std::move(on_end);
+  return handle.done();
+}
+
+void task_frame::resume() {
+  handle.resume();
+  if (handle.done()) std::exchange(on_end_, {})();
+}
+
+void task_frame::interrupt(error reason) {
+  interruption = std::move(reason);
+  std::exchange(on_end_, {})();
+}
+
+void awaited_sleep::begin(task_frame& frame) {
+  state_ = std::make_shared<state>(state{.frame = &frame});
+  const call_context& context = frame.context();
+  const std::uint64_t key = context.open_request_key();
+  const time_point end = context.now() + std::max(time_, duration{1});
+  const auto ring = [wait = state_, is_late = end >= context.deadline()](call_context&) {
+    if (is_late) return interrupt(*wait, errc::deadline_exceeded, "the deadline ended a sleep");
+    if (auto* sleeper = std::exchange(wait->frame, nullptr)) sleeper->resume();
+  };
+  const auto cancel = [wait = state_, scope = context.scope(), key] {
+    scope->post(key, [wait] { interrupt(*wait, errc::cancelled, "the call was cancelled"); });
+  };
+  const auto id = context.scope()->start_timer(
+      {.due = std::min(end, context.deadline()), .open_request_key = key, .call = ring});
+  state_->cleanup = std::make_shared<sleep_triggers>(worker_timer(context.scope(), id),
+                                                     context.attributes().cancel, cancel);
+}
+
+void awaited_call::begin(task_frame& frame) {
+  state_ = std::make_shared<state>(state{.frame = &frame});
+  const call_context& context = frame.context();
+  client_->send(nested_request(std::move(request_), context, attributes_),
+                [wait = state_, scope = context.scope(),
+                 key = context.open_request_key()](any_result response) mutable {
+                  scope->post(key,
+                              [wait = std::move(wait), response = std::move(response)]() mutable {
+                                wait->response = std::move(response);
+                                if (auto* caller = std::exchange(wait->frame, nullptr))
+                                  caller->resume();
+                              });
+                });
+}
+
+bool task_join::begin(task_frame& parent) {
+  const call_context& inherited = parent.context();
+  for (runner& each : children_) {
+    if (wins_ != nullptr) {
+      each.cancellation = {};
+      const auto own = std::make_shared<const call_attributes>(
+          call_attributes{.cancel = each.cancellation.get_token()});
+      each.context = derived_context(inherited, inherited.deadline(),
+                                     merged(own, inherited.nested_attributes()));
+    }
+    task_frame* const frame = each.frame.get();
+    const auto on_end = [this, &parent, frame] {
+      if (count_end(*frame)) parent.resume();
+    };
+    if (frame->start(each.context ? *each.context : inherited, on_end) && count_end(*frame))
+      return true;
+  }
+  return children_.empty();
+}
+
+bool task_join::count_end(task_frame& ended) {
+  last_ = &ended;
+  return ++ended_ == children_.size() || ended.thrown || (wins_ != nullptr && wins_(ended));
+}
+
+void task_join::rethrow_any() const {
+  if (last_ != nullptr && last_->thrown) std::rethrow_exception(last_->thrown);
+}
+
+task_frame& task_join::end_race() {
+  for (runner& each : children_) {
+    if (each.frame.get() == last_) continue;
+    each.cancellation.request_stop();
+    each.frame.reset();
+  }
+  return *last_;
+}
+
+void task_set::start(position added) {
+  if (added->frame->start(added->context, [this, added] { finish(added); })) finish(added);
+}
+
+// After an exception the handler stays, so that nothing responds before the worker has ended.
+void task_set::finish(position ended) {
+  any_result response = ended->take(*ended->frame);
+  const auto target = std::move(ended->response);
+  open_.erase(ended);
+  target->deliver(std::move(response));
+}
+
+}  // namespace troupe::detail

@@ -1,0 +1,62 @@
+// The functions of the public interface for workers (runtime/include/troupe/worker.hpp and keyed.hpp).
+
+#include <troupe/keyed.hpp>
+#include <troupe/worker.hpp>
+
+#include <algorithm>
+#include <stdexcept>
+#include <utility>
+
+namespace troupe {
+
+namespace {
+
+worker_timer start_timer(const std::shared_ptr<detail::worker_scope>& scope, duration delay,
+                         duration period, worker_timers::function call) {
+  if (!scope) return {};
+  // A timer that sets itself again without a delay must not keep its worker from other work.
+  const time_point due = scope->now() + std::max(delay, duration{1});
+  return {scope, scope->start_timer({.due = due, .period = period, .call = std::move(call)})};
+}
+
+}  // namespace
+
+void worker_timer::cancel() const {
+  if (const auto scope = scope_.lock()) scope->cancel_timer(id_);
+}
+
+worker_timer worker_timers::after(time_limit delay, function call) const {
+  return start_timer(scope_.lock(), delay.value, duration{0}, std::move(call));
+}
+
+worker_timer worker_timers::every(time_limit period, function call) const {
+  if (period.value <= duration{0}) throw std::invalid_argument("a period must be above 0");
+  return start_timer(scope_.lock(), period.value, period.value, std::move(call));
+}
+
+worker_timers call_context::timers() const {
+  if (key_) throw std::logic_error("a keyed worker sets timers with this_key(context).set_timer");
+  return worker_timers(scope_);
+}
+
+key_context::key_context(const call_context& context)
+    : session_(std::static_pointer_cast<detail::key_session>(context.key())),
+      scope_(context.scope()) {
+  if (!session_) throw std::logic_error("this_key is for the workers of `add_keyed`");
+}
+
+void key_context::add_timer(const std::string& timer_name, duration delay,
+                            const std::type_info& type, std::string request) const {
+  if (type != *session_->request_type)
+    throw std::invalid_argument(
+        "the request of a timer must have the type of the service's requests");
+  if (!session_->timers.contains(timer_name) && session_->timers.size() >= session_->max_timers)
+    throw std::length_error("the key has as many timers as keyed_options::max_timers allows");
+  session_->timers[timer_name] = {scope_->now() + delay, std::move(request)};
+}
+
+void key_context::release() const {
+  if (session_->release && !std::exchange(session_->is_released, true)) session_->release();
+}
+
+}  // namespace troupe
