@@ -120,18 +120,21 @@ bool was_computed_after(time_point time, const request_record& cached, const run
   });
 }
 
+std::map<std::uint32_t, std::vector<time_point>> invalidations_by_node(const run_history& history) {
+  std::map<std::uint32_t, std::vector<time_point>> out;
+  for (const auto& event : history.events) {
+    if (event.kind == event_record::event_kind::invalidated) out[event.node].push_back(event.time);
+  }
+  return out;
+}
+
 // Other nodes keep their answers, so this holds only where nodes do not share them.
 void check_invalidations(const run_history& history, const run_measurements& measurements,
                          violation_list& violations) {
   const auto& cache = measurements.settings.cache;
   const bool shared = cache.tier != "memory" || !cache.warm_from.empty();
   if (shared || measurements.messages_late || !measurements.clocks_agree) return;
-  std::map<std::uint32_t, std::vector<time_point>> invalidated;  // by node
-  for (const auto& event : history.events) {
-    if (event.kind == event_record::event_kind::invalidated) {
-      invalidated[event.node].push_back(event.time);
-    }
-  }
+  auto invalidated = invalidations_by_node(history);
   for (const auto& request : history.requests) {
     if (!request.cached) continue;
     const auto& times = invalidated[request.served_by];
