@@ -206,7 +206,7 @@ TEST(result_cache, an_invalidation_also_removes_stale_entries) {
 }
 
 TEST(result_cache, the_invalidations_of_the_64_highest_model_versions_are_remembered) {
-  result_cache cache({});
+  result_cache cache(result_cache::options{});
   const time_point now{1s};
   for (std::uint64_t version = 1; version <= 64; ++version) cache.invalidate(version, now);
   cache.invalidate(64, now);
@@ -218,7 +218,7 @@ TEST(result_cache, the_invalidations_of_the_64_highest_model_versions_are_rememb
 }
 
 TEST(result_cache, an_invalidation_of_all_versions_makes_room_to_remember_single_ones) {
-  result_cache cache({});
+  result_cache cache(result_cache::options{});
   for (std::uint64_t version = 10; version < 74; ++version) cache.invalidate(version, {});
   cache.invalidate(std::nullopt, time_point{1s});
   const time_point now{2s};
@@ -228,7 +228,7 @@ TEST(result_cache, an_invalidation_of_all_versions_makes_room_to_remember_single
 }
 
 TEST(result_cache, the_age_of_an_entry_is_0_after_the_clock_was_set_back) {
-  result_cache cache({});
+  result_cache cache(result_cache::options{});
   cache.insert({1, 1}, value_of(7, {}), time_point{2s});
   const time_point now{1s};
   EXPECT_EQ(cache.find({1, 1}, now).value().age, 0s);
