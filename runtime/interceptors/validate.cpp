@@ -100,8 +100,8 @@ class validating_interceptor final : public interceptor {
 }  // namespace
 
 interceptor_definition validation_of(any_rules rules, validation_policy policy) {
-  std::string name = policy.name;
-  return interceptor_of<validating_interceptor>(std::move(name), interceptor_position::standard,
+  const std::string name = policy.name;
+  return interceptor_of<validating_interceptor>(name, interceptor_position::standard,
                                                 std::move(rules), std::move(policy));
 }
 

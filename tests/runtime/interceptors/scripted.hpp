@@ -34,9 +34,9 @@ class scripted final : public interceptor {
   script script_;
 };
 
-inline interceptor_definition playing(std::string name, script steps,
+inline interceptor_definition playing(const std::string& name, script steps,
                                       int position = interceptor_position::standard) {
-  return interceptor_of<scripted>(std::move(name), position, std::move(steps));
+  return interceptor_of<scripted>(name, position, std::move(steps));
 }
 
 /// For example "billing|user-7|2".
