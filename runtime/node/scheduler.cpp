@@ -65,10 +65,21 @@ class local_first : public caf::policy::unprofiled {
   void resume_job_later(Worker* self, caf::resumable* job) {
     internal_enqueue(self, job);
   }
+  /// Runs actors itself, and returns only other jobs. For each job that it gets, CAF's worker makes a
+  /// dynamic_cast and takes a lock of all threads to tell its logger the actor: a sixth of a call's time.
   template <class Worker>
   caf::resumable* dequeue(Worker* self) {
     unit_of_this_thread = self;
-    return self->parent()->data().queues.next(self->id());
+    auto& queues = self->parent()->data().queues;
+    for (;;) {
+      caf::resumable* job = queues.next(self->id());
+      if (job->subtype() != caf::resumable::scheduled_actor) return job;
+      if (job->resume(self, self->max_throughput()) == caf::resumable::resume_later) {
+        queues.add_own(self->id(), job);
+      } else {
+        intrusive_ptr_release(job);
+      }
+    }
   }
 
   template <class Worker, class Function>

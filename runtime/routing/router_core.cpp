@@ -97,6 +97,7 @@ class table_router final : public detail::router_core {
       } else {
         deliver(call, std::move(answer));
       }
+      if (table_.waiting() == 0) return;  // The delivery has published the metrics.
     }
     continue_sending(now);
   }

@@ -131,7 +131,10 @@ caf::strong_actor_ptr make_address(
   });
 }
 
-duration deadline_of(const service_client& client) { return hosted(client).deadline(); }
+// It is asked for each request, and `make_address` has checked the type.
+duration deadline_of(const service_client& client) {
+  return static_cast<const hosted_client&>(client).deadline();
+}
 
 }  // namespace detail
 
