@@ -33,6 +33,8 @@ class round_player {
     } else if (scenario == "store-outage") {
       world_.is_store_down = true;
       world_.events.run_for(random_.between(100ms, 8s));
+    } else if (scenario == "slow-store") {
+      slow_down_store();
     } else if (scenario == "planned") {
       change_as_planned();
     } else if (scenario == "resets") {
@@ -185,6 +187,18 @@ class round_player {
     }
     world_.require(cluster_.count(cluster::event::declared_down) == declared,
                    "loss and pauses of 2 s evict nobody");
+  }
+
+  // Leases and keys change their owners meanwhile.
+  void slow_down_store() {
+    const duration latency = random_.between(50ms, cluster_section().lease_time);
+    world_.max_store_latency = latency;
+    for (int step = 0; step < 6; ++step) {
+      set_draining(any_host(), random_.chance(0.5));
+      world_.events.run_for(random_.between(0s, 4s));
+    }
+    world_.max_store_latency = cluster_world::usual_store_latency;
+    world_.events.run_for(2 * latency);
   }
 
   // The changes overlap. The first host only serves, so that there is always a place for the keys.

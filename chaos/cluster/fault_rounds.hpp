@@ -12,8 +12,8 @@ namespace troupe::chaos {
 
 /// The scenarios of a cluster. docs/cluster-design.md says what each does and what must follow.
 inline constexpr std::array cluster_scenarios{
-    "kill",        "pause",       "partition",    "one-way", "isolate", "restart",
-    "broken-link", "bad-network", "store-outage", "planned", "resets",  "storm"};
+    "kill",        "pause",        "partition",  "one-way", "isolate", "restart", "broken-link",
+    "bad-network", "store-outage", "slow-store", "planned", "resets",  "storm"};
 
 struct rounds_report {
   std::vector<std::string> violations;

@@ -155,8 +155,22 @@ void simulated_member::execute(cluster::wire::Call call, time_point, cluster::ke
 void simulated_member::set_lease(const std::string& service, std::uint64_t fencing,
                                  time_point valid_until) {
   valid_until_ = valid_until;
-  if (std::exchange(fencing_, fencing) != fencing && fencing != 0)
-    write_as_singleton(service, fencing);
+  const bool is_new = std::exchange(fencing_, fencing) != fencing;
+  if (fencing == 0) return;
+  check_lease(service);
+  if (is_new) write_as_singleton(service, fencing);
+}
+
+void simulated_member::check_lease(const std::string& service) {
+  const auto rows = world_.tables.query([&](store::sql_connection& connection) {
+    return connection.execute(
+        "SELECT 1 FROM troupe_leases WHERE name = $1 AND owner = $2 AND fencing = $3 AND "
+        "expires_ms > $4",
+        {service, owner_, static_cast<std::int64_t>(fencing_),
+         valid_until_.time_since_epoch() / 1ms});
+  });
+  world_.require(rows && !rows->empty() && world_.events.now() < valid_until_,
+                 "a member trusts a lease only for as long as the store has granted it");
 }
 
 // The write follows its check much later, as it does in a thread that is paused between the two.
@@ -175,19 +189,20 @@ void simulated_member::write_as_singleton(const std::string& service, std::uint6
 // requests take effect without a response.
 void simulated_member::execute(cluster::store_request request, lease_store::callback done) {
   if (request.kind != cluster::store_request::action::identify) ++store_writes;
-  world_.events.after(
-      world_.random.between(100us, 5ms),
-      [&world = world_, process = weak_from_this(), owner = owner_,
-       lease_time = state_.context().settings.lease_time, request = std::move(request),
-       done = std::move(done)] {
-        const error down{errc::unavailable, "the store is down"};
-        const bool is_lost = world.is_store_down && world.random.chance(0.5);
-        auto response =
-            is_lost ? down : cluster::execute_in(world.tables, request, owner, lease_time);
-        if (world.is_store_down) response = down;
-        if (const auto alive = process.lock())
-          alive->run_after(world.random.between(100us, 5ms), std::bind_front(done, response));
-      });
+  world_.events.after(world_.random.between(100us, world_.max_store_latency),
+                      [&world = world_, process = weak_from_this(), owner = owner_,
+                       lease_time = state_.context().settings.lease_time,
+                       request = std::move(request), done = std::move(done)] {
+                        const error down{errc::unavailable, "the store is down"};
+                        const bool is_lost = world.is_store_down && world.random.chance(0.5);
+                        auto response =
+                            is_lost ? down
+                                    : cluster::execute_in(world.tables, request, owner, lease_time);
+                        if (world.is_store_down) response = down;
+                        if (const auto alive = process.lock())
+                          alive->run_after(world.random.between(100us, world.max_store_latency),
+                                           std::bind_front(done, response));
+                      });
 }
 
 }  // namespace troupe::chaos

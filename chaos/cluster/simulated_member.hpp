@@ -14,6 +14,8 @@ namespace troupe::chaos {
 
 /// What all members of a simulated cluster share.
 struct cluster_world {
+  static constexpr duration usual_store_latency = std::chrono::milliseconds(5);
+
   explicit cluster_world(std::uint64_t seed);
 
   rng random;
@@ -21,7 +23,8 @@ struct cluster_world {
   simulated_network network;
   store::database tables;  // a real SQLite database in memory, whose clock is the virtual one
   bool is_store_down = false;
-  std::vector<std::string> log;  // of all members, with times
+  duration max_store_latency = usual_store_latency;  // of a request, and again of its response
+  std::vector<std::string> log;                      // of all members, with times
   bool keeps_log = true;
   std::vector<std::string> violations;
   /// Is called for each request that a service begins. It may return an error as the response.
@@ -93,6 +96,7 @@ class simulated_member final : public std::enable_shared_from_this<simulated_mem
   void execute(cluster::store_request request, lease_store::callback done) override;
 
   void run_after(duration delay, event_queue::action work);
+  void check_lease(const std::string& service);
   void write_as_singleton(const std::string& service, std::uint64_t fencing);
 
   cluster_world& world_;

@@ -17,6 +17,7 @@ enum class expectation : std::uint8_t {
 /// - A request that must not be repeated is executed once at most.
 /// - The counter of a key in the store never repeats a number or goes back.
 /// - The same holds for a key in memory, as long as members come and go as planned.
+/// - A member trusts a lease only for as long as the store has granted it.
 /// - No two members run the singleton at the same time, and no former owner writes after a later one.
 class cluster_load {
  public:

@@ -40,10 +40,12 @@ std::optional<audited_write> first_write(sql_connection& connection, const std::
 
 }  // namespace
 
-outbox::outbox(std::string file, std::string target, duration timeout)
+outbox::outbox(std::string file, std::string target, duration timeout,
+               std::function<time_point()> now)
     : file_(std::move(file)),
       target_(std::move(target)),
       timeout_(timeout),
+      now_(std::move(now)),
       queue_({.connect = std::bind_front(open_queue, file_, timeout), .timeout = timeout}) {}
 
 void outbox::count(sql_connection& connection) {
@@ -74,8 +76,8 @@ error outbox::add(const audited_write& write) {
 error outbox::flush(const std::function<error(const audited_write&)>& apply) {
   std::error_code unreadable;
   if (!std::filesystem::exists(file_, unreadable)) return {};
-  const auto deadline = std::chrono::steady_clock::now() + timeout_;
-  while (std::chrono::steady_clock::now() < deadline) {
+  const auto deadline = now_() + timeout_;
+  while (now_() < deadline) {
     const auto first = queue_.query([&](sql_connection& connection) {
       count(connection);
       return first_write(connection, target_);

@@ -17,7 +17,7 @@ class outbox {
 
   /// Only writes with the same `target` are applied, so that programs with different databases can share
   /// the default file.
-  outbox(std::string file, std::string target, duration timeout);
+  outbox(std::string file, std::string target, duration timeout, std::function<time_point()> now);
 
   /// Returns `bad_config` if a newer release has written the file.
   [[nodiscard]] error check();
@@ -35,6 +35,7 @@ class outbox {
   const std::string file_;
   const std::string target_;
   const duration timeout_;
+  const std::function<time_point()> now_;
   database queue_;
   std::atomic<std::int64_t> size_ = 0;
 };

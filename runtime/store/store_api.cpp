@@ -151,7 +151,12 @@ store::shared_state::shared_state(const store_section& configured, logger log)
             .log = std::move(log),
             .intercept = &simulated.use}),
       queued(settings.outbox_file, configured.outbox_file.empty() ? settings.postgresql : "",
-             settings.timeout),
+             settings.timeout,
+             [this] {
+               return simulated.clock_ms
+                          ? time_point(std::chrono::milliseconds(simulated.clock_ms()))
+                          : clock::now();
+             }),
       last_seen(settings.snapshot_bytes) {}
 
 lease::lease(std::shared_ptr<store::shared_state> state, std::string name, std::uint64_t fencing,

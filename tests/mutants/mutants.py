@@ -33,7 +33,8 @@ from mutant_builds import broken, draw, execute, one_line, run, say  # noqa: E40
 FOLDERS = ["runtime/supervision", "runtime/routing", "runtime/node", "runtime/service", "runtime/discovery",
            "actors/base", "actors/resilience", "actors/sla", "actors/discovery/cache", "actors/discovery/coordinator",
            "actors/discovery/breaker", "actors/discovery/deadlines", "runtime/include/troupe/module",
-           "runtime/include/troupe/resilience", "runtime/include/troupe/cache", "runtime/interceptors", "runtime/redis"]
+           "runtime/include/troupe/resilience", "runtime/include/troupe/cache", "runtime/interceptors", "runtime/redis",
+           "actors/cluster", "runtime/cluster", "runtime/store"]
 # The decisions of HTTP.
 FILES = [f"runtime/http/{name}" for name in (
     "access_log.hpp", "access_policy.cpp", "connection.cpp", "connection_table.cpp", "http_rules.cpp", "request_reader.cpp",
@@ -41,7 +42,7 @@ FILES = [f"runtime/http/{name}" for name in (
 INCLUDE = '#include "cmake/mutants/active_mutant.hpp"\n#line 1\n'
 TABLE = "docs/scenario_results.md"
 SIMULATIONS = {"scenarios": "the rules in shipped scenarios", "table": f"{TABLE} alone",
-               "swarm": "random scenarios", "services": "random services"}
+               "swarm": "random scenarios", "services": "random services", "cluster": "random clusters"}
 RULES = [finder for finder in SIMULATIONS if finder != "table"]  # the table notices changes, not errors
 FINDERS = ("tests", *SIMULATIONS)
 FIRST_PLANTED = 10_001  # the number of the first bug that a model has written
@@ -109,7 +110,8 @@ def write(work, texts, chosen, previous):
 
 def test_folders(only):
     """The folders of the tests that take part. Tests that start whole programs, such as real clusters, are too slow."""
-    return tuple(f"tests/{part}/" for part in [*FOLDERS, "runtime/http", "runtime/cluster", "chaos"] if part.startswith(only))
+    folders = [part for part in [*FOLDERS, "runtime/http"] if part.startswith(only)]
+    return tuple(f"tests/{part}/" for part in [*folders, *(["chaos"] if len(folders) > 1 else [])])
 
 
 def library_commands(folder, only):
@@ -222,7 +224,8 @@ def test_plays(folder, only, pool):
         properties = {each["name"]: each["value"] for each in test["properties"]}
         command, directory = test.get("command", []), properties.get("WORKING_DIRECTORY")
         names = [part.removeprefix("--gtest_filter=") for part in command if part.startswith("--gtest_filter=")]
-        if names and f"{directory}/".startswith(built) and {"unit", "unit-core", "integration"} & set(properties.get("LABELS", [])):
+        if names and f"{directory}/".startswith(built) and (
+                {"unit", "unit-core", "integration"} & set(properties.get("LABELS", [])) or "simulated_cluster" in command[0]):
             tests_of[(command[0], directory, names[0].split(".")[0])].append(names[0])
 
     def play_of(program, directory, name):
@@ -242,6 +245,7 @@ def simulation_plays(work, seeds):
         command = [program, "swarm", "--stop-at-failure", "--first", str(seed), "--seeds", "1"]
         yield Play("swarm", f"seed {seed}", command, str(work))
         yield Play("services", f"seed {seed}", [*command, "--services"], str(work))
+        yield Play("cluster", f"seed {seed}", [program, "cluster", "--first", str(seed), "--seeds", "1"], str(work))
 
 
 def table_plays(scenarios):
@@ -310,18 +314,19 @@ def main():
     parser.add_argument("--work", type=pathlib.Path, required=True, help="the folder for the copy and its build")
     parser.add_argument("--seed", type=int, default=1, help="chooses the mutants (1)")
     parser.add_argument("--count", type=int, default=1000, help="how many mutants that compile (1000)")
-    parser.add_argument("--swarm-seeds", type=int, default=60, help="how many random scenarios and services (60)")
+    parser.add_argument("--swarm-seeds", type=int, default=60, help="how many random scenarios, services and clusters (60)")
     parser.add_argument("--planted", type=pathlib.Path, help="a file of bugs that are tried as well")
     parser.add_argument("--planted-seeds", type=int, default=300, help="how many seeds for each of these (300)")
     parser.add_argument("--without-headers", action="store_true",
                         help="draw no mutants in headers, which make the build several times as long")
-    parser.add_argument("--only", choices=[*FOLDERS, "runtime/http"], default="", metavar="FOLDER",
-                        help="change only this folder, and build only its own tests")
-    parser.add_argument("--finders", type=lambda text: text.split(","), default="tests,scenarios,swarm,services",
+    parser.add_argument("--only", choices=[*FOLDERS, "runtime/http"], nargs="+", default=[""], metavar="FOLDER",
+                        help="change only these folders, and build only their own tests; with several, those of chaos too")
+    parser.add_argument("--finders", type=lambda text: text.split(","), default="tests,scenarios,swarm,services,cluster",
                         help="who tries them (%(default)s)")
     parser.add_argument("--jobs", type=int, default=2, help="how many processes at the same time (2)")
     parser.add_argument("--minimum", type=float, default=0, help="the share that must be found (0)")
     arguments = parser.parse_args()
+    arguments.only = tuple(arguments.only)
     tree, work = arguments.tree.resolve(), arguments.work.resolve()
     start = time.monotonic()
     previous = prepare_copy(tree, work)
@@ -384,7 +389,7 @@ def report(work, texts, chosen, results, reached, equivalent, minimum):
     say(f"found by anything: {text}; {len(drawn) - len(harmful)} more change nothing")
     failures = [[failure for failure in results[number].values() if failure] for number in harmful]
     say(f"found only by a time limit: {sum(bool(each) and all(text.endswith(HANGS) for text in each) for each in failures)}")
-    for finder in ("swarm", "services"):
+    for finder in ("swarm", "services", "cluster"):
         seeds = sorted(int(results[number][finder].split()[1]) for number in harmful
                        if (results[number][finder] or "").startswith("seed "))
         if seeds:
