@@ -8,6 +8,7 @@
 #include <deque>
 #include <iterator>
 #include <mutex>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -19,8 +20,10 @@ namespace troupe::detail {
 ///
 /// A thread executes the jobs that it adds itself, because to wake up another thread takes longer
 /// than most jobs. While threads are idle, one of them watches the queues of the busy ones, and takes
-/// half of a queue in which a job has waited for `patience` or longer. While no thread is idle, the
-/// busy ones do this between their jobs. Jobs that other threads add go to any idle thread at once.
+/// half of a queue in which a job has waited for `patience` or longer. It also takes half of a queue
+/// whose thread it finds in one job for a 25th of that time, and looks for such a queue without a pause
+/// when it has just become idle. While no thread is idle, the busy ones take overdue jobs between their
+/// own. Jobs that other threads add go to any idle thread at once.
 template <class Job>
 class job_queues {
  public:
@@ -129,11 +132,15 @@ class job_queues {
   /// Returns when there may be a job for this thread.
   void watch(std::unique_lock<std::mutex>& hold, own_queue& own) {
     constexpr int quiet_checks = 10;
+    constexpr int eager_probes = 8;
     is_watched_ = true;
     auto found = activity::none;
+    for (int probes = 0; probes < eager_probes && found != activity::overdue; ++probes)
+      found = probe(hold, own);
     for (int quiet = 0; shared_.empty() && quiet < quiet_checks && found != activity::overdue;) {
       watcher_.wait_for(hold, patience_);
       found = check_queues(own);
+      if (found == activity::some) found = std::max(found, probe(hold, own));
       quiet = found == activity::none ? quiet + 1 : 0;
     }
     // From here on, a thread that adds a job of its own wakes up a sleeper. The last check finds the
@@ -145,6 +152,21 @@ class job_queues {
     }
     --sleeping_;
     if (has_own_jobs() && claim_sleeper()) sleepers_.notify_one();
+  }
+
+  /// Checks the queues twice within a short time, if another thread is busy. A sleep would take too long.
+  activity probe(std::unique_lock<std::mutex>& hold, own_queue& own) {
+    if (!shared_.empty() || sleeping_ + 1 == own_.size()) return activity::none;
+    for (std::size_t n = 0; n < own_.size(); ++n) {
+      const std::lock_guard hold_queue(own_[n].lock);
+      // Only the first job counts as seen, so a thread that begins another job loses none.
+      seen_[n] = std::min(own_[n].added, own_[n].added - own_[n].jobs.size() + 1);
+    }
+    hold.unlock();
+    const time_point end = std::chrono::steady_clock::now() + patience_ / 25;
+    while (shared_size_ == 0 && std::chrono::steady_clock::now() < end) std::this_thread::yield();
+    hold.lock();
+    return check_queues(own);
   }
 
   [[nodiscard]] bool has_own_jobs() {
