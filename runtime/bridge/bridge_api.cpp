@@ -85,7 +85,7 @@ detail::bridge_call caf_bridge::make_link(const bridge_address& address) {
   auto& link = parts_->links.emplace_back(*parts_->basp, address, parts_->reconnect_pause);
   return [basp = parts_->basp, &link](caf::message request, duration max_time,
                                       const detail::bridge_callback& done) {
-    const time_point deadline = std::chrono::steady_clock::now() + max_time;
+    const time_point deadline = detail::deadline_after(std::chrono::steady_clock::now(), max_time);
     const bool is_posted = basp->post([&link, request = std::move(request), deadline, done] {
       link.call(request, deadline, done);
     });

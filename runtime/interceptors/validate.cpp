@@ -2,6 +2,8 @@
 
 #include <prometheus/counter.h>
 
+#include "runtime/interceptors/chain.hpp"
+
 namespace troupe::detail {
 
 namespace {
@@ -26,15 +28,18 @@ class validating_interceptor final : public interceptor {
   interception before(intercepted_call& call) override {
     std::size_t index = 0;
     for (const auto& rule : rules_.before) {
-      const auto violated = rule.check(call);
+      const auto violated = policy_.rejects
+                                ? rule.check(call)
+                                : observe(rule.subject, [&] { return rule.check(call); });
       if (record(index++, violated, call) && policy_.rejects) return reject(*violated);
     }
     if (rules_.resources.empty()) return interception::pass();
     // Nothing is taken until all rules have passed, since a call that ends here has no `after`.
     amounts held{};
     for (std::size_t slot = 0; slot < rules_.resources.size(); ++slot) {
-      held[slot] = rules_.resources[slot].amount(call);
-      const auto violated = rules_.resources[slot].limit.check(held[slot]);
+      const auto& rule = rules_.resources[slot];
+      const auto check = [&] { return rule.limit.check(held[slot] = rule.amount(call)); };
+      const auto violated = policy_.rejects ? check() : observe(rule.limit.subject(), check);
       if (record(index++, violated, call) && policy_.rejects) return reject(*violated);
     }
     for (std::size_t slot = 0; slot < rules_.resources.size(); ++slot) {
@@ -51,7 +56,8 @@ class validating_interceptor final : public interceptor {
       if (violated) throw std::logic_error(violated->text());
     }
     std::size_t index = rules_.before.size() + rules_.resources.size();
-    for (const auto& rule : rules_.after) record(index++, rule.check(call, response), call);
+    for (const auto& rule : rules_.after)
+      record(index++, observe(rule.subject, [&] { return rule.check(call, response); }), call);
     return interception::pass();
   }
 
@@ -62,6 +68,18 @@ class validating_interceptor final : public interceptor {
     prometheus::Counter* violations = nullptr;
     bool was_reported = false;
   };
+
+  /// For a rule that must not change its call: an exception is a violation.
+  template <class Check>
+  static std::optional<validate::violation> observe(const std::string& subject,
+                                                    const Check& check) {
+    try {
+      return check();
+    } catch (...) {
+      return validate::violation{subject, "an exception: " + interceptors::current_exception_text(),
+                                 "a value"};
+    }
+  }
 
   static interception reject(const validate::violation& violated) {
     return interception::reject(violated.to_error());

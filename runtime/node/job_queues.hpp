@@ -166,7 +166,7 @@ class job_queues {
     const time_point end = std::chrono::steady_clock::now() + patience_ / 25;
     while (shared_size_ == 0 && std::chrono::steady_clock::now() < end) std::this_thread::yield();
     hold.lock();
-    return check_queues(own);
+    return shared_.empty() ? check_queues(own) : activity::none;
   }
 
   [[nodiscard]] bool has_own_jobs() {

@@ -78,9 +78,15 @@ struct caf_codec<T, std::tuple<Values...>> {
     (require_caf_type(system, caf::type_nr<Values>::value, typeid(Values)), ...);
   }
 
-  [[nodiscard]] static caf::message encode(const T& value) {
-    return std::apply([](Values... values) { return caf::make_message(std::move(values)...); },
-                      caf_values(value));
+  [[nodiscard]] static result<caf::message> encode(const T& value) {
+    try {
+      return std::apply([](Values... values) { return caf::make_message(std::move(values)...); },
+                        caf_values(value));
+    } catch (const std::exception& problem) {
+      return error{errc::crashed, std::string("the value cannot be sent: ") + problem.what()};
+    } catch (...) {
+      return error{errc::crashed, "the value cannot be sent"};
+    }
   }
 
   [[nodiscard]] static result<T> decode(const caf::message& message) {
@@ -166,11 +172,15 @@ class caf_bridge {
   template <class Request, class Response>
   service<Request, Response> add_remote(group& parent, const std::string& name,
                                         const bridge_address& address,
-                                        const service_options& options = service_options()) {
+                                        service_options options = service_options()) {
     require_types<Request, Response>();
+    options.retries.attempts = 1;
+    options.retries.hedge_ratio = 0;
     const auto worker = [call = make_link(address)](const Request& request, call_context& context,
                                                     reply<Response> respond) {
-      call(detail::caf_codec<Request>::encode(request), context.remaining(),
+      result<caf::message> message = detail::caf_codec<Request>::encode(request);
+      if (!message) return respond(std::move(message).error());
+      call(*std::move(message), context.remaining(),
            [respond = std::move(respond)](const result<caf::message>& response) {
              if (!response) return respond(response.error());
              respond(detail::caf_codec<Response>::decode(*response));

@@ -91,7 +91,8 @@ void expect(Simulation& world, const std::optional<violation>& violated) {
 /// chained. `Response` is needed only for `response`.
 ///
 /// `get` is a pointer to a member, or a function of the request or response. Such functions run on
-/// the router and must not block. If one throws, the call gets `crashed`.
+/// the router and must not block. If one throws, a rule that may reject the call fails it with
+/// `crashed`, and any other counts a violation.
 template <class Request, class Response = void>
 class rules {
  public:

@@ -336,6 +336,32 @@ TEST_F(bridged, addresses_beyond_loopback_need_tls_and_types_must_be_registered)
   EXPECT_EQ(ask(remote(bridge, {.port = port})), "tea");
 }
 
+/// It cannot be sent if its text is empty.
+struct label {
+  std::string text;
+
+  [[nodiscard]] google::protobuf::StringValue to_proto() const {
+    if (text.empty()) throw std::runtime_error("no text");
+    google::protobuf::StringValue message;
+    message.set_value(text);
+    return message;
+  }
+  static label from_proto(const google::protobuf::StringValue& message) {
+    return {message.value()};
+  }
+};
+
+TEST_F(bridged, a_request_or_response_that_cannot_be_encoded_fails_its_call) {
+  caf_bridge bridge(settings);
+  const auto shorten = host.add_function(
+      "shorten", [](const label& request) { return label{request.text.substr(1)}; });
+  const auto far =
+      bridge.add_remote<label, label>(host, "far", {.port = bridge.publish(shorten, {}, patience)});
+  for (const char* text : {"", "a"})
+    EXPECT_EQ(far.call({text}, patience).error().text, "the value cannot be sent: no text");
+  EXPECT_EQ(far.call({"ab"}, patience)->text, "b");
+}
+
 TEST_F(bridged, an_invalid_option_is_named) {
   const auto problem_of = [](const bridge_options& tried) {
     return thrown_by([&] { const caf_bridge bridge(tried); });

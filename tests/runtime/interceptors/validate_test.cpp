@@ -77,6 +77,17 @@ TEST_F(validated_service, a_rule_that_throws_fails_its_call_and_takes_no_resourc
   EXPECT_EQ(*send(target, 0), "open");
 }
 
+TEST_F(validated_service, a_rule_that_throws_but_cannot_reject_counts_a_violation) {
+  const auto first = [](int index) { return std::vector{1}.at(static_cast<std::size_t>(index)); };
+  rules_.request(first, number_bounds("count", 1, 9)).response(first, number_bounds("price", 1, 9));
+  rules_.resource(first, resource_limit("seats", 10));
+  const auto response = send(add_with(rules_.counting()), 1);
+  respond(0, 7);
+  EXPECT_EQ(*response, "7");
+  for (const char* subject : {"count", "seats", "price"})
+    EXPECT_EQ(violations(subject, "counted"), 1);
+}
+
 TEST_F(validated_service, a_deadline_must_leave_enough_time_and_not_too_much) {
   const auto target =
       add_with(rules_.deadline(validate::deadline_bounds("time left", 5ms, 1s)).rejecting());
