@@ -24,7 +24,9 @@ add_library(troupe_operations OBJECT
   drills/cache_count_drills.cpp drills/breaker_window_drill.cpp drills/admission_drills.cpp drills/rate_limit_drill.cpp
   drills/route_request_checks.cpp drills/route_connection_checks.cpp)
 target_link_libraries(troupe_operations PRIVATE troupe_discovery nlohmann_json::nlohmann_json troupe_warnings)
-target_compile_options(troupe_operations PRIVATE $<$<NOT:$<CONFIG:Debug>>:-Og>)
+if(NOT TROUPE_SANITIZE)  # Those presets have -O0, like the precompiled header.
+  target_compile_options(troupe_operations PRIVATE $<$<NOT:$<CONFIG:Debug>>:-Og>)
+endif()
 target_precompile_headers(troupe_operations REUSE_FROM troupe_conversations)
 set_target_properties(troupe_operations PROPERTIES UNITY_BUILD ${TROUPE_UNITY_BUILD} UNITY_BUILD_BATCH_SIZE 5)
 target_sources(troupe_chaos PRIVATE $<TARGET_OBJECTS:troupe_operations>)
