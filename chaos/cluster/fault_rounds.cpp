@@ -15,6 +15,7 @@ class round_player {
     world_.network.max_latency = random_.chance(0.5) ? 1ms : 20ms;
     load_.begin();
     heal();
+    world_.require(world_.warnings == 0, "a cluster without faults logs no warning");
   }
 
   void play(const std::string& scenario) {
@@ -166,7 +167,8 @@ class round_player {
   void break_link() {
     const auto declared = cluster_.count(cluster::event::declared_down);
     const auto from = any_host();
-    world_.network.cut(from, (from + 1 + random_.below(size_ - 1)) % size_);
+    for (std::size_t links = size_ < 6 ? 1 : 2; links > 0; --links)
+      world_.network.cut(from, (from + 1 + random_.below(size_ - 1)) % size_);
     world_.events.run_for(2s);
     load_.expect(expectation::success);
     world_.events.run_for(8s);

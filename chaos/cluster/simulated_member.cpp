@@ -32,11 +32,16 @@ std::unique_ptr<store::sql_connection> open_recorded_store(const event_queue& ev
 
 class member_log final : public log_sink {
  public:
-  member_log(cluster_world& world, std::string name) : world_(world), name_(std::move(name)) {}
+  member_log(cluster_world& world, std::string name, std::map<std::string, std::uint64_t>& logged)
+      : world_(world), name_(std::move(name)), logged_(logged) {}
 
   [[nodiscard]] bool wants(log_level) const noexcept override { return world_.keeps_log; }
-  void write(log_level, std::string_view event, std::span<const log_field> fields,
+  void write(log_level level, std::string_view event, std::span<const log_field> fields,
              const log_context&) noexcept override {
+    ++logged_[std::string(event)];
+    // Clocks are wrong on purpose, and of two nodes that dial each other one fails.
+    if (level >= log_level::warn && event != "clock_skew" && event != "connect_failed")
+      ++world_.warnings;
     world_.write_log(name_, concat({event, " ", join(fields, " ", [](const log_field& field) {
                                       return concat({field.key, "=", field.value});
                                     })}));
@@ -45,6 +50,7 @@ class member_log final : public log_sink {
  private:
   cluster_world& world_;
   std::string name_;
+  std::map<std::string, std::uint64_t>& logged_;
 };
 
 cluster_section settings_of(const member_options& options) {
@@ -81,7 +87,7 @@ simulated_member::simulated_member(cluster_world& world, std::size_t host,
               .peers = *this,
               .services = *this,
               .store = *this,
-              .log = logger(std::make_shared<member_log>(world, name_)),
+              .log = logger(std::make_shared<member_log>(world, name_, logged)),
               .random = rng(world.random()),
               .now = world.events.now(),
               .wall_clock_offset = options.clock_error,
@@ -125,8 +131,9 @@ void simulated_member::closed(std::uint64_t socket) {
   run([this, socket] { state_.links().closed(socket, "the connection was closed"); });
 }
 
-void simulated_member::execute(cluster::wire::Call call, time_point, cluster::key_state key,
-                               cluster::call_control, local_services::callback done) {
+void simulated_member::execute(cluster::wire::Call call, time_point deadline,
+                               cluster::key_state key, cluster::call_control,
+                               local_services::callback done) {
   const auto& offers = state_.members().self().record.offers();
   cluster::wire::Reply reply;
   if (const auto problem = world_.on_execution(host_, call)) {
@@ -134,6 +141,7 @@ void simulated_member::execute(cluster::wire::Call call, time_point, cluster::ke
     key = {};
   } else if (cluster::is_keyed(
                  *std::ranges::find(offers, call.service(), &cluster::wire::Offer::service))) {
+    world_.require(world_.events.now() < deadline, "no request begins on a key after its deadline");
     // The state is the list of the requests that have changed it.
     const auto change = concat({"<", std::to_string(call.request_id()), ">"});
     const auto changes = key.bytes.value_or("");

@@ -26,6 +26,7 @@ struct cluster_world {
   duration max_store_latency = usual_store_latency;  // of a request, and again of its response
   std::vector<std::string> log;                      // of all members, with times
   bool keeps_log = true;
+  std::uint64_t warnings = 0;  // in the logs, but for those that need no fault
   std::vector<std::string> violations;
   /// Is called for each request that a service begins. It may return an error as the response.
   std::function<error(std::size_t host, const cluster::wire::Call&)> on_execution = [](auto&&...) {
@@ -75,7 +76,8 @@ class simulated_member final : public std::enable_shared_from_this<simulated_mem
 
   duration max_cost = std::chrono::milliseconds(5);  // of a request
   std::uint32_t extra_load = 0;
-  std::uint64_t store_writes = 0;  // that it has begun
+  std::uint64_t store_writes = 0;               // that it has begun
+  std::map<std::string, std::uint64_t> logged;  // lines, by event
 
  private:
   [[nodiscard]] cluster::connection_id connect(const std::string& address) override {

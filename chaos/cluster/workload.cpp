@@ -18,7 +18,8 @@ cluster_load::cluster_load(simulated_cluster& target) : cluster_(target), world_
   cluster_.add_service("repeatable", Offer::STATELESS, true);
   cluster_.add_service("once", Offer::STATELESS);
   cluster_.add_service("in-memory", Offer::KEYED_IN_MEMORY);
-  cluster_.add_service("in-store", Offer::KEYED_IN_STORE, true);
+  cluster_.add_service("in-store", Offer::KEYED_IN_STORE, true,
+                       {.idle_time = world_.random.chance(0.5) ? mean_call_gap : duration{0}});
   cluster_.add_service("singleton", Offer::SINGLETON);
   world_.on_execution = [this](std::size_t host, const cluster::wire::Call& call) {
     world_.require(call.service() == "repeatable" || call.service() == "in-store" ||
@@ -123,13 +124,34 @@ void cluster_load::finish() {
   world_.events.run_for(2 * call_time);
   for (const auto& [id, caller] : open_calls_)
     world_.require(caller.expired(), "each call gets a reply");
+  std::uint64_t keys = 0;
   for (const auto& [host, process] : cluster_.members) {
+    check_counts(*process);
     const auto view = process->state().view();
+    keys += view.keys;
     world_.require(view.open_calls == 0, "a node at rest holds no call");
     world_.require(view.connections == cluster_.members.size() - 1,
                    "a node at rest has one connection for each other member");
   }
+  // Two of the counted keys belong to services without state.
+  world_.require(keys + 2 <= counts_.size(), "a key at rest is in the memory of one node at most");
   check_history();
+}
+
+void cluster_load::check_counts(simulated_member& process) {
+  using cluster::event;
+  for (const auto& [kind, name] : {std::pair{event::suspected, "member_suspect"},
+                                   {event::stalled, "node_stalled"},
+                                   {event::link_lost, "link_lost"},
+                                   {event::connect_failed, "connect_failed"},
+                                   {event::lease_acquired, "lease_acquired"},
+                                   {event::lease_lost, "lease_ended"}}) {
+    const auto counted = process.state().context().counters.events[static_cast<std::size_t>(kind)];
+    const auto logged = process.logged[name];
+    // Only some of the failed attempts to connect are logged.
+    world_.require(kind == event::connect_failed ? counted >= logged : counted == logged,
+                   concat({"metrics and log agree on ", name}));
+  }
 }
 
 // The value of a singleton's write is the name of its writer.

@@ -17,6 +17,8 @@ enum class expectation : std::uint8_t {
 /// - A request that must not be repeated is executed once at most.
 /// - The counter of a key in the store never repeats a number or goes back.
 /// - The same holds for a key in memory, as long as members come and go as planned.
+/// - No request begins on a key after its deadline, and at rest one node at most has a key in its memory.
+/// - Metrics and log tell of the same events.
 /// - A member trusts a lease only for as long as the store has granted it.
 /// - No two members run the singleton at the same time, and no former owner writes after a later one.
 class cluster_load {
@@ -45,6 +47,7 @@ class cluster_load {
   void call(std::size_t host, const target_key& target, std::function<void(bool)> done);
   void call_until_success(std::size_t host, const target_key& target,
                           const std::shared_ptr<int>& missing);
+  void check_counts(simulated_member& process);
   void check_history();
 
   simulated_cluster& cluster_;

@@ -20,7 +20,8 @@ troupe_test(simulation_kit_test
   SOURCES simulation_kit_test.cpp simulated_modules_test.cpp
   LIBRARIES troupe_simulation troupe_store LABELS chaos)
 
-troupe_test(simulated_cluster_test SOURCES simulated_cluster_test.cpp LIBRARIES troupe_simulation troupe_cluster LABELS chaos)
+troupe_test(simulated_cluster_test SOURCES simulated_cluster_test.cpp operated_cluster_test.cpp
+  LIBRARIES troupe_simulation troupe_cluster nlohmann_json::nlohmann_json LABELS chaos)
 
 troupe_test(cluster_rounds_test SOURCES cluster_rounds_test.cpp LIBRARIES troupe_cluster_simulation TIMEOUT 600)
 add_test(NAME chaos.a_hundred_simulated_clusters_keep_all_rules COMMAND troupe-chaos cluster)

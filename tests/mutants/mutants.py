@@ -33,8 +33,9 @@ from mutant_builds import broken, draw, execute, one_line, run, say  # noqa: E40
 FOLDERS = ["runtime/supervision", "runtime/routing", "runtime/node", "runtime/service", "runtime/discovery",
            "actors/base", "actors/resilience", "actors/sla", "actors/discovery/cache", "actors/discovery/coordinator",
            "actors/discovery/breaker", "actors/discovery/deadlines", "runtime/include/troupe/module",
-           "runtime/include/troupe/resilience", "runtime/include/troupe/cache", "runtime/interceptors", "runtime/redis",
-           "actors/cluster", "runtime/cluster", "runtime/store"]
+           "runtime/include/troupe/resilience", "runtime/include/troupe/cache", "runtime/interceptors", "runtime/redis"]
+CLUSTER_FOLDERS = ["actors/cluster", "runtime/cluster", "runtime/store"]
+CHOICES = [*FOLDERS, "runtime/http", *CLUSTER_FOLDERS]
 # The decisions of HTTP.
 FILES = [f"runtime/http/{name}" for name in (
     "access_log.hpp", "access_policy.cpp", "connection.cpp", "connection_table.cpp", "http_rules.cpp", "request_reader.cpp",
@@ -77,7 +78,8 @@ def original(work, file):
 
 def choose(work, seed, count, only, planted, endings):
     """Returns the texts of all files, and by their numbers the planted bugs and `count` mutants that do not overlap."""
-    files = [file for folder in FOLDERS for file in run(["git", "-C", str(work), "ls-files", folder]).stdout.split()
+    files = [file for folder in FOLDERS + CLUSTER_FOLDERS
+             for file in run(["git", "-C", str(work), "ls-files", folder]).stdout.split()
              if file.endswith((".cpp", ".hpp")) and "/wire/" not in file]  # conversions only
     texts = {file: original(work, file) for file in files + FILES if file.startswith(only)}
     chosen = {}
@@ -110,13 +112,13 @@ def write(work, texts, chosen, previous):
 
 def test_folders(only):
     """The folders of the tests that take part. Tests that start whole programs, such as real clusters, are too slow."""
-    folders = [part for part in [*FOLDERS, "runtime/http"] if part.startswith(only)]
-    return tuple(f"tests/{part}/" for part in [*folders, *(["chaos"] if len(folders) > 1 else [])])
+    folders = [part for part in CHOICES if part.startswith(only)]
+    return tuple(f"tests/{part}/" for part in [*folders, *(["runtime/cluster", "chaos"] if len(folders) > 1 else [])])
 
 
 def library_commands(folder, only):
     """The commands that check the syntax of the libraries with mutants."""
-    parts = tuple(f"{folder}/{part}/" for part in [*FOLDERS, "runtime/http"] if part.startswith(only))
+    parts = tuple(f"{folder}/{part}/" for part in CHOICES if part.startswith(only))
     entries = json.loads((folder / "compile_commands.json").read_text(encoding="utf-8"))
     return [re.sub(r" -include \S+| -o \S+", "", entry["command"]) + " -fsyntax-only" for entry in entries
             if entry["file"].startswith(parts) and "cmake_pch" not in entry["file"] and pathlib.Path(entry["file"]).exists()]
@@ -319,10 +321,11 @@ def main():
     parser.add_argument("--planted-seeds", type=int, default=300, help="how many seeds for each of these (300)")
     parser.add_argument("--without-headers", action="store_true",
                         help="draw no mutants in headers, which make the build several times as long")
-    parser.add_argument("--only", choices=[*FOLDERS, "runtime/http"], nargs="+", default=[""], metavar="FOLDER",
-                        help="change only these folders, and build only their own tests; with several, those of chaos too")
-    parser.add_argument("--finders", type=lambda text: text.split(","), default="tests,scenarios,swarm,services,cluster",
-                        help="who tries them (%(default)s)")
+    parser.add_argument("--only", choices=CHOICES, nargs="+", default=[*FOLDERS, "runtime/http"], metavar="FOLDER",
+                        help="change only these folders, and build only their own tests; with several, those of chaos too "
+                             f"(all but {', '.join(CLUSTER_FOLDERS)})")
+    parser.add_argument("--finders", type=lambda text: text.split(","), default="tests,scenarios,swarm,services",
+                        help="who tries them (%(default)s); there is also cluster")
     parser.add_argument("--jobs", type=int, default=2, help="how many processes at the same time (2)")
     parser.add_argument("--minimum", type=float, default=0, help="the share that must be found (0)")
     arguments = parser.parse_args()
