@@ -66,7 +66,7 @@ class local_first : public caf::policy::unprofiled {
     internal_enqueue(self, job);
   }
   /// Runs actors itself, and returns only other jobs. For each job that it gets, CAF's worker makes a
-  /// dynamic_cast and takes a lock of all threads to tell its logger the actor: a sixth of a call's time.
+  /// dynamic_cast and takes a lock of all threads, only to tell its logger the actor.
   template <class Worker>
   caf::resumable* dequeue(Worker* self) {
     unit_of_this_thread = self;
