@@ -44,6 +44,8 @@ troupe_package(pcap DEBIAN libpcap-dev TARGETS troupe_pcap LIBRARY pcap HEADER p
 troupe_package(re2 DEBIAN libre2-dev TARGETS troupe_re2 LIBRARY re2 HEADER re2/re2.h)
 # 128-bit content hashes
 troupe_package(xxhash DEBIAN libxxhash-dev TARGETS troupe_xxhash LIBRARY xxhash HEADER xxhash.h)
+# Signatures of models, in the format of minisign
+troupe_package(sodium DEBIAN libsodium-dev TARGETS troupe_sodium LIBRARY sodium HEADER sodium.h)
 # The cache that nodes share, in Redis
 troupe_package(hiredis DEBIAN libhiredis-dev TARGETS troupe_hiredis LIBRARY hiredis HEADER hiredis/hiredis.h)
 # The allocator of our programs: an eighth to a fifth less processor time than malloc of glibc

@@ -2,12 +2,16 @@ include(${CMAKE_CURRENT_LIST_DIR}/test_groups.cmake)
 
 # The command line, the reading of settings, reports and self-tests run for moments only, and are on the path of no call.
 # They get -O1, which compiles faster. With -O0 the linker could pick their slow copy of a template for all callers.
+function(troupe_optimize_less target)
+  # With less analysis, GCC suspects uninitialized values inside of std::optional and std::variant.
+  target_compile_options(${target} PRIVATE
+    "$<$<CONFIG:Release>:-O1;$<$<CXX_COMPILER_ID:GNU>:-Wno-error=maybe-uninitialized>>")
+endfunction()
+
 function(troupe_optimize_by_folder target)
   file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
-  if(folder MATCHES "^(runtime|chaos)/(.*/)?(app|cli|config|page|report|sla_report|selftest)(/|$)")
-    # With less analysis, GCC suspects uninitialized values inside of std::optional and std::variant.
-    target_compile_options(${target} PRIVATE
-      "$<$<CONFIG:Release>:-O1;$<$<CXX_COMPILER_ID:GNU>:-Wno-error=maybe-uninitialized>>")
+  if(folder MATCHES "^(runtime|chaos)/(.*/)?(app|cli|config|models|page|report|sla_report|selftest)(/|$)")
+    troupe_optimize_less(${target})
   endif()
 endfunction()
 

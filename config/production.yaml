@@ -1,5 +1,5 @@
-# For a server: log lines as JSON, two threads in the actor pool, and more time for running requests
-# when the node stops.
+# For a server: log lines as JSON, two threads in the actor pool, more time for running requests
+# when the node stops, and only signed models in the registry.
 node:
   scheduler_threads: 0
   drain_time: 10s
@@ -15,3 +15,5 @@ compute:
 cache:
   shards: 2
   bytes: 256MiB
+models:
+  require_signatures: true

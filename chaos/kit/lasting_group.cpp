@@ -1,5 +1,7 @@
 #include "chaos/kit/lasting_group.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <stdexcept>
 
 namespace troupe::chaos {
@@ -70,7 +72,20 @@ void lasting_group::add_actor(supervision::supervised_child child,
 
 void lasting_group::remove(const std::string& name) {
   running()->remove(name);
-  std::erase_if(additions_, [&](const auto& entry) { return entry.first == name; });
+  std::erase_if(additions_, [&](const auto& entry) {
+    return entry.first.substr(0, entry.first.find('@')) == name;
+  });
+}
+
+void lasting_group::add_version(detail::service_definition definition) {
+  add(concat({definition.name, "@", definition.options.version}),
+      [definition](supervised_group& target) { target.add_version(definition); });
+}
+
+void lasting_group::remove_version(const std::string& name, const std::string& version) {
+  running()->remove_version(name, version);
+  const std::string entry_name = concat({name, "@", version});
+  std::erase_if(additions_, [&](const auto& entry) { return entry.first == entry_name; });
 }
 
 }  // namespace troupe::chaos

@@ -86,6 +86,8 @@ class lasting_group final : public detail::supervised_group {
   void add_actor(supervision::supervised_child child,
                  const std::shared_ptr<detail::actor_slot>& slot) override;
   void remove(const std::string& name) override;
+  void add_version(detail::service_definition definition) override;
+  void remove_version(const std::string& name, const std::string& version) override;
 
  private:
   using addition = std::function<void(supervised_group&)>;

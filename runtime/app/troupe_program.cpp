@@ -1,6 +1,7 @@
 #include "runtime/app/troupe_program.hpp"
 
 #include <troupe/discovery.hpp>
+#include <troupe/models.hpp>
 
 namespace troupe::app {
 
@@ -11,6 +12,8 @@ program troupe_program() {
   return {.name = "troupe",
           .description = "Finds out how an unknown protocol works from captured traffic.",
           .modules = {{discovery_module(), discovery_commands},
+                      {models_module(), models_commands},
+                      {rollouts_module(), rollouts_commands},
                       {cluster_module(when_unconfigured::alone), cluster_commands},
                       {store_module(), store_commands}},
           .examples = "  troupe discover capture.pcap",

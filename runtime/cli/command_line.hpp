@@ -4,6 +4,7 @@
 #include <troupe/program.hpp>
 
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -16,6 +17,7 @@ class App;
 
 namespace troupe {
 class node;
+struct model_version;
 }  // namespace troupe
 
 namespace troupe::cli {
@@ -43,6 +45,16 @@ struct node_extension {
   std::function<std::optional<result<std::string>>(const node&)> reason_to_stop = {};
 };
 
+/// What `models evaluate` asks of the module that runs a model.
+struct model_evaluation {
+  const model_version& candidate;
+  const model_version& active;
+  std::string folder;
+  std::string picture;  // the name of a file; may be empty
+  bool as_json = false;
+};
+using model_evaluator = std::function<result<exit_code>(const model_evaluation&, console&)>;
+
 /// The commands of a program while they are added. Parsing the command line sets `chosen` to the command
 /// that the user named.
 struct command_table {
@@ -50,6 +62,7 @@ struct command_table {
   CLI::App& program;
   chosen_command chosen = {};
   std::vector<node_extension> node_extensions = {};
+  std::map<std::string, model_evaluator> model_evaluators = {};  // by the name of the model
 };
 
 // Each function adds one command with its options and help.

@@ -1,11 +1,9 @@
 // The commands that modules declare with <troupe/command.hpp>.
 
-#include <troupe/support/hex.hpp>
 #include <troupe/support/http_get.hpp>
 #include <troupe/support/text.hpp>
 
 #include <CLI/CLI.hpp>
-#include <cctype>
 #include <map>
 #include <stdexcept>
 
@@ -19,18 +17,6 @@ namespace {
 
 // Marks the parents that modules have made, so that none extends a command of another.
 constexpr const char* family_description = "Commands of the module ";
-
-std::string query_encoded(std::string_view text) {
-  std::string out;
-  for (const std::uint8_t byte : as_bytes(text)) {
-    if (std::isalnum(byte) != 0) {
-      out += static_cast<char>(byte);
-    } else {
-      append_hex(out += '%', byte);
-    }
-  }
-  return out;
-}
 
 class declared_call final : public command_call {
  public:
@@ -111,10 +97,7 @@ class declared_call final : public command_call {
     const auto token = token_for(
         base, token_file_.empty() && is_own ? settings_.http.token_file : token_file_, *io_);
     if (!token) return error{errc::bad_config, token.error().text};
-    const std::string query = join(parameters, "&", [](const auto& field) {
-      return concat({query_encoded(field.first), "=", query_encoded(field.second)});
-    });
-    const std::string url = concat({base, path, query.empty() ? "" : "?", query});
+    const std::string url = concat({base, path, query_of(parameters)});
     return is_order ? http::http_post(url, *token) : http::http_get(url, *token);
   }
 

@@ -1,12 +1,28 @@
 #include "runtime/cli/node_access.hpp"
 
+#include <troupe/support/hex.hpp>
 #include <troupe/support/http_get.hpp>
+#include <troupe/support/text.hpp>
+
+#include <cctype>
 
 #include "runtime/http/access_policy.hpp"
 #include "runtime/http/http_rules.hpp"
 
 namespace troupe::cli {
 namespace {
+
+std::string query_encoded(std::string_view text) {
+  std::string out;
+  for (const std::uint8_t byte : as_bytes(text)) {
+    if (std::isalnum(byte) != 0) {
+      out += static_cast<char>(byte);
+    } else {
+      append_hex(out += '%', byte);
+    }
+  }
+  return out;
+}
 
 // The XDG Base Directory Specification gives the folder. Empty if the process has no home.
 std::string default_token_file(const console& io) {
@@ -39,6 +55,13 @@ result<options> load_node_settings(const settings_request& request, const consol
 void make_server(options& settings, const console& io) {
   settings.http.enabled = true;
   if (settings.http.token_file.empty()) settings.http.token_file = default_token_file(io);
+}
+
+std::string query_of(const http_fields& parameters) {
+  const std::string query = join(parameters, "&", [](const auto& field) {
+    return concat({query_encoded(field.first), "=", query_encoded(field.second)});
+  });
+  return concat({query.empty() ? "" : "?", query});
 }
 
 std::string url_of(const http_section& settings, std::uint16_t port) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <troupe/http.hpp>
 #include <troupe/options.hpp>
 #include <troupe/result.hpp>
 
@@ -23,6 +24,9 @@ void make_server(options& settings, const console& io);
 /// The default token file if it exists and the node at `url` is on this machine, else an empty text: the
 /// default token is sent only to loopback.
 [[nodiscard]] std::string default_token_file_for(const std::string& url, const console& io);
+
+/// "?name=value&..." with percent-encoding, or nothing.
+[[nodiscard]] std::string query_of(const http_fields& parameters);
 
 /// The URL of a node with these settings on `port`: "http://127.0.0.1:8080".
 [[nodiscard]] std::string url_of(const http_section& settings, std::uint16_t port);

@@ -20,6 +20,8 @@ wire::Call make_call(const std::string& service, const detail::service_codecs& c
   call.set_trace_low(request.trace.low);
   call.set_caller(attributes.caller);
   call.set_routing_key(attributes.routing_key);
+  call.set_version(attributes.version);
+  call.set_wants_version(attributes.receipt != nullptr);
   if (priority == call_priority::background) call.set_priority(wire::Call::BACKGROUND);
   if (priority == call_priority::urgent) call.set_priority(wire::Call::URGENT);
   return call;
@@ -35,13 +37,16 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
   call.set_target(target->calls.member);
   call.set_payload(*std::move(payload));
   // The attributes may hold what forwards a cancellation.
-  auto respond = [target, attributes = request.attributes,
+  auto respond = [target, attributes = request.attributes, id = request.id,
                   caller =
                       detail::watched_callback(target->hub->watch.get(), request.deadline,
                                                std::move(done))](const wire::Reply& reply) mutable {
     auto problem = error_in(reply);
+    auto callback = caller.take();
+    // Without a callback, the caller has had its response, and may use the receipt again.
+    if (callback && attributes && attributes->receipt) *attributes->receipt = {reply.version(), id};
     detail::deliver_response(
-        caller.take(),
+        std::move(callback),
         problem ? std::move(problem) : decode(target->codecs.response, reply.payload()),
         target->hub->log);
   };

@@ -90,8 +90,11 @@ void cluster_driver::set_lease(const std::string& name, std::uint64_t fencing,
 
 std::uint32_t cluster_driver::load() const {
   std::uint64_t open = 0;
-  for (const auto& [name, service] : desired_->services)
-    open += service->client ? service->client->open_requests() : 0;
+  for (const auto& [name, service] : desired_->services) {
+    const bool is_version =
+        name.find('@') != std::string::npos;  // Its service counts its requests.
+    if (service->client && !is_version) open += service->client->open_requests();
+  }
   return static_cast<std::uint32_t>(open);
 }
 

@@ -4,6 +4,7 @@
 #include <troupe/support/text.hpp>
 
 #include "runtime/cluster/cluster_actor.hpp"
+#include "runtime/cluster/cluster_client.hpp"
 #include "runtime/cluster/cluster_metrics.hpp"
 #include "runtime/cluster/cluster_routes.hpp"
 #include "runtime/cluster/simulated_actor.hpp"
@@ -57,6 +58,13 @@ void withdraw_services(const std::shared_ptr<cluster_hub>& hub, const std::strin
       return concat({named.first, "/"}).starts_with(prefix);
     });
   });
+}
+
+std::shared_ptr<detail::service_client> client_of(const std::shared_ptr<cluster_hub>& hub,
+                                                  const std::string& name,
+                                                  const detail::service_codecs& codecs) {
+  return std::make_shared<cluster_client>(std::make_shared<cluster_client::target>(
+      cluster_client::target{.hub = hub, .service = name, .codecs = codecs, .calls = {}}));
 }
 
 }  // namespace
@@ -138,8 +146,11 @@ void cluster_module::add_services(group& root) {
     };
     own.every(2s, "seeds", look_up, {.first_after = 1ms});
   }
-  *root.implementation()->environment().observer = {std::bind_front(add_service, hub),
-                                                    std::bind_front(withdraw_services, hub)};
+  *root.implementation()->environment().observer = {
+      .service_added = std::bind_front(add_service, hub),
+      .member_removed = std::bind_front(withdraw_services, hub),
+      .remote_client = std::bind_front(client_of, hub),
+      .view = [hub] { return *hub->view->get(); }};
   if (socket_)
     hub->log.info("cluster_listening",
                   {{"name", hub->identity.name},

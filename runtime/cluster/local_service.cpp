@@ -12,7 +12,11 @@ using detail::any_result;
 using detail::any_value;
 
 detail::shared_attributes attributes_of(const wire::Call& call, const std::stop_token& cancel) {
-  call_attributes out{.caller = call.caller(), .routing_key = call.routing_key(), .cancel = cancel};
+  call_attributes out{.caller = call.caller(),
+                      .routing_key = call.routing_key(),
+                      .cancel = cancel,
+                      .version = call.version()};
+  if (call.wants_version()) out.receipt = std::make_shared<call_receipt>();
   if (call.priority() == wire::Call::BACKGROUND) out.priority = call_priority::background;
   if (call.priority() == wire::Call::URGENT) out.priority = call_priority::urgent;
   return out == call_attributes{} ? nullptr
@@ -84,6 +88,14 @@ void local_service::execute(wire::Call call, time_point deadline, key_state stat
     job->release = std::move(control.release_key);
     content = enclose<keyed_request>(*content, std::move(job));
   }
+  auto attributes = attributes_of(call, control.cancel);
+  if (call.wants_version()) {
+    done = [receipt = attributes->receipt, inner = std::move(done)](wire::Reply reply,
+                                                                    key_state next) {
+      reply.set_version(receipt->version);
+      inner(std::move(reply), std::move(next));
+    };
+  }
   const auto respond = [has_keys = is_keyed(offer), type = codecs.response,
                         request = content->get(),
                         done = std::move(done)](const any_result& response) {
@@ -105,7 +117,7 @@ void local_service::execute(wire::Call call, time_point deadline, key_state stat
                 .deadline = deadline,
                 .id = {call.request_id()},
                 .trace = {call.trace_high(), call.trace_low()},
-                .attributes = attributes_of(call, control.cancel)},
+                .attributes = std::move(attributes)},
                respond);
 }
 

@@ -134,7 +134,8 @@ std::vector<config_key> make_keys() {
     key.is_reloadable = (key.section() == "log" || key.section() == "http") &&
                         std::ranges::find(fixed, key.name) == fixed.end();
   }
-  for (const auto keys_of : {detail::discovery_keys, detail::cluster_keys, detail::store_keys})
+  for (const auto keys_of : {detail::discovery_keys, detail::models_keys, detail::rollouts_keys,
+                             detail::cluster_keys, detail::store_keys})
     std::ranges::move(keys_of(), std::back_inserter(all));
   return all;
 }

@@ -41,6 +41,9 @@ class forwarded_exchange final : public http_exchange {
     out.set_body(std::move(response.body));
     out.set_retry_after_ns(response.retry_after.count());
     out.set_node(node_);
+    for (const auto& [name, value] : response.headers) {
+      if (name == "Troupe-Version") out.set_version(value);
+    }
     reply_(std::move(out));
   }
   void resume(std::function<void()> work) override {
@@ -82,6 +85,7 @@ struct discovery_worker {
         .client = {forwarded.client()},
         .received = context.now(),
         .attributes = context.attributes()};
+    request.attributes.version = forwarded.version();
     const http_responder responder(
         std::make_shared<forwarded_exchange>(threads, context, std::move(respond), node));
     responder.resume(std::bind_front(handle_discover, local, std::move(request), responder));
@@ -101,10 +105,12 @@ std::optional<http_response> http_response_of(result<ForwardedResponse> response
   if (!response && response.error().code == errc::deadline_exceeded)
     return error_response(response.error());
   if (!response) return std::nullopt;
+  http_fields headers{{"Troupe-Node", response->node()}};
+  if (!response->version().empty()) headers.emplace_back("Troupe-Version", response->version());
   return http_response{.status = response->status(),
                        .content_type = response->content_type(),
                        .body = std::move(*response->mutable_body()),
-                       .headers = {{"Troupe-Node", response->node()}},
+                       .headers = std::move(headers),
                        .retry_after = duration(response->retry_after_ns())};
 }
 
@@ -118,6 +124,9 @@ void forward_discovery(const cluster_access& members, std::uint64_t message_limi
   forwarded.set_accept(std::string(request.header("Accept").value_or("")));
   forwarded.set_details(request.parameter("details") == "true");
   forwarded.set_client(request.client.value);
+  call_attributes attributes = request.attributes;
+  forwarded.set_version(
+      std::exchange(attributes.version, {}));  // of the models, not of the service
   static_assert(static_cast<int>(call_priority::urgent) ==
                 static_cast<int>(request_priority::urgent));
   // A node that hangs is noticed only after a second. Until then the hedge saves its requests.
@@ -126,7 +135,7 @@ void forward_discovery(const cluster_access& members, std::uint64_t message_limi
                            .hedges_as_retries = true,
                            .cancels_if_local = true};
   members.discovery(discovery_service, calls, affinity_key_of(body))
-      .with_attributes(request.attributes)
+      .with_attributes(std::move(attributes))
       .call(std::move(forwarded), deadline, {request.id, request.trace},
             [done = std::move(done)](result<ForwardedResponse> response) {
               done(http_response_of(std::move(response)));

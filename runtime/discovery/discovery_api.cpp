@@ -17,7 +17,11 @@ std::map<std::string_view, std::string_view> discovery_page_files();
 
 module_definition discovery_module() {
   const auto make = [](const module_context& node) {
-    auto parts = detail::configured_node_parts(node.parts.settings);
+    const bool has_registry = node.find_if_present<model_registry>() != nullptr;
+    auto parts = has_registry ? detail::node_parts_with_usable_models(node.parts.settings)
+                              : detail::configured_node_parts(node.parts.settings);
+    if (has_registry && !parts.model_note.empty())
+      node.parts.log.error("model_not_loaded", {{"reason", parts.model_note}});
     for (const auto& warning : detail::model_warnings(node.parts.settings))
       node.parts.log.warn("model_replaced", {{"reason", warning}});
     parts.boot = std::random_device{}();
@@ -28,6 +32,8 @@ module_definition discovery_module() {
              "discovery", {.make = make, .serves_built_in_objectives = true})
       .settings(detail::discovery_keys())
       .uses("cluster")
+      .uses("rollouts")
+      .uses("models")
       .tab({"discover", "Discover", detail::discovery_page_files()});
 }
 

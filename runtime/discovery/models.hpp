@@ -5,6 +5,7 @@
 #include <vector>
 
 #include <troupe/error.hpp>
+#include <troupe/models.hpp>
 #include <troupe/options.hpp>
 #include <troupe/result.hpp>
 #include "actors/discovery/pipeline/classifier/classifier.hpp"
@@ -23,5 +24,11 @@ namespace troupe::detail {
 /// Loads the classifier model that the options name. Returns null if they name none.
 [[nodiscard]] result<std::shared_ptr<const classifier::classifier_model>>
 configured_classifier_model(const options& settings);
+
+/// These read a version from the registry. A classifier has one file, and may have a second one with own
+/// names. Without that it gets `other_names`.
+[[nodiscard]] result<classifier::classifier_model> classifier_in(
+    const model_files& files, const std::vector<classifier::own_name>& other_names = {});
+[[nodiscard]] result<grammar::grammar_model> grammar_in(const model_files& files);
 
 }  // namespace troupe::detail

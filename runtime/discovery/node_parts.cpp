@@ -2,6 +2,7 @@
 
 #include <troupe/cache/redis_io.hpp>
 #include <troupe/support/http_get.hpp>
+#include <troupe/support/text.hpp>
 #include <troupe/support/token_file.hpp>
 
 #include <algorithm>
@@ -48,34 +49,38 @@ warm_source connect_warm_source(const cache_section& settings) {
 
 namespace {
 
-node_parts load_stages(const options& settings) {
-  auto loaded_grammar = configured_grammar_model(settings);
-  if (!loaded_grammar) throw std::runtime_error(loaded_grammar.error().text);
-  auto grammar = *std::move(loaded_grammar);
-  auto loaded_model = configured_classifier_model(settings);
-  if (!loaded_model) throw std::runtime_error(loaded_model.error().text);
-  auto model = *std::move(loaded_model);
+node_parts load_stages(const options& settings, bool needs_models) {
   node_parts out;
-  auto versions = grammar::encode_grammar_model(*grammar);
-  if (model) {
+  std::vector<std::string> notes;
+  const auto take = [&](auto loaded, auto& model) {
+    if (!loaded && needs_models) throw std::runtime_error(loaded.error().text);
+    if (!loaded) return notes.push_back(loaded.error().text);
+    model = *std::move(loaded);
+  };
+  take(configured_grammar_model(settings), out.grammar);
+  take(configured_classifier_model(settings), out.classifier);
+  auto versions = out.grammar ? grammar::encode_grammar_model(*out.grammar) : "";
+  if (const auto& model = out.classifier) {
     versions.insert(0, model->name + '\n' + classifier::encode_own_names(model->own_names));
-  } else {
-    out.model_note =
-        "no classifier model: there is no configuration folder, or models.classifier is empty";
+  } else if (notes.empty()) {
+    notes.emplace_back(
+        "no classifier model: there is no configuration folder, or models.classifier is empty");
   }
+  out.model_note = join(notes, "; ");
   out.model_version = std::hash<std::string>{}(versions);
   out.stages = std::make_shared<const worker::stage_table>(
-      worker::make_stage_table(std::move(model), std::move(grammar)));
+      worker::make_stage_table(out.classifier, out.grammar));
+  out.connect_store = connect_store(settings.cache);
+  out.warm_from = connect_warm_source(settings.cache);
   return out;
 }
 
 }  // namespace
 
-node_parts configured_node_parts(const options& settings) {
-  auto parts = load_stages(settings);
-  parts.connect_store = connect_store(settings.cache);
-  parts.warm_from = connect_warm_source(settings.cache);
-  return parts;
+node_parts configured_node_parts(const options& settings) { return load_stages(settings, true); }
+
+node_parts node_parts_with_usable_models(const options& settings) {
+  return load_stages(settings, false);
 }
 
 }  // namespace troupe::detail

@@ -34,11 +34,16 @@ struct node_parts {
   std::function<void(stage_id, const resilience::circuit_breaker::change&)> breaker_changed = {};
   // Called when the node becomes overloaded and when that ends. Runs on the thread of the ingress.
   std::function<void(bool)> load_changed = {};
+  // The models of `stages`, for the registry. They may be null.
+  std::shared_ptr<const classifier::classifier_model> classifier = {};
+  std::shared_ptr<const grammar::grammar_model> grammar = {};
 };
 
 /// The real stages with the configured models, and the configured connections. Throws
 /// std::runtime_error if a model is missing or damaged or a password or token file cannot be used.
 [[nodiscard]] node_parts configured_node_parts(const options& settings);
+/// The same for a node that can get models later: one that is missing or damaged is only noted.
+[[nodiscard]] node_parts node_parts_with_usable_models(const options& settings);
 
 /// Returns a function that connects to the configured Redis. It is empty if none is configured.
 /// Throws std::runtime_error if the password file cannot be used.

@@ -34,6 +34,17 @@ std::optional<std::string> part_of(const std::string& url, CURLUPart wanted) {
 
 result<std::string> transfer(const char* method, const std::string& url, const std::string& token,
                              const http_get_limits& limits) {
+  auto answer = http_send(method, url, token, {}, limits);
+  if (!answer) return answer.error();
+  if (answer->status == 200) return std::move(answer->body);
+  return error{errc::unavailable, url + " answered status " + std::to_string(answer->status) +
+                                      ": " + answer->body.substr(0, 200)};
+}
+
+}  // namespace
+
+result<http_answer> http_send(const char* method, const std::string& url, const std::string& token,
+                              std::string_view body, const http_get_limits& limits) {
   if (has_credentials(url)) {
     return error{errc::bad_input,
                  "the address has a user or password in it; a node asks for its key alone"};
@@ -47,7 +58,12 @@ result<std::string> transfer(const char* method, const std::string& url, const s
     headers.reset(curl_slist_append(nullptr, ("Authorization: Bearer " + token).c_str()));
   }
   response_buffer response{{}, limits.max_bytes};
-  const auto& body = response.body;
+  if (!body.empty()) {
+    headers.reset(curl_slist_append(headers.release(), "Content-Type: application/octet-stream"));
+    curl_easy_setopt(request.get(), CURLOPT_POSTFIELDS, body.data());
+    curl_easy_setopt(request.get(), CURLOPT_POSTFIELDSIZE_LARGE,
+                     static_cast<curl_off_t>(body.size()));
+  }
   const auto timeout_ms = std::chrono::ceil<std::chrono::milliseconds>(limits.timeout).count();
   curl_easy_setopt(request.get(), CURLOPT_CUSTOMREQUEST, method);
   curl_easy_setopt(request.get(), CURLOPT_URL, url.c_str());
@@ -67,14 +83,8 @@ result<std::string> transfer(const char* method, const std::string& url, const s
     return error{errc::unavailable, url + ": " + curl_easy_strerror(outcome) +
                                         "; is a node running there, with HTTP?"};
   }
-  if (status != 200) {
-    return error{errc::unavailable,
-                 url + " answered status " + std::to_string(status) + ": " + body.substr(0, 200)};
-  }
-  return body;
+  return http_answer{static_cast<int>(status), std::move(response.body)};
 }
-
-}  // namespace
 
 result<std::string> http_get(const std::string& url, const std::string& token,
                              const http_get_limits& limits) {

@@ -92,6 +92,10 @@ result<call_attributes> parse_attributes(const http_request& head, std::string_v
   if (out.routing_key.size() > max_routing_key_bytes) {
     return error{errc::bad_input, "header X-Routing-Key: at most 512 bytes"};
   }
+  out.version = trimmed(head.header("Troupe-Version").value_or(""));
+  if (out.version.size() > 256) {
+    return error{errc::bad_input, "header Troupe-Version: at most 256 bytes"};
+  }
   const auto priority = head.header("Troupe-Priority").value_or("normal");
   if (priority == "background") {
     out.priority = call_priority::background;

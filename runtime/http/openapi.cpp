@@ -61,6 +61,11 @@ json operation_of(const http_route& route) {
            {"x-access", to_string(route.access)}};
   for (const auto& parameter : route.parameters)
     out["parameters"].push_back(parameter_of(parameter));
+  if (const std::string_view fixed = fixed_part_of(route.path); fixed != route.path) {
+    const auto name = route.path.substr(fixed.size() + 1, route.path.size() - fixed.size() - 2);
+    out["parameters"].push_back(
+        {{"name", name}, {"in", "path"}, {"required", true}, {"schema", {{"type", "string"}}}});
+  }
   if (!route.request_body.empty()) {
     out["requestBody"] = {{"required", true}, {"content", content_of(route.request_body)}};
   }

@@ -119,16 +119,23 @@ void call_service(const detail::protobuf_service& target, duration max_time,
   const auto deadline = detail::deadline_after(request.received, *time);
   // The service responds by its deadline. The server steps in only if the node is stuck.
   respond.expire_at(deadline + std::chrono::milliseconds(500));
+  const auto attributes = std::make_shared<call_attributes>(request.attributes);
+  attributes->receipt = std::make_shared<call_receipt>();
+  const auto labelled = [receipt = attributes->receipt](http_response response) {
+    if (!receipt->version.empty())
+      response.headers.emplace_back("Troupe-Version", receipt->version);
+    return response;
+  };
   target.client->send(
       {.content = target.take_request(*message),
        .deadline = deadline,
        .id = request.id,
        .trace = request.trace,
-       .attributes = detail::merged(target.attributes,
-                                    std::make_shared<const call_attributes>(request.attributes))},
-      [respond, is_json, view = target.view_response](const detail::any_result& response) {
-        if (!response) return respond(error_response(response.error()));
-        respond.resume([=] { respond(encode(view(*response), is_json)); });
+       .attributes = detail::merged(target.attributes, attributes)},
+      [respond, is_json, labelled,
+       view = target.view_response](const detail::any_result& response) {
+        if (!response) return respond(labelled(error_response(response.error())));
+        respond.resume([=] { respond(labelled(encode(view(*response), is_json))); });
       });
 }
 

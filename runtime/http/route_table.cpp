@@ -19,6 +19,13 @@ bool is_path_character(char c) {
          std::string_view("/-._~").find(c) != std::string_view::npos;
 }
 
+bool matches(const http_route& route, std::string_view path) {
+  if (!route.path.ends_with('}')) return route.path == path;
+  const std::string_view fixed = fixed_part_of(route.path);
+  return path.size() > fixed.size() && path.starts_with(fixed) &&
+         path.find('/', fixed.size()) == std::string_view::npos;
+}
+
 std::string parameter_names(const http_route& route) {
   if (route.parameters.empty()) return "none";
   return join(route.parameters, ", ",
@@ -31,7 +38,8 @@ std::string defect_of(const http_route& route) {
   if (std::ranges::find(methods, route.method) == methods.end()) {
     return "the method must be one of " + join(methods, ", ");
   }
-  if (!route.path.starts_with('/') || !std::ranges::all_of(route.path, is_path_character)) {
+  if (!route.path.starts_with('/') ||
+      !std::ranges::all_of(fixed_part_of(route.path), is_path_character)) {
     return "a path begins with / and consists of letters, digits and /-._~";
   }
   if (route.name.empty() || !route.handler) return "it needs a name and a handler";
@@ -58,7 +66,7 @@ route_ptr route_table::find(std::string_view method, std::string_view path) cons
   if (method == "HEAD") method = "GET";
   const std::lock_guard hold(lock_);
   for (const auto& route : routes_) {
-    if (route->path == path && route->method == method) return route;
+    if (matches(*route, path) && route->method == method) return route;
   }
   return nullptr;
 }
@@ -68,7 +76,7 @@ http_response route_table::explain_missing(std::string_view path) const {
   std::vector<std::string> methods;
   for (const auto& route : all()) {
     if (!is_page_asset(*route)) paths.insert(route->path);
-    if (route->path == path)
+    if (matches(*route, path))
       methods.push_back(route->method == "GET" ? "GET, HEAD" : route->method);
   }
   if (methods.empty()) return rejection(404, "no such path; there are " + join(paths, ", "));

@@ -13,6 +13,14 @@ std::shared_ptr<detail::service_client> group::add_service(detail::service_defin
   return implementation_->add_service(std::move(definition));
 }
 
+void group::add_service_version(detail::service_definition definition) {
+  implementation_->add_version(std::move(definition));
+}
+
+void group::remove_version(const std::string& name, const std::string& version) {
+  implementation_->remove_version(name, version);
+}
+
 void group::every(time_limit period, const std::string& name, std::function<void()> task,
                   const task_options& options) {
   implementation_->every(period.value, name, std::move(task), options);

@@ -3,6 +3,7 @@
 #include <troupe/module/actor_base.hpp>
 #include <troupe/module/configured_children.hpp>
 #include <troupe/module/router.hpp>
+#include <troupe/support/text.hpp>
 #include <troupe/support/thread_priority.hpp>
 
 #include <algorithm>
@@ -10,6 +11,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include "messages/versions.hpp"
 #include "runtime/node/sla_branch.hpp"
 #include "runtime/service/service_policies.hpp"
 #include "runtime/service/service_worker_actor.hpp"
@@ -91,7 +93,7 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
   auto child = leaf_child(
       parts, id,
       [factory, host = connections.host, log = parts.log, runs_on,
-       as_caller = std::make_shared<const call_attributes>(call_attributes{connections.path}),
+       as_caller = std::make_shared<const call_attributes>(call_attributes{connections.caller}),
        timer_time = std::min<duration>(definition.options.deadline, std::chrono::years(1)),
        hang_time = definition.options.direct ? duration{0} : definition.options.hang_time,
        on_hang = definition.on_hang,
@@ -176,6 +178,9 @@ error check(const service_options& options) {
   }
   if (options.restarts.period <= duration{0} || options.restarts.pause < duration{0}) {
     return reject("restarts: period is above 0, pause is not negative");
+  }
+  if (!options.version.empty() && !is_version_name(options.version)) {
+    return {errc::bad_config, concat({"version: ", plain_name_rule})};
   }
   return check_policies(options);
 }

@@ -18,6 +18,7 @@ struct service_connections {
   std::shared_ptr<actor_slot> router;
   std::shared_ptr<const interceptors::chain> chain;
   std::shared_ptr<start_outcome> started;
+  std::string caller = path;  // of its nested calls; the same for all versions of a service
 };
 
 /// Returns `bad_config` with the reason if the options cannot hold.

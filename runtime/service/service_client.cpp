@@ -2,10 +2,12 @@
 
 #include <troupe/module/actor_base.hpp>
 #include <troupe/module/external_request.hpp>
+#include <troupe/support/text.hpp>
 
 #include <deque>
 #include <utility>
 
+#include "messages/versions.hpp"
 #include "runtime/service/service_job.hpp"
 
 namespace troupe::detail {
@@ -69,7 +71,7 @@ void deliver(Delivery delivery) {
 }  // namespace
 
 error check_attributes(const shared_attributes& attributes) {
-  const auto& [caller, routing_key, priority, cancel] = or_defaults(attributes);
+  const auto& [caller, routing_key, priority, cancel, version, receipt] = or_defaults(attributes);
   if (cancel.stop_requested()) return {errc::cancelled, "the call was cancelled"};
   if (caller.size() > max_caller_bytes) {
     return {errc::too_large, "the name of a caller has at most 256 bytes"};
@@ -77,8 +79,20 @@ error check_attributes(const shared_attributes& attributes) {
   if (routing_key.size() > max_routing_key_bytes) {
     return {errc::too_large, "a routing key has at most 512 bytes"};
   }
+  if (!version.empty() && !is_plain_file_name(version)) {
+    return {errc::bad_input, concat({"that is no name of a version: ", plain_name_rule})};
+  }
   return priority > call_priority::urgent ? error{errc::bad_input, "there is no such priority"}
                                           : error{};
+}
+
+shared_attributes passed_on(const shared_attributes& attributes) {
+  if (!attributes || (attributes->version.empty() && !attributes->receipt)) return attributes;
+  auto out = std::make_shared<linked_attributes>();
+  static_cast<call_attributes&>(*out) = {attributes->caller, attributes->routing_key,
+                                         attributes->priority, attributes->cancel};
+  out->sources.first = attributes;  // It may forward a cancellation.
+  return out;
 }
 
 void hosted_client::send(outgoing_request request, std::function<void(any_result)> done) {
@@ -106,17 +120,50 @@ error routed_service_client::try_send(outgoing_request& request,
   if (request.attributes) {
     if (auto problem = check_attributes(request.attributes)) return problem;
   }
+  if (auto* versions = versions_.load(std::memory_order_acquire))
+    return versions->send(request, done);
   const bool is_nested = static_cast<bool>(request.id);
+  if (request.attributes) {
+    if (auto problem = name_version(request)) return problem;
+  }
   if (!deps_.fallback) return send_to_router(request, done, is_nested);
   deps_.host->assign_ids(request.id, request.trace);
-  done = deps_.fallback->cover(request, now(), std::move(done));
+  cover_by_fallback(request, done);
   if (auto problem = send_to_router(request, done, is_nested)) {
     deliver_response(std::move(done), std::move(problem), deps_.log);
   }
   return {};
 }
 
+error routed_service_client::name_version(outgoing_request& request) const {
+  const call_attributes& attributes = *request.attributes;
+  const std::string& pinned = attributes.version;
+  if (!pinned.empty() && pinned != deps_.version && pinned != best_version) {
+    return {errc::bad_input, concat({"the service '", deps_.name, "' has no version ", pinned,
+                                     "; it has ", deps_.version})};
+  }
+  if (attributes.receipt) {
+    deps_.host->assign_ids(request.id, request.trace);
+    *attributes.receipt = {deps_.version, request.id};
+  }
+  request.attributes = passed_on(request.attributes);
+  return {};
+}
+
+std::shared_ptr<routed_service_client> routed_service_client::twin() const {
+  auto out = std::make_shared<routed_service_client>(deps_);
+  out->account_ = account_;
+  return out;
+}
+
+void routed_service_client::route_by(std::shared_ptr<version_router> versions) {
+  owned_versions_ = std::move(versions);
+  versions_.store(owned_versions_.get(), std::memory_order_release);
+}
+
 error routed_service_client::invalidate(const any_value& request) {
+  if (auto* versions = versions_.load(std::memory_order_acquire))
+    return versions->invalidate(request);
   const auto permit = deps_.host->enter_nested();
   if (!permit) return permit.error();
   const auto cache = deps_.cache.lock();
@@ -139,7 +186,7 @@ error routed_service_client::send_to_router(outgoing_request& request,
     count_failure();
     return {errc::unavailable, "the service '" + deps_.name + "' does not run"};
   }
-  if (open_requests() >= deps_.max_open) {
+  if (account_->in_service.value() >= deps_.max_open) {
     count_failure();
     return {errc::overloaded, "as many requests wait for a worker as may (waiting_limit)",
             std::chrono::milliseconds(100)};

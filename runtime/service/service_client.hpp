@@ -2,6 +2,7 @@
 
 #include <troupe/service.hpp>
 
+#include <atomic>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -40,6 +41,19 @@ void deliver_response(std::function<void(any_result)> done, any_result response,
 
 /// Returns `too_large` if a text is longer than allowed, and `cancelled` if the call is.
 [[nodiscard]] error check_attributes(const shared_attributes& attributes);
+
+/// The attributes without those that are for one call alone.
+[[nodiscard]] shared_attributes passed_on(const shared_attributes& attributes);
+
+/// Sends each call of a service to one of its versions. Thread-safe.
+class version_router : public interface {
+ public:
+  /// Takes over `done` unless it returns an error.
+  [[nodiscard]] virtual error send(outgoing_request& request,
+                                   std::function<void(any_result)>& done) = 0;
+  [[nodiscard]] virtual error invalidate(const any_value& request) = 0;
+  [[nodiscard]] virtual std::uint64_t open_requests() const = 0;
+};
 
 /// The callback of an open call, which the watchdog of the node may have called before its response comes.
 class watched_callback {
@@ -105,6 +119,7 @@ class routed_service_client final : public hosted_client {
     std::shared_ptr<service_metrics> metrics = {};  // null for a direct service
     std::weak_ptr<interceptors::response_cache> cache = {};
     std::shared_ptr<const fallback_path> fallback = {};
+    std::string version = {};
   };
 
   explicit routed_service_client(dependencies deps)
@@ -116,9 +131,22 @@ class routed_service_client final : public hosted_client {
 
   [[nodiscard]] error invalidate(const any_value& request) override;
 
-  [[nodiscard]] std::uint64_t open_requests() const noexcept {
-    return account_->in_service.value();
+  [[nodiscard]] std::uint64_t open_requests() const {
+    const version_router* versions = versions_.load(std::memory_order_acquire);
+    return versions != nullptr ? versions->open_requests() : account_->in_service.value();
   }
+
+  /// Returns a client that reaches the workers of this one also after `route_by`.
+  [[nodiscard]] std::shared_ptr<routed_service_client> twin() const;
+  /// From now on, `versions` gets all calls. To be called once.
+  void route_by(std::shared_ptr<version_router> versions);
+
+  // The two steps of a call, for a `version_router` that must see a response before a fallback replaces it.
+  void cover_by_fallback(outgoing_request& request, std::function<void(any_result)>& done) const {
+    if (deps_.fallback) done = deps_.fallback->cover(request, now(), std::move(done));
+  }
+  [[nodiscard]] error send_to_router(outgoing_request& request,
+                                     std::function<void(any_result)>& done, bool is_nested);
 
  private:
   /// What each open call needs at its end.
@@ -139,12 +167,13 @@ class routed_service_client final : public hosted_client {
   }
   [[nodiscard]] error try_send(outgoing_request& request,
                                std::function<void(any_result)>& done) override;
-  [[nodiscard]] error send_to_router(outgoing_request& request,
-                                     std::function<void(any_result)>& done, bool is_nested);
+  [[nodiscard]] error name_version(outgoing_request& request) const;
 
   const dependencies deps_;
-  const std::shared_ptr<account> account_ =
+  std::shared_ptr<account> account_ =
       std::make_shared<account>(deps_.open_in_node, deps_.host->watch(), deps_.log);
+  std::shared_ptr<version_router> owned_versions_;
+  std::atomic<version_router*> versions_ = nullptr;
 };
 
 }  // namespace troupe::detail

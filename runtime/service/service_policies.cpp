@@ -71,8 +71,9 @@ std::shared_ptr<response_cache> make_cache(const interceptor_context& context,
           "cache.tier: Redis needs troupe::redis_module() of <troupe/redis.hpp> among the "
           "modules of the node, and the library troupe::redis");
     }
-    connection =
-        parts.interceptors->connect_cache(concat({redis_prefix, context.target.name, ":"}));
+    connection = parts.interceptors->connect_cache(
+        concat({redis_prefix, context.target.name, options.version.empty() ? "" : "@",
+                options.version, ":"}));
   }
   return std::make_shared<response_cache>(
       response_cache::dependencies{.context = context,
@@ -124,7 +125,8 @@ error check_policies(const service_options& options) {
   return {};
 }
 
-service_policies make_policies(const std::string& path, const service_definition& definition,
+service_policies make_policies(const std::string& path, const std::string& branch,
+                               const service_definition& definition,
                                const std::shared_ptr<service_host>& host,
                                std::shared_ptr<service_client> other) {
   namespace position = interceptor_position;
@@ -135,7 +137,7 @@ service_policies make_policies(const std::string& path, const service_definition
   service_policies out;
   if (keeps_responses(options)) out.cache = make_cache(context, definition, host);
   if (options.breaker.enabled) {
-    out.breaker = std::make_shared<breaker_gate>(path, options.breaker, parts.log);
+    out.breaker = std::make_shared<breaker_gate>(branch, options.breaker, parts.log);
   }
   out.metrics =
       std::make_shared<service_metrics>(path, options.objective.latency, *parts.readable_metrics);

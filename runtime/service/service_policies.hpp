@@ -26,9 +26,10 @@ struct service_policies {
 /// The part of `check` about these.
 [[nodiscard]] error check_policies(const service_options& options);
 
+/// `path` is that of the service, and `branch` that of its actors, which differs for a version.
 /// `other` is the service that `fallback.service` names. Throws std::invalid_argument if the types of
 /// the service or the modules of the node do not allow what its options ask for.
-[[nodiscard]] service_policies make_policies(const std::string& path,
+[[nodiscard]] service_policies make_policies(const std::string& path, const std::string& branch,
                                              const service_definition& definition,
                                              const std::shared_ptr<service_host>& host,
                                              std::shared_ptr<service_client> other);

@@ -10,9 +10,8 @@
 #include <stdexcept>
 #include <utility>
 
-#include "runtime/config/service_keys.hpp"
+#include "runtime/service/group_orders.hpp"
 #include "runtime/service/periodic_task_actor.hpp"
-#include "runtime/service/service_branch.hpp"
 
 namespace troupe::detail {
 
@@ -40,38 +39,13 @@ strategy strategy_of(group_strategy chosen) {
   return strategy::one_for_one;
 }
 
-void apply_settings(const std::vector<service_setting>& settings, service_definition& definition) {
-  for (const auto& setting : settings) {
-    if (setting.service != definition.name) continue;
-    if (const auto problem = apply_setting(setting, definition.options)) {
-      throw std::invalid_argument(setting.origin + ": services." + setting.service + "." +
-                                  setting.key + ": " + *problem);
-    }
-  }
-}
-
-// A member that gives up is started again after a growing pause, so that one broken member neither
-// keeps the node busy nor ends it.
-supervision::backoff member_backoff() {
-  return {.base = std::chrono::milliseconds(100),
-          .max = std::chrono::seconds(10),
-          .after_failed_start = std::chrono::milliseconds(100)};
-}
-
-// Sends an order to an actor and waits until it has been executed. Returns the error of the response.
-// The caller holds a permit of the host.
+// Waits until the order has been executed. The caller holds a permit of the host.
 template <class... Content>
 error send_order(service_host& host, const caf::actor& actor, Content... content) {
-  if (!actor) return {errc::unavailable, "its supervisor does not run"};
   const auto outcome = std::make_shared<awaited_value<error>>();
-  const auto finish = [outcome](caf::type_erased_tuple* response) {
-    const bool lost = response == nullptr;
-    if (!lost && response->match_elements<caf::error>()) {
-      return outcome->set(to_error(response->get_as<caf::error>(0)));
-    }
-    outcome->set(lost ? error{errc::unavailable, "its supervisor has ended"} : error{});
-  };
-  send_request(host.system(), actor, finish, std::move(content)...);
+  post_order(
+      host, actor, [outcome](error response) { outcome->set(std::move(response)); },
+      std::move(content)...);
   auto response = wait_for(host, *outcome, host.now() + start_timeout);
   return response ? *std::move(response) : error{errc::unavailable, "its supervisor is stuck"};
 }
@@ -138,77 +112,37 @@ void supervised_group::start(member added, const start_outcome& outcome) {
   throw std::runtime_error(path_ + "/" + name + " did not start: " + problem.text);
 }
 
-// It must be there already, so fallbacks cannot form a circle.
-std::shared_ptr<service_client> supervised_group::fallback_service_of(
-    const service_definition& definition) const {
-  const auto& name = definition.options.fallback.service;
-  if (!name) return nullptr;
-  const auto problem = [&](const std::string& text) {
-    return std::invalid_argument("options of the service '" + definition.name +
-                                 "': fallback.service: " + text);
-  };
-  const auto& [request, response] = definition.codecs;
-  if (request.type == nullptr) throw problem("a keyed service or a singleton can have none");
-  const std::lock_guard hold(lock_);
-  const auto found = members_.find(*name);
-  if (found == members_.end() || !found->second.client) {
-    throw problem("there is no service '" + *name + "' in " + path_ + "; add it first");
-  }
-  const auto& other = found->second.codecs;
-  if (other.request.type == nullptr || *other.request.type != *request.type ||
-      *other.response.type != *response.type) {
-    throw problem("'" + *name + "' has other types for its request or its response");
-  }
-  return found->second.client;
+std::shared_ptr<service_client> supervised_group::add_service(service_definition definition) {
+  const auto permit = enter_or_throw(*environment_.host);
+  const auto path = path_ + "/" + definition.name;
+  apply_settings(environment_.host->parts().settings.services, definition);
+  auto [added, branch] =
+      prepare(definition, {definition.name, path, path, environment_.open_requests});
+  reserve(definition.name);
+  start(std::move(added), *branch.started);
+  if (const auto versions = environment_.versions->lock())
+    versions->service_added(shared_from_this(), path, definition, branch.client);
+  if (const auto& notify = environment_.observer->service_added)
+    notify(path, definition, branch.client);
+  return branch.client;
 }
 
-std::shared_ptr<service_client> supervised_group::add_service(service_definition definition) {
-  auto& host = *environment_.host;
-  const auto permit = enter_or_throw(host);
+std::shared_ptr<version_keeper> supervised_group::versions_or_throw() const {
+  if (auto versions = environment_.versions->lock()) return versions;
+  throw std::logic_error(
+      "versions need troupe::rollouts_module() of <troupe/rollouts.hpp> and troupe::store_module() "
+      "among the modules of the node, and the library troupe::rollouts");
+}
+
+void supervised_group::add_version(service_definition definition) {
+  const auto permit = enter_or_throw(*environment_.host);
   const auto path = path_ + "/" + definition.name;
-  const auto& parts = host.parts();
-  apply_settings(parts.settings.services, definition);
-  if (const auto problem = check(definition.options)) {
-    throw std::invalid_argument("options of the service '" + definition.name +
-                                "': " + problem.text);
-  }
-  const bool is_direct = definition.options.direct;
-  const auto policies =
-      make_policies(path, definition, environment_.host, fallback_service_of(definition));
-  const service_connections connections{.path = path,
-                                        .host = environment_.host,
-                                        .router = std::make_shared<actor_slot>(),
-                                        .chain = policies.chain,
-                                        .started = std::make_shared<start_outcome>()};
-  const bool has_objective = definition.options.objective.latency > duration{0};
-  auto child = service_child(parts, definition, connections);
-  if (!is_direct) child.spec.restart_backoff = member_backoff();
-  const auto& options = definition.options;
-  const std::uint64_t running = options.blocking ? 1 : options.concurrent;
-  auto client = std::make_shared<routed_service_client>(routed_service_client::dependencies{
-      .name = path,
-      .deadline = options.deadline,
-      .work_id = definition.work_id,
-      .cost = std::chrono::milliseconds(options.blocking ? 1 : 0),
-      .hedges = options.retries.hedge_ratio > 0,
-      .host = environment_.host,
-      .router = connections.router,
-      .open_in_node = environment_.open_requests,
-      .max_open = running * options.workers + options.waiting_limit + policies.max_held,
-      .log = parts.log,
-      .metrics = policies.metrics,
-      .cache = policies.cache,
-      .fallback = policies.fallback});
-  reserve(definition.name);
-  start({.child = std::move(child),
-         .actor = connections.router,
-         .gate = policies.breaker,
-         .objective = has_objective ? objective_name(path) : std::string{},
-         .client = client,
-         .codecs = definition.codecs},
-        *connections.started);
-  if (const auto& notify = environment_.observer->service_added) notify(path, definition, client);
-  return client;
+  versions_or_throw()->add_version(path, std::move(definition));
+}
+
+void supervised_group::remove_version(const std::string& name, const std::string& version) {
+  const auto permit = enter_or_throw(*environment_.host);
+  versions_or_throw()->remove_version(path_ + "/" + name, version);
 }
 
 void supervised_group::every(duration period, const std::string& name, std::function<void()> task,
@@ -282,16 +216,22 @@ error supervised_group::stop_member(const std::string& name) {
   auto problem = send_order(host, supervisor_->get(), supervision::stop_atom::value, name);
   // The supervisor does not know actors that have ended for good.
   if (problem && problem.code != errc::bad_input) return problem;
+  forget(name);
+  return {};
+}
+
+void supervised_group::forget(const std::string& name) {
   member removed;
   {
     const std::lock_guard hold(lock_);
     const auto found = members_.find(name);
-    if (found == members_.end()) return {};
+    if (found == members_.end()) return;
     removed = std::move(found->second);
     members_.erase(found);
   }
-  removed.release(host.parts().objectives.get());
-  return {};
+  removed.release(removed.objective.empty() && !removed.group
+                      ? nullptr
+                      : environment_.host->parts().objectives.get());
 }
 
 void supervised_group::member::release(objective_registry* objectives) const {
@@ -309,6 +249,8 @@ void supervised_group::remove(const std::string& name) {
     }
   }
   if (const auto problem = stop_member(name)) throw std::runtime_error(problem.text);
+  if (const auto versions = environment_.versions->lock())
+    versions->member_removed(path_ + "/" + name);
   if (const auto& notify = environment_.observer->member_removed) notify(path_ + "/" + name);
 }
 

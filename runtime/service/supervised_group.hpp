@@ -1,5 +1,6 @@
 #pragma once
 
+#include <troupe/cluster_view.hpp>
 #include <troupe/group.hpp>
 #include <troupe/module/supervision.hpp>
 
@@ -20,6 +21,22 @@ struct group_observer {
                      std::shared_ptr<routed_service_client>)>
       service_added;
   std::function<void(const std::string& path)> member_removed;
+  // What the versions of services use of a cluster.
+  std::function<std::shared_ptr<service_client>(const std::string& name, const service_codecs&)>
+      remote_client = {};
+  std::function<cluster_view()> view = {};
+};
+
+/// Keeps the versions of a node's services. It is called like a `group_observer`, and its functions throw
+/// like those of `group`.
+class version_keeper : public interface {
+ public:
+  virtual void service_added(const std::shared_ptr<supervised_group>& owner,
+                             const std::string& path, const service_definition& definition,
+                             const std::shared_ptr<routed_service_client>& client) = 0;
+  virtual void member_removed(const std::string& path) = 0;
+  virtual void add_version(const std::string& path, service_definition definition) = 0;
+  virtual void remove_version(const std::string& path, const std::string& version) = 0;
 };
 
 /// What all groups of a node share.
@@ -28,15 +45,24 @@ struct service_environment {
   std::shared_ptr<open_request_count> open_requests = std::make_shared<open_request_count>();
   // Its functions are set before the first member is added, or stay empty.
   std::shared_ptr<group_observer> observer = std::make_shared<group_observer>();
+  // It is set like the observer, and stays empty in a node without the module for rollouts.
+  std::shared_ptr<std::weak_ptr<version_keeper>> versions =
+      std::make_shared<std::weak_ptr<version_keeper>>();
 };
 
 /// Whether the first incarnations of a new member's actors have started: no error, or the reason why
 /// one did not start.
 using start_outcome = awaited_value<error>;
 
+/// The actors of one version of a service.
+struct version_branch {
+  std::shared_ptr<routed_service_client> client = {};
+  std::shared_ptr<start_outcome> started = {};
+};
+
 /// A group of the supervision tree and its members. `group` documents the functions that it has as
 /// well. A simulation overrides these to repeat them after a crash. Thread-safe.
-class supervised_group : public interface {
+class supervised_group : public interface, public std::enable_shared_from_this<supervised_group> {
  public:
   /// `path` is that of the group's supervisor.
   supervised_group(std::string path, supervision::supervisor_spec rules,
@@ -55,6 +81,16 @@ class supervised_group : public interface {
   virtual void add_actor(supervision::supervised_child child,
                          const std::shared_ptr<actor_slot>& slot);
   virtual void remove(const std::string& name);
+  virtual void add_version(service_definition definition);
+  virtual void remove_version(const std::string& name, const std::string& version);
+
+  /// Begins to start a version of a service of the group `owner`, as the member `name` of this group. The
+  /// calls of a shadow count neither for its service nor as open requests of the node. Does not block.
+  [[nodiscard]] result<version_branch> begin_branch(const std::string& name,
+                                                    const supervised_group& owner,
+                                                    service_definition definition, bool is_shadow);
+  /// Orders such a member to stop, unless it is gone. Returns whether it is. Does not block.
+  [[nodiscard]] bool end_branch(const std::string& name);
 
   /// Calls `visit` for the breaker of each service in this group and those below it. `visit` must
   /// not use a group.
@@ -79,6 +115,21 @@ class supervised_group : public interface {
     void release(objective_registry* objectives) const;  // as that of the group
   };
 
+  struct service_place {
+    std::string name;  // of the member
+    std::string branch;
+    std::string service;  // the path by which its metrics and interceptors know it
+    std::shared_ptr<open_request_count> open_requests;
+  };
+  struct prepared_service {
+    member added;
+    version_branch branch;
+  };
+
+  [[nodiscard]] prepared_service prepare(const service_definition& definition,
+                                         const service_place& place) const;
+  [[nodiscard]] std::shared_ptr<version_keeper> versions_or_throw() const;
+  void forget(const std::string& name);
   [[nodiscard]] std::shared_ptr<service_client> fallback_service_of(
       const service_definition& definition) const;
   void reserve(const std::string& name);

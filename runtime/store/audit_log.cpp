@@ -33,27 +33,31 @@ std::string_view flaw_of(const audit_record& record, const audit_verdict& verifi
 
 }  // namespace
 
+void append_record(sql_connection& connection, const audited_write& write) {
+  const auto head = connection.execute("SELECT sequence, hash FROM troupe_audit_head").at(0);
+  const std::int64_t sequence = std::stoll(head.at(0)) + 1;
+  const auto& [user, action, detail] = write.entry;
+  const auto hash = hash_of({.sequence = static_cast<std::uint64_t>(sequence),
+                             .time_ms = write.time_ms,
+                             .id = write.id,
+                             .entry = write.entry,
+                             .previous_hash = head.at(1)});
+  connection.execute(
+      "INSERT INTO troupe_audit (sequence, time_ms, id, user_name, action, detail, "
+      "previous_hash, hash) VALUES ($1, $2, $3, $4, $5, $6, $7, $8)",
+      {sequence, write.time_ms, write.id, user, action, detail, head.at(1), hash});
+  connection.execute("UPDATE troupe_audit_head SET sequence = $1, hash = $2", {sequence, hash});
+}
+
 void apply_write(sql_connection& connection, const audited_write& write) {
   connection.exclusive_transaction([&] {
     if (!connection.execute("SELECT 1 FROM troupe_audit WHERE id = $1", {write.id}).empty()) return;
-    const auto head = connection.execute("SELECT sequence, hash FROM troupe_audit_head").at(0);
-    const std::int64_t sequence = std::stoll(head.at(0)) + 1;
-    const auto& [user, action, detail] = write.entry;
-    const auto hash = hash_of({.sequence = static_cast<std::uint64_t>(sequence),
-                               .time_ms = write.time_ms,
-                               .id = write.id,
-                               .entry = write.entry,
-                               .previous_hash = head.at(1)});
-    connection.execute(
-        "INSERT INTO troupe_audit (sequence, time_ms, id, user_name, action, detail, "
-        "previous_hash, hash) VALUES ($1, $2, $3, $4, $5, $6, $7, $8)",
-        {sequence, write.time_ms, write.id, user, action, detail, head.at(1), hash});
-    connection.execute("UPDATE troupe_audit_head SET sequence = $1, hash = $2", {sequence, hash});
+    append_record(connection, write);
     if (!write.setting_value) return;
     connection.execute(
         "INSERT INTO troupe_settings (name, value) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE "
         "SET value = excluded.value",
-        {detail, blob{*write.setting_value}});
+        {write.entry.detail, blob{*write.setting_value}});
   });
 }
 

@@ -14,6 +14,9 @@ struct audited_write {
   std::optional<std::string> setting_value = {};  // for the setting that `entry.detail` names
 };
 
+/// Appends the record within a transaction of the caller.
+void append_record(sql_connection& connection, const audited_write& write);
+
 /// Appends the record and changes the setting together. Does nothing if the log has the id already.
 void apply_write(sql_connection& connection, const audited_write& write);
 

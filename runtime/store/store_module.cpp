@@ -39,18 +39,19 @@ store_module::store_module(const module_context& node)
         [simulated](const std::function<void()>& call) { return simulated->use(call); }};
   }
   const auto is_user = [](const module_declaration* module) {
-    return module->name != "cluster" && (std::ranges::count(module->needs, "store") > 0 ||
-                                         std::ranges::count(module->uses, "store") > 0);
+    return module->name != "cluster" && !module->uses_store_on_demand &&
+           (std::ranges::count(module->needs, "store") > 0 ||
+            std::ranges::count(module->uses, "store") > 0);
   };
   serves_modules_ = std::ranges::any_of(modules, is_user) ||
                     std::ranges::count(modules, "cluster", &module_declaration::name) == 0;
 }
 
-// Without tables of modules, it creates nothing.
+// Without tables of modules that need them now, it creates nothing.
 error store_module::check_tables() const {
   if (auto problem = implementation()->queued.check(); problem.code == errc::bad_config)
     return problem;
-  if (implementation()->modules.empty()) {
+  if (implementation()->modules.empty() || !serves_modules_) {
     const result<std::uint32_t> version = schema_version();
     if (!version || *version <= latest_schema) return {};
   }

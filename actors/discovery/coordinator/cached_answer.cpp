@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "actors/discovery/coordinator/discovery_run.hpp"
+#include "messages/discovery/chosen_models.hpp"
 
 namespace troupe::discovery {
 
@@ -13,13 +14,14 @@ content_hash cache_key_of(const content_hash& input, const discovery_request& re
                           std::uint64_t model_version) {
   std::uint64_t wanted = 0;
   for (const auto stage : request.only_stages) wanted |= 1ULL << static_cast<unsigned>(stage);
-  const std::array<std::uint64_t, 7> parts{input.high,
-                                           input.low,
-                                           static_cast<std::uint64_t>(request.mode),
-                                           static_cast<std::uint64_t>(request.level),
-                                           request.seed,
-                                           wanted,
-                                           model_version};
+  const std::array<std::uint64_t, 7> parts{
+      input.high,
+      input.low,
+      static_cast<std::uint64_t>(request.mode),
+      static_cast<std::uint64_t>(request.level),
+      request.seed,
+      wanted,
+      model_version ^ (request.models ? request.models->fingerprint : 0)};
   const auto digest = XXH3_128bits(parts.data(), sizeof parts);
   return {digest.high64, digest.low64};
 }

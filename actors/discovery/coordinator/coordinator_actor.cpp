@@ -181,7 +181,7 @@ void coordinator_state::advance(request_key key) {
   // After a job was rejected, another stage may fit or the run may be finished: plan again.
   for (bool rejected = true; rejected;) {
     rejected = false;
-    for (const auto& job : run->next(clock_.now(), stages_.untrusted_stages())) {
+    for (const auto& job : run->next(clock_.now(), stages_.isolated_stages(*run))) {
       if (const auto error = stages_.start(key, *run, job)) {
         run->failed(job, error);
         rejected = true;

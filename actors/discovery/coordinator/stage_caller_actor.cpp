@@ -3,6 +3,8 @@
 #include <string>
 #include <utility>
 
+#include "messages/discovery/chosen_models.hpp"
+
 namespace troupe::discovery {
 
 namespace {
@@ -29,6 +31,10 @@ detail::shared_attributes attributes_of(const discovery_request& request) {
                       static_cast<call_priority>(request.priority)};
   return out == call_attributes{} ? nullptr
                                   : std::make_shared<const call_attributes>(std::move(out));
+}
+
+bool has_version(const discovery_run& run, stage_id stage) {
+  return run.request().models && run.request().models->of(stage).send;
 }
 
 stage_job make_job(const discovery_run& run, const stage_call& call) {
@@ -70,6 +76,7 @@ stage_caller::stage_caller(coordinator_actor::pointer self, coordinator_clock& c
 }
 
 stage_caller::~stage_caller() {
+  for (auto& [key, call] : version_calls_) call.stop.request_stop();
   for (const auto stage : all_stages) {
     link_to(stage).calls.stop_due_calls(time_point::max());
     activity_->publish(stage, {});
@@ -96,16 +103,21 @@ void stage_caller::list_held(held_resources& held) const {
     held.add("calls of " + stage, links_[n].calls.size());
     held.add("bulkhead calls of " + stage, links_[n].calls.gate().open_calls());
   }
+  if (!version_calls_.empty()) held.add("calls of versions", version_calls_.size());
 }
 
-discovery_run::stage_set stage_caller::untrusted_stages() const {
+discovery_run::stage_set stage_caller::isolated_stages(const discovery_run& run) const {
   discovery_run::stage_set out;
   for (std::size_t index = 0; index < links_.size(); ++index)
-    out[index] = !links_[index].calls.gate().is_closed();
+    out[index] = !links_[index].calls.gate().is_closed() || has_version(run, all_stages[index]);
   return out;
 }
 
 error stage_caller::start(request_key request, const discovery_run& run, const planned_job& job) {
+  if (has_version(run, job.stages.front())) {
+    send_to_version(request, run, job);
+    return {};
+  }
   auto& calls = link_to(job.stages.front()).calls;
   const auto decision = calls.start(request, job, run.deadline(), clock_.now());
   if (decision.result != stage_gate::verdict::permit_needed) {
@@ -164,16 +176,48 @@ void stage_caller::send(request_key request, const discovery_run& run, stage_id 
               return handle_response(request, stage,
                                      error{errc::internal, "the answer is of another job"});
             }
-            // Late responses count too. Otherwise the model would learn from fast runs only.
-            for (const auto& stage_run : response.runs) {
-              if (stage_run.cut_short || stage_run.error || !stage_run.is_measured) continue;
-              costs_->observe(stage_run.stage, mode, size, stage_run.elapsed);
-            }
+            learn_costs(response, mode, size);
             handle_response(request, stage, std::move(response));
           },
           [this, request, stage](const caf::error& error) {
             handle_response(request, stage, to_error(error));
           });
+}
+
+// Late responses count too. Otherwise the model would learn from fast runs only.
+void stage_caller::learn_costs(const stage_response& response, quality_mode mode,
+                               const work_size& size) {
+  for (const auto& stage_run : response.runs) {
+    if (stage_run.cut_short || stage_run.error || !stage_run.is_measured) continue;
+    costs_->observe(stage_run.stage, mode, size, stage_run.elapsed);
+  }
+}
+
+// A service answers by a callback, which sends the result here as the response to a request.
+void stage_caller::send_to_version(request_key request, const discovery_run& run,
+                                   const planned_job& job) {
+  const stage_id stage = job.stages.front();
+  const auto& branch = run.request().models->of(stage);
+  const version_call& call = version_calls_[{request, stage}] = {job};
+  const caf::message_id id = self_->new_request_id(caf::message_priority::normal).response_id();
+  self_->add_multiplexed_response_handler(
+      id, {[this, request, stage, learns = branch.is_active, mode = job.mode,
+            size = run.size()](stage_response& response) {
+             if (learns) learn_costs(response, mode, size);
+             handle_response(request, stage, std::move(response));
+           },
+           [this, request, stage](const caf::error& error) {
+             handle_response(request, stage, to_error(error));
+           }});
+  branch.send(make_job(run, {.job = job, .permit = {}, .stop = call.stop}),
+              [address = self_->address(), id](result<stage_response> response) {
+                const auto coordinator = caf::actor_cast<caf::strong_actor_ptr>(address);
+                if (!coordinator) return;
+                coordinator->enqueue(nullptr, id,
+                                     response ? caf::make_message(*std::move(response))
+                                              : caf::make_message(make_error(response.error())),
+                                     nullptr);
+              });
 }
 
 void stage_caller::handle_response(request_key request, stage_id stage,
@@ -200,6 +244,10 @@ void stage_caller::end_calls(request_key request) {
 std::optional<stage_caller::planned_job> stage_caller::end_call(request_key request, stage_id stage,
                                                                 errc code,
                                                                 std::optional<duration> work_time) {
+  if (const auto call = version_calls_.extract({request, stage})) {
+    call.mapped().stop.request_stop();
+    return call.mapped().job;
+  }
   auto& link = link_to(stage);
   if (code == errc::deadline_exceeded && link.calls.size() > 0)
     link.calls.gate().update_others(activity_->activity_of_others(stage));
@@ -236,6 +284,11 @@ void stage_caller::report(stage_link& link, bool all) {
 void stage_caller::set_stop_time(request_key request, time_point stop_time) {
   bool pending = false;
   for (auto& link : links_) pending = link.calls.set_stop_time(request, stop_time) || pending;
+  for (auto call = version_calls_.lower_bound({request, {}});
+       call != version_calls_.end() && call->first.first == request; ++call) {
+    call->second.stop_time = stop_time;
+    pending = pending || !call->second.stop.stop_requested();
+  }
   if (pending) clock_.wake_by(stop_time, clock_.now());
 }
 
@@ -251,6 +304,10 @@ void stage_caller::tick(bool shedding, time_point now) {
     if (!link_to(stage).calls.gate().is_closed()) give_up_unresponsive(stage);
   }
   for (auto& link : links_) clock_.wake_by(link.calls.stop_due_calls(now), now);
+  for (auto& [key, call] : version_calls_) {
+    if (call.stop_time <= now) call.stop.request_stop();
+    if (!call.stop.stop_requested()) clock_.wake_by(call.stop_time, now);
+  }
 }
 
 // Ends the calls to a stage that does not respond, although its breaker is not closed. Their

@@ -6,6 +6,7 @@
 
 #include <array>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -49,8 +50,9 @@ class stage_caller {
 
   void list_held(held_resources& held) const;
 
-  /// The stages whose breakers are not closed.
-  [[nodiscard]] discovery_run::stage_set untrusted_stages() const;
+  /// The stages that must have a job of their own: their breakers are not closed, or a version of their
+  /// model from the registry runs them.
+  [[nodiscard]] discovery_run::stage_set isolated_stages(const discovery_run& run) const;
 
   /// Calls the first stage of a job. Returns an error if the job was rejected at once.
   [[nodiscard]] error start(request_key request, const discovery_run& run, const planned_job& job);
@@ -76,6 +78,13 @@ class stage_caller {
     breaker_actor breaker;
   };
 
+  /// A call to a version from the registry. It passes no gate, because that version has its own.
+  struct version_call {
+    planned_job job;
+    std::stop_source stop = {};
+    time_point stop_time = time_point::max();
+  };
+
   /// What happens next to the calls that wait for a stage.
   struct stage_orders {
     stage_id stage = stage_id::statistics;
@@ -89,6 +98,8 @@ class stage_caller {
                                       const planned_job& job, const stage_gate::decision& decision);
   void request_permit(request_key request, const planned_job& job, time_point deadline);
   void send(request_key request, const discovery_run& run, stage_id stage);
+  void send_to_version(request_key request, const discovery_run& run, const planned_job& job);
+  void learn_costs(const stage_response& response, quality_mode mode, const work_size& size);
   void handle_response(request_key request, stage_id stage, const result<stage_response>& response);
   std::optional<planned_job> end_call(request_key request, stage_id stage, errc code,
                                       std::optional<duration> work_time = std::nullopt);
@@ -103,6 +114,7 @@ class stage_caller {
   std::shared_ptr<activity_board> activity_;
   run_updater update_run_;
   std::vector<stage_link> links_;  // by stage
+  std::map<std::pair<request_key, stage_id>, version_call> version_calls_;
   sequential_queue<stage_orders> orders_;
 };
 

@@ -3,6 +3,7 @@
 #include <CLI/CLI.hpp>
 
 #include "runtime/cli/node_access.hpp"
+#include "runtime/discovery/cli/evaluate_models.hpp"
 #include "runtime/discovery/cli/session.hpp"
 
 namespace troupe::cli {
@@ -75,6 +76,7 @@ void troupe::discovery_commands(cli::command_table& program) {
                          add_messages_command, add_cache_command, add_train_command}) {
     add(program.program, program.chosen);
   }
+  program.model_evaluators = {{"classifier", evaluate_classifier}, {"grammar", evaluate_grammar}};
   program.node_extensions.push_back(
       {.options = {{"--warm-from", "cache.warm_from", "FILE|URL",
                     "Begin with saved answers, or with those of a running node"}},

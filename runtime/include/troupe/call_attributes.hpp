@@ -1,5 +1,7 @@
 #pragma once
 
+#include <troupe/ids.hpp>
+
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -17,6 +19,12 @@ enum class call_priority : std::uint8_t { background, normal, urgent };
 inline constexpr std::size_t max_caller_bytes = 256;
 inline constexpr std::size_t max_routing_key_bytes = 512;
 
+/// What a caller can learn about one call. It is filled before the response is delivered.
+struct call_receipt {
+  std::string version = {};  // that got the call; empty if it was rejected before
+  request_id id = {};        // for `rollouts_handle::reward`
+};
+
 /// What a call carries besides its request, its deadline and its ids. It passes on to the calls
 /// that a worker makes with its `call_context`, and to other nodes. A call with a longer text than
 /// allowed gets `too_large`.
@@ -29,6 +37,10 @@ struct call_attributes {
   call_priority priority = call_priority::normal;
   // A stop request ends the call with `cancelled`, and reaches its worker and the calls of that.
   std::stop_token cancel = {};
+  // The last two are for this call alone, and do not pass on. See docs/rollouts.md.
+  // The version that must get the call, or "best". If it is empty, the rollout of the service decides.
+  std::string version = {};
+  std::shared_ptr<call_receipt> receipt = {};  // for one call at a time
 
   friend bool operator==(const call_attributes&, const call_attributes&) = default;
 };
@@ -75,11 +87,18 @@ struct linked_attributes : call_attributes {
   const bool takes_priority =
       own->priority == call_priority::normal && inherited->priority != call_priority::normal;
   const bool takes_cancel = inherited->cancel.stop_possible() && inherited->cancel != own->cancel;
-  if (!takes_caller && !takes_key && !takes_priority && !takes_cancel) return own;
+  const bool takes_version = own->version.empty() && !inherited->version.empty();
+  const bool takes_receipt = !own->receipt && inherited->receipt;
+  if (!takes_caller && !takes_key && !takes_priority && !takes_cancel && !takes_version &&
+      !takes_receipt) {
+    return own;
+  }
   auto out = std::make_shared<linked_attributes>();
   out->caller = (takes_caller ? inherited : own)->caller;
   out->routing_key = (takes_key ? inherited : own)->routing_key;
   out->priority = (takes_priority ? inherited : own)->priority;
+  out->version = (takes_version ? inherited : own)->version;
+  out->receipt = (takes_receipt ? inherited : own)->receipt;
   out->link(own, inherited);
   return out;
 }

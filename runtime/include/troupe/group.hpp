@@ -47,7 +47,34 @@ struct service_definition {
   // The types of a keyed service or a singleton, which has no `codecs` because it is offered later.
   service_codecs unoffered_codecs = {};
   std::function<void()> on_hang = {};  // is called on any thread when a worker is told to stop
+  bool inherits_options = false;       // of a version: all but `options.version` are the service's
 };
+
+/// Creates a worker from its `worker_context` if it takes one, and else without.
+template <class Worker>
+struct construct_worker {
+  Worker operator()([[maybe_unused]] worker_context& context) const {
+    if constexpr (std::is_constructible_v<Worker, worker_context&>) {
+      return Worker(context);
+    } else {
+      return Worker();
+    }
+  }
+};
+
+template <class Make>
+[[nodiscard]] service_definition define_service(const std::string& name, Make make_worker,
+                                                const service_options& options) {
+  using worker = std::invoke_result_t<Make&, worker_context&>;
+  return {.name = name,
+          .options = options,
+          .make_worker = [make = std::move(make_worker)](
+                             worker_context& context) mutable -> std::unique_ptr<any_worker> {
+            return std::make_unique<typed_worker<worker>>(make, context);
+          },
+          .work_id = &work_id_of<worker>,
+          .codecs = codecs_of<service_of<worker>>()};
+}
 
 class supervised_group;
 
@@ -74,17 +101,7 @@ class group {
   template <detail::service_worker Worker>
   detail::service_of<Worker> add(const std::string& name,
                                  const service_options& options = service_options()) {
-    return add_workers(
-        name,
-        [](worker_context& context) {
-          if constexpr (std::is_constructible_v<Worker, worker_context&>) {
-            return Worker(context);
-          } else {
-            static_cast<void>(context);
-            return Worker();
-          }
-        },
-        options);
+    return add_workers(name, detail::construct_worker<Worker>(), options);
   }
 
   /// The same for workers that need arguments: `make_worker(worker_context&)` returns one. It is
@@ -93,16 +110,8 @@ class group {
   auto add_workers(const std::string& name, Make make_worker,
                    const service_options& options = service_options()) {
     using worker = std::invoke_result_t<Make&, worker_context&>;
-    detail::service_definition definition{
-        .name = name,
-        .options = options,
-        .make_worker = [make = std::move(make_worker)](
-                           worker_context& context) mutable -> std::unique_ptr<detail::any_worker> {
-          return std::make_unique<detail::typed_worker<worker>>(make, context);
-        },
-        .work_id = &detail::work_id_of<worker>,
-        .codecs = detail::codecs_of<detail::service_of<worker>>()};
-    return detail::service_of<worker>(add_service(std::move(definition)));
+    return detail::service_of<worker>(
+        add_service(detail::define_service(name, std::move(make_worker), options)));
   }
 
   /// Adds a service whose workers call copies of one function.
@@ -112,6 +121,38 @@ class group {
     return add_workers(
         name, [function = std::move(function)](worker_context&) { return function; }, options);
   }
+
+  /// Adds a version to a service of this group: a branch with workers of the class `Worker`, which has the
+  /// same types of request and response. It gets calls once a rollout says so, see docs/rollouts.md.
+  /// Without `options` it has those of the service. Throws std::logic_error if the node lacks
+  /// `rollouts_module()`.
+  template <detail::service_worker Worker>
+  void add_version(const std::string& name, const std::string& version) {
+    add_version_workers(name, version, detail::construct_worker<Worker>());
+  }
+  template <detail::service_worker Worker>
+  void add_version(const std::string& name, const std::string& version,
+                   const service_options& options) {
+    add_version_workers(name, version, detail::construct_worker<Worker>(), options);
+  }
+
+  /// The same for workers that need arguments, see `add_workers`.
+  template <class Make>
+  void add_version_workers(const std::string& name, const std::string& version, Make make_worker) {
+    auto definition = detail::define_service(name, std::move(make_worker), {.version = version});
+    definition.inherits_options = true;
+    add_service_version(std::move(definition));
+  }
+  template <class Make>
+  void add_version_workers(const std::string& name, const std::string& version, Make make_worker,
+                           service_options options) {
+    options.version = version;
+    add_service_version(detail::define_service(name, std::move(make_worker), options));
+  }
+
+  /// Removes what `add_version` has added. Its workers end when they have answered their requests. Throws
+  /// std::invalid_argument if there is no such version, or if it is active or in a rollout.
+  void remove_version(const std::string& name, const std::string& version);
 
   /// Calls `task` once in each period, on a thread of its own, never twice at the same time. If it
   /// throws, that is logged and counted, and the next run follows after the period.
@@ -131,6 +172,7 @@ class group {
 
  private:
   std::shared_ptr<detail::service_client> add_service(detail::service_definition definition);
+  void add_service_version(detail::service_definition definition);
 
   std::shared_ptr<detail::supervised_group> implementation_;
 };

@@ -46,7 +46,7 @@ struct http_request {
   std::stop_token stop = {};  // signals that nobody waits for the response any more
   std::string user = {};      // the name of its token; empty if it needed none
   // For `service::with_attributes`. The caller is what `http.client_header` names, or else `user`, or else the
-  // client's address. The others are from the headers X-Routing-Key and Troupe-Priority.
+  // client's address. The others are from the headers X-Routing-Key, Troupe-Priority and Troupe-Version.
   call_attributes attributes = {};
 
   /// Return the first value with this name, which refers to the request. The case of a header's
@@ -149,8 +149,8 @@ using http_handler = std::function<void(http_request, http_responder)>;
 /// One row of the table from which a node serves requests and writes its OpenAPI document.
 struct http_route {
   std::string method = "GET";  // GET, POST, PUT, PATCH or DELETE; a GET route also answers HEAD
-  std::string path;            // is matched exactly
-  std::string name;            // the label `endpoint` of its metrics; routes may share one
+  std::string path;  // is matched exactly, but a last part such as {key} matches any one part
+  std::string name;  // the label `endpoint` of its metrics; routes may share one
   std::string description;
   http_access access = http_access::operator_;
   http_executor executor = http_executor::work;

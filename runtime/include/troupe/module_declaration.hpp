@@ -60,6 +60,8 @@ struct module_declaration {
   bool is_foundation = false;
   // Loads further modules of CAF, before the node has an actor system. May be empty.
   std::function<void(const options&, caf::actor_system_config&)> extend_system = {};
+  // It leaves the store alone until it has something to keep, and reports the store's problems itself.
+  bool uses_store_on_demand = false;
 };
 
 /// The declarations of those modules that have one. They are valid while the definitions are.

@@ -5,8 +5,10 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
+#include <typeinfo>
 #include <vector>
 
 namespace troupe {
@@ -103,6 +105,21 @@ struct service_fallback {
   duration reserve = std::chrono::milliseconds(10);
 };
 
+/// How the responses of a shadow are compared. `safe_to_shadow` of <troupe/rollouts.hpp> makes it.
+struct service_shadow {
+  const std::type_info* request_type = nullptr;  // null: the service must not be shadowed
+  const std::type_info* response_type = nullptr;
+  std::function<bool(const void* primary, const void* shadow)> same = {};
+  std::function<std::string(const void*)> request_text = {};
+  std::function<std::string(const void*)> response_text = {};
+};
+
+/// What a new version must answer before it serves. `warm_up_by` of <troupe/rollouts.hpp> makes it.
+struct service_warm_up {
+  const std::type_info* request_type = nullptr;
+  std::vector<std::shared_ptr<const void>> requests = {};
+};
+
 /// The properties of a service. The configuration keys `services.<name>.<member>` override them,
 /// for example `services.pricing.workers: 8` or `services.pricing.breaker.enabled: false`.
 struct service_options {
@@ -132,6 +149,13 @@ struct service_options {
   // A `blocking` worker that still runs this long after the deadline of its request is given up and
   // replaced. After half of this time it is told to stop. 0: never.
   duration hang_time = std::chrono::seconds(4);
+  // The rest is for versions (docs/rollouts.md), and has no keys in the configuration.
+  std::string version = {};  // empty stands for "1.0"
+  // Calls that ask for the version "best" get the one with the highest quality that is fast enough. They
+  // choose among the active version, for which the default is 0, and those that have a quality.
+  std::optional<double> quality = {};
+  service_shadow shadow = {};
+  service_warm_up warm_up = {};
 };
 
 }  // namespace troupe

@@ -188,12 +188,14 @@ inline constexpr double gib = 1024 * mib;
 
 }  // namespace keys
 
-// What the built-in modules declare in runtime/<module>/settings.cpp. These are members of `options`
-// itself, so every program can load them, whichever modules it names.
+// What the built-in modules declare in runtime/<module>/settings.cpp. The shipped configuration
+// has these keys, so every program can load them, whichever modules it names.
 namespace detail {
 [[nodiscard]] std::vector<config_key> store_keys();
 [[nodiscard]] std::vector<config_key> cluster_keys();
 [[nodiscard]] std::vector<config_key> discovery_keys();
+[[nodiscard]] std::vector<config_key> rollouts_keys();
+[[nodiscard]] std::vector<config_key> models_keys();
 [[nodiscard]] std::vector<objective_declaration> discovery_objectives();
 
 /// Marks the keys as those of this module.

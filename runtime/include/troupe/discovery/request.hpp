@@ -16,6 +16,11 @@
 
 namespace troupe {
 
+struct call_receipt;
+namespace detail {
+struct chosen_models;
+}  // namespace detail
+
 /// Decides which requests are served first if the node cannot serve all of them.
 enum class request_priority : std::uint8_t { background, normal, urgent };
 
@@ -54,6 +59,11 @@ struct discovery_request {
   // For the interceptors of the stages, see `call_attributes`.
   std::string caller = {};
   std::string routing_key = {};
+  // In a node with `models_module`: the versions that must answer, such as "classifier=2.0, grammar=best"
+  // or "best", and where those that do are written in the same form. See docs/rollouts.md.
+  std::string version = {};
+  std::shared_ptr<call_receipt> receipt = {};
+  std::shared_ptr<const detail::chosen_models> models = {};  // The node sets it.
 };
 
 /// What happened to one stage of a request's plan.

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 namespace troupe::http {
 
@@ -23,6 +24,16 @@ struct http_get_limits {
 
 /// The same for an order: a POST request without a body.
 [[nodiscard]] result<std::string> http_post(const std::string& url, const std::string& token);
+
+struct http_answer {
+  int status = 0;
+  std::string body = {};
+};
+
+/// The same for any method, with a body of plain bytes unless that is empty. A status is no error here.
+[[nodiscard]] result<http_answer> http_send(const char* method, const std::string& url,
+                                            const std::string& token, std::string_view body,
+                                            const http_get_limits& limits);
 
 /// The host of a URL, with brackets if it is an IPv6 address. Empty if the text is no URL.
 [[nodiscard]] std::string host_in_url(const std::string& url);

@@ -1,0 +1,3 @@
+troupe_core_library(rollouts
+  SOURCES betting_test.cpp plan.cpp verdict.cpp judge.cpp step_recorder.cpp reward_window.cpp tally.cpp gate_rule.cpp
+  LIBRARIES troupe_xxhash)

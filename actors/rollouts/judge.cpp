@@ -1,0 +1,248 @@
+#include "actors/rollouts/judge.hpp"
+
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+#include <array>
+#include <set>
+
+namespace troupe::rollouts {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::size_t max_course_points = 120;
+
+/// Calls `visit(node, report)` for each node that has the service.
+template <class Visit>
+void for_each_report(const node_reports& nodes, const std::string& service, const Visit& visit) {
+  for (const auto& [id, node] : nodes) {
+    if (const auto found = node.services.find(service); found != node.services.end())
+      visit(node, found->second);
+  }
+}
+
+void add_readiness(readiness& out, const node_reports& nodes, const std::string& service,
+                   const std::string& version, bool as_shadow) {
+  bool is_model = false;
+  bool is_ready_somewhere = false;
+  std::string unaware;  // It has not read the registry since the version was added.
+  for_each_report(nodes, service, [&](const node_report& node, const service_report& report) {
+    const auto found = report.versions.find(version);
+    if (found == report.versions.end()) {
+      if (report.loads_models) unaware = node.name;
+      return;
+    }
+    const version_report& own = found->second;
+    is_model |= own.is_model;
+    if (own.state == version_state::ready && (!as_shadow || own.has_shadow)) {
+      is_ready_somewhere = true;
+    } else if (own.state == version_state::failed) {
+      out.failure = concat({version, " cannot run on ", node.name, ": ", own.problem});
+    } else if (own.state != version_state::remote) {
+      out.missing = node.name;
+    }
+  });
+  if (is_model && !unaware.empty()) out.missing = unaware;
+  out.is_anywhere &= is_ready_somewhere;
+}
+
+// The points thin out as the rollout gets older, so that their number stays bounded.
+void note_course(rollout& running, const assessment& current, store_time now, bool is_turning) {
+  std::vector<course_point>& course = running.course;
+  const store_time gap = std::max<store_time>(1s, (now - running.started) / 100);
+  if (!is_turning && !course.empty() && now - course.back().time < gap) return;
+  if (course.size() >= max_course_points) {
+    for (std::size_t index = 1; index < course.size(); ++index)
+      course.erase(course.begin() + static_cast<std::ptrdiff_t>(index));
+  }
+  course.push_back({now, running.total_percent(), current.fail, current.pass});
+}
+
+change enter(rollout& running, rollout_phase phase, std::string reason) {
+  if (running.phase == phase) return {};
+  running.phase = phase;
+  running.reason = std::move(reason);
+  return {std::string(to_string(phase)),
+          concat({join(running.versions, ", "), ": ", running.reason})};
+}
+
+change begin_step(rollout& running, store_time now) {
+  running.phase = rollout_phase::running;
+  running.since = now;
+  return {"step", concat({join(running.versions, ", "), " at ",
+                          short_number(running.total_percent(), 4), " %"})};
+}
+
+change finish_loading(plan& target, const readiness& nodes, store_time now, duration ready_time) {
+  rollout& running = target.latest;
+  // A way back must not wait for a node in trouble. That node follows when it can.
+  if (running.is_rollback && nodes.is_anywhere)
+    return commit(target, running.versions.front(), "as a rollback", now);
+  if (!nodes.failure.empty())
+    return conclude(target, rollout_phase::rolled_back, nodes.failure, now);
+  if (nodes.is_anywhere && nodes.missing.empty()) {
+    return running.is_activation() ? commit(target, running.versions.front(), "by order", now)
+                                   : begin_step(running, now);
+  }
+  if (now - running.since < ready_time) return {};
+  return conclude(
+      target, rollout_phase::rolled_back,
+      concat({"it did not get ready on ", nodes.missing.empty() ? "any node" : nodes.missing,
+              " within rollouts.ready_time"}),
+      now);
+}
+
+change win(plan& target, const std::string& version, const std::string& reason, store_time now) {
+  if (!target.latest.options.needs_approval) return commit(target, version, reason, now);
+  return enter(target.latest, rollout_phase::waiting, concat({"it needs approval, ", reason}));
+}
+
+change advance_canary(plan& target, const assessment& current, store_time now) {
+  rollout& running = target.latest;
+  const std::vector<rollout_step>& steps = running.options.steps;
+  if (current.verdict != rollout_verdict::pass || running.step + 1 == steps.size() ||
+      now - running.since < steps[running.step].min_time) {
+    return {};
+  }
+  if (steps[running.step + 1].percent == 100)
+    return win(target, running.versions.front(), "as it has passed all steps", now);
+  ++running.step;
+  return begin_step(running, now);
+}
+
+change advance_experiment(plan& target, const assessment& current, const step_tally& tally,
+                          store_time now) {
+  if (now - target.latest.since < target.latest.options.lasts) return {};
+  if (!current.winner.empty() && current.winner != target.primary)
+    return win(target, current.winner, concat({"as ", current.winner, " has the highest rewards"}),
+               now);
+  std::string reason = "no variant has clearly the highest rewards";
+  if (current.has_ratio_mismatch) reason = current.reason;
+  if (!current.winner.empty())
+    reason = concat({target.primary, " has the highest rewards, and stays"});
+  const auto has_rewards = [](const arm_tally& arm) { return arm.reported_rewards > 0; };
+  if (std::ranges::none_of(tally.arms, has_rewards)) reason = "no reward was reported";
+  return conclude(target, rollout_phase::ended, reason, now);
+}
+
+change advance_trial(plan& target, const assessment& current, const step_tally& tally,
+                     store_time now) {
+  rollout& running = target.latest;
+  if (running.phase == rollout_phase::held) return {};
+  if (current.verdict == rollout_verdict::fail) {
+    return running.options.holds
+               ? enter(running, rollout_phase::held, current.reason)
+               : conclude(target, rollout_phase::rolled_back, current.reason, now);
+  }
+  if (running.phase == rollout_phase::waiting) return {};
+  return running.options.kind == rollout_kind::canary
+             ? advance_canary(target, current, now)
+             : advance_experiment(target, current, tally, now);
+}
+
+}  // namespace
+
+std::string_view to_string(version_state state) noexcept {
+  constexpr std::array names{"stored", "loading", "ready", "failed", "remote"};
+  return names.at(static_cast<std::size_t>(state));
+}
+
+plan first_plan(const node_reports& nodes, const std::string& service) {
+  plan out;
+  store_time oldest = store_time::max();
+  for_each_report(nodes, service, [&](const node_report& node, const service_report& report) {
+    if (node.started >= oldest) return;
+    oldest = node.started;
+    out.primary = report.first_version;
+  });
+  return out;
+}
+
+readiness readiness_of(const node_reports& nodes, const std::string& service,
+                       const rollout& running) {
+  readiness out{.is_anywhere = true};
+  for (const std::string& version : running.versions)
+    add_readiness(out, nodes, service, version, running.options.kind == rollout_kind::shadow);
+  return out;
+}
+
+error fit_to_nodes(const node_reports& nodes, const std::string& service, rollout& started) {
+  std::set<std::string> known;
+  bool is_safe_to_shadow = true;
+  bool has_cache = false;
+  for_each_report(nodes, service, [&](const node_report&, const service_report& report) {
+    for (const auto& [version, own] : report.versions) {
+      if (own.state != version_state::remote) known.insert(version);
+    }
+    is_safe_to_shadow &= report.is_safe_to_shadow;
+    has_cache |= report.has_cache;
+  });
+  for (const std::string& version : started.versions) {
+    if (known.contains(version)) continue;
+    return {errc::bad_input, concat({"no node has the version ", version, " of ", service,
+                                     "; they have ", join(known, ", ")})};
+  }
+  if (started.options.kind == rollout_kind::shadow && !is_safe_to_shadow) {
+    return {errc::bad_input, concat({service,
+                                     " does not say on all nodes that it is safe to "
+                                     "shadow; see service_options::shadow"})};
+  }
+  const std::string failure = readiness_of(nodes, service, started).failure;
+  if (!failure.empty() && !started.is_rollback) return {errc::bad_input, failure};
+  started.options.criteria.latency.only_reports |= has_cache;
+  for (rollout_step& step : started.options.steps) {
+    if (step.criteria) step.criteria->latency.only_reports |= has_cache;
+  }
+  return {};
+}
+
+change advance(plan& target, const readiness& nodes, const step_tally& tally, store_time now,
+               duration ready_time) {
+  rollout& running = target.latest;
+  if (running.phase == rollout_phase::loading)
+    return finish_loading(target, nodes, now, ready_time);
+  if (!running.splits()) return {};
+  if (!nodes.failure.empty())
+    return conclude(target, rollout_phase::rolled_back, nodes.failure, now);
+  if (nodes.is_anywhere) running.missing_since = {};
+  if (!nodes.is_anywhere && running.missing_since == 0ms) running.missing_since = now;
+  if (!nodes.is_anywhere && now - running.missing_since >= ready_time)
+    return conclude(target, rollout_phase::rolled_back, "no node runs it any more", now);
+  const assessment current = assess(running, target.primary, tally);
+  if (running.options.kind == rollout_kind::shadow) {
+    const bool is_over = running.options.lasts > 0s && now - running.since >= running.options.lasts;
+    return is_over ? conclude(target, rollout_phase::ended, current.reason, now) : change{};
+  }
+  const double percent = running.total_percent();
+  change outcome = advance_trial(target, current, tally, now);
+  note_course(running, current, now, !outcome.action.empty());
+  if (!outcome.action.empty()) running.course.back().percent = percent;
+  return outcome;
+}
+
+result<change> promote(plan& target, std::string version, const step_tally& tally,
+                       order_moment moment) {
+  const rollout& running = target.latest;
+  if (!running.is_open()) return error{errc::bad_input, "no rollout runs"};
+  const assessment current = assess(running, target.primary, tally);
+  if (running.phase == rollout_phase::held || current.verdict == rollout_verdict::fail) {
+    return error{
+        errc::bad_input,
+        concat({"it has failed: ", running.reason.empty() ? current.reason : running.reason,
+                "; abort it, or activate the version by its name in spite of that"})};
+  }
+  if (version.empty())
+    version = running.versions.size() == 1 ? running.versions[0] : current.winner;
+  if (std::ranges::count(running.versions, version) == 0) {
+    return error{errc::bad_input,
+                 concat({"name the version to promote: ", join(running.versions, " or ")})};
+  }
+  if (!running.splits() || running.options.kind == rollout_kind::shadow)
+    return activate(target, version, moment);
+  return commit(target, version, concat({"by order, at the verdict ", to_string(current.verdict)}),
+                moment.now);
+}
+
+}  // namespace troupe::rollouts

@@ -1,0 +1,151 @@
+#include "actors/rollouts/step_recorder.hpp"
+
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+
+#include "actors/rollouts/buckets.hpp"
+
+namespace troupe::rollouts {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::uint8_t had_error = 1;
+constexpr std::uint8_t was_slow = 2;
+constexpr std::size_t calls_to_measure = 200;
+// Each node may raise a false alarm once in 10,000 steps.
+constexpr double alarm_evidence = 9.22;
+
+void count_loss(loss_counts& counts, bool is_first_call, bool is_first_loss) {
+  if (is_first_call) ++counts.units;
+  if (is_first_loss) ++(is_first_call ? counts.losses : counts.later_losses);
+}
+
+}  // namespace
+
+step_recorder::step_recorder(const rollout& running, std::uint64_t seed, duration slow)
+    : salt_(running.salt),
+      versions_(running.versions),
+      percents_(running.percents()),
+      options_(running.options),
+      criteria_(running.criteria()),
+      random_(seed),
+      slow_(running.options.slow > 0s ? running.options.slow : slow),
+      own_errors_(running.versions.size() + 1),
+      tally_(running.empty_tally()) {
+  std::uint32_t end = 0;
+  for (const double percent : percents_) bucket_ends_.push_back(end += buckets_in(percent));
+  if (options_.rewards) rewards_.emplace(options_.rewards->wait);
+}
+
+void step_recorder::set_rank(std::uint32_t rank, std::uint32_t nodes) noexcept {
+  rank_ = rank;
+  nodes_ = std::max(nodes, 1U);
+}
+
+// A key that several nodes counted would be taken for several independent units.
+bool step_recorder::owns(std::uint64_t unit) const noexcept {
+  return unit == 0 || mix(unit, 2) % nodes_ == rank_;
+}
+
+step_recorder::assignment step_recorder::assign(const call& incoming, time_point now) {
+  if (!tally_.alarm.empty() && !options_.holds) return {};
+  const std::uint64_t unit =
+      incoming.routing_key.empty() ? 0 : unit_of(incoming.routing_key, salt_);
+  const auto end = std::ranges::upper_bound(bucket_ends_, bucket_of(unit != 0 ? unit : random_()));
+  const auto arm =
+      static_cast<std::uint32_t>(end == bucket_ends_.end() ? 0 : end - bucket_ends_.begin() + 1);
+  ++tally_.arms[arm].requests;
+  if (rewards_ && owns(unit)) rewards_->add_call(incoming.id, unit, arm, now);
+  if (options_.kind == rollout_kind::shadow || open_.size() >= max_open_calls) return {arm};
+  if (incoming.content != 0) {
+    if (contents_.size() >= max_keys) contents_.clear();
+    if (!contents_.insert(incoming.content).second) return {arm};
+  }
+  open_.push_back({.unit = unit, .arm = arm});
+  return {arm, first_serial_ + open_.size() - 1};
+}
+
+void step_recorder::finish(std::uint64_t serial, const outcome& result) {
+  open_call& ended = open_.at(serial - first_serial_);
+  ended.elapsed = std::max<duration>(result.elapsed, 0s);
+  ended.has_failed = result.has_failed;
+  if (result.confidence) tally_.arms[ended.arm].confidence.add(*result.confidence);
+  for (; !open_.empty() && open_.front().elapsed >= 0s; ++first_serial_) {
+    count(open_.front());
+    open_.pop_front();
+  }
+}
+
+void step_recorder::count(const open_call& ended) {
+  const bool knows_slow = slow_ > 0s;
+  auto losses = static_cast<std::uint8_t>((ended.has_failed ? had_error : 0) |
+                                          (knows_slow && ended.elapsed > slow_ ? was_slow : 0));
+  if (!knows_slow && ended.arm == 0 && !ended.has_failed) measure_slow(ended.elapsed);
+  bool is_first_call = true;
+  if (ended.unit != 0) {
+    const bool is_sampled = keys_.size() < max_keys;
+    const bool has_room = is_sampled || (losses != 0 && keys_.size() < 2 * max_keys);
+    if (!has_room && !keys_.contains(ended.unit)) return;
+    const auto [key, is_new] = keys_.try_emplace(ended.unit, 0);
+    is_first_call = is_new && is_sampled;
+    losses &= static_cast<std::uint8_t>(~key->second);
+    key->second |= losses;
+  }
+  if ((losses & had_error) != 0) count_own_error(ended.arm);
+  if (!owns(ended.unit)) return;
+  arm_tally& arm = tally_.arms[ended.arm];
+  count_loss(arm.errors, is_first_call, (losses & had_error) != 0);
+  if (knows_slow) count_loss(arm.slow, is_first_call, (losses & was_slow) != 0);
+}
+
+void step_recorder::count_own_error(std::uint32_t arm) {
+  ++own_errors_[arm];
+  if (arm == 0 || criteria_.errors.only_reports || !tally_.alarm.empty()) return;
+  const double percent = percents_[arm - 1];
+  const double active_percent = 100.0 * (bucket_count - bucket_ends_.back()) / bucket_count;
+  const double fraction = percent / (percent + active_percent);
+  bets placed;
+  placed.bet_on_failure({true, 1, static_cast<double>(own_errors_[arm])}, fraction);
+  placed.bet_on_failure({false, 1, static_cast<double>(own_errors_[0])}, fraction);
+  if (evidence_of(placed.fail) < alarm_evidence) return;
+  tally_.alarm =
+      concat({versions_[arm - 1], " had errors for ", std::to_string(own_errors_[arm]),
+              " calls or keys on one node, in ", std::to_string(tally_.arms[arm].requests),
+              " calls; the active version for ", std::to_string(own_errors_[0]), " in ",
+              std::to_string(tally_.arms[0].requests)});
+}
+
+// A failure needs no margin, so without the tolerance a version would fail for the microseconds that its
+// colder processor caches cost.
+void step_recorder::measure_slow(duration elapsed) {
+  first_times_.push_back(elapsed);
+  if (first_times_.size() < calls_to_measure) return;
+  const auto percentile = first_times_.begin() + calls_to_measure * 95 / 100;
+  std::ranges::nth_element(first_times_, percentile);
+  slow_ = *percentile * 5 / 4 + 1ms;
+}
+
+bool step_recorder::add_reward(request_id id, double value) {
+  if (!rewards_) return false;
+  const rollout_rewards& range = *options_.rewards;
+  return rewards_->add_reward(id,
+                              std::clamp((value - range.min) / (range.max - range.min), 0.0, 1.0));
+}
+
+void step_recorder::close_rewards(time_point now) {
+  if (!rewards_) return;
+  while (const auto unit = rewards_->take_due(now)) {
+    const double reward = unit->mean.value_or(0);
+    arm_tally& arm = tally_.arms[unit->arm];
+    arm.rewards.add(reward);
+    if (unit->mean) ++arm.reported_rewards;
+    if (options_.kind != rollout_kind::canary) continue;
+    const observed_loss observed{unit->arm != 0, 1 - reward};
+    tally_.reward_bets.bet_on_failure(observed, percents_[0] / 100);
+    tally_.reward_bets.bet_on_pass(observed, percents_[0] / 100, criteria_.reward.margin);
+  }
+}
+
+}  // namespace troupe::rollouts

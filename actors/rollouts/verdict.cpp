@@ -1,0 +1,207 @@
+#include "actors/rollouts/verdict.hpp"
+
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+#include <cmath>
+#include <numbers>
+#include <numeric>
+
+namespace troupe::rollouts {
+namespace {
+
+constexpr double alpha = 0.01;
+
+double as_real(std::uint64_t count) { return static_cast<double>(count); }
+
+std::vector<double> with_active(std::vector<double> percents) {
+  percents.insert(percents.begin(), 100 - std::reduce(percents.begin(), percents.end()));
+  return percents;
+}
+
+// A loss is evidence against a version whenever it comes, once for each unit. A pass needs a sample, and
+// that is the first call of each unit.
+bets bets_on(const loss_counts& candidate, const loss_counts& active, double fraction,
+             double margin) {
+  bets out;
+  for (const bool is_candidate : {true, false}) {
+    const loss_counts& counts = is_candidate ? candidate : active;
+    out.bet_on_failure({is_candidate, 1, as_real(counts.losses + counts.later_losses)}, fraction);
+    out.bet_on_pass({is_candidate, 1, as_real(counts.losses)}, fraction, margin);
+    out.bet_on_pass({is_candidate, 0, as_real(counts.units - counts.losses)}, fraction, margin);
+  }
+  return out;
+}
+
+double loss_fraction(const loss_counts& counts) {
+  const std::uint64_t losses = counts.losses + counts.later_losses;
+  return losses == 0 ? 0 : as_real(losses) / as_real(std::max(counts.units, losses));
+}
+
+double in_range(double scaled, const rollout& running) {
+  const rollout_rewards range = running.options.rewards.value_or(rollout_rewards{});
+  return range.min + scaled * (range.max - range.min);
+}
+
+// Their `fail` and `pass` are still plain evidence.
+std::vector<criterion_result> criteria_of(const rollout& running, const step_tally& tally) {
+  const std::vector<double> percents = with_active(running.percents());
+  const rollout_criteria& rules = running.criteria();
+  const arm_tally& active = tally.arms.at(0);
+  std::vector<criterion_result> out;
+  for (std::size_t index = 1; index < percents.size(); ++index) {
+    const arm_tally& arm = tally.arms.at(index);
+    const auto add = [&](const char* name, const rollout_criterion& rule, const bets& placed,
+                         std::uint64_t units, std::pair<double, double> values) {
+      out.push_back({.name = name,
+                     .version = running.versions[index - 1],
+                     .only_reports = rule.only_reports,
+                     .fail = evidence_of(placed.fail),
+                     .pass = evidence_of(placed.pass),
+                     .units = units,
+                     .value = values.first,
+                     .active_value = values.second});
+    };
+    const auto add_counts = [&](const char* name, const rollout_criterion& rule,
+                                loss_counts arm_tally::*counts) {
+      const double fraction = percents[index] / (percents[index] + percents[0]);
+      add(name, rule, bets_on(arm.*counts, active.*counts, fraction, rule.margin),
+          (arm.*counts).units, {loss_fraction(arm.*counts), loss_fraction(active.*counts)});
+    };
+    add_counts("errors", rules.errors, &arm_tally::errors);
+    add_counts("latency", rules.latency, &arm_tally::slow);
+    if (running.options.kind == rollout_kind::canary && running.options.rewards) {
+      add("reward", rules.reward, tally.reward_bets, arm.rewards.count,
+          {in_range(arm.rewards.mean(), running), in_range(active.rewards.mean(), running)});
+    }
+  }
+  return out;
+}
+
+std::vector<variant_result> variants_of(const rollout& running, const std::string& primary,
+                                        const step_tally& tally) {
+  const std::vector<double> percents = with_active(running.percents());
+  std::vector<variant_result> out;
+  for (std::size_t index = 0; index < percents.size(); ++index) {
+    const arm_tally& arm = tally.arms.at(index);
+    const double mean = arm.rewards.mean();
+    const double width = 1.96 * arm.rewards.uncertainty();
+    out.push_back({.version = index == 0 ? primary : running.versions[index - 1],
+                   .percent = percents[index],
+                   .requests = arm.requests,
+                   .units = arm.rewards.count,
+                   .reward = in_range(mean, running),
+                   .low = in_range(std::max(0.0, mean - width), running),
+                   .high = in_range(std::min(1.0, mean + width), running)});
+    if (arm.confidence.count > 0) out.back().confidence = arm.confidence.mean();
+  }
+  return out;
+}
+
+// Two-sided tests of the difference of two means, at 5 % for all pairs together (Bonferroni).
+const arm_tally* clear_best(const std::vector<arm_tally>& arms) {
+  constexpr std::uint64_t min_units = 30;  // for the means to be about normal
+  const auto best =
+      std::ranges::max_element(arms, {}, [](const arm_tally& arm) { return arm.rewards.mean(); });
+  const double pairs = as_real(arms.size() * (arms.size() - 1)) / 2;
+  for (const arm_tally& other : arms) {
+    if (other.rewards.count < min_units) return nullptr;
+    if (&other == &*best) continue;
+    const double lead = best->rewards.mean() - other.rewards.mean();
+    const double spread = std::hypot(best->rewards.uncertainty(), other.rewards.uncertainty());
+    if (lead <= 0 || (spread > 0 && std::erfc(lead / spread / std::numbers::sqrt2) >= 0.05 / pairs))
+      return nullptr;
+  }
+  return &*best;
+}
+
+std::string comparison_of(const criterion_result& result, const std::string& primary) {
+  const auto text = [&](double value) {
+    return result.name == "reward" ? short_number(value) : percent_text(value, 2);
+  };
+  return concat({result.version, " has ", result.name == "reward" ? "a mean reward of " : "",
+                 text(result.value), result.name == "latency" ? " slow calls" : "",
+                 result.name == "errors" ? " errors" : "", " against ", text(result.active_value),
+                 " of ", primary, ", after ", std::to_string(result.units), " calls or keys"});
+}
+
+void decide_criteria(std::vector<criterion_result>& criteria, std::uint32_t step) {
+  const auto deciding = std::ranges::count(criteria, false, &criterion_result::only_reports);
+  const double to_fail =
+      std::log(std::max(1.0, static_cast<double>(deciding)) / alpha) + step * std::numbers::ln2;
+  for (criterion_result& result : criteria) {
+    result.fail = std::clamp(result.fail / to_fail, 0.0, 1.0);
+    result.pass = std::clamp(result.pass / -std::log(alpha), 0.0, 1.0);
+    if (result.pass == 1) result.verdict = rollout_verdict::pass;
+    if (result.fail == 1) result.verdict = rollout_verdict::fail;
+  }
+}
+
+void decide(assessment& out, const std::string& primary, const step_tally& tally) {
+  const criterion_result* worst = nullptr;
+  const criterion_result* slowest = nullptr;
+  for (const criterion_result& result : out.criteria) {
+    if (result.only_reports) continue;
+    if (worst == nullptr || result.fail > worst->fail) worst = &result;
+    if (slowest == nullptr || result.pass < slowest->pass) slowest = &result;
+  }
+  out.fail = worst != nullptr ? worst->fail : 0;
+  out.pass = slowest != nullptr ? slowest->pass : 1;
+  if (!tally.alarm.empty()) {
+    out.fail = 1;
+    out.verdict = rollout_verdict::fail;
+    out.reason = tally.alarm;
+  } else if (out.has_ratio_mismatch) {
+    out.reason = "the calls are not divided as the shares say, so there is no verdict";
+  } else if (worst != nullptr && out.fail == 1) {
+    out.verdict = rollout_verdict::fail;
+    out.reason = comparison_of(*worst, primary);
+  } else if (tally.arms.back().requests == 0) {
+    out.reason = "the new version has had no call yet";
+  } else if (slowest != nullptr && out.pass < 1) {
+    out.reason = concat({"more evidence is needed: ", comparison_of(*slowest, primary)});
+  } else {
+    out.verdict = rollout_verdict::pass;
+    out.reason = "all criteria are met";
+  }
+}
+
+}  // namespace
+
+bool is_ratio_mismatch(const std::vector<double>& percents, const step_tally& tally) {
+  // The 99.9th percentiles for 1 to 7 degrees of freedom.
+  constexpr std::array critical{10.828, 13.816, 16.266, 18.467, 20.515, 22.458, 24.322};
+  const std::vector<double> all = with_active(percents);
+  double units = 0;
+  for (const arm_tally& arm : tally.arms) units += as_real(arm.errors.units);
+  double statistic = 0;
+  for (std::size_t index = 0; index < all.size(); ++index) {
+    const double expected = units * all[index] / 100;
+    if (expected < 5) return false;  // The test does not hold for fewer.
+    statistic += std::pow(as_real(tally.arms.at(index).errors.units) - expected, 2) / expected;
+  }
+  return statistic > critical.at(percents.size() - 1);
+}
+
+assessment assess(const rollout& running, const std::string& primary, const step_tally& tally) {
+  if (running.phase == rollout_phase::none || running.is_activation()) return {};
+  if (running.options.kind == rollout_kind::shadow) {
+    const shadow_tally& copies = tally.shadow;
+    return {.reason = concat({std::to_string(copies.same), " responses were the same, ",
+                              std::to_string(copies.different), " different, ",
+                              std::to_string(copies.failed), " errors; ",
+                              std::to_string(copies.dropped), " copies were dropped"})};
+  }
+  assessment out{.has_ratio_mismatch = is_ratio_mismatch(running.percents(), tally),
+                 .criteria = criteria_of(running, tally),
+                 .variants = variants_of(running, primary, tally)};
+  decide_criteria(out.criteria, running.step);
+  decide(out, primary, tally);
+  if (running.options.kind != rollout_kind::experiment || out.has_ratio_mismatch) return out;
+  if (const arm_tally* best = clear_best(tally.arms))
+    out.winner = out.variants[static_cast<std::size_t>(best - tally.arms.data())].version;
+  return out;
+}
+
+}  // namespace troupe::rollouts

@@ -1,0 +1,2 @@
+troupe_commands(troupe_models_commands SOURCES model_commands.cpp local_files.cpp
+  LIBRARIES troupe_models troupe_rollouts_commands)

@@ -1,0 +1,23 @@
+// The keys that the registry adds to the section `models`.
+
+#include <troupe/models.hpp>
+#include <troupe/settings.hpp>
+
+std::vector<troupe::config_key> troupe::detail::models_keys() {
+  using namespace keys;
+  return keys_of_module(
+      "models",
+      {flag("models.require_signatures", &model_settings::require_signatures,
+            "whether each file in the registry needs the signature of a trusted key")
+           .reloadable(),
+       text("models.trusted_keys", &model_settings::trusted_keys,
+            "public keys of minisign (RW...); if there are any, those of `models trust` do not "
+            "count")
+           .reloadable(),
+       text("models.revoked_keys", &model_settings::revoked_keys,
+            "ids of keys that no longer count, besides those of `models revoke`")
+           .reloadable(),
+       size("models.max_bytes", &model_settings::max_bytes, kib, 512 * mib,
+            "all files of one version in the registry; http.body_limit_bytes must be larger")
+           .reloadable()});
+}

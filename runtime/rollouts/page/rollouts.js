@@ -1,0 +1,90 @@
+// The tab "Rollouts": the versions of each service, the course of its latest verdict, and the gates.
+import { requestJson } from './api.js';
+import { badge, byId, element, muted, shape, table, update } from './dom.js';
+
+const tones = {
+  pass: 'good', ready: 'good', promoted: 'good', fail: 'bad', failed: 'bad', missing: 'bad', rolled_back: 'bad', held: 'bad',
+};
+const marked = word => badge(word, tones[word] ?? 'warn');
+const percent = fraction => `${(100 * fraction).toFixed(2)} %`;
+const number = value => Number(value.toPrecision(3));
+const scrolling = (label, content) => element('div', { class: 'scrolls', tabindex: 0, role: 'group', 'aria-label': label }, content);
+
+function shareBar(versions) {
+  const serving = versions.filter(({ share, role }) => share > 0 && role !== 'shadow');
+  let end = 0;
+  const parts = serving.map(({ share, role }) => {
+    end += share;
+    return shape('rect', { x: `${end - share}%`, width: `${share}%`, height: '100%', class: role === 'primary' ? 'primary' : 'new' });
+  });
+  const label = serving.map(({ version, share }) => `${version}: ${share} %`).join(', ');
+  return shape('svg', { class: 'shares', role: 'img', 'aria-label': label }, parts);
+}
+
+/** A criterion is decided where its line reaches the top. The area is the share of the new versions. */
+function courseChart(course) {
+  const [first, last] = [course[0], course.at(-1)];
+  const x = point => 56 + 610 * (point.time_ms - first.time_ms) / Math.max(last.time_ms - first.time_ms, 1);
+  const y = fraction => 130 - 120 * fraction;
+  const line = member => shape('path', { class: member, d: `M${course.map(point => `${x(point)} ${y(point[member])}`).join('L')}` });
+  const steps = course.map(point => `V${y(point.share / 100)}H${x(point)}`).join('');
+  const text = (left, top, anchor, content) => shape('text', { x: left, y: top, 'text-anchor': anchor }, content);
+  const clock = point => new Date(point.time_ms).toLocaleTimeString();
+  const label = `The evidence for a pass is at ${percent(last.pass)} of what is needed, and that for a failure at ${percent(last.fail)}.`;
+  return shape('svg', { class: 'course', viewBox: '0 0 720 150', role: 'img', 'aria-label': label },
+    shape('path', { class: 'axis', d: `M56 ${y(1)}H666M56 ${y(0)}H666` }),
+    shape('path', { class: 'share', d: `M56 ${y(0)}${steps}V${y(0)}Z` }), line('pass'), line('fail'),
+    text(50, y(1) + 4, 'end', 'proven'), text(50, y(0) + 4, 'end', 'none'),
+    text(672, y(1) + 4, 'start', '100 %'), text(672, y(0) + 4, 'start', '0 %'),
+    text(56, 146, 'start', clock(first)), text(666, 146, 'end', clock(last)));
+}
+
+function rolloutParts(rollout) {
+  if (!rollout) return [];
+  const value = (criterion, member) => criterion.name === 'reward' ? number(criterion[member]) : percent(criterion[member]);
+  const isJudged = rollout.criteria.length > 0;
+  return [
+    element('h3', {}, `${rollout.kind}: ${rollout.versions.join(', ')} `, marked(rollout.phase), ' ', isJudged && marked(rollout.verdict)),
+    element('p', {}, rollout.reason),
+    rollout.course.length > 1 && courseChart(rollout.course),
+    rollout.course.length > 1 && element('p', { class: 'muted' },
+      'Solid: evidence for a pass. Dashed: evidence for a failure. Area: share of the calls.'),
+    isJudged && scrolling('Criteria', table(['Criterion', 'Version', 'New', 'Active', 'Calls or keys', 'Verdict'], rollout.criteria.map(each => [
+      each.name, each.version, value(each, 'value'), value(each, 'active_value'), each.units,
+      [marked(each.verdict), ' ', each.only_reports && muted('only reports')]]))),
+    rollout.has_rewards && scrolling('Rewards', table(['Version', 'Requests', 'Reward', '95 % interval'], rollout.variants.map(each => [
+      each.version, each.requests, number(each.reward), each.interval.map(number).join(' to ')]))),
+  ];
+}
+
+const serviceSection = ({ name, versions, rollout, problem }) => element('section', {},
+  element('h2', {}, name),
+  element('div', { class: 'card' },
+    element('p', { class: 'notice' }, problem || undefined),
+    shareBar(versions),
+    scrolling(`Versions of ${name}`, table(['Version', 'Role', 'Share', 'Requests', 'Errors', 'State', 'Nodes'], versions.map(each => [
+      each.version, each.role, `${each.share} %`, each.requests, each.errors,
+      [marked(each.state), ' ', each.problem], each.nodes.join(', ')]))),
+    rolloutParts(rollout)));
+
+async function refresh() {
+  try {
+    const [{ services, problem }, { gates }] = await Promise.all([requestJson('v1/rollouts'), requestJson('v1/gates')]);
+    byId('rollouts-problem').textContent = problem;
+    update(byId('rollouts-services'), ...services.length > 0 ? services.map(serviceSection) : [muted('No service has versions.')]);
+    update(byId('rollouts-gates'), table(['Gate', 'State', 'Reason'], gates.map(gate => [
+      gate.name, badge(gate.state, gate.off ? 'bad' : 'good'), gate.reason])));
+  } catch (error) {
+    byId('rollouts-problem').textContent = error.message;
+  }
+}
+
+const isShown = () => location.hash === '#rollouts' && !document.hidden;
+
+async function keepRefreshing() {
+  if (isShown() && byId('live').checked) await refresh();
+  setTimeout(keepRefreshing, 2000);
+}
+
+window.addEventListener('hashchange', () => isShown() && refresh());
+keepRefreshing();

@@ -1,0 +1,118 @@
+#pragma once
+
+#include <troupe/rollouts.hpp>
+
+#include <array>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "actors/rollouts/step_recorder.hpp"
+#include "messages/latency_histogram.hpp"
+
+namespace troupe::detail {
+class routed_service_client;
+}  // namespace troupe::detail
+
+namespace troupe::rollouts {
+
+inline constexpr std::size_t max_modes = 4;
+
+/// What one version has done since the metrics have last taken it.
+struct fresh_figures {
+  std::uint64_t requests = 0;
+  std::uint64_t errors = 0;
+  std::uint64_t missed_deadlines = 0;
+  std::uint64_t as_variant = 0;  // calls that a rollout has assigned to it
+  std::array<latency_histogram, max_modes> latency = {};
+  std::array<std::uint64_t, 10> confidence = {};  // by tenths
+  double confidence_sum = 0;
+};
+
+/// Only its `traffic_split` may use it, under its lock.
+struct version_figures {
+  /// The times of the latest calls in one mode.
+  struct recent_times {
+    std::array<duration, 32> times = {};
+    std::size_t count = 0;
+    time_point latest = {};
+  };
+
+  std::uint64_t requests = 0;
+  std::uint64_t errors = 0;
+  fresh_figures fresh = {};
+  std::array<recent_times, max_modes> recent = {};
+};
+
+/// A version that can take calls. Each open call holds its slot, so the last holder knows that it is drained.
+struct version_slot {
+  std::string version;
+  std::shared_ptr<detail::service_client> client = {};  // null for the own version of a module
+  detail::routed_service_client* local = nullptr;       // the same, unless it is on other nodes
+  std::uint64_t fingerprint = 0;
+  std::optional<double> quality = {};
+  version_figures* figures = nullptr;
+};
+
+using slot_ptr = std::shared_ptr<const version_slot>;
+
+struct version_routes {
+  slot_ptr primary;
+  std::vector<slot_ptr> candidates = {};  // of a rollout; empty unless this node can reach them all
+  std::map<std::string, slot_ptr, std::less<>> ready = {};
+  std::vector<slot_ptr> choices = {};  // for "best", the highest quality first
+};
+
+/// Chooses the version of each call of one service, and counts how the call ends. Thread-safe.
+class traffic_split {
+ public:
+  struct ticket {
+    slot_ptr slot;
+    slot_ptr shadow = {};
+    time_point start = {};
+    std::uint64_t serial = 0;      // see `step_recorder`
+    std::uint32_t generation = 0;  // of the recorder
+    std::uint8_t mode = 0;
+    bool is_active = true;
+  };
+
+  traffic_split(std::string name, std::uint64_t seed) : name_(std::move(name)), random_(seed) {}
+
+  /// Returns `bad_input` if the call names a version that is not ready.
+  [[nodiscard]] result<ticket> choose(const detail::version_query& query, time_point now);
+  void finish(const ticket& chosen, const detail::call_figures& figures, time_point now);
+  /// Calls `count` under the lock, unless the shadow of this ticket has ended.
+  void count_copy(const ticket& chosen, const std::function<void(shadow_tally&)>& count);
+  /// See `step_recorder::add_reward`.
+  bool add_reward(request_id id, double value);
+
+  /// From this moment on, calls follow these routes. `rank` and `nodes` are for `step_recorder`.
+  void update(version_routes routes, const rollout& latest,
+              std::pair<std::uint32_t, std::uint32_t> rank_of_nodes, time_point now);
+  [[nodiscard]] std::vector<slot_ptr> ready_slots() const;
+  /// What this node has counted in its latest step, also after the end of the rollout.
+  [[nodiscard]] step_tally tally() const;
+
+  /// The result is valid as long as this object.
+  [[nodiscard]] version_figures* figures_of(const std::string& version);
+  /// Calls `visit` under the lock.
+  void visit_figures(const std::function<void(const std::string&, version_figures&)>& visit);
+
+ private:
+  [[nodiscard]] slot_ptr best_for(const detail::version_query& query, time_point now) const;
+
+  const std::string name_;
+  mutable std::mutex lock_;
+  rng random_;
+  version_routes routes_;
+  std::unique_ptr<step_recorder> recorder_;  // null unless a rollout splits
+  std::uint32_t generation_ = 0;
+  bool is_shadow_ = false;
+  step_tally last_tally_;
+  std::map<std::string, version_figures> figures_;
+};
+
+}  // namespace troupe::rollouts

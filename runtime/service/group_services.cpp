@@ -1,0 +1,174 @@
+// The part of `supervised_group` that makes members of services and of their versions.
+
+#include <troupe/support/text.hpp>
+
+#include <stdexcept>
+
+#include "messages/versions.hpp"
+#include "runtime/config/service_keys.hpp"
+#include "runtime/service/group_orders.hpp"
+#include "runtime/service/service_branch.hpp"
+
+namespace troupe::detail {
+
+namespace {
+
+std::invalid_argument bad_option(const service_definition& definition, std::string_view text) {
+  return std::invalid_argument(concat({"options of the service '", definition.name, "': ", text}));
+}
+
+void check_types_of_options(const service_definition& definition) {
+  const auto differs = [](const std::type_info* stated, const codec& actual) {
+    return stated != nullptr && (actual.type == nullptr || *stated != *actual.type);
+  };
+  const service_options& options = definition.options;
+  const auto& [request, response] = definition.codecs;
+  if (differs(options.shadow.request_type, request) ||
+      differs(options.shadow.response_type, response) ||
+      differs(options.warm_up.request_type, request)) {
+    throw bad_option(definition, "shadow and warm_up must have the types of the service");
+  }
+}
+
+// Whatever the version is, its shadow gets threads of its own, and no state that callers depend on. A thread
+// that hangs is not replaced, since many of them would make the node report itself as dead.
+service_options shadow_options(const service_options& of_version) {
+  return {.workers = 1,
+          .blocking = true,
+          .deadline = of_version.deadline,
+          .breaker = {.enabled = false},
+          .retries = {.attempts = 1},
+          .interceptors = of_version.interceptors,
+          .hang_time = {},
+          .version = of_version.version};
+}
+
+}  // namespace
+
+void apply_settings(const std::vector<service_setting>& settings, service_definition& definition) {
+  for (const auto& setting : settings) {
+    if (setting.service != definition.name) continue;
+    if (const auto problem = apply_setting(setting, definition.options)) {
+      throw std::invalid_argument(setting.origin + ": services." + setting.service + "." +
+                                  setting.key + ": " + *problem);
+    }
+  }
+}
+
+// It must be there already, so fallbacks cannot form a circle.
+std::shared_ptr<service_client> supervised_group::fallback_service_of(
+    const service_definition& definition) const {
+  const auto& name = definition.options.fallback.service;
+  if (!name) return nullptr;
+  const auto problem = [&](const std::string& text) {
+    return bad_option(definition, "fallback.service: " + text);
+  };
+  const auto& [request, response] = definition.codecs;
+  if (request.type == nullptr) throw problem("a keyed service or a singleton can have none");
+  const std::lock_guard hold(lock_);
+  const auto found = members_.find(*name);
+  if (found == members_.end() || !found->second.client || *name == definition.name) {
+    throw problem("there is no service '" + *name + "' in " + path_ + "; add it first");
+  }
+  const auto& other = found->second.codecs;
+  if (other.request.type == nullptr || *other.request.type != *request.type ||
+      *other.response.type != *response.type) {
+    throw problem("'" + *name + "' has other types for its request or its response");
+  }
+  return found->second.client;
+}
+
+supervised_group::prepared_service supervised_group::prepare(const service_definition& definition,
+                                                             const service_place& place) const {
+  const service_options& options = definition.options;
+  if (const auto problem = check(options)) throw bad_option(definition, problem.text);
+  check_types_of_options(definition);
+  const auto& parts = environment_.host->parts();
+  const auto policies = make_policies(place.service, place.branch, definition, environment_.host,
+                                      fallback_service_of(definition));
+  const service_connections connections{.path = place.branch,
+                                        .host = environment_.host,
+                                        .router = std::make_shared<actor_slot>(),
+                                        .chain = policies.chain,
+                                        .started = std::make_shared<start_outcome>(),
+                                        .caller = place.service};
+  service_definition in_tree = definition;
+  in_tree.name = place.name;
+  if (place.name != definition.name) in_tree.options.objective = {};  // The service watches it.
+  auto child = service_child(parts, in_tree, connections);
+  if (!options.direct) child.spec.restart_backoff = member_backoff();
+  const std::uint64_t running = options.blocking ? 1 : options.concurrent;
+  auto client = std::make_shared<routed_service_client>(routed_service_client::dependencies{
+      .name = place.branch,
+      .deadline = options.deadline,
+      .work_id = definition.work_id,
+      .cost = std::chrono::milliseconds(options.blocking ? 1 : 0),
+      .hedges = options.retries.hedge_ratio > 0,
+      .host = environment_.host,
+      .router = connections.router,
+      .open_in_node = place.open_requests,
+      .max_open = running * options.workers + options.waiting_limit + policies.max_held,
+      .log = parts.log,
+      .metrics = policies.metrics,
+      .cache = policies.cache,
+      .fallback = policies.fallback,
+      .version = options.version.empty() ? std::string(default_version) : options.version});
+  const bool has_objective = in_tree.options.objective.latency > duration{0};
+  return {{.child = std::move(child),
+           .actor = connections.router,
+           .gate = policies.breaker,
+           .objective = has_objective ? objective_name(place.branch) : std::string{},
+           .client = client,
+           .codecs = definition.codecs},
+          {client, connections.started}};
+}
+
+result<version_branch> supervised_group::begin_branch(const std::string& name,
+                                                      const supervised_group& owner,
+                                                      service_definition definition,
+                                                      bool is_shadow) try {
+  auto& host = *environment_.host;
+  const auto permit = host.enter();
+  if (!permit) return permit.error();
+  apply_settings(host.parts().settings.services, definition);
+  const auto branch_path = concat({path_, "/", name});
+  service_place place{name, branch_path, concat({owner.path_, "/", definition.name}),
+                      environment_.open_requests};
+  if (is_shadow) {
+    definition.options = shadow_options(definition.options);
+    place = {name, branch_path, branch_path, std::make_shared<open_request_count>()};
+  }
+  prepared_service prepared = owner.prepare(definition, place);
+  const supervision::start_child order{prepared.added.child};
+  {
+    const std::lock_guard hold(lock_);
+    if (!members_.try_emplace(name, std::move(prepared.added)).second)
+      return error{errc::unavailable, concat({branch_path, " has not ended yet"})};
+  }
+  const auto report = [started = prepared.branch.started](error problem) {
+    if (problem) started->set(std::move(problem));
+  };
+  post_order(host, supervisor_->get(), report, order);
+  return prepared.branch;
+} catch (const std::invalid_argument& defect) {
+  return error{errc::bad_config, defect.what()};
+}
+
+bool supervised_group::end_branch(const std::string& name) {
+  {
+    const std::lock_guard hold(lock_);
+    if (!members_.contains(name)) return true;
+  }
+  const auto permit = environment_.host->enter();
+  if (!permit) return false;
+  // The supervisor does not know actors that have ended for good.
+  const auto forget_it = [self = weak_from_this(), name](const error& problem) {
+    const auto group = self.lock();
+    if (group && (!problem || problem.code == errc::bad_input)) group->forget(name);
+  };
+  post_order(*environment_.host, supervisor_->get(), forget_it, supervision::stop_atom::value,
+             name);
+  return false;
+}
+
+}  // namespace troupe::detail
