@@ -35,6 +35,8 @@ std::string_view to_string(checksum_relation::algorithm algorithm) noexcept {
     case internet: return "internet";
     case fletcher: return "fletcher";
     case adler: return "adler";
+    case nibble_sum: return "sum of nibbles";
+    case nibble_xor: return "xor of nibbles";
   }
   return "unknown";
 }
@@ -46,6 +48,8 @@ std::string_view to_string(checksum_relation::encoding encoding) noexcept {
     case bcd: return "decimal digits";
     case hex: return "hex";
     case hex_message: return "hex of every byte";
+    case low_bits: return "low bits";
+    case high_bits: return "high bits";
   }
   return "unknown";
 }

@@ -19,9 +19,11 @@ constexpr auto last_of(byte_order) { return byte_order::little; }
 constexpr auto last_of(field_kind) { return field_kind::padding; }
 constexpr auto last_of(size_rule::method) { return size_rule::method::inlined; }
 constexpr auto last_of(length_relation::covers) { return length_relation::covers::items; }
-constexpr auto last_of(checksum_relation::algorithm) { return checksum_relation::algorithm::adler; }
+constexpr auto last_of(checksum_relation::algorithm) {
+  return checksum_relation::algorithm::nibble_xor;
+}
 constexpr auto last_of(checksum_relation::encoding) {
-  return checksum_relation::encoding::hex_message;
+  return checksum_relation::encoding::high_bits;
 }
 constexpr auto last_of(number_format::digits) { return number_format::digits::decimal; }
 constexpr auto last_of(text_lines::style) { return text_lines::style::named; }

@@ -27,6 +27,7 @@ constexpr std::uint32_t max_body_depth = 64;  // nesting of bodies; deeper input
 class writer {
  public:
   static constexpr bool reads = false;
+  static constexpr std::uint32_t version = stored_format;
 
   explicit writer(std::string& out) : out_(out) {}
 
@@ -54,6 +55,7 @@ class writer {
 class reader {
  public:
   static constexpr bool reads = true;
+  std::uint32_t version = stored_format;
 
   explicit reader(std::string_view from) : rest_(from) {}
 
@@ -235,6 +237,7 @@ void members(Archive& w, T& v) {
   } else if constexpr (std::is_same_v<V, checksum_relation>) {
     walk_all(w, v.kind, v.from, v.skip_at_end, v.bits, v.polynomial, v.init, v.reflected,
              v.final_xor, v.negated, v.modulus, v.written);
+    if (w.version >= 6) walk_all(w, v.ends_at_field, v.unsent_zeros);
   } else if constexpr (std::is_same_v<V, number_format>) {
     walk_all(w, v.written, v.is_signed, v.factor, v.bias);
   } else if constexpr (std::is_same_v<V, escaping>) {
@@ -344,11 +347,11 @@ std::variant<stored_result, decode_error> read(std::string_view bytes,
                                                const stored_header* expected) {
   if (!bytes.starts_with(magic)) return decode_error::foreign_format;
   reader in(bytes.substr(magic.size()));
-  std::uint32_t version = 0;
   std::uint64_t checksum = 0;
-  walk_all(in, version, checksum);
+  walk_all(in, in.version, checksum);
   if (!in.good()) return decode_error::damaged;
-  if (version != stored_format) return decode_error::foreign_format;
+  if (in.version < oldest_stored_format || in.version > stored_format)
+    return decode_error::foreign_format;
   if (checksum != checksum_of(bytes.substr(checksum_start))) return decode_error::damaged;
   stored_result out;
   walk(in, out.header);

@@ -20,7 +20,7 @@ struct stored_header {
 
 /// Why stored bytes are not a usable result. Each case is a cache miss, and is counted.
 enum class decode_error : std::uint8_t {
-  foreign_format,  // not written by Troupe, or with another `stored_format`
+  foreign_format,  // not written by Troupe, or in a format that this release does not read
   damaged,         // truncated, or the checksum does not match
   another_key,     // a result for another request
   another_model    // a result of another model version
@@ -34,7 +34,8 @@ struct stored_result {
 /// Serializes a whole result for a store that may lose or damage it. All values are kept exactly,
 /// so that an answer from the store equals the computed one. This is not a format for exchange
 /// (that is messages/discovery.proto, which leaves out what people do not read): `stored_format`
-/// changes with every change of the serialized types, and entries of an older format are misses.
+/// changes with every change of the serialized types, and entries before `oldest_stored_format` are
+/// misses.
 ///
 ///   "TRPE" | u32 format | u64 XXH3-64 of what follows | key | model version | held for | result
 ///
@@ -51,6 +52,8 @@ struct stored_result {
 /// Like `decode`, but accepts any key and model version.
 [[nodiscard]] std::variant<stored_result, decode_error> decode_any(std::string_view bytes);
 
-inline constexpr std::uint32_t stored_format = 5;
+inline constexpr std::uint32_t stored_format = 6;
+/// Format 5 lacks only the last two members of a checksum, so it is still read.
+inline constexpr std::uint32_t oldest_stored_format = 5;
 
 }  // namespace troupe::cache

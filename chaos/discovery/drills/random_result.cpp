@@ -116,10 +116,10 @@ class result_filler {
     fill(v.target, v.unit, v.bias);
   }
   void set(checksum_relation& v) {
-    choose(v.kind, checksum_relation::algorithm::adler);
-    choose(v.written, checksum_relation::encoding::hex_message);
+    choose(v.kind, checksum_relation::algorithm::nibble_xor);
+    choose(v.written, checksum_relation::encoding::high_bits);
     fill(v.from, v.skip_at_end, v.bits, v.polynomial, v.init, v.reflected, v.final_xor, v.negated,
-         v.modulus);
+         v.modulus, v.ends_at_field, v.unsent_zeros);
   }
   void set(field& v) {
     choose(v.kind, field_kind::padding);

@@ -91,6 +91,10 @@ std::string differences_text(std::span<const questions::state_difference> differ
     rows.add(std::move(cells));
   }
   auto text = rows.text(style, 2);
+  for (const auto& found : differences.first(std::min(differences.size(), max_rows)))
+    if (!found.condition.empty())
+      text += concat({"  ", found.field.type, " ", position_text(found.field), ": only where ",
+                      found.condition, "\n"});
   if (differences.size() > max_rows)
     text += "  and " + std::to_string(differences.size() - max_rows) +
             " more (--format json has all)\n";
@@ -117,7 +121,10 @@ exit_code answer_compare(const compare_request& request, console& io) {
     for (auto& value : found.values) value = clean_text(value);
     json["differences"]
         .emplace_back(hint_json(found.field))
-        .update({{"mask", found.mask}, {"values", found.values}, {"score", found.score}});
+        .update({{"mask", found.mask},
+                 {"values", found.values},
+                 {"score", found.score},
+                 {"condition", found.condition}});
   }
   io.out << (request.format == "json"
                  ? json.dump(2) + '\n'

@@ -61,6 +61,8 @@ void fill(ChecksumRelation& out, const checksum_relation& rule) {
   if (rule.negated) out.set_sign(-1);
   if (rule.modulus != 0) out.set_modulus(rule.modulus);
   out.set_written(std::string(to_string(rule.written)));
+  if (rule.ends_at_field) out.set_ends_at_field(true);
+  if (rule.unsent_zeros > 0) out.set_unsent_zeros(rule.unsent_zeros);
 }
 
 void fill(NumberFormat& out, const number_format& number) {
@@ -225,7 +227,8 @@ void fill(Format& out, const format& format) {
   out.set_cut_short(format.cut_short);
   add_evidence(out, format.evidence);
   // Release 0.2.0 rejects names that it does not know, and can read version 2.
-  if (formats::format_file_version > 2) out.set_file_version(formats::format_file_version);
+  if (const auto version = formats::file_version_of(format); version > 2)
+    out.set_file_version(version);
   out.set_identity(to_string(formats::identity_of(format)));
   fill(*out.mutable_ends(), format.ends);
   if (format.escapes) fill(*out.mutable_escapes(), *format.escapes);

@@ -241,7 +241,7 @@ class format_reader {
       out.skip_at_end = proto.skip_at_end();
       return;
     }
-    out = {.kind = value_named(proto.algorithm(), checksum_relation::algorithm::adler,
+    out = {.kind = value_named(proto.algorithm(), checksum_relation::algorithm::nibble_xor,
                                "sums.algorithm"),
            .from = proto.from(),
            .skip_at_end = proto.skip_at_end(),
@@ -252,8 +252,11 @@ class format_reader {
            .final_xor = proto.final_xor(),
            .negated = proto.sign() < 0,
            .modulus = proto.modulus(),
-           .written = value_named(proto.written(), checksum_relation::encoding::hex_message,
-                                  "sums.written")};
+           .written =
+               value_named(proto.written(), checksum_relation::encoding::high_bits, "sums.written"),
+           .ends_at_field = proto.ends_at_field(),
+           .unsent_zeros = static_cast<std::uint8_t>(proto.unsent_zeros())};
+    if (proto.unsent_zeros() != out.unsent_zeros) fail("sums.unsent_zeros", "is too large");
   }
 
   void convert(escaping& out, const Escaping& proto) {
@@ -319,14 +322,14 @@ error parse_response(std::string_view json, DiscoverResponse& response) {
   const auto status = util::JsonStringToMessage({json.data(), json.size()}, &response);
   util::JsonParseOptions lenient;
   lenient.ignore_unknown_fields = true;
-  if (status.ok() || util::JsonStringToMessage({json.data(), json.size()}, &response, lenient).ok()) {
+  if (status.ok() ||
+      util::JsonStringToMessage({json.data(), json.size()}, &response, lenient).ok()) {
     for (const auto& group : response.results()) {
       const auto version = group.result().format().file_version();
       if (version <= formats::format_file_version) continue;
-      return {errc::bad_input, "the file has version " + std::to_string(version) +
-                                   ", and this release reads 1 to " +
-                                   std::to_string(formats::format_file_version) +
-                                   ": use the release that wrote it"};
+      return {errc::bad_input,
+              "the file has version " + std::to_string(version) + ", and this release reads 1 to " +
+                  std::to_string(formats::format_file_version) + ": use the release that wrote it"};
     }
   }
   if (status.ok()) return {};

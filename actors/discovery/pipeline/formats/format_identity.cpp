@@ -13,6 +13,8 @@
 #include <array>
 #include <vector>
 
+#include "actors/discovery/pipeline/parser/for_each_leaf.hpp"
+
 namespace troupe::formats {
 namespace {
 namespace frozen {
@@ -132,12 +134,15 @@ std::string_view kind_token(field_kind kind) {
 
 std::string parameter_text(const checksum_relation& rule) {
   const auto hex = [&](std::uint32_t value) { return hex_number(value, rule.bits / 4); };
-  std::string text = concat(
-      {to_string(rule.bits), "-bit ",
-       token_of(rule.kind, {"sum", "xor", "crc", "shift", "internet", "fletcher", "adler"}), " ("});
+  std::string text = concat({to_string(rule.bits), "-bit ",
+                             token_of(rule.kind, {"sum", "xor", "crc", "shift", "internet",
+                                                  "fletcher", "adler", "nibble sum", "nibble xor"}),
+                             " ("});
   if (rule.polynomial != 0) text += concat({"polynomial 0x", hex(rule.polynomial), ", "});
   text += concat({"init 0x", hex(rule.init)});
   if (rule.kind == crc) text += rule.reflected ? ", reflected" : ", not reflected";
+  if (rule.kind != crc && rule.reflected) text += ", reflected";
+  if (rule.unsent_zeros > 0) text += concat({", zeros ", to_string(rule.unsent_zeros)});
   if (rule.negated) text += ", negated";
   if (rule.modulus != 0) text += concat({", modulo ", to_string(rule.modulus)});
   if (rule.kind == crc || rule.final_xor != 0)
@@ -148,6 +153,7 @@ std::string parameter_text(const checksum_relation& rule) {
 std::string algorithm_text(checksum_relation rule, std::span<const checksum_token> tokens) {
   rule.from = rule.skip_at_end = 0;
   rule.written = checksum_relation::encoding::binary;
+  rule.ends_at_field = false;
   const auto found = std::ranges::find(tokens, rule, &checksum_token::rule);
   return found == tokens.end() ? parameter_text(rule) : std::string(found->token);
 }
@@ -160,8 +166,10 @@ std::string checksum_text(const checksum_relation& rule, std::uint32_t file_vers
   if (rule.from > 0) text += concat({" but the first ", from});
   if (rule.skip_at_end > 0)
     text += concat({rule.from > 0 ? " and" : " but", " the last ", to_string(rule.skip_at_end)});
+  if (rule.ends_at_field) text += " before it";
   return text.append(
-      token_of(rule.written, {"", ", as BCD", ", as hex digits", ", decoded from hex digits"}));
+      token_of(rule.written, {"", ", as BCD", ", as hex digits", ", decoded from hex digits",
+                              ", low bits", ", high bits"}));
 }
 
 std::string scaled_text(std::string text, std::uint32_t unit, std::int64_t bias) {
@@ -325,7 +333,24 @@ std::string escapes_text(const escaping& escapes) {
 }
 
 }  // namespace frozen
+
+bool needs_version_3(const checksum_relation& rule) {
+  using algorithm = checksum_relation::algorithm;
+  return rule.kind > algorithm::adler || rule.written > checksum_relation::encoding::hex_message ||
+         (rule.reflected && rule.kind != algorithm::crc) || rule.ends_at_field ||
+         rule.unsent_zeros > 0;
+}
+
 }  // namespace
+
+std::uint32_t file_version_of(const format& format) {
+  std::uint32_t version = 2;
+  for (const auto& type : format.types)
+    parser::for_each_leaf<field>(type.elements, [&](const field& leaf) {
+      if (leaf.sums && needs_version_3(*leaf.sums)) version = 3;
+    });
+  return version;
+}
 
 content_hash identity_of(const format& format, std::uint32_t file_version) {
   std::string text = format.escapes ? frozen::escapes_text(*format.escapes) : "";

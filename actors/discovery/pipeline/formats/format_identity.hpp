@@ -9,8 +9,12 @@
 
 namespace troupe::formats {
 
-/// The version of the files in which formats are stored. docs/upgrading.md lists all versions.
-inline constexpr std::uint32_t format_file_version = 2;
+/// The newest version of the files in which formats are stored. docs/upgrading.md lists all versions.
+inline constexpr std::uint32_t format_file_version = 3;
+
+/// Returns the version in which a format is written: 3 if it has a checksum that version 2 cannot
+/// express, else 2, which earlier releases read too.
+[[nodiscard]] std::uint32_t file_version_of(const format& format);
 
 /// Returns a hash of everything that decides how messages are read: how types are selected, each
 /// type's elements with width, kind, order and relations, and the values of constants and

@@ -10,10 +10,12 @@
 
 #include "actors/discovery/pipeline/formats/format_identity.hpp"
 #include "actors/discovery/pipeline/formats/merge_ends.hpp"
+#include "actors/discovery/pipeline/grammar/format_fitting.hpp"
 #include "actors/discovery/pipeline/grammar/grammar.hpp"
 #include "actors/discovery/pipeline/grammar/message_ends_counter.hpp"
 #include "actors/discovery/pipeline/grammar/message_types.hpp"
 #include "actors/discovery/pipeline/grammar/wire_encodings.hpp"
+#include "actors/discovery/pipeline/parser/for_each_leaf.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
 #include "actors/discovery/pipeline/parser/parser.hpp"
 #include "actors/discovery/pipeline/statistics/unseen.hpp"
@@ -22,7 +24,6 @@ namespace troupe::formats {
 
 namespace {
 
-constexpr std::size_t max_listed_values = 16;  // values of an enumeration, as in inference
 constexpr std::size_t max_types = 512;
 
 /// The values that the new messages have in one field.
@@ -31,19 +32,6 @@ struct observed_values {
   std::optional<std::uint64_t> minimum;
   std::optional<std::uint64_t> maximum;
 };
-
-/// Calls `visit` for every `Leaf` (a field or a tree) of a body.
-template <class Leaf, class Visit>
-void for_each_leaf(body& elements, const Visit& visit) {
-  for (auto& element : elements) {
-    if (auto* leaf = std::get_if<Leaf>(&element.node)) visit(*leaf);
-    if (auto* l = std::get_if<list>(&element.node)) for_each_leaf<Leaf>(l->item, visit);
-    if (auto* c = std::get_if<choice>(&element.node)) {
-      for (auto& [key, picked] : c->cases) for_each_leaf<Leaf>(picked, visit);
-      for_each_leaf<Leaf>(c->otherwise, visit);
-    }
-  }
-}
 
 /// Returns the messages with these indices, with all flows of the group.
 traffic_group part_of(const traffic_group& group,
@@ -69,38 +57,9 @@ bool has_value_list(const field& f) {
   return f.kind == field_kind::constant || f.kind == field_kind::enumeration;
 }
 
-void add_values(std::vector<known_value>& values,
-                const std::map<std::string, std::uint64_t>& new_counts) {
-  for (const auto& added : new_counts) {
-    const auto known = std::find_if(values.begin(), values.end(),
-                                    [&](const auto& one) { return one.bytes == added.first; });
-    if (known == values.end())
-      values.push_back({added.first, added.second});
-    else
-      known->seen += added.second;
-  }
-  std::sort(values.begin(), values.end(), [](const known_value& a, const known_value& b) {
-    return a.seen != b.seen ? a.seen > b.seen : a.bytes < b.bytes;
-  });
-}
-
-void add_values(field& f, const observed_values& observed) {
-  add_values(f.values, observed.values);
-  if (f.values.size() > max_listed_values) {
-    const bool is_small = f.size.kind == size_rule::method::fixed && f.size.bytes <= 8;
-    f.kind = is_small ? field_kind::number : field_kind::opaque;
-    f.values.clear();
-    f.evidence.push_back("more than " + std::to_string(max_listed_values) +
-                         " values since refined");
-  } else if (f.kind == field_kind::constant && f.values.size() > 1) {
-    f.kind = field_kind::enumeration;
-    f.evidence.push_back("other values since refined");
-  }
-}
-
 void add_tags(ber_tree& tree, const std::map<std::string, std::uint64_t>& new_counts) {
   if (new_counts.empty()) return;
-  add_values(tree.tags, new_counts);
+  grammar::add_values(tree.tags, new_counts);
   const auto seen_once = std::ranges::count(tree.tags, std::uint64_t{1}, &known_value::seen);
   // Nearly every message has the most frequent tag, so its count stands for the number of messages.
   tree.unlisted = std::min(1.0, statistics::chance_of_unseen(static_cast<std::uint64_t>(seen_once),
@@ -110,8 +69,8 @@ void add_tags(ber_tree& tree, const std::map<std::string, std::uint64_t>& new_co
 /// Resets the probability of unlisted values, because it does not hold any longer. The counts of
 /// the values replace it.
 void add_observed(field& f, const observed_values& observed) {
-  f.unlisted.reset();
-  if (has_value_list(f)) add_values(f, observed);
+  if (!f.sums) f.unlisted.reset();
+  if (has_value_list(f)) grammar::add_values(f, observed.values, "since refined");
   // The words name the range of the old messages.
   if (f.minimum && (observed.minimum < f.minimum || observed.maximum > f.maximum))
     f.meaning.clear();
@@ -135,11 +94,11 @@ class refiner {
     parse_messages();
     for (std::size_t i = 0; i < out_.updated.types.size(); ++i) {
       auto& elements = out_.updated.types[i].elements;
-      for_each_leaf<field>(elements, [&](field& f) {
+      parser::for_each_leaf<field>(elements, [&](field& f) {
         if (const auto observed = observed_.find(&f); observed != observed_.end())
           add_observed(f, observed->second);
       });
-      for_each_leaf<ber_tree>(elements, [&](ber_tree& b) { add_tags(b, tags_[i]); });
+      parser::for_each_leaf<ber_tree>(elements, [&](ber_tree& b) { add_tags(b, tags_[i]); });
     }
     replace_bodies();
     add_types();
@@ -181,7 +140,7 @@ class refiner {
       if (f == nullptr) continue;
       const auto part = bytes.subspan(leaf.offset, leaf.size);
       auto& observed = observed_[f];
-      if (has_value_list(*f) && observed.values.size() <= max_listed_values)
+      if (has_value_list(*f) && observed.values.size() <= grammar::max_enumeration_values)
         ++observed.values[std::string(part.begin(), part.end())];
       if (!f->minimum || part.size() > 8) continue;
       const auto value = parser::read_number(part, f->order);

@@ -6,6 +6,7 @@ troupe_discovery_core(grammar
     message_ends_counter.cpp message_frame.cpp message_types.cpp name_chains.cpp network.cpp opaque_tail.cpp
     partition.cpp predictor.cpp prefixed_text.cpp record_lists.cpp scopes.cpp score_names.cpp status_codes.cpp
     stored_frame.cpp tagged_values.cpp text_records.cpp text_shape.cpp value_coverage.cpp wire_encodings.cpp xor_key.cpp
+    checksum_ranking.cpp rare_checksums.cpp type_checksums.cpp format_fitting.cpp effort_limits.cpp
   LIBRARIES troupe_core_statistics troupe_core_parser troupe_xxhash Eigen3::Eigen protobuf::libprotobuf
     nlohmann_json::nlohmann_json ZLIB::ZLIB)
 # Their local names are also those of other files, so they are not compiled in a group with them.

@@ -33,7 +33,7 @@ void advance(scope_list& scopes, std::uint32_t size) {
 }  // namespace
 
 void body_builder::learn_common(const scope_list& scopes) {
-  if (const auto found = find_item_list(scopes, context_.quick)) known_lists_.push_back(*found);
+  if (const auto found = find_item_list(scopes)) known_lists_.push_back(*found);
   prefix_ = learn_text_prefix(scopes);
 }
 
@@ -89,8 +89,8 @@ void body_builder::add_next_part(body_draft& draft) {
     return;
   }
   if (try_text_part(draft) || try_content_part(draft) || try_sized_part(draft)) return;
-  if (try_tagged_part(draft) || try_record_part(draft) || try_selected_part(draft) ||
-      try_opaque_part(draft))
+  if ((!context_.quick && try_tagged_part(draft)) || try_record_part(draft) ||
+      try_selected_part(draft) || try_opaque_part(draft))
     return;
   add_column_part(draft);
 }

@@ -13,19 +13,23 @@ checksum_examples::checksum_examples(std::span<const bytes_view> messages,
   for (const auto message : messages) total_bytes += message.size();
   bytes_.reserve(total_bytes);
   examples_.reserve(messages.size());
-  for (const auto message : messages) {
+  const auto other_bits = ~parser::checksum_mask(position.written, position.partial_bits);
+  for (auto message : messages) {
     const auto offset = position.offset_in(message.size());
     if (!offset) continue;
     const auto digits = message.subspan(*offset, position.width);
-    const auto big = parser::stored_checksum(position.written, digits, byte_order::big);
-    const auto little = parser::stored_checksum(position.written, digits, byte_order::little);
+    const auto big = position.value_of(digits, byte_order::big);
+    const auto little = position.value_of(digits, byte_order::little);
     if (!big || !little) continue;
+    if (position.ends_range()) message = message.first(*offset);
     const auto begin = bytes_.size();
     examples_.push_back({begin,
                          message.size(),
                          {static_cast<std::uint32_t>(*big), static_cast<std::uint32_t>(*little)}});
     bytes_.insert(bytes_.end(), message.begin(), message.end());
-    std::ranges::fill(std::span(bytes_).subspan(begin + *offset, position.width), 0);
+    if (position.ends_range()) continue;
+    for (auto& byte : std::span(bytes_).subspan(begin + *offset, position.width))
+      byte = static_cast<std::uint8_t>(byte & other_bits);
   }
 }
 

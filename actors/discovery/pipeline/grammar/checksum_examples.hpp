@@ -14,8 +14,14 @@ namespace troupe::grammar {
 
 inline constexpr std::array both_orders{byte_order::big, byte_order::little};
 
+/// The bytes of a message that a checksum covers.
+struct byte_range {
+  std::uint32_t from = 0;  // must fit into a `crc_rewinder::start_set`
+  std::uint32_t skip_at_end = 0;
+};
+
 /// The messages as a checksum at one position sees them. They must be sorted by size, the shortest first.
-/// Messages without a value at that position are left out.
+/// Messages without a value at that position are left out. Where the range ends at the checksum, so do they.
 class checksum_examples {
  public:
   checksum_examples(std::span<const bytes_view> messages, const checksum_position& checksum);

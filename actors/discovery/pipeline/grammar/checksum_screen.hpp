@@ -10,12 +10,6 @@
 
 namespace troupe::grammar {
 
-/// The bytes of a message that a checksum covers.
-struct byte_range {
-  std::uint32_t from = 0;  // must fit into a `crc_rewinder::start_set`
-  std::uint32_t skip_at_end = 0;
-};
-
 /// Tries a rule on the two screening examples, in several ranges and both byte orders. Nearly all rules fail
 /// here, so only a few have to be checked in all examples.
 class checksum_screen {

@@ -1,17 +1,13 @@
 #include "actors/discovery/pipeline/grammar/checksum_search.hpp"
 
-#include <troupe/support/text.hpp>
-
 #include <algorithm>
 #include <array>
-#include <bitset>
-#include <cmath>
-#include <set>
-#include <tuple>
+#include <iterator>
 
+#include "actors/discovery/pipeline/grammar/checksum_ranking.hpp"
 #include "actors/discovery/pipeline/grammar/checksum_screen.hpp"
 #include "actors/discovery/pipeline/grammar/crc_algebra.hpp"
-#include "actors/discovery/pipeline/grammar/entropy.hpp"
+#include "actors/discovery/pipeline/grammar/rare_checksums.hpp"
 #include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
 #include "actors/discovery/pipeline/parser/checksums.hpp"
 
@@ -22,14 +18,22 @@ namespace {
 using algorithm = checksum_relation::algorithm;
 
 constexpr std::size_t max_examples = 40;
-constexpr std::uint32_t max_skipped_bytes = 12;  // before the range of a checksum in a trailer
-/// About 2^14 rules of the catalogue are tried, and a false find may have a chance of 2^-12.
-constexpr double min_evidence_bits = 26;
+constexpr std::size_t max_fast_examples = 16;
 
 static_assert(max_skipped_bytes + 4 <= checksum_screen::max_ranges, "the ranges of a trailer");
 
 std::vector<byte_range> likely_ranges(const checksum_position& position, std::uint32_t end_mark) {
+  constexpr std::uint32_t max_skipped_by_rare_rules = 4;
   std::vector<byte_range> ranges;
+  if (position.is_inner || (position.in_trailer && position.partial_bits > 0)) {
+    const auto skipped = position.in_trailer ? position.distance : 0;
+    for (std::uint32_t from = 0; from <= max_skipped_by_rare_rules; ++from) {
+      ranges.push_back({from, skipped});
+      if (position.partial_bits > 0)
+        ranges.push_back({from, skipped - 1});  // with the other bits of its byte
+    }
+    return ranges;
+  }
   if (position.in_trailer) {
     for (std::uint32_t from = 0; from <= max_skipped_bytes; ++from)
       ranges.push_back({from, position.distance});
@@ -43,84 +47,119 @@ std::vector<byte_range> likely_ranges(const checksum_position& position, std::ui
   return ranges;
 }
 
-/// Counts the offsets, up to 64, at which the covered bytes of the examples differ.
-std::size_t varying_columns(std::span<const codeword> examples) {
-  std::bitset<64> varies;
-  const auto longest = examples.back().covered;
-  for (const auto& example : examples)
-    for (std::size_t offset = 0; offset < example.covered.size(); ++offset)
-      if (example.covered[offset] != longest[offset]) varies.set(offset % varies.size());
-  return varies.count();
-}
-
 /// Whether two neighbours have the same size. Only such codewords tell anything about a polynomial.
 bool have_equal_sizes(std::span<const codeword> codewords) {
   const auto size_of = [](const codeword& word) { return word.covered.size(); };
   return std::ranges::adjacent_find(codewords, {}, size_of) != codewords.end();
 }
 
-bool is_copy(const codeword& example) {
-  return std::ranges::any_of(example.covered, [&](std::uint32_t byte) {
-    return byte == example.checksum || (byte ^ 0xffU) == example.checksum;
-  });
-}
+/// What a search may spend on each of its stages, in bytes. A byte takes 1 to 2 ns.
+struct search_budget {
+  std::int64_t usual = 0;
+  std::int64_t rare = 0;  // for rare rules and positions
+};
 
-/// A copy of a field, or its complement, would pass as the sum of bytes that are constant otherwise.
-bool varies_too_little(std::span<const codeword> matches, bool is_sum, bool is_catalogued_trailer) {
-  const auto varying = varying_columns(matches);
-  if (varying < 2 && std::ranges::all_of(matches, is_copy)) return true;
-  return is_sum && varying < (is_catalogued_trailer ? 1U : 3U);
-}
-
-/// A checksum usually stands in the trailer, unless it is that of the Internet protocols.
-bool is_at_usual_position(const checksum_relation& rule, const checksum_position& position) {
-  return position.in_trailer != (rule.kind == algorithm::internet);
-}
-
-/// Where all bytes add up to a constant, each of them is the checksum of all others. The real one
-/// varies most, and stands at the usual position.
-bool is_term_of_constant_sum(const checksum_relation& rule, const checksum_position& position) {
-  return !is_at_usual_position(rule, position) && rule.bits == 8 && rule.kind != algorithm::crc &&
-         rule.from <= position.distance &&
-         (rule.kind != algorithm::sum || rule.negated || rule.final_xor != 0);
+search_budget budget_of(const work_context& work, checksum_extent extent,
+                        std::span<const bytes_view> messages) {
+  const bool is_for_type = extent == checksum_extent::one_type;
+  if (work.thorough_checksum_search)
+    return is_for_type ? search_budget{20'000'000, 20'000'000}
+                       : search_budget{400'000'000, 50'000'000};
+  if (is_for_type) return {200'000, 200'000};
+  if (work.effort == quality_mode::fast) return {20'000, 0};
+  if (work.effort == quality_mode::balanced || messages.empty()) return {200'000, 20'000};
+  constexpr std::int64_t passes_for_catalogue = 4000;  // rules times ranges, in a trailer
+  return {4'000'000 + passes_for_catalogue * std::ssize(messages[messages.size() / 2]), 500'000};
 }
 
 class checksum_search {
  public:
-  checksum_search(std::vector<bytes_view> messages, const work_context& work)
-      : messages_(std::move(messages)), stop_(work.stop) {
-    // A byte takes 1 to 2 ns.
-    constexpr std::array<std::int64_t, 3> bytes_by_effort{50'000, 200'000, 4'000'000};
-    constexpr std::int64_t thorough_bytes = 400'000'000;
-    stage_budget_ = work.thorough_checksum_search
-                        ? thorough_bytes
-                        : bytes_by_effort.at(static_cast<std::size_t>(work.effort));
-    constexpr std::int64_t passes_for_catalogue = 4000;  // rules times ranges, in a trailer
-    if (work.effort == quality_mode::accurate && !messages_.empty())
-      stage_budget_ += passes_for_catalogue * std::ssize(messages_[messages_.size() / 2]);
+  checksum_search(std::vector<bytes_view> messages, const work_context& work,
+                  checksum_extent extent)
+      : in_capture_order_(std::move(messages)),
+        messages_(in_capture_order_),
+        work_(work),
+        has_header_(extent != checksum_extent::trailer && work.effort != quality_mode::fast),
+        budget_(budget_of(work, extent, messages_)),
+        end_mark_(end_mark_size(messages_)) {
+    std::ranges::stable_sort(messages_, {}, &bytes_view::size);
   }
 
+  /// Goes from the usual to the rare, until a rule holds in nearly all messages.
   std::optional<found_checksum> run() {
-    const auto positions = checksum_positions(messages_);
-    const auto end_mark = end_mark_size(messages_);
-    std::ranges::stable_sort(messages_, {}, &bytes_view::size);
-    for (const auto stage : {&checksum_search::try_sums, &checksum_search::try_known_crcs,
-                             &checksum_search::try_unknown}) {
-      // Unknown rules are rare, and get what the catalogue has left over.
-      if (stage != &checksum_search::try_unknown) budget_bytes_ = stage_budget_;
-      for (const auto& position : positions) {
-        if (is_exhausted()) break;
-        ranges_ = likely_ranges(position, end_mark);
-        (this->*stage)(checksum_examples(messages_, position));
-      }
-      if (std::get<0>(best_rank_) * 10 >= messages_.size() * 9 + 1) break;
-    }
-    return best_;
+    const auto positions = positions_of(position_set::trailer, position_set::header);
+    run_stage(&checksum_search::try_sums, positions, budget_.usual);
+    run_stage(&checksum_search::try_known_crcs, positions, budget_.usual);
+    // Unknown rules get what the catalogue has left over.
+    run_stage(&checksum_search::try_unknown, positions, budget_bytes_);
+    if (is_done() || budget_.rare == 0) return ranking_.best();
+    run_stage(&checksum_search::try_rare_sums, positions, budget_.rare);
+    run_stage(&checksum_search::try_rare_sums,
+              positions_of(position_set::trailer_bits, position_set::header_bits), budget_.rare);
+    if (is_done() || work_.effort != quality_mode::accurate || !has_header_) return ranking_.best();
+    run_stage(&checksum_search::try_unsent_bytes, positions, budget_.rare);
+    const auto inner = checksum_positions(in_capture_order_, position_set::inner);
+    run_stage(&checksum_search::try_all_sums, inner, budget_.rare);
+    run_stage(&checksum_search::try_known_crcs, inner, budget_.rare);
+    run_stage(&checksum_search::try_unknown, inner, budget_bytes_);
+    return ranking_.best();
   }
 
  private:
-  [[nodiscard]] bool is_exhausted() const { return budget_bytes_ < 0 || stop_.stop_requested(); }
+  [[nodiscard]] bool is_done() const { return ranking_.matches() * 10 > messages_.size() * 9; }
+  [[nodiscard]] bool is_exhausted() const {
+    return budget_bytes_ < 0 || work_.stop.stop_requested();
+  }
   void spend(std::size_t bytes) { budget_bytes_ -= static_cast<std::int64_t>(bytes); }
+
+  [[nodiscard]] std::vector<checksum_position> positions_of(position_set in_trailer,
+                                                            position_set in_header) const {
+    auto positions = checksum_positions(in_capture_order_, in_trailer);
+    const bool is_too_rare =
+        in_header == position_set::header_bits && work_.effort != quality_mode::accurate;
+    if (has_header_ && !is_too_rare && !is_done())
+      std::ranges::copy(checksum_positions(in_capture_order_, in_header),
+                        std::back_inserter(positions));
+    return positions;
+  }
+
+  void run_stage(void (checksum_search::*stage)(const checksum_examples&),
+                 std::span<const checksum_position> positions, std::int64_t budget_bytes) {
+    if (is_done()) return;
+    budget_bytes_ = budget_bytes;
+    for (const auto& position : positions) {
+      if (is_exhausted()) return;
+      ranges_ = likely_ranges(position, end_mark_);
+      (this->*stage)(checksum_examples(messages_, position));
+    }
+  }
+
+  void verify(const checksum_examples& examples, const found_checksum& candidate,
+              double free_bits) {
+    spend(ranking_.consider(examples, candidate, free_bits));
+  }
+
+  void verify(const checksum_examples& examples, const checksum_guesses& guesses) {
+    spend(guesses.work_bytes);
+    for (const auto& [candidate, free_bits] : guesses.list) verify(examples, candidate, free_bits);
+  }
+
+  void try_rare_sums(const checksum_examples& examples) {
+    verify(examples, guess_rare_sums(examples, ranges_));
+  }
+
+  void try_unsent_bytes(const checksum_examples& examples) {
+    if (examples.looks_like_crc()) verify(examples, guess_unsent_bytes(examples, ranges_));
+  }
+
+  void try_all_sums(const checksum_examples& examples) {
+    try_sums(examples);
+    try_rare_sums(examples);
+    if (examples.position.bits() != 8) return;
+    for (const auto& [from, skip_at_end] : ranges_)
+      solve_sums(examples,
+                 {examples.position, byte_order::big, {.from = from, .skip_at_end = skip_at_end}});
+  }
 
   void try_sums(const checksum_examples& examples) { try_catalogue(examples, false); }
 
@@ -194,7 +233,7 @@ class checksum_search {
     // The budget is charged for a message of the median size. But where only long messages have equal sizes,
     // the algorithm works on these, so its steps have a limit of their own. It is twice as high, so that the
     // budget ends first in the usual case. A call that has begun is finished.
-    if (euclid_steps_ > 2 * stage_budget_) return;
+    if (euclid_steps_ > 2 * budget_.usual) return;
     auto& rule = candidate.rule;
     rule.kind = algorithm::crc;
     std::vector<codeword> codewords;
@@ -252,104 +291,33 @@ class checksum_search {
     }
   }
 
-  /// Checks a candidate in all examples and keeps it if it is the best so far. `free_bits` is the
-  /// size of the parameters that were fitted to the examples.
-  void verify(const checksum_examples& examples, found_checksum candidate, double free_bits) {
-    auto& rule = candidate.rule;
-    const parser::checksum_function compute(rule);
-    std::vector<codeword> matches;
-    std::set<std::uint32_t> values;
-    for (std::size_t i = 0; i < examples.size(); ++i) {
-      const auto example = examples.get(i, rule, candidate.order);
-      spend(example.covered.size());
-      if (compute(example.covered) == example.checksum) {
-        matches.push_back(example);
-        values.insert(example.checksum);
-      } else if (2 * (i + 1 - matches.size()) >= examples.size()) {
-        return;
-      }
-    }
-    const bool is_sum = rule.kind != algorithm::crc;
-    if (varies_too_little(matches, is_sum, free_bits == 0 && examples.position.in_trailer)) return;
-    const auto bits_to_name_misses =
-        static_cast<double>(examples.size()) *
-        entropy_bits(n_log_n(matches.size()) + n_log_n(examples.size() - matches.size()),
-                     examples.size());
-    const auto value_count = static_cast<double>(values.size());
-    if (value_count * (is_sum ? 8 : rule.bits) - free_bits - bits_to_name_misses <
-        min_evidence_bits)
-      return;
-    if (is_term_of_constant_sum(rule, examples.position)) return;
-    const bool is_usual = is_at_usual_position(rule, examples.position);
-    const std::tuple rank{matches.size(),
-                          rule.bits - free_bits + std::log2(value_count) + (is_usual ? 0.4 : 0)};
-    if (best_ && rank <= best_rank_) return;
-    rule.written = examples.position.written;
-    best_ = candidate;
-    best_rank_ = rank;
-  }
-
-  std::vector<bytes_view> messages_;
-  std::stop_token stop_;
-  std::int64_t stage_budget_ = 0;  // bytes
-  std::int64_t budget_bytes_ = 0;
+  std::vector<bytes_view> in_capture_order_;
+  std::vector<bytes_view> messages_;  // the shortest first
+  const work_context& work_;
+  bool has_header_;
+  search_budget budget_;
+  std::uint32_t end_mark_;
+  std::int64_t budget_bytes_ = 0;  // what is left for the present stage
   std::int64_t euclid_steps_ = 0;
   std::vector<byte_range> ranges_;  // of the position that is being tried
-  std::optional<found_checksum> best_;
-  std::tuple<std::size_t, double> best_rank_;  // matching examples, and then plausibility
+  checksum_ranking ranking_;
 };
-
-std::size_t count_holding(const found_checksum& checksum, std::span<const scope> messages) {
-  return static_cast<std::size_t>(std::ranges::count_if(
-      messages, [&](const scope& message) { return checksum.holds_in(message.bytes); }));
-}
 
 }  // namespace
 
 bool found_checksum::holds_in(bytes_view message) const {
   const auto offset = position.offset_in(message.size());
-  if (!offset) return false;
-  const auto stored =
-      parser::stored_checksum(rule.written, message.subspan(*offset, position.width), order);
-  return stored && stored == parser::expected_checksum(rule, message, *offset, position.width);
+  return offset && !parser::covered_bytes(rule, message, *offset).empty() &&
+         parser::checksum_holds(rule, message, *offset, position.width, order);
 }
 
 std::optional<found_checksum> find_checksum(std::span<const scope> messages,
-                                            const work_context& work) {
+                                            const work_context& work, checksum_extent extent) {
   std::vector<bytes_view> examples;
-  for (const auto& message : subsample_runs(without_duplicates(messages), max_examples))
+  const std::size_t count = work.effort == quality_mode::fast ? max_fast_examples : max_examples;
+  for (const auto& message : subsample_runs(without_duplicates(messages), count))
     examples.push_back(message.bytes);
-  return checksum_search(std::move(examples), work).run();
-}
-
-std::optional<found_checksum> adapt_checksum(found_checksum checksum,
-                                             std::span<const scope> messages) {
-  const auto subset = subsample(messages, 16);
-  const auto holds = [&] {
-    return !subset.empty() && 2 * count_holding(checksum, subset) >= subset.size();
-  };
-  if (holds()) return checksum;
-  // One of a dozen ranges would too often fit a single byte by chance.
-  if (checksum.rule.bits * distinct_contents(subset, 3) < 16) return std::nullopt;
-  for (checksum.rule.from = 0; checksum.rule.from <= max_skipped_bytes; ++checksum.rule.from)
-    if (holds()) return checksum;
-  return std::nullopt;
-}
-
-field describe_checksum(const found_checksum& checksum, std::span<const scope> messages) {
-  const auto subset = subsample(messages, 256);
-  field out;
-  out.name = "checksum";
-  out.kind = field_kind::checksum;
-  out.size.bytes = checksum.position.width;
-  out.order = checksum.order;
-  out.sums = checksum.rule;
-  if (checksum.rule.written == checksum_relation::encoding::hex)
-    out.number.written = number_format::digits::hex;
-  out.confidence = 0.99;
-  out.evidence = {concat(
-      {"right in ", ratio_text(count_holding(checksum, subset), subset.size()), " messages"})};
-  return out;
+  return checksum_search(std::move(examples), work, extent).run();
 }
 
 }  // namespace troupe::grammar

@@ -13,23 +13,26 @@ struct found_checksum {
   byte_order order = byte_order::big;
   checksum_relation rule;
 
+  /// False for a message in which it would cover no byte.
   [[nodiscard]] bool holds_in(bytes_view message) const;
+};
+
+/// The most bytes that stand before the range of a checksum in a trailer.
+inline constexpr std::uint32_t max_skipped_bytes = 12;
+
+enum class checksum_extent : std::uint8_t {
+  all_types,
+  one_type,  // a shorter search, since it may be repeated for other types
+  trailer,   // only at the end, as in a line of text
 };
 
 /// Finds the checksum of messages of all types, before anything is known about their fields. It
 /// tries the catalogue at every position and over every likely range, and then solves for unknown
-/// polynomials and initial values. A rule must hold in more than half of the different messages, and
+/// polynomials and initial values. Rare sums, unsent bytes and the middle of the messages come last.
+/// A rule must hold in more than half of the different messages, and
 /// in so many that chance is ruled out (docs/checksums.md). The effort of `work` limits the search.
-[[nodiscard]] std::optional<found_checksum> find_checksum(std::span<const scope> messages,
-                                                          const work_context& work);
-
-/// Returns the checksum as it holds in most of these messages of one type. Its range may begin
-/// elsewhere, since some protocols have a start mark in one direction only.
-[[nodiscard]] std::optional<found_checksum> adapt_checksum(found_checksum checksum,
-                                                           std::span<const scope> messages);
-
-/// Describes the checksum as a field of these messages.
-[[nodiscard]] field describe_checksum(const found_checksum& checksum,
-                                      std::span<const scope> messages);
+[[nodiscard]] std::optional<found_checksum> find_checksum(
+    std::span<const scope> messages, const work_context& work,
+    checksum_extent extent = checksum_extent::all_types);
 
 }  // namespace troupe::grammar

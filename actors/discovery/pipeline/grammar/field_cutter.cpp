@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "actors/discovery/pipeline/grammar/cuts.hpp"
+#include "actors/discovery/pipeline/grammar/effort_limits.hpp"
 #include "actors/discovery/pipeline/grammar/field_description.hpp"
 
 namespace troupe::grammar {
@@ -98,7 +99,7 @@ field_cutter::field_cutter(const sample_list& samples, const message_frame& fram
       frame_(frame),
       keywords_(keywords),
       model_(model),
-      max_scopes_(std::array{32U, 128U, 512U}.at(static_cast<std::size_t>(effort))) {
+      max_scopes_(limits_of(effort).cut_scopes) {
   if (!keywords.empty()) cut_header(hints);
 }
 

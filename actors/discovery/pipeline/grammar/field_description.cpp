@@ -15,6 +15,7 @@
 #include "actors/discovery/pipeline/grammar/byte_class.hpp"
 #include "actors/discovery/pipeline/grammar/clocks.hpp"
 #include "actors/discovery/pipeline/grammar/field_evidence.hpp"
+#include "actors/discovery/pipeline/grammar/format_fitting.hpp"
 #include "actors/discovery/pipeline/grammar/value_coverage.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
 #include "actors/discovery/pipeline/statistics/stream.hpp"
@@ -27,7 +28,6 @@ namespace {
 // The confidences in this file are chosen by hand. The limits for predictions were chosen on made-up
 // device protocols.
 constexpr std::size_t max_described_scopes = 512;
-constexpr std::size_t max_listed_values = 16;
 constexpr float likely = 0.5F;
 constexpr float very_likely = 0.75F;
 
@@ -203,14 +203,38 @@ class field_classifier {
   }
 
   bool is_enumeration() {
-    if (width_ > 4 || distinct_ > max_listed_values || distinct_ * distinct_ > values_.size())
+    if (width_ > 4 || distinct_ > max_enumeration_values || distinct_ * distinct_ > values_.size())
       return false;
     // A measured value that has hardly moved has few values too, but they are neighbours.
     if (predicted_.enumeration < 0.15F && distinct_ > 2 &&
         *out_.maximum - *out_.minimum < 4 * distinct_)
       return false;
+    if (drifts()) return false;
     list_values();
     return classify_as(field_kind::enumeration, 0.7, variety_text());
+  }
+
+  /// A slow reading stays at a value, and then goes on to the next higher or lower one of those seen. Codes
+  /// follow each other in any order. Steps of a procedure go in order too, but they are small numbers.
+  [[nodiscard]] bool drifts() const {
+    constexpr std::uint64_t max_step_code = 15;
+    const bool is_narrow = *out_.maximum - *out_.minimum <= *out_.minimum / 8;
+    if (*out_.maximum <= max_step_code || distinct_ < (is_narrow ? 3 : 6)) return false;
+    const auto sorted = distinct_numbers(numbers_);
+    std::map<std::uint64_t, std::ptrdiff_t> rank_by_stream;
+    std::size_t changes = 0;
+    std::size_t small_changes = 0;
+    for (std::size_t i = 0; i < numbers_.size(); ++i) {
+      const auto& origin = samples_[values_[i].sample_index];
+      const auto rank = std::ranges::lower_bound(sorted, numbers_[i]) - sorted.begin();
+      auto& last = rank_by_stream.try_emplace(statistics::stream_of(origin.flow, origin.dir), rank)
+                       .first->second;
+      const auto step = std::abs(rank - std::exchange(last, rank));
+      changes += step > 0 ? 1 : 0;
+      small_changes += step == 1 ? 1 : 0;
+    }
+    return 2 * changes >= distinct_ && 3 * changes <= numbers_.size() &&
+           5 * small_changes >= 4 * changes;
   }
 
   bool is_sequence() { return width_ <= 8 && (has_regular_step() || continues_recent_values()); }
@@ -276,7 +300,7 @@ class field_classifier {
       return classify_as(field_kind::id, 0.8,
                          concat({"comes back in ", ratio_text(echoes, answers), " answers"}));
     if (predicted_.id < very_likely) return false;
-    if (distinct_ <= max_listed_values) list_values();
+    if (distinct_ <= max_enumeration_values) list_values();
     return classify_as(field_kind::id, predicted_.id, variety_text());
   }
 

@@ -8,9 +8,11 @@
 #include <variant>
 #include <vector>
 
+#include "actors/discovery/pipeline/grammar/effort_limits.hpp"
 #include "actors/discovery/pipeline/grammar/few_messages.hpp"
 #include "actors/discovery/pipeline/grammar/field_description.hpp"
 #include "actors/discovery/pipeline/grammar/field_evidence.hpp"
+#include "actors/discovery/pipeline/grammar/format_fitting.hpp"
 #include "actors/discovery/pipeline/grammar/keywords.hpp"
 #include "actors/discovery/pipeline/grammar/message_body.hpp"
 #include "actors/discovery/pipeline/grammar/message_ends_counter.hpp"
@@ -19,6 +21,7 @@
 #include "actors/discovery/pipeline/grammar/stored_frame.hpp"
 #include "actors/discovery/pipeline/grammar/text_records.hpp"
 #include "actors/discovery/pipeline/grammar/text_shape.hpp"
+#include "actors/discovery/pipeline/grammar/type_checksums.hpp"
 #include "actors/discovery/pipeline/grammar/wire_encodings.hpp"
 #include "actors/discovery/pipeline/parser/export_text.hpp"
 #include "actors/discovery/pipeline/statistics/sampling.hpp"
@@ -50,6 +53,18 @@ std::size_t ensemble_columns(const work_context& work) {
   return work.effort == quality_mode::accurate ? 1024 : 0;
 }
 
+/// Returns about `max_count` of the messages in runs, and one of each size that these lack.
+scope_list subsample_layouts(const scope_list& messages, std::size_t max_count) {
+  if (messages.size() <= max_count) return messages;
+  auto subset = subsample_runs(messages, max_count);
+  for (const auto& message : messages)
+    if (subset.size() < 2 * max_count &&
+        std::ranges::count(subset, message.size(), &scope::size) == 0)
+      subset.push_back(message);
+  std::ranges::sort(subset, {}, &scope::sample_index);
+  return subset;
+}
+
 /// Infers the types of a group's messages and their bodies.
 class inference {
  public:
@@ -66,18 +81,19 @@ class inference {
     if (escapes) {
       out_.escapes = escapes;
       sample(plain);
-      infer_binary(plain, true);
+      infer_binary(plain, nullptr);
     } else if (const auto hex = hex_encoding()) {
       stored_ = *decoded(stored_, *hex);
       const auto binary = decoded(group, *hex);
       sample(binary);
-      infer_binary(binary, false);
+      infer_binary(binary, &*hex);
       encode_format(out_, *hex);
     } else if (!stored_.is_binary() && text_ratio(samples_) > 0.7) {
       infer_text(group);
     } else {
-      infer_binary(group, true);
+      infer_binary(group, nullptr);
     }
+    fit_to_messages(out_, group, work_.stop);
     summarise(escapes ? plain : group);
     return std::move(out_);
   }
@@ -90,7 +106,8 @@ class inference {
 
   [[nodiscard]] std::optional<hex_text> hex_encoding() const {
     if (too_few_to_compare(messages_) && !stored_.is_binary()) return std::nullopt;
-    const auto hex = find_hex_text(messages_);
+    auto hex = find_hex_text(messages_);
+    if (hex) hex->checksum = find_character_checksum(*hex, messages_, stored_.checksum, work_);
     return hex && decoded(stored_, *hex) ? hex : std::nullopt;
   }
 
@@ -144,31 +161,50 @@ class inference {
     });
   }
 
-  void infer_binary(const traffic_group& group, bool can_read_sizes) {
+  /// In hexadecimal text, a message that ends before a keyword has other characters there. Only the line end
+  /// right behind its digits is known beforehand.
+  void drop_keywords_beyond_digits(keyword_choice& choice, const hex_text& hex) const {
+    const auto end = min_size(messages_) + (hex.checksum ? 0 : 1);
+    const auto beyond = std::ranges::find_if(choice.keywords, [&](const keyword& key) {
+      return key.from == keyword::source::bytes && key.offset >= end;
+    });
+    if (beyond == choice.keywords.end()) return;
+    choice.keywords.erase(beyond, choice.keywords.end());
+    choice.evidence.resize(choice.keywords.size());
+    choice.filter.reset();
+  }
+
+  /// `hex` is the text that the messages were decoded from, or null.
+  void infer_binary(const traffic_group& group, const hex_text* hex) {
+    const bool can_read_sizes = hex == nullptr;
     if (messages_.empty() || (too_few_to_compare(messages_) && group.hints.empty() &&
                               !stored_.is_binary() && can_read_sizes))
       return build_types(group, {}, [&](const auto&, const scope_list& messages) {
         return describe_few(messages, samples_);
       });
     const message_frame frame(samples_, work_, stored_.checksum, stored_.end_mark);
-    const auto choice = single_type_ || !has_distinct_columns(messages_)
-                            ? keyword_choice{}
-                            : choose_keywords(samples_, frame, model_, work_);
+    auto choice = single_type_ || !has_distinct_columns(messages_)
+                      ? keyword_choice{}
+                      : choose_keywords(samples_, frame, model_, work_);
+    if (hex != nullptr) drop_keywords_beyond_digits(choice, *hex);
+    const auto limits = limits_of(work_.effort);
     field_cutter cutter(samples_, frame, choice.keywords, group.hints, model_, work_.effort);
-    const builder_context context{
-        .samples = samples_,
-        .cutter = cutter,
-        .stop = work_.stop,
-        .quick = work_.effort == quality_mode::fast,
-        .can_read_sizes = can_read_sizes,
-        .max_columns = std::array{320U, 1280U, 8192U}.at(static_cast<std::size_t>(work_.effort))};
+    const builder_context context{.samples = samples_,
+                                  .cutter = cutter,
+                                  .stop = work_.stop,
+                                  .quick = work_.effort == quality_mode::fast,
+                                  .can_read_sizes = can_read_sizes,
+                                  .max_columns = limits.columns};
     body_builder builder(context);
     builder.learn_common(frame.bodies);
-    build_types(group, choice, [&](const std::string& name, const scope_list& messages) {
+    type_checksums checksums(frame.checksum, messages_.size(), work_);
+    build_types(group, choice, [&](const std::string& name, const scope_list& of_type) {
+      const auto messages = subsample_layouts(of_type, limits.type_messages);
       auto pins = pins_of_header(stored_, messages, samples_);
       std::ranges::move(pins_of_hints(group.hints, name, messages, samples_),
                         std::back_inserter(pins));
-      return build_framed(builder, frame, samples_, messages, std::move(pins));
+      return build_framed(builder, frame, checksums.of_type(messages), samples_, messages,
+                          std::move(pins));
     });
     out_.order = cutter.usual_order();
   }
@@ -212,13 +248,10 @@ class inference {
 }  // namespace
 
 sample_list choose_samples(const traffic_group& group, const work_context& work) {
-  // By effort. docs/format-inference.md has the time and memory that these limits cost.
-  constexpr std::array<std::uint32_t, 3> max_messages{128, 1024, 4096};
-  constexpr std::array<std::uint64_t, 3> max_bytes{1U << 15U, 1U << 18U, 1U << 22U};
-  const auto effort = static_cast<std::size_t>(work.effort);
+  const auto limits = limits_of(work.effort);
   sample_list samples;
-  for (const auto index : statistics::sample_messages(group, max_messages.at(effort),
-                                                      max_bytes.at(effort), work.seed)) {
+  for (const auto index :
+       statistics::sample_messages(group, limits.sample_messages, limits.sample_bytes, work.seed)) {
     const auto& message = group.messages[index];
     auto& added = samples.emplace_back(sample{.bytes = group.payload(message),
                                               .dir = message.dir,

@@ -10,6 +10,7 @@
 #include <map>
 #include <optional>
 
+#include "actors/discovery/pipeline/grammar/effort_limits.hpp"
 #include "actors/discovery/pipeline/parser/selection.hpp"
 
 namespace troupe::grammar {
@@ -142,12 +143,11 @@ bool has_distinct_columns(std::span<const scope> messages) {
 
 keyword_choice choose_keywords(const sample_list& samples, const message_frame& frame,
                                predictor& model, const work_context& work) {
-  const bool is_fast = work.effort == quality_mode::fast;
-  const keyword_rounds rounds(samples, frame,
-                              std::array{48U, 96U, 256U}.at(static_cast<std::size_t>(work.effort)));
+  const auto limits = limits_of(work.effort);
+  const keyword_rounds rounds(samples, frame, limits.keyword_messages);
   keyword_choice out;
   partition groups;
-  while (out.keywords.size() < (is_fast ? 2 : 3) && !out.filter && !work.stop.stop_requested()) {
+  while (out.keywords.size() < limits.keywords && !out.filter && !work.stop.stop_requested()) {
     auto round = rounds.prepare(out.keywords, groups);
     auto odds = model.rate_keywords(round);
     for (std::size_t i = 0; i < odds.size(); ++i)

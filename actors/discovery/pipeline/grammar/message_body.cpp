@@ -7,6 +7,7 @@
 #include <set>
 
 #include "actors/discovery/pipeline/grammar/field_description.hpp"
+#include "actors/discovery/pipeline/grammar/type_checksums.hpp"
 
 namespace troupe::grammar {
 
@@ -93,6 +94,16 @@ void name_body(body& elements, std::string_view suffix, std::span<const field_hi
   }
 }
 
+/// Describes the last bytes of messages: an end mark, or data that their checksum does not cover.
+field describe_last_bytes(scope_list messages, const sample_list& samples, std::uint32_t size) {
+  for (auto& message : messages) message = drop_front(message, message.size() - size);
+  auto described = messages.size() == 1
+                       ? constant_field("", std::string(as_text(messages.front().bytes)), 1)
+                       : describe_field(messages, samples, 0, size, byte_order::big);
+  described.name = described.values.empty() ? "trailer" : "end_mark";
+  return described;
+}
+
 }  // namespace
 
 field constant_field(std::string name, std::string bytes, std::uint64_t seen) {
@@ -135,19 +146,21 @@ std::vector<pinned_field> pins_of_hints(std::span<const field_hint> hints,
   return pins;
 }
 
-body build_framed(body_builder& builder, const message_frame& frame, const sample_list& samples,
+body build_framed(body_builder& builder, const message_frame& frame,
+                  const std::optional<found_checksum>& checksum, const sample_list& samples,
                   scope_list messages, std::vector<pinned_field> pins) {
   std::vector<field> trailer;
-  const auto checksum = frame.checksum ? adapt_checksum(*frame.checksum, messages) : std::nullopt;
-  auto trailer_bytes = frame.end_mark_bytes;
+  auto bytes_behind = frame.end_mark_bytes;
+  auto trailer_bytes = bytes_behind;
   if (checksum) {
     // A message that was cut off must not take the checksum from the others.
     std::erase_if(messages, [&](const scope& message) {
       return !checksum->position.offset_in(message.size());
     });
-    auto described = describe_checksum(*checksum, messages);
+    auto described = describe_checksum(*checksum);
     if (checksum->position.in_trailer) {
       trailer_bytes = checksum->position.distance;
+      bytes_behind = trailer_bytes - checksum->position.width;
       trailer.push_back(std::move(described));
     } else {
       pins.insert(pins.begin(), {checksum->position.distance, std::move(described)});
@@ -155,14 +168,7 @@ body build_framed(body_builder& builder, const message_frame& frame, const sampl
   }
   if (trailer_bytes >= min_size(messages))
     return builder.build_message(std::move(messages), std::move(pins));
-  if (const auto size = frame.end_mark_bytes; size > 0) {
-    auto marks = messages;
-    for (auto& mark : marks) mark = drop_front(mark, mark.size() - size);
-    trailer.push_back(marks.size() == 1
-                          ? constant_field("", std::string(as_text(marks.front().bytes)), 1)
-                          : describe_field(marks, samples, 0, size, byte_order::big));
-    trailer.back().name = "end_mark";
-  }
+  if (bytes_behind > 0) trailer.push_back(describe_last_bytes(messages, samples, bytes_behind));
   for (auto& message : messages) message = subscope(message, 0, message.size() - trailer_bytes);
   std::erase_if(pins, [&](const pinned_field& pin) {
     return pin.offset + pin.description.size.bytes > min_size(messages);

@@ -22,8 +22,9 @@ void append_trailer(body& elements, std::vector<field> trailer);
                                                       std::span<const scope> messages,
                                                       const sample_list& samples);
 
-/// Builds the body of the binary messages of one type, with the checksum and the end mark of the frame.
+/// Builds the body of the binary messages of one type, with their checksum and the end mark of the frame.
 [[nodiscard]] body build_framed(body_builder& builder, const message_frame& frame,
+                                const std::optional<found_checksum>& checksum,
                                 const sample_list& samples, scope_list messages,
                                 std::vector<pinned_field> pins);
 

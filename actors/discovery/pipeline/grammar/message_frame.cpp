@@ -6,6 +6,9 @@
 #include <map>
 #include <utility>
 
+#include "actors/discovery/pipeline/grammar/effort_limits.hpp"
+#include "actors/discovery/pipeline/grammar/type_checksums.hpp"
+
 namespace troupe::grammar {
 
 namespace {
@@ -102,8 +105,10 @@ protocol_features features_of(const message_frame& frame, const sample_list& sam
 message_frame::message_frame(const sample_list& samples, const work_context& work,
                              const std::optional<found_checksum>& known_checksum,
                              std::string_view known_end_mark)
-    : messages(message_scopes(samples)), ngrams(messages) {
+    : messages(message_scopes(samples)),
+      ngrams(subsample(messages, limits_of(work.effort).ngram_messages)) {
   constexpr double min_length_coverage = 0.85;
+  constexpr std::size_t max_columns = 48;
   if (known_checksum) checksum = adapt_checksum(*known_checksum, messages);
   if (!checksum) checksum = find_checksum(messages, work);
   const bool has_trailer = checksum && checksum->position.in_trailer;
@@ -130,8 +135,10 @@ message_frame::message_frame(const sample_list& samples, const work_context& wor
     std::ranges::copy(best_lengths(candidates, min_partial_coverage, 3),
                       std::back_inserter(lengths));
   }
-  columns = describe_columns(subsample_runs(bodies, work.effort == quality_mode::fast ? 48 : 128),
-                             samples, 48);
+  const auto limits = limits_of(work.effort);
+  columns = describe_columns(subsample_runs(bodies, limits.frame_messages), samples,
+                             limits.frame_columns);
+  columns.resize(max_columns);
   features = features_of(*this, samples);
 }
 

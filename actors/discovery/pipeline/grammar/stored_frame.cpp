@@ -43,12 +43,17 @@ std::optional<found_checksum> checksum_in(std::span<const element> elements) {
     const auto* leaf = fixed_field(elements[i]);
     if (leaf == nullptr || !leaf->sums) continue;
     const auto to_end = fixed_size(elements.subspan(i));
-    const bool in_trailer = to_end && *to_end <= leaf->sums->skip_at_end;
+    const auto partial_bits = leaf->sums->bits < 8 ? leaf->sums->bits : 0;
+    // The range of a checksum in a part of a byte may include that byte.
+    const bool in_trailer = !leaf->sums->ends_at_field && to_end &&
+                            *to_end <= leaf->sums->skip_at_end + (partial_bits > 0 ? 1 : 0);
     if (const auto distance = in_trailer ? to_end : fixed_size(elements.first(i)))
       return found_checksum{{.in_trailer = in_trailer,
                              .distance = *distance,
                              .width = leaf->size.bytes,
-                             .written = leaf->sums->written},
+                             .written = leaf->sums->written,
+                             .partial_bits = partial_bits,
+                             .is_inner = leaf->sums->ends_at_field},
                             leaf->order,
                             *leaf->sums};
   }
@@ -137,18 +142,19 @@ std::optional<stored_frame> decoded(stored_frame frame, const hex_text& text) {
     leaf.number.written = leaf.number.written == digits::hex ? digits::binary : digits::bcd;
   }
   frame.end_mark.clear();
+  if (text.checksum) frame.checksum.reset();
   if (!frame.checksum) return frame;
   auto& [position, order, rule] = *frame.checksum;
   const auto mark = position.in_trailer ? end : start;
   if (rule.written != checksum_relation::encoding::hex_message || rule.from < start ||
-      rule.skip_at_end < end ||
+      (rule.skip_at_end < end && !rule.ends_at_field) ||
       position.distance < mark + (position.in_trailer ? position.width : 0))
     return std::nullopt;
   position.distance = (position.distance - mark) / 2;
   position.width /= 2;
   position.written = rule.written = checksum_relation::encoding::binary;
   rule.from = (rule.from - start) / 2;
-  rule.skip_at_end = (rule.skip_at_end - end) / 2;
+  if (!rule.ends_at_field) rule.skip_at_end = (rule.skip_at_end - end) / 2;
   return frame;
 }
 

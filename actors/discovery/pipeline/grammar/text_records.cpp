@@ -9,6 +9,7 @@
 #include "actors/discovery/pipeline/grammar/clocks.hpp"
 #include "actors/discovery/pipeline/grammar/field_description.hpp"
 #include "actors/discovery/pipeline/grammar/message_body.hpp"
+#include "actors/discovery/pipeline/grammar/type_checksums.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
 
 namespace troupe::grammar {
@@ -80,11 +81,12 @@ std::optional<text_records> find_text_records(std::span<const scope> messages,
     return counts[static_cast<std::uint8_t>(character)];
   };
   out.separator = std::ranges::max({',', ';', '|'}, {}, count_of);
-  if (count_of(out.separator) < std::max(messages.size(), 2 * count_of(' '))) return std::nullopt;
-  const auto checksum = find_checksum(messages, work);
-  if (!checksum || !checksum->position.in_trailer ||
-      checksum->position.distance >= min_size(messages))
-    return out;
+  const bool has_separators =
+      count_of(out.separator) >= std::max(messages.size(), 2 * count_of(' '));
+  const auto checksum = find_checksum(messages, work, checksum_extent::trailer);
+  if (!checksum || checksum->position.distance >= min_size(messages))
+    return has_separators ? std::optional(out) : std::nullopt;
+  if (!has_separators) out.separator = ' ';
   out.checksum = checksum;
   const auto intact = std::ranges::find_if(
       messages, [&](const scope& line) { return checksum->holds_in(line.bytes); });
@@ -141,7 +143,7 @@ body describe_records(text_records records, std::span<const scope> messages) {
   std::vector<field> trailer;
   if (!records.checksum_mark.empty())
     trailer.push_back(constant_field("checksum_mark", records.checksum_mark, messages.size()));
-  if (records.checksum) trailer.push_back(describe_checksum(*records.checksum, messages));
+  if (records.checksum) trailer.push_back(describe_checksum(*records.checksum));
   if (!records.ending.empty())
     trailer.push_back(constant_field("line_end", records.ending, messages.size()));
   append_trailer(elements, std::move(trailer));

@@ -19,7 +19,8 @@ struct text_records {
   [[nodiscard]] std::uint32_t trailer_size() const;
 };
 
-/// Recognises such lines. They have more commas, semicolons or bars than spaces, and the same ending.
+/// Recognises such lines. They have the same ending, and a checksum or more commas, semicolons or bars than
+/// spaces.
 [[nodiscard]] std::optional<text_records> find_text_records(std::span<const scope> messages,
                                                             const work_context& work);
 

@@ -7,6 +7,7 @@
 #include <cctype>
 
 #include "actors/discovery/pipeline/grammar/message_body.hpp"
+#include "actors/discovery/pipeline/grammar/type_checksums.hpp"
 #include "actors/discovery/pipeline/parser/escapes.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
 
@@ -16,8 +17,9 @@ namespace {
 
 std::optional<std::string> decode_line(bytes_view message, const hex_text& text) {
   const auto line = as_text(message);
-  const auto marks = text.start.size() + text.end.size();
-  if (line.size() < marks + 4 || !line.starts_with(text.start) || !line.ends_with(text.end))
+  const auto marks = text.start.size() + text.trailer_size();
+  if (line.size() < marks + (text.checksum ? 2 : 4) || !line.starts_with(text.start) ||
+      !line.ends_with(text.end))
     return std::nullopt;
   return parser::decode_hex(message.subspan(text.start.size(), message.size() - marks));
 }
@@ -59,7 +61,7 @@ class hex_encoder {
   explicit hex_encoder(const hex_text& text)
       : text_(text),
         start_(static_cast<std::uint32_t>(text.start.size())),
-        end_(static_cast<std::uint32_t>(text.end.size())) {}
+        end_(text.trailer_size()) {}
 
   void encode(selector& pick) const {
     for (const auto& [old_values, type] : std::exchange(pick.types, {})) {
@@ -82,7 +84,9 @@ class hex_encoder {
 
   void encode(message_type& type) const {
     encode(type.elements);
-    if (end_ > 0) append_trailer(type.elements, {constant_field("line_end", text_.end, type.seen)});
+    if (text_.checksum) append_trailer(type.elements, {describe_checksum(*text_.checksum)});
+    if (!text_.end.empty())
+      append_trailer(type.elements, {constant_field("line_end", text_.end, type.seen)});
     if (start_ == 0) return;
     type.elements.insert(type.elements.begin(),
                          {constant_field("line_start", text_.start, type.seen)});
@@ -125,7 +129,7 @@ class hex_encoder {
     if (leaf.sums->written != checksum_relation::encoding::binary) return leaf.sums.reset();
     leaf.sums->written = checksum_relation::encoding::hex_message;
     leaf.sums->from = start_ + 2 * leaf.sums->from;
-    leaf.sums->skip_at_end = end_ + 2 * leaf.sums->skip_at_end;
+    if (!leaf.sums->ends_at_field) leaf.sums->skip_at_end = end_ + 2 * leaf.sums->skip_at_end;
   }
 
   void encode(body& elements) const {
@@ -172,6 +176,20 @@ std::optional<hex_text> find_hex_text(std::span<const scope> messages) {
   }
   text.is_upper_case = has_upper;
   return has_upper != has_lower ? std::optional(text) : std::nullopt;
+}
+
+std::optional<found_checksum> find_character_checksum(const hex_text& text,
+                                                      std::span<const scope> messages,
+                                                      const std::optional<found_checksum>& known,
+                                                      const work_context& work) {
+  const auto is_last_digits = [&](const std::optional<found_checksum>& checksum) {
+    return checksum && checksum->rule.written == checksum_relation::encoding::hex &&
+           checksum->position.in_trailer &&
+           checksum->position.distance == text.end.size() + checksum->position.width;
+  };
+  auto found = is_last_digits(known) ? adapt_checksum(*known, messages) : std::nullopt;
+  if (!found) found = find_checksum(messages, work, checksum_extent::trailer);
+  return is_last_digits(found) ? found : std::nullopt;
 }
 
 std::optional<escaping> find_escaping(std::span<const scope> messages) {

@@ -4,7 +4,10 @@
 #include <troupe/support/text.hpp>
 
 #include <array>
+#include <tuple>
 #include <vector>
+
+#include "actors/discovery/pipeline/parser/checksums.hpp"
 
 namespace troupe::parser {
 
@@ -111,12 +114,41 @@ constexpr auto catalogue = std::to_array<named_checksum>({
     {"CRC-32/XFER", forward_crc(32, 0x000000af, 0, 0), 0xbd0be338},
 });
 
+/// Returns the bytes that change a CRC by `difference` if they replace its unsent zeros. As polynomials,
+/// they are the difference divided by x to the power of `bits`.
+std::optional<std::string> unsent_bytes(const checksum_relation& rule, std::uint32_t difference) {
+  auto value = rule.reflected ? reflect(difference, rule.bits) : difference;
+  for (std::uint32_t bit = 0; bit < rule.bits; ++bit)
+    value = value >> 1U ^ (value & 1U) * (rule.polynomial >> 1U | 1U << (rule.bits - 1));
+  std::string bytes(rule.unsent_zeros, 0);
+  for (auto index = bytes.size(); index-- > 0; value >>= 8U)
+    bytes[index] = static_cast<char>(rule.reflected ? reflect(value & 0xffU, 8) : value);
+  return value == 0 ? std::optional(bytes) : std::nullopt;
+}
+
 }  // namespace
 
 std::span<const named_checksum> checksum_catalogue() { return catalogue; }
 
+std::optional<std::string> name_with_unsent_bytes(const checksum_relation& rule) {
+  // More bytes than the CRC has cannot be told from others.
+  if (rule.unsent_zeros == 0 || rule.unsent_zeros > rule.bits / 8) return std::nullopt;
+  const auto register_of = [](const checksum_relation& crc) {
+    return std::tuple(crc.kind, crc.bits, crc.polynomial, crc.init, crc.reflected);
+  };
+  for (const auto& entry : catalogue) {
+    if (register_of(entry.rule) != register_of(rule)) continue;
+    if (const auto bytes = unsent_bytes(rule, rule.final_xor ^ entry.rule.final_xor))
+      return concat({entry.name, " with the unsent ", bytes->size() == 1 ? "byte " : "bytes ",
+                     to_hex(as_bytes(*bytes), " "), " appended"});
+  }
+  return std::nullopt;
+}
+
 std::string checksum_name(const checksum_relation& rule) {
+  if (auto name = name_with_unsent_bytes(rule)) return *std::move(name);
   auto bare = rule;
+  bare.ends_at_field = false;
   bare.from = bare.skip_at_end = 0;
   bare.written = checksum_relation::encoding::binary;
   for (const auto& entry : catalogue)
@@ -128,12 +160,15 @@ std::string checksum_name(const checksum_relation& rule) {
 std::string checksum_parameters(const checksum_relation& rule) {
   std::vector<std::string> parts;
   const auto add = [&](std::string_view name, std::uint32_t value) {
-    parts.push_back(concat({name, " 0x", hex_number(value, rule.bits / 4)}));
+    parts.push_back(concat({name, " 0x", hex_number(value, (rule.bits + 3) / 4)}));
   };
   const bool is_crc = rule.kind == algorithm::crc;
   if (rule.polynomial != 0) add("polynomial", rule.polynomial);
   add("init", rule.init);
   if (is_crc) parts.emplace_back(rule.reflected ? "reflected" : "not reflected");
+  if (!is_crc && rule.reflected) parts.emplace_back("lowest bit first");
+  if (rule.unsent_zeros > 0)
+    parts.push_back(concat({"unsent zeros at the end: ", std::to_string(rule.unsent_zeros)}));
   if (rule.negated) parts.emplace_back("negated");
   if (rule.modulus != 0) parts.push_back(concat({"modulo ", std::to_string(rule.modulus)}));
   if (is_crc || rule.final_xor != 0) add("final XOR", rule.final_xor);
@@ -143,12 +178,17 @@ std::string checksum_parameters(const checksum_relation& rule) {
 std::string describe(const checksum_relation& rule) {
   std::vector<std::string> skipped;
   if (rule.from > 0) skipped.push_back(concat({"the first ", std::to_string(rule.from)}));
-  if (rule.skip_at_end > 0)
+  if (rule.skip_at_end > 0 && !rule.ends_at_field)
     skipped.push_back(concat({"the last ", std::to_string(rule.skip_at_end)}));
-  constexpr std::array<std::string_view, 4> encodings{"", ", as BCD", ", as hex digits",
-                                                      ", decoded from hex digits"};
-  return concat({checksum_name(rule), " of all bytes", skipped.empty() ? "" : " but ",
-                 join(skipped, " and "), encodings.at(static_cast<std::size_t>(rule.written))});
+  constexpr std::array<std::string_view, 6> encodings{"",
+                                                      ", as BCD",
+                                                      ", as hex digits",
+                                                      ", decoded from hex digits",
+                                                      ", in the low bits of a byte",
+                                                      ", in the high bits of a byte"};
+  return concat({checksum_name(rule), " of all bytes", rule.ends_at_field ? " before it" : "",
+                 skipped.empty() ? "" : " but ", join(skipped, " and "),
+                 encodings.at(static_cast<std::size_t>(rule.written))});
 }
 
 }  // namespace troupe::parser

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -17,6 +18,10 @@ struct named_checksum {
 /// The usual sums, and the CRCs of 8, 16 and 32 bits from G. Cook's "Catalogue of parametrised CRC
 /// algorithms". Among those of one width, the common ones come first.
 [[nodiscard]] std::span<const named_checksum> checksum_catalogue();
+
+/// For a CRC with `unsent_zeros`, returns the CRC of the catalogue and the constant bytes that give the
+/// same values, such as "CRC-16/XMODEM with the unsent bytes 47 0a appended", if there are such.
+[[nodiscard]] std::optional<std::string> name_with_unsent_bytes(const checksum_relation& rule);
 
 /// Returns the name in the catalogue, or else the algorithm with its parameters.
 [[nodiscard]] std::string checksum_name(const checksum_relation& rule);

@@ -19,10 +19,33 @@ struct checksum_steps {
   std::string result = "value";
 };
 
+/// Returns an expression for a byte with its bits in the opposite order. The product has five copies of the
+/// byte, of which the mask takes each bit once, and the remainder adds these up in groups of ten bits.
+std::string reversed_byte(std::string_view byte) {
+  return concat({"(((", byte, " * 0x0202020202) & 0x010884422010) % 1023)"});
+}
+
+void add_sum(checksum_steps& steps, const checksum_relation& rule, const std::string& reduced) {
+  const bool of_nibbles = rule.kind == checksum_relation::algorithm::nibble_sum;
+  const std::string byte = rule.reflected ? "byte" : "data[i]";
+  if (rule.reflected) {
+    steps.variables.emplace_back("byte = 0");
+    steps.for_each_byte = {"byte = " + reversed_byte("data[i]")};
+  }
+  const auto term = of_nibbles ? concat({"(", byte, " >> 4) + (", byte, " & 15)"}) : byte;
+  steps.for_each_byte.push_back(concat({"value = (value + ", term, ")", reduced}));
+  if (rule.negated)
+    steps.result = concat({"((", std::to_string(rule.modulus), " - value)", reduced, ")"});
+  if (!rule.reflected) return;
+  steps.result = reversed_byte(steps.result);
+  if (rule.bits < 8)
+    steps.result = concat({"(", steps.result, " >> ", std::to_string(8 - rule.bits), ")"});
+}
+
 checksum_steps steps_of(const checksum_relation& rule) {
   using method = checksum_relation::algorithm;
   const auto hex = [&](std::uint32_t value) {
-    return concat({"0x", hex_number(value, rule.bits / 4)});
+    return concat({"0x", hex_number(value, (rule.bits + 3) / 4)});
   };
   const auto mask = hex(all_ones(rule.bits));
   const auto modulus = std::to_string(rule.modulus);
@@ -35,8 +58,9 @@ checksum_steps steps_of(const checksum_relation& rule) {
       {concat({"value = ", hex(is_reflected ? reflect(rule.init, rule.bits) : rule.init)})}};
   switch (rule.kind) {
     case method::sum:
-      steps.for_each_byte = {concat({"value = (value + data[i])", reduced})};
-      if (rule.negated) steps.result = concat({"((", modulus, " - value)", reduced, ")"});
+    case method::nibble_sum: add_sum(steps, rule, reduced); break;
+    case method::nibble_xor:
+      steps.for_each_byte = {"value ^= (data[i] >> 4) ^ (data[i] & 15)"};
       break;
     case method::exclusive_or: steps.for_each_byte = {"value ^= data[i]"}; break;
     case method::shift: steps.for_each_byte = {shift_left, "value ^= data[i]"}; break;
@@ -78,7 +102,11 @@ std::string checksum_in_c(const checksum_relation& rule, std::string_view name) 
                       join(steps.for_each_byte, ";\n    "), ";\n"});
   if (!steps.for_each_bit.empty())
     code += concat({"    for (int bit = 0; bit < 8; bit++)\n      ", steps.for_each_bit, ";\n"});
-  return concat({code, "  }\n  return ", steps.result, ";\n}\n"});
+  code += "  }\n";
+  if (rule.unsent_zeros > 0)
+    code += concat({"  for (int bit = 0; bit < ", std::to_string(8 * rule.unsent_zeros),
+                    "; bit++)\n    ", steps.for_each_bit, ";\n"});
+  return concat({code, "  return ", steps.result, ";\n}\n"});
 }
 
 std::string checksum_in_python(const checksum_relation& rule, std::string_view name) {
@@ -88,6 +116,9 @@ std::string checksum_in_python(const checksum_relation& rule, std::string_view n
                       join(steps.for_each_byte, "\n        "), "\n"});
   if (!steps.for_each_bit.empty())
     code += concat({"        for _ in range(8):\n            ", steps.for_each_bit, "\n"});
+  if (rule.unsent_zeros > 0)
+    code += concat({"    for _ in range(", std::to_string(8 * rule.unsent_zeros), "):\n        ",
+                    steps.for_each_bit, "\n"});
   return concat({code, "    return ", steps.result, "\n"});
 }
 

@@ -3,6 +3,7 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <bit>
 #include <string>
 
 namespace troupe::parser {
@@ -32,11 +33,34 @@ std::array<std::uint64_t, 2> even_and_odd_sums(std::span<const std::uint8_t> byt
   return sums;
 }
 
+std::uint64_t sum_of_terms(const checksum_relation& rule, std::span<const std::uint8_t> bytes) {
+  const bool of_nibbles = rule.kind == checksum_relation::algorithm::nibble_sum;
+  if (!of_nibbles && !rule.reflected) {
+    const auto [even, odd] = even_and_odd_sums(bytes);
+    return even + odd;
+  }
+  std::uint64_t sum = 0;
+  for (const auto byte : bytes) {
+    const auto term = rule.reflected ? reflect(byte, 8) : byte;
+    sum += of_nibbles ? (term >> 4U) + (term & 15U) : term;
+  }
+  return sum;
+}
+
 std::uint32_t plain_sum(const checksum_relation& rule, std::span<const std::uint8_t> bytes) {
   const std::uint64_t modulus = rule.modulus != 0 ? rule.modulus : std::uint64_t{1} << rule.bits;
-  const auto [even, odd] = even_and_odd_sums(bytes);
-  const auto sum = (rule.init + even + odd) % modulus;
-  return static_cast<std::uint32_t>(rule.negated && sum != 0 ? modulus - sum : sum);
+  const auto sum = (rule.init + sum_of_terms(rule, bytes)) % modulus;
+  const auto value = static_cast<std::uint32_t>(rule.negated && sum != 0 ? modulus - sum : sum);
+  return rule.reflected ? reflect(value, rule.bits) : value;
+}
+
+bool has_computable_width(const checksum_relation& rule) {
+  using enum checksum_relation::algorithm;
+  using enum checksum_relation::encoding;
+  if (rule.written != low_bits && rule.written != high_bits)
+    return rule.bits == 8 || rule.bits == 16 || rule.bits == 32;
+  return rule.bits >= 4 && rule.bits < 8 &&
+         (rule.kind == sum || rule.kind == nibble_sum || rule.kind == nibble_xor);
 }
 
 std::uint32_t internet_sum(std::span<const std::uint8_t> bytes) {
@@ -68,10 +92,12 @@ void complete_crc_table(std::array<std::uint32_t, 256>& table) noexcept {
 
 bool is_computable(const checksum_relation& rule) noexcept {
   using enum checksum_relation::algorithm;
-  if (rule.bits != 8 && rule.bits != 16 && rule.bits != 32) return false;
+  if (!has_computable_width(rule) || rule.unsent_zeros > (rule.kind == crc ? 4 : 0)) return false;
   if (std::max({rule.polynomial, rule.init, rule.final_xor, rule.modulus}) > all_ones(rule.bits))
     return false;
-  if ((rule.reflected && rule.kind != crc) || (rule.negated && rule.kind != sum)) return false;
+  const bool is_sum = rule.kind == sum || rule.kind == nibble_sum;
+  const bool is_reversible = rule.kind == crc || (is_sum && rule.bits <= 8 && rule.modulus == 0);
+  if ((rule.reflected && !is_reversible) || (rule.negated && !is_sum)) return false;
   if (rule.kind != fletcher && rule.kind != adler) return rule.kind != internet || rule.bits == 16;
   return rule.modulus > rule.init && rule.modulus <= 1U << rule.bits / 2;
 }
@@ -98,6 +124,9 @@ std::uint32_t checksum_function::crc(std::span<const std::uint8_t> bytes) const 
   } else {
     for (const auto byte : bytes) value = value << 8U ^ table_[value >> 24U ^ byte];
   }
+  for (auto zeros = rule_.unsent_zeros; zeros > 0; --zeros)
+    value =
+        rule_.reflected ? value >> 8U ^ table_[value & 0xffU] : value << 8U ^ table_[value >> 24U];
   return value >> unused_low_bits();
 }
 
@@ -105,7 +134,11 @@ std::uint32_t checksum_function::operator()(std::span<const std::uint8_t> bytes)
   using algorithm = checksum_relation::algorithm;
   auto value = rule_.init;
   switch (rule_.kind) {
-    case algorithm::sum: value = plain_sum(rule_, bytes); break;
+    case algorithm::sum:
+    case algorithm::nibble_sum: value = plain_sum(rule_, bytes); break;
+    case algorithm::nibble_xor:
+      for (const std::uint32_t byte : bytes) value ^= byte >> 4U ^ (byte & 15U);
+      break;
     case algorithm::exclusive_or:
       for (const auto byte : bytes) value ^= byte;
       break;
@@ -120,18 +153,43 @@ std::uint32_t checksum_function::operator()(std::span<const std::uint8_t> bytes)
   return value ^ rule_.final_xor;
 }
 
+std::span<const std::uint8_t> covered_bytes(const checksum_relation& rule,
+                                            std::span<const std::uint8_t> message,
+                                            std::size_t offset) noexcept {
+  const auto end = rule.ends_at_field
+                       ? std::min(offset, message.size())
+                       : message.size() - std::min<std::size_t>(message.size(), rule.skip_at_end);
+  return message.first(end).subspan(std::min<std::size_t>(rule.from, end));
+}
+
 std::optional<std::uint32_t> expected_checksum(const checksum_relation& rule,
                                                std::span<const std::uint8_t> message,
                                                std::size_t offset, std::size_t size) {
-  const auto end = message.size() - std::min<std::size_t>(message.size(), rule.skip_at_end);
-  const auto begin = std::min<std::size_t>(rule.from, end);
+  const auto range = covered_bytes(rule, message, offset);
+  const auto begin = static_cast<std::size_t>(range.data() - message.data());
+  const auto end = begin + range.size();
   const bool is_text = rule.written == checksum_relation::encoding::hex_message;
-  std::optional<std::string> covered(as_text(message.subspan(begin, end - begin)));
+  std::optional<std::string> covered(as_text(range));
   for (auto own = std::max(offset, begin); own < std::min(offset + size, end); ++own)
-    (*covered)[own - begin] = is_text ? '0' : '\0';
+    (*covered)[own - begin] =
+        is_text ? '0' : static_cast<char>(message[own] & ~checksum_mask(rule));
   if (is_text) covered = decode_hex(as_bytes(*covered));
   if (!covered) return std::nullopt;
   return checksum_function(rule)(as_bytes(*covered));
+}
+
+std::optional<std::uint64_t> stored_checksum(const checksum_relation& rule,
+                                             std::span<const std::uint8_t> bytes,
+                                             byte_order order) {
+  if (rule.bits >= 8) return stored_checksum(rule.written, bytes, order);
+  const auto mask = checksum_mask(rule);
+  return (read_number(bytes, order) & mask) >> std::countr_zero(mask);
+}
+
+bool checksum_holds(const checksum_relation& rule, std::span<const std::uint8_t> message,
+                    std::size_t offset, std::size_t size, byte_order order) {
+  const auto stored = stored_checksum(rule, message.subspan(offset, size), order);
+  return stored && stored == expected_checksum(rule, message, offset, size);
 }
 
 std::optional<std::uint64_t> read_bcd_or_hex(checksum_relation::encoding written,

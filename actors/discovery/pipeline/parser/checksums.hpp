@@ -29,6 +29,17 @@ namespace troupe::parser {
 /// be zero.
 void complete_crc_table(std::array<std::uint32_t, 256>& table) noexcept;
 
+/// Returns the bits of its byte that a checksum of fewer than 8 bits takes, and 0xff for all others.
+[[nodiscard]] constexpr std::uint8_t checksum_mask(checksum_relation::encoding written,
+                                                   std::uint32_t bits) noexcept {
+  using enum checksum_relation::encoding;
+  if (written != low_bits && written != high_bits) return 0xff;
+  return static_cast<std::uint8_t>(all_ones(bits) << (written == high_bits ? 8 - bits : 0));
+}
+[[nodiscard]] constexpr std::uint8_t checksum_mask(const checksum_relation& rule) noexcept {
+  return checksum_mask(rule.written, rule.bits);
+}
+
 /// Whether the parameters fit their algorithm. All other functions require this.
 [[nodiscard]] bool is_computable(const checksum_relation& rule) noexcept;
 
@@ -53,19 +64,24 @@ class checksum_function {
   std::array<std::uint32_t, 256> table_{};  // of a CRC
 };
 
-/// Returns the value that a checksum field of `size` bytes at `offset` should have. A range beyond
-/// the end of the message is empty. `nullopt` means that hexadecimal text was expected and is not there.
+/// Returns the bytes that a checksum at `offset` covers. A range beyond the end of the message is empty.
+[[nodiscard]] std::span<const std::uint8_t> covered_bytes(const checksum_relation& rule,
+                                                          std::span<const std::uint8_t> message,
+                                                          std::size_t offset) noexcept;
+
+/// Returns the value that a checksum field of `size` bytes at `offset` should have.
+/// `nullopt` means that hexadecimal text was expected and is not there.
 [[nodiscard]] std::optional<std::uint32_t> expected_checksum(const checksum_relation& rule,
                                                              std::span<const std::uint8_t> message,
                                                              std::size_t offset, std::size_t size);
 
-/// `stored_checksum` for the encodings other than binary.
+/// `stored_checksum` for the encodings with digits.
 [[nodiscard]] std::optional<std::uint64_t> read_bcd_or_hex(checksum_relation::encoding written,
                                                            std::span<const std::uint8_t> bytes,
                                                            byte_order order);
 
 /// Returns the value that the bytes of a checksum field have, or `nullopt` if they are not digits
-/// of the encoding.
+/// of the encoding, which must be one of whole bytes.
 [[nodiscard]] inline std::optional<std::uint64_t> stored_checksum(
     checksum_relation::encoding written, std::span<const std::uint8_t> bytes, byte_order order) {
   if (written == checksum_relation::encoding::binary) return read_number(bytes, order);
@@ -74,5 +90,15 @@ class checksum_function {
   if (!value) return std::nullopt;
   return *value;
 }
+
+/// Does the same for any encoding.
+[[nodiscard]] std::optional<std::uint64_t> stored_checksum(const checksum_relation& rule,
+                                                           std::span<const std::uint8_t> bytes,
+                                                           byte_order order);
+
+/// Whether the checksum field of `size` bytes at `offset` has the value that it should have.
+[[nodiscard]] bool checksum_holds(const checksum_relation& rule,
+                                  std::span<const std::uint8_t> message, std::size_t offset,
+                                  std::size_t size, byte_order order);
 
 }  // namespace troupe::parser

@@ -68,6 +68,8 @@ class format_checker {
     check_size_rule(f.size, elements, index, path);
     require(!f.sums || is_computable(*f.sums), path,
             "the parameters of the checksum do not fit its algorithm");
+    require(!f.sums || f.sums->bits >= 8 || (f.size.kind == size_kind::fixed && f.size.bytes == 1),
+            path, "a checksum of fewer than 8 bits must stand in a field of one byte");
     require(std::isfinite(f.number.factor) && std::isfinite(f.number.bias), path,
             "a factor or bias is not finite");
     if (!f.measures) return;

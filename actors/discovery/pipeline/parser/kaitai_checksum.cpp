@@ -8,6 +8,8 @@
 #include <troupe/support/hex.hpp>
 #include <troupe/support/text.hpp>
 
+#include <bit>
+
 #include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
 #include "actors/discovery/pipeline/parser/checksums.hpp"
 #include "actors/discovery/pipeline/parser/kaitai_writer.hpp"
@@ -27,8 +29,24 @@ void add_value(kaitai_type& type, std::string_view name, const std::string& expr
 
 /// Returns the number of bytes on the wire for one byte of the stored checksum.
 std::uint32_t stored_unit(const checksum_relation& rule) {
-  return rule.written == checksum_encoding::binary || rule.written == checksum_encoding::bcd ? 1
-                                                                                             : 2;
+  return rule.written == checksum_encoding::hex || rule.written == checksum_encoding::hex_message
+             ? 2
+             : 1;
+}
+
+/// Returns an expression for a function that is linear in the bits of `value`. `image_of` gives its result
+/// for a single bit.
+template <class Image>
+std::string linear_function(std::string_view value, std::uint32_t bits, Image image_of) {
+  std::vector<std::string> terms;
+  for (std::uint32_t bit = 0; bit < bits; ++bit)
+    terms.push_back(concat({"(((", value, " >> ", std::to_string(bit), ") & 1) != 0 ? ",
+                            hex_literal(image_of(1U << bit)), " : 0)"}));
+  return concat({"(", join(terms, " ^ "), ")"});
+}
+
+std::string reversed_bits(std::string_view value, std::uint32_t bits) {
+  return linear_function(value, bits, [&](std::uint32_t bit) { return reflect(bit, bits); });
 }
 
 /// Returns an expression for the value of a hexadecimal character, which is 16 if it is none.
@@ -42,25 +60,26 @@ std::string hex_digit_value(const std::string& character) {
 /// linear, so its entry is the XOR of the entries for the bits of its index.
 void add_crc_step(kaitai_type& step, const checksum_relation& rule) {
   auto plain = rule;
-  plain.init = plain.final_xor = 0;
+  plain.init = plain.final_xor = plain.unsent_zeros = 0;
   const checksum_function table_entry(plain);
   const auto kept_bits = hex_literal(all_ones(rule.bits) >> 8U);
   add_value(step, "row",
             rule.reflected
                 ? "(before ^ octet) & 0xff"
                 : concat({"((before >> ", std::to_string(rule.bits - 8), ") ^ octet) & 0xff"}));
-  auto sum = rule.reflected ? concat({"((before >> 8) & ", kept_bits, ")"})
-                            : concat({"((before & ", kept_bits, ") << 8)"});
-  for (std::uint32_t bit = 1; bit < 256; bit *= 2)
-    sum += concat({" ^ ((row & ", std::to_string(bit), ") != 0 ? ",
-                   hex_literal(table_entry(std::array{static_cast<std::uint8_t>(bit)})), " : 0)"});
-  add_value(step, "sum", sum);
+  const auto kept = rule.reflected ? concat({"((before >> 8) & ", kept_bits, ")"})
+                                   : concat({"((before & ", kept_bits, ") << 8)"});
+  const auto entry = linear_function("row", 8, [&](std::uint32_t bit) {
+    return table_entry(std::array{static_cast<std::uint8_t>(bit)});
+  });
+  add_value(step, "sum", concat({kept, " ^ ", entry}));
 }
 
 /// Adds the instances `sum` and `second_sum`, which follow from `before`, `second_before` and `octet`.
 void add_sums(kaitai_type& step, const checksum_relation& rule) {
   const auto reduced = rule.modulus == 0 ? concat({" & ", hex_literal(all_ones(rule.bits))})
                                          : concat({" % ", std::to_string(rule.modulus)});
+  const auto term = rule.reflected ? reversed_bits("octet", 8) : "octet";
   std::string second_sum = "0";
   switch (rule.kind) {
     case checksum_algorithm::crc: add_crc_step(step, rule); break;
@@ -77,7 +96,16 @@ void add_sums(kaitai_type& step, const checksum_relation& rule) {
       break;
     case checksum_algorithm::fletcher:
     case checksum_algorithm::adler: second_sum = "(second_before + sum)" + reduced; [[fallthrough]];
-    case checksum_algorithm::sum: add_value(step, "sum", "(before + octet)" + reduced); break;
+    case checksum_algorithm::sum:
+      add_value(step, "sum", concat({"(before + ", term, ")", reduced}));
+      break;
+    case checksum_algorithm::nibble_sum:
+      add_value(step, "term", term);
+      add_value(step, "sum", "(before + (term >> 4) + (term & 15))" + reduced);
+      break;
+    case checksum_algorithm::nibble_xor:
+      add_value(step, "sum", "before ^ (octet >> 4) ^ (octet & 15)");
+      break;
   }
   add_value(step, "second_sum", second_sum);
 }
@@ -91,7 +119,9 @@ void add_covered_byte(kaitai_type& step, const field& checksum) {
   };
   step.attribute("first", {"type: u1"});
   if (checksum.sums->written != checksum_encoding::hex_message) {
-    add_value(step, "octet", is_own(0) + " ? 0 : first");
+    add_value(step, "octet",
+              concat({is_own(0), " ? first & ",
+                      std::to_string(0xff - checksum_mask(*checksum.sums)), " : first"}));
     add_value(step, "is_valid", "was_valid");
     return;
   }
@@ -104,8 +134,11 @@ void add_covered_byte(kaitai_type& step, const field& checksum) {
 
 std::uint32_t first_sum(const checksum_relation& rule) {
   if (rule.kind == checksum_algorithm::internet) return 0;
-  if (rule.kind == checksum_algorithm::sum && rule.modulus != 0) return rule.init % rule.modulus;
-  return rule.reflected ? reflect(rule.init, rule.bits) : rule.init;
+  if (rule.kind == checksum_algorithm::crc)
+    return rule.reflected ? reflect(rule.init, rule.bits) : rule.init;
+  const bool is_sum =
+      rule.kind == checksum_algorithm::sum || rule.kind == checksum_algorithm::nibble_sum;
+  return is_sum && rule.modulus != 0 ? rule.init % rule.modulus : rule.init;
 }
 
 /// Returns an expression for the checksum, from the instances `sum` and `second_sum`.
@@ -115,6 +148,15 @@ std::string final_value(const checksum_relation& rule) {
   if (rule.negated)
     value = rule.modulus == 0 ? concat({"((0 - sum) & ", hex_literal(all_ones(rule.bits)), ")"})
                               : concat({"((", modulus, " - sum) % ", modulus, ")"});
+  if (rule.reflected && rule.kind != checksum_algorithm::crc)
+    value = reversed_bits(value, rule.bits);
+  if (rule.unsent_zeros > 0)
+    value = linear_function("sum", rule.bits, [&](std::uint32_t bit) {
+      auto of_zeros = rule;
+      of_zeros.init = rule.reflected ? reflect(bit, rule.bits) : bit;
+      of_zeros.final_xor = 0;
+      return checksum_function(of_zeros)({});
+    });
   if (rule.kind == checksum_algorithm::internet) value = "(sum ^ 0xffff)";
   if (rule.kind == checksum_algorithm::fletcher || rule.kind == checksum_algorithm::adler)
     value = concat({"((second_sum << ", std::to_string(rule.bits / 2), ") | sum)"});
@@ -129,6 +171,12 @@ std::string add_stored_value(kaitai_type& verifier, const field& checksum) {
   const auto digit = [](std::uint32_t index) {
     return concat({"digits[", std::to_string(index), "]"});
   };
+  if (const auto mask = checksum_mask(*checksum.sums); mask != 0xff) {
+    add_value(verifier, "stored",
+              concat({"(", digit(0), " & ", std::to_string(mask), ") >> ",
+                      std::to_string(std::countr_zero(mask))}));
+    return "true";
+  }
   const auto hex_digit = [&](std::uint32_t index) {
     return verifier.instance("digit_" + std::to_string(index),
                              {"value: " + quoted(hex_digit_value(digit(index)))});
@@ -161,7 +209,9 @@ std::string add_fold(kaitai_type& verifier, const checksum_relation& rule,
   const auto from = std::to_string(rule.from);
   const auto initial = hex_literal(first_sum(rule));
   add_value(verifier, "range_end",
-            concat({"_io.size > ", skipped, " ? _io.size - ", skipped, " : 0"}));
+            rule.ends_at_field
+                ? "offset"
+                : concat({"_io.size > ", skipped, " ? _io.size - ", skipped, " : 0"}));
   add_value(verifier, "range_begin", concat({"range_end > ", from, " ? ", from, " : range_end"}));
   verifier.attribute("uncovered", {"size: range_begin"});
   verifier.attribute(

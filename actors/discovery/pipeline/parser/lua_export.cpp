@@ -72,19 +72,24 @@ std::string_view source_name(keyword::source from) {
 
 std::string checksum_table(const checksum_relation& rule) {
   const auto bits = [&](std::uint32_t value) {
-    return rule.reflected ? reflect(value, rule.bits) : value;
+    return rule.reflected && rule.kind == checksum_relation::algorithm::crc
+               ? reflect(value, rule.bits)
+               : value;
   };
   auto text =
       concat({", sums = {algorithm = ", lua_string(to_string(rule.kind)),
               ", written = ", lua_string(to_string(rule.written)),
-              rule.reflected ? ", reflected = true" : "", rule.negated ? ", negated = true" : ""});
+              rule.reflected ? ", reflected = true" : "", rule.negated ? ", negated = true" : "",
+              rule.ends_at_field ? ", ends_at_field = true" : ""});
   for (const auto& [name, value] : {std::pair{"from", rule.from},
                                     {"skip_at_end", rule.skip_at_end},
                                     {"bits", rule.bits},
                                     {"polynomial", bits(rule.polynomial)},
                                     {"init", bits(rule.init)},
                                     {"final_xor", rule.final_xor},
-                                    {"modulus", rule.modulus}})
+                                    {"modulus", rule.modulus},
+                                    {"unsent_zeros", rule.unsent_zeros},
+                                    {"mask", checksum_mask(rule)}})
     text += concat({", ", name, " = ", std::to_string(value)});
   return text + '}';
 }

@@ -20,16 +20,27 @@ local function shifted(rule, value)
   return xor(value * 2 % limit, value * 2 >= limit and rule.polynomial or 0)
 end
 
+local function reversed(value, bits)
+  local result = 0
+  for _ = 1, bits do result, value = result * 2 + value % 2, math.floor(value / 2) end
+  return result
+end
+
 local function checksum_of(rule, data)
   local algorithm, value, high = rule.algorithm, rule.init, 0
   local modulus = rule.modulus > 0 and rule.modulus or 2 ^ rule.bits
-  for i = 1, #data do
-    local byte = data:byte(i)
+  local reverses = rule.reflected and algorithm ~= "crc"
+  for i = 1, #data + rule.unsent_zeros do
+    local byte = data:byte(i) or 0
+    if reverses then byte = reversed(byte, 8) end
+    if algorithm == "sum of nibbles" then byte = math.floor(byte / 16) + byte % 16 end
     if algorithm == "crc" then
       value = xor(value, rule.reflected and byte or byte * 2 ^ (rule.bits - 8))
       for _ = 1, 8 do value = shifted(rule, value) end
     elseif algorithm == "xor" or algorithm == "shift" then
       value = xor(algorithm == "shift" and shifted(rule, value) or value, byte)
+    elseif algorithm == "xor of nibbles" then
+      value = xor(value, xor(math.floor(byte / 16), byte % 16))
     elseif algorithm == "internet" then
       value = value + (i % 2 == 1 and 256 or 1) * byte
       if value > 65535 then value = value - 65535 end
@@ -40,7 +51,8 @@ local function checksum_of(rule, data)
   end
   if algorithm == "internet" then value = 65535 - value end
   if algorithm == "fletcher" or algorithm == "adler" then value = high * 2 ^ (rule.bits / 2) + value end
-  return xor(rule.negated and -value % modulus or value, rule.final_xor)
+  if rule.negated then value = -value % modulus end
+  return xor(reverses and reversed(value % modulus, rule.bits) or value, rule.final_xor)
 end
 
 local function from_hex(text)
@@ -51,13 +63,16 @@ end
 local function checksum_holds(rule, raw, at, size, little)
   local is_text = rule.written == "hex of every byte"
   local stored = raw:sub(at + 1, at + size)
-  local data = raw:sub(1, at) .. string.rep(is_text and "0" or "\0", size) .. raw:sub(at + size + 1)
-  data = data:sub(rule.from + 1, math.max(0, #raw - rule.skip_at_end))
+  local blank = is_text and "0" or string.char(bit.band(stored:byte(1) or 0, 255 - rule.mask))
+  local data = raw:sub(1, at) .. string.rep(blank, size) .. raw:sub(at + size + 1)
+  data = data:sub(rule.from + 1, rule.ends_at_field and at or math.max(0, #raw - rule.skip_at_end))
   if is_text then data = from_hex(data) end
   if is_text or rule.written == "hex" then stored = from_hex(stored) end
   if not data or not stored then return false end
   local value = checksum_of(rule, data)
   if rule.written == "decimal digits" then value = tonumber(string.format("%d", value), 16) end
+  if rule.written == "high bits" then value = value * 2 ^ (8 - rule.bits) end
+  if rule.bits < 8 then return value == bit.band(stored:byte(1), rule.mask) end
   return value == unsigned(stored, little)
 end
 

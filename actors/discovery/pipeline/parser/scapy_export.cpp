@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "actors/discovery/pipeline/parser/checksum_code.hpp"
+#include "actors/discovery/pipeline/parser/checksums.hpp"
 #include "actors/discovery/pipeline/parser/export_text.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
 #include "actors/discovery/pipeline/parser/scapy_runtime.hpp"
@@ -238,9 +239,10 @@ class scapy_writer {
           concat({"compute_checksum_", std::to_string(checksum_functions_.size())}));
       if (is_new) written_.append(checksum_in_python(*f->sums, function->second)).append("\n\n");
       return concat({"    checksum_rule = (", text_literal(ids[i]), ", ", function->second, ", ",
-                     std::to_string(f->sums->from), ", ", std::to_string(f->sums->skip_at_end),
-                     ", ", order_name(f->order), ", ", text_literal(to_string(f->sums->written)),
-                     ")\n"});
+                     std::to_string(f->sums->from), ", ",
+                     f->sums->ends_at_field ? "None" : std::to_string(f->sums->skip_at_end), ", ",
+                     std::to_string(checksum_mask(*f->sums)), ", ", order_name(f->order), ", ",
+                     text_literal(to_string(f->sums->written)), ")\n"});
     }
     return {};
   }

@@ -247,20 +247,24 @@ std::string_view scapy_dispatch() noexcept {
 class Message(Body):
     """A whole message. Where the format does not fit, the unread rest becomes a Raw payload."""
 
-    # The field's name, a function, the bytes that it skips at both ends, its byte order and encoding.
+    # The field's name, a function, the bytes that it skips at both ends (None: all from the field on),
+    # the bits that it takes of its bytes, its byte order and encoding.
     checksum_rule = None
 
     def expected_checksum(self):
         """The bytes that the checksum of a dissected message should have, or None."""
         if not self.checksum_rule or self.checksum_rule[0] not in self.extents:
             return None
-        name, compute, start, skip_at_end, order, written = self.checksum_rule
+        name, compute, start, skip_at_end, mask, order, written = self.checksum_rule
         begin, end = self.extents[name]
         is_text = written == "hex of every byte"
-        data = self.original[:begin] + (b"0" if is_text else b"\0") * (end - begin) + self.original[end:]
-        data = data[start:max(0, len(data) - skip_at_end)]
+        blank = bytes(48 if is_text else byte & ~mask for byte in self.original[begin:end])
+        data = self.original[:begin] + blank + self.original[end:]
+        data = data[start:begin if skip_at_end is None else max(0, len(data) - skip_at_end)]
         try:
             value = compute(bytes.fromhex(data.decode()) if is_text else data)
+            if mask != 255:
+                return bytes([blank[0] | value * (mask & -mask)])
             if written.startswith("hex"):
                 return value.to_bytes((end - begin) // 2, order).hex().upper().encode()
             return (value if written == "binary" else int(str(value), 16)).to_bytes(end - begin, order)

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "actors/discovery/pipeline/parser/numbers.hpp"
+#include "actors/discovery/pipeline/questions/conditional_states.hpp"
 
 namespace troupe::questions {
 
@@ -115,6 +116,57 @@ std::vector<state_difference> compare_field(const value_series& series,
                                                                          : bytes;
 }
 
+/// Whether a number rises from each message to the next in every state, as a counter does that inference
+/// did not recognise in so few messages.
+bool always_rises(const value_series& series, const values_by_state& states) {
+  const auto number = [&](value_bytes bytes) {
+    return parser::read_number(bytes, series.field.order);
+  };
+  return std::ranges::all_of(states, [&](const auto& values) {
+    return values.size() >= 3 &&
+           std::ranges::adjacent_find(values, std::greater_equal{}, number) == values.end();
+  });
+}
+
+/// Returns what a field shows of the states. `message_counts` has the messages of its type in each state.
+std::vector<state_difference> compare_series(const value_series& series,
+                                             const values_by_state& states,
+                                             std::span<const std::size_t> message_counts) {
+  const auto min_count = static_cast<double>(
+      std::ranges::min_element(states, {}, &std::vector<value_bytes>::size)->size());
+  const auto kind = series.field.kind;
+  const bool is_running = (kind == field_kind::sequence || kind == field_kind::timestamp) &&
+                          (min_count < 2 || !is_steady_in_each(states));
+  if (kind == field_kind::checksum || is_running) return {};
+  auto differences = min_count == 0 ? std::vector{compare_presence(series, states, message_counts)}
+                                    : compare_field(series, states);
+  std::erase_if(differences,
+                [](const state_difference& difference) { return difference.score < 0.4; });
+  if (min_count == 0) return differences;
+  const auto weight = (always_rises(series, states) ? 0.25 : 1) * min_count / (min_count + 2);
+  for (auto& difference : differences) difference.score *= weight;
+  return differences;
+}
+
+/// Whether all bytes of a difference lie in the checksum, a counter, a clock, or a better difference.
+bool is_explained(const state_difference& found, const parsed_traffic::type_series& type,
+                  std::span<const state_difference> others) {
+  const auto contains = [&](const field_hint& outer) {
+    return outer.type == found.field.type && outer.offset <= found.field.offset &&
+           found.field.offset + found.field.width <= outer.offset + outer.width;
+  };
+  const auto is_running = [&](const value_series& series) {
+    const auto kind = series.field.kind;
+    return contains(series.field) &&
+           (kind == field_kind::checksum || kind == field_kind::sequence ||
+            kind == field_kind::timestamp);
+  };
+  return std::ranges::any_of(type.fields, is_running) ||
+         std::ranges::any_of(others, [&](const auto& other) {
+           return contains(other.field) && other.score >= found.score;
+         });
+}
+
 }  // namespace
 
 void joined_captures::add(const traffic_group& capture, std::size_t state) {
@@ -144,25 +196,11 @@ std::vector<state_difference> compare_states(const joined_captures& captures,
       values_by_state states(captures.state_count);
       for (const auto& value : series.occurrences)
         states[captures.state_of[value.message]].push_back(traffic.bytes_of(value));
-      const auto min_count =
-          static_cast<double>(std::ranges::min_element(states, {}, [](const auto& values) {
-                                return values.size();
-                              })->size());
-      const auto kind = series.field.kind;
-      const bool is_running = (kind == field_kind::sequence || kind == field_kind::timestamp) &&
-                              (min_count < 2 || !is_steady_in_each(states));
-      if (kind == field_kind::checksum || is_running) continue;
-      if (min_count == 0) {
-        auto presence = compare_presence(series, states, message_counts);
-        if (presence.score > 0) differences.push_back(std::move(presence));
-        continue;
-      }
-      for (auto& difference : compare_field(series, states)) {
-        if (difference.score < 0.4) continue;
-        difference.score *= min_count / (min_count + 2);
-        differences.push_back(std::move(difference));
-      }
+      std::ranges::move(compare_series(series, states, message_counts),
+                        std::back_inserter(differences));
     }
+    for (auto& found : compare_classes(captures, traffic, type.messages))
+      if (!is_explained(found, type, differences)) differences.push_back(std::move(found));
   }
   std::ranges::stable_sort(differences, std::greater{}, &state_difference::score);
   return differences;

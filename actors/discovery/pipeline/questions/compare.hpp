@@ -26,10 +26,12 @@ struct state_difference {
   std::vector<std::string> values;  // by state
   double score =
       0;  // 0..1; it grows with the messages, and falls if the bytes also change within a state
+  /// Which messages of the type carry it, such as "byte 1 & 0x07 is 0x04 or 0x05". Empty means all.
+  std::string condition = {};
 };
 
 /// Finds bits that are steady within each state and differ between states, and numbers whose ranges lie
-/// apart. Checksums, counters and clocks do not count. The best difference comes first.
+/// apart, also where only some messages of a type carry them. Checksums, counters and clocks do not count. The best difference comes first.
 [[nodiscard]] std::vector<state_difference> compare_states(const joined_captures& captures,
                                                            const parsed_traffic& traffic);
 

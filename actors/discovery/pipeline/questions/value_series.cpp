@@ -3,11 +3,25 @@
 #include <algorithm>
 #include <numeric>
 
+#include "actors/discovery/pipeline/parser/checksums.hpp"
 #include "actors/discovery/pipeline/parser/parser.hpp"
 
 namespace troupe::questions {
 
 namespace {
+
+bool has_data_beside_checksum(const parser::parse_tree::leaf& leaf) {
+  return leaf.source != nullptr && leaf.source->sums && leaf.source->sums->bits < 8;
+}
+
+/// Returns the bytes of a message. A checksum in a part of a byte is cleared, so that the other bits can be read.
+std::vector<std::uint8_t> data_of(const parser::parse_tree& tree) {
+  std::vector bytes(tree.bytes.begin(), tree.bytes.end());
+  for (const auto& leaf : tree.leaves)
+    if (has_data_beside_checksum(leaf))
+      bytes[leaf.offset] &= static_cast<std::uint8_t>(~parser::checksum_mask(*leaf.source->sums));
+  return bytes;
+}
 
 value_series series_of(const parser::parse_tree& tree, const parser::parse_tree::leaf& leaf,
                        const format& inferred) {
@@ -19,6 +33,7 @@ value_series series_of(const parser::parse_tree& tree, const parser::parse_tree:
                        .order = leaf.order},
                       leaf.source != nullptr};
   if (leaf.source != nullptr) series.field.number = leaf.source->number;
+  if (has_data_beside_checksum(leaf)) series.field.kind = field_kind::flags;
   if (leaf.kind == field_kind::text) series.field.number.written = number_format::digits::decimal;
   if (leaf.parent != 0 || inferred.is_text) series.field.inferred_name = leaf.name;
   return series;
@@ -41,7 +56,7 @@ parsed_traffic::parsed_traffic(const traffic_group& group, const format& inferre
   std::map<std::tuple<std::uint32_t, identity, std::uint32_t>, std::size_t> index_of;
   for (const auto message : by_time) {
     reader.parse_into(tree, group.payload(group.messages[message]), group.messages[message].dir);
-    bytes_[message].assign(tree.bytes.begin(), tree.bytes.end());
+    bytes_[message] = data_of(tree);
     auto& [messages, fields] = types_[tree.type.type];
     messages.field.type = inferred.types[tree.type.type].name;
     messages.occurrences.push_back({message, 0, static_cast<std::uint32_t>(tree.bytes.size())});

@@ -22,11 +22,11 @@ struct bounds {
 
 bounds bounds_of(quality_mode effort) {
   switch (effort) {
-    case quality_mode::fast: return {256, std::uint64_t{1} << 16U};
+    case quality_mode::fast: return {32, std::uint64_t{1} << 12U};
     case quality_mode::balanced: return {1024, std::uint64_t{1} << 18U};
     case quality_mode::accurate: return {16384, std::uint64_t{1} << 24U};
   }
-  return {256, std::uint64_t{1} << 16U};
+  return {32, std::uint64_t{1} << 12U};
 }
 
 length_statistics describe_lengths(const traffic_group& group) {

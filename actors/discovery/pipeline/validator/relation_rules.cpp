@@ -63,10 +63,11 @@ std::string broken_relation(const parser::parse_tree& tree,
     if (count && !agrees(*f.measures, value, *count))
       return mismatch_text(*f.measures, value, *count);
   }
-  if (f.sums) {
+  // Where some flows or sizes compute the checksum differently, a wrong one proves nothing.
+  if (f.sums && !f.unlisted) {
     const auto expected = parser::expected_checksum(*f.sums, message, extent.begin, size);
     const auto stored =
-        parser::stored_checksum(f.sums->written, message.subspan(extent.begin, size), f.order);
+        parser::stored_checksum(*f.sums, message.subspan(extent.begin, size), f.order);
     if (!expected || !stored) return "the checksum or the bytes that it covers have a wrong digit";
     if (expected != stored)
       return parser::checksum_name(*f.sums) + " is " + hex_number(*expected) + ", the field says " +

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <numeric>
 #include <optional>
 #include <span>
 #include <string>
@@ -18,6 +19,7 @@
 #include "actors/discovery/pipeline/validator/flow_rules.hpp"
 #include "actors/discovery/pipeline/validator/layout_rules.hpp"
 #include "actors/discovery/pipeline/validator/relation_rules.hpp"
+#include "actors/discovery/pipeline/validator/start_profile.hpp"
 #include "actors/discovery/pipeline/validator/value_rules.hpp"
 
 namespace troupe::validator {
@@ -54,9 +56,12 @@ class group_validator {
         states_(message_format) {
     out_.level = level;
     if (!parser_.format_error()) common_.emplace(message_format);
+    if (common_ && level >= validation_level::strict) starts_.emplace(message_format);
     std::vector<std::uint64_t> seen;
     for (const auto& type : message_format.types) seen.push_back(type.seen);
-    types_are_known_ = chance_of_new(seen) <= max_chance_of_new_type;
+    // A few dozen messages may well lack a type, even if each of theirs occurs twice.
+    types_are_known_ = chance_of_new(seen) <= max_chance_of_new_type &&
+                       end_rules::is_certain(0, std::reduce(seen.begin(), seen.end()));
   }
 
   void check_message(std::uint32_t number) {
@@ -75,6 +80,9 @@ class group_validator {
       } else if (level_ >= validation_level::strict) {
         report_end(ends_.rejection_reason(bytes), bytes);
       }
+      if (starts_ && message_violations_ == 0)
+        if (auto reason = starts_->rejection_reason(tree_.type, bytes); !reason.empty())
+          report(validation_level::strict, 0, {}, std::move(reason));
       if (!fits && message_violations_ == 0) ++out_.unfamiliar;
     }
     ++out_.messages;
@@ -210,7 +218,8 @@ class group_validator {
   value_rules values_;
   end_rules ends_;
   layout_rules layouts_;
-  std::optional<common_rules> common_;  // `nullopt` if the format is rejected
+  std::optional<common_rules> common_;   // `nullopt` if the format is rejected
+  std::optional<start_profile> starts_;  // from level `strict` on
   counter_rules counters_;
   state_rules states_;
   parser::parse_tree tree_;

@@ -17,7 +17,8 @@ namespace troupe::validator {
 ///               others of its type. Text begins like text. The message begins like all others (see
 ///               `common_rules`).
 ///   strict      Length, count and checksum fields agree with the data that they cover. The message
-///               ends like others (see `end_rules`).
+///               ends like others (see `end_rules`), and does not begin like one of another protocol
+///               (see `start_profile`).
 ///   enterprise  Counters continue, and types follow each other as in known flows (see
 ///               `flow_rules`).
 ///

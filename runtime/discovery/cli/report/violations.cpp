@@ -2,6 +2,7 @@
 
 #include <troupe/support/clean_text.hpp>
 #include "runtime/cli/table.hpp"
+#include "runtime/discovery/cli/report/checksum_report.hpp"
 #include "runtime/discovery/cli/report/formatting.hpp"
 #include "runtime/discovery/cli/report/group_report.hpp"
 
@@ -21,7 +22,7 @@ std::string message_location(const traffic_group& input, std::uint32_t message) 
 
 std::string rest_line(std::uint64_t count, const style& style) {
   if (count == 0) return {};
-  return "  " + paint(style, ink::dim, "and " + counted(count, "more")) + '\n';
+  return "  " + paint(style, ink::dim, "and " + std::to_string(count) + " more") + '\n';
 }
 
 std::string parse_failures(const group_view& view, const parse_report& parse, const style& style) {
@@ -74,11 +75,19 @@ std::string broken_rules(const group_view& view, const validation& checked, cons
          rest_line(total - std::min<std::uint64_t>(shown, total), style);
 }
 
+std::string checksums(const traffic_group& input, const format& grammar, const style& style) {
+  std::string out;
+  for (const auto& tally : tally_checksums(input, grammar))
+    out += heading("Checksum", "", style) + tally_text(tally, input, grammar, style.width);
+  return out;
+}
+
 }  // namespace
 
 std::string violations_section(const group_view& view, const style& style) {
   std::string out;
   const auto& found = view.result->found;
+  if (found.grammar) out += checksums(*view.input, *found.grammar, style);
   if (found.parse) out += parse_failures(view, *found.parse, style);
   if (found.validity) out += broken_rules(view, *found.validity, style);
   return out;

@@ -16,25 +16,35 @@ struct checksum_relation {
     internet,      // RFC 1071
     fletcher,      // two running sums modulo `modulus`, the second one in the upper half
     adler,         // RFC 1950 section 8.2
+    nibble_sum,    // like `sum`, but of both halves of each byte
+    nibble_xor,    // of `init` and both halves of each byte
   };
   enum class encoding : std::uint8_t {
     binary,
     bcd,          // two decimal digits in each byte
     hex,          // as hexadecimal text
     hex_message,  // the covered bytes are hexadecimal text too, and are decoded first
+    // A sum of fewer than 8 bits in a field of one byte. The other bits of that byte are data, and
+    // count if the range includes it.
+    low_bits,
+    high_bits,
   };
 
   algorithm kind = algorithm::sum;
   std::uint32_t from = 0;
   std::uint32_t skip_at_end = 0;
-  std::uint32_t bits = 8;        // 8, 16 or 32
+  std::uint32_t bits = 8;        // 8, 16 or 32; 4 to 7 for `low_bits` and `high_bits`
   std::uint32_t polynomial = 0;  // without its highest bit, and never reflected
   std::uint32_t init = 0;
-  bool reflected = false;  // a CRC reverses the bits of each byte and of its result
+  bool reflected = false;  // a CRC or sum reverses the bits of each byte and of its result
   std::uint32_t final_xor = 0;
   bool negated = false;
   std::uint32_t modulus = 0;  // for a sum, 0 means 2 to the power of `bits`
   encoding written = encoding::binary;
+  bool ends_at_field = false;  // the range ends before the checksum, and `skip_at_end` is ignored
+  // A CRC goes on over so many zeros behind its range, at most 4. Other constant bytes that are not
+  // sent have the effect of zeros and another `final_xor`.
+  std::uint8_t unsent_zeros = 0;
 
   friend bool operator==(const checksum_relation&, const checksum_relation&) = default;
 };

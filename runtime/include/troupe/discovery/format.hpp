@@ -136,7 +136,8 @@ struct field {
   // A constant has one value. An enumeration has all observed values, the most frequent first.
   std::vector<known_value> values;
   // For constants and enumerations: the probability, 0..1, that the next message has a value that
-  // is not listed. If it is absent, the validator estimates it from `values`.
+  // is not listed. If it is absent, the validator estimates it from `values`. For a checksum
+  // that some flows or sizes compute differently: the fraction of the messages in which it fails.
   std::optional<double> unlisted;
   std::optional<std::uint64_t> minimum;  // observed range of numbers of at most 8 bytes
   std::optional<std::uint64_t> maximum;

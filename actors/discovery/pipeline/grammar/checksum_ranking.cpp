@@ -1,0 +1,147 @@
+#include "actors/discovery/pipeline/grammar/checksum_ranking.hpp"
+
+#include <algorithm>
+#include <bitset>
+#include <cmath>
+#include <functional>
+#include <set>
+#include <tuple>
+
+#include "actors/discovery/pipeline/grammar/entropy.hpp"
+#include "actors/discovery/pipeline/parser/checksums.hpp"
+
+namespace troupe::grammar {
+
+namespace {
+
+using rule_kind = checksum_relation::algorithm;
+
+/// About 2^14 rules of the catalogue are tried, and a false find may have a chance of 2^-12.
+constexpr double min_evidence_bits = 26;
+/// The positions in the middle of a message, or in a part of a byte, are so much rarer than the others.
+constexpr double rare_position_bits = 4;
+
+bool is_of_nibbles(const checksum_relation& rule) {
+  return rule.kind == rule_kind::nibble_sum || rule.kind == rule_kind::nibble_xor || rule.bits == 4;
+}
+
+/// Counts the bytes or nibbles, up to 64, in which the covered bytes of the examples differ.
+std::size_t varying_columns(std::span<const codeword> examples, bool counts_nibbles) {
+  std::bitset<64> low;
+  std::bitset<64> high;
+  const auto longest = examples.back().covered;
+  for (const auto& example : examples) {
+    for (std::size_t offset = 0; offset < example.covered.size(); ++offset) {
+      const auto difference = example.covered[offset] ^ longest[offset];
+      if (difference % 16 != 0) low.set(offset % low.size());
+      if (difference / 16 != 0) high.set(offset % high.size());
+    }
+  }
+  return counts_nibbles ? low.count() + high.count() : (low | high).count();
+}
+
+bool is_copy(const codeword& example) {
+  return std::ranges::any_of(example.covered, [&](std::uint32_t byte) {
+    return byte == example.checksum || (byte ^ 0xffU) == example.checksum;
+  });
+}
+
+/// Whether one nibble of the covered bytes alone gives the checksum, as if a byte is followed by its complement.
+bool follows_one_nibble(std::span<const codeword> matches) {
+  for (std::size_t nibble = 0; nibble < 2 * matches.front().covered.size(); ++nibble) {
+    std::array<std::optional<std::uint32_t>, 16> checksums;
+    const auto agrees = [&](const codeword& word) {
+      auto& known = checksums[nibble % 2 == 0 ? word.covered[nibble / 2] / 16U
+                                              : word.covered[nibble / 2] % 16U];
+      return std::exchange(known, word.checksum).value_or(word.checksum) == word.checksum;
+    };
+    // Where no value of the nibble recurs, anything follows from it.
+    if (std::ranges::all_of(matches, agrees) &&
+        16 - std::ranges::count(checksums, std::optional<std::uint32_t>{}) <
+            std::ssize(matches) - 2)
+      return true;
+  }
+  return false;
+}
+
+/// A copy of a field, or its complement, would pass as the sum of bytes that are constant otherwise.
+bool varies_too_little(std::span<const codeword> matches, const checksum_relation& rule,
+                       bool is_plain_trailer) {
+  if (is_of_nibbles(rule))
+    return varying_columns(matches, true) < (is_plain_trailer ? 2U : 3U) ||
+           follows_one_nibble(matches);
+  const auto varying = varying_columns(matches, false);
+  if (varying < 2 && std::ranges::all_of(matches, is_copy)) return true;
+  return rule.kind != rule_kind::crc && varying < (is_plain_trailer ? 1U : 3U);
+}
+
+/// A checksum usually stands behind its range, unless it is that of the Internet protocols.
+bool is_at_usual_position(const checksum_relation& rule, const checksum_position& position) {
+  return (position.in_trailer || position.is_inner) != (rule.kind == rule_kind::internet);
+}
+
+/// Where all bytes add up to a constant, each of them is the checksum of all others. The real one
+/// varies most, and stands at the usual position.
+bool is_term_of_constant_sum(const checksum_relation& rule, const checksum_position& position) {
+  const bool is_sum = rule.kind == rule_kind::sum || rule.kind == rule_kind::nibble_sum;
+  return !is_at_usual_position(rule, position) && rule.bits <= 8 && rule.kind != rule_kind::crc &&
+         rule.from <= position.distance && (!is_sum || rule.negated || rule.final_xor != 0);
+}
+
+/// Returns what one value of the checksum proves. Sums of few terms do not reach all values of their field.
+double bits_of_value(const checksum_relation& rule) {
+  if (rule.kind == rule_kind::crc) return rule.bits;
+  return is_of_nibbles(rule) ? 4 : std::min(rule.bits, 8U);
+}
+
+}  // namespace
+
+std::size_t checksum_ranking::consider(const checksum_examples& examples, found_checksum candidate,
+                                       double free_bits) {
+  const auto& position = examples.position;
+  auto& rule = candidate.rule;
+  const parser::checksum_function compute(rule);
+  std::vector<codeword> matches;
+  std::set<std::uint32_t> values;
+  std::size_t work_bytes = 0;
+  for (std::size_t i = 0; i < examples.size(); ++i) {
+    const auto example = examples.get(i, rule, candidate.order);
+    work_bytes += example.covered.size();
+    if (!example.covered.empty() && compute(example.covered) == example.checksum) {
+      matches.push_back(example);
+      values.insert(example.checksum);
+    } else if (2 * (i + 1 - matches.size()) >= examples.size()) {
+      return work_bytes;
+    }
+  }
+  if (varies_too_little(matches, rule,
+                        free_bits == 0 && position.in_trailer && !position.is_inner) ||
+      is_term_of_constant_sum(rule, position))
+    return work_bytes;
+  if (position.is_inner || position.partial_bits > 0) free_bits += rare_position_bits;
+  const auto bits_to_name_misses =
+      static_cast<double>(examples.size()) *
+      entropy_bits(n_log_n(matches.size()) + n_log_n(examples.size() - matches.size()),
+                   examples.size());
+  const auto value_count = static_cast<double>(values.size());
+  const auto cost = free_bits + bits_to_name_misses;
+  if (value_count * bits_of_value(rule) - cost < min_evidence_bits) return work_bytes;
+  // Some bits of a sum hold wherever the whole sum does, and in some damaged messages too.
+  const auto explained_bits = static_cast<double>(matches.size() * rule.bits) - cost;
+  if (best_ && rule.bits < 8 && rule.bits < best_->rule.bits && explained_bits <= explained_bits_)
+    return work_bytes;
+  const auto plausibility = rule.bits - free_bits + std::log2(value_count) +
+                            (is_at_usual_position(rule, position) ? 0.4 : 0) -
+                            (position.written == checksum_relation::encoding::high_bits ? 1 : 0);
+  if (best_ && std::tuple(matches.size(), plausibility) <= std::tuple(matches_, plausibility_))
+    return work_bytes;
+  rule.written = position.written;
+  rule.ends_at_field = position.ends_range();
+  best_ = candidate;
+  matches_ = matches.size();
+  plausibility_ = plausibility;
+  explained_bits_ = explained_bits;
+  return work_bytes;
+}
+
+}  // namespace troupe::grammar

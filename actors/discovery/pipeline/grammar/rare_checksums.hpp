@@ -1,0 +1,33 @@
+#pragma once
+
+#include <cstddef>
+#include <span>
+#include <vector>
+
+#include "actors/discovery/pipeline/grammar/checksum_examples.hpp"
+#include "actors/discovery/pipeline/grammar/checksum_search.hpp"
+
+// Rules outside of the catalogue that have one unknown constant. The constant is computed from each of four
+// examples, and a rule is proposed if they agree. Only the likeliest ranges are tried.
+
+namespace troupe::grammar {
+
+struct checksum_guesses {
+  struct guess {
+    found_checksum checksum;
+    double free_bits = 0;  // the size of the parameters that were fitted
+  };
+
+  std::vector<guess> list;
+  std::size_t work_bytes = 0;  // as the budget of a search counts them
+};
+
+/// Proposes sums and XOR of nibbles, sums with the lowest bit first, and sums in a part of a byte.
+[[nodiscard]] checksum_guesses guess_rare_sums(const checksum_examples& examples,
+                                               std::span<const byte_range> ranges);
+
+/// Proposes CRCs of the catalogue that go on over constant bytes which are not sent.
+[[nodiscard]] checksum_guesses guess_unsent_bytes(const checksum_examples& examples,
+                                                  std::span<const byte_range> ranges);
+
+}  // namespace troupe::grammar
