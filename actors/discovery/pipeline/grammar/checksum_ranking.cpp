@@ -40,6 +40,34 @@ std::size_t varying_columns(std::span<const codeword> examples, bool counts_nibb
   return counts_nibbles ? low.count() + high.count() : (low | high).count();
 }
 
+/// Whether a byte of the checksum that varies is the same column of all examples, or its complement. With
+/// `allows_constant` it may differ from that by any constant, as two counters do.
+bool follows_one_byte(std::span<const codeword> matches, std::uint32_t shift, std::uint32_t mask,
+                      bool allows_constant) {
+  const auto byte_of = [&](const codeword& word) { return word.checksum >> shift; };
+  const auto is_constant = [&](auto value_of) {
+    return std::ranges::all_of(matches, [&](const codeword& word) {
+      return ((value_of(word) ^ value_of(matches.front())) & mask) == 0;
+    });
+  };
+  if (is_constant(byte_of)) return false;
+  for (std::size_t offset = 0; offset < matches.front().covered.size(); ++offset) {
+    const auto flipped = [&](const codeword& word) { return byte_of(word) ^ word.covered[offset]; };
+    const auto added = [&](const codeword& word) { return byte_of(word) - word.covered[offset]; };
+    const auto total = [&](const codeword& word) { return byte_of(word) + word.covered[offset]; };
+    if (is_constant(flipped) && (allows_constant || (flipped(matches.front()) & mask) % mask == 0))
+      return true;
+    if (allows_constant && (is_constant(added) || is_constant(total))) return true;
+  }
+  return false;
+}
+
+/// A polynomial without odd powers is a square, and repeats after a few bytes. No CRC has one, but bytes that
+/// are sent twice fit it.
+bool has_square_polynomial(const checksum_relation& rule) {
+  return rule.kind == rule_kind::crc && (rule.polynomial & 0xaaaaaaaaU) == 0;
+}
+
 bool is_copy(const codeword& example) {
   return std::ranges::any_of(example.covered, [&](std::uint32_t byte) {
     return byte == example.checksum || (byte ^ 0xffU) == example.checksum;
@@ -70,6 +98,10 @@ bool varies_too_little(std::span<const codeword> matches, const checksum_relatio
   if (is_of_nibbles(rule))
     return varying_columns(matches, true) < (is_plain_trailer ? 2U : 3U) ||
            follows_one_nibble(matches);
+  for (std::uint32_t shift = 0; shift < rule.bits; shift += 8)
+    if (follows_one_byte(matches, shift, parser::all_ones(std::min(rule.bits, 8U)),
+                         !is_plain_trailer))
+      return true;
   const auto varying = varying_columns(matches, false);
   if (varying < 2 && std::ranges::all_of(matches, is_copy)) return true;
   return rule.kind != rule_kind::crc && varying < (is_plain_trailer ? 1U : 3U);
@@ -100,6 +132,7 @@ std::size_t checksum_ranking::consider(const checksum_examples& examples, found_
                                        double free_bits) {
   const auto& position = examples.position;
   auto& rule = candidate.rule;
+  if (has_square_polynomial(rule)) return 0;
   const parser::checksum_function compute(rule);
   std::vector<codeword> matches;
   std::set<std::uint32_t> values;

@@ -254,8 +254,7 @@ class checksum_search {
       if (!polynomial && first_half_has_pairs)
         polynomial = solve_polynomial(std::span(codewords).subspan(middle), rule.bits, reflected,
                                       euclid_steps_);
-      // The polynomial x^n + 1 only says that the field is the XOR or a copy of other bytes.
-      if (!polynomial || *polynomial == 1) continue;
+      if (!polynomial) continue;
       rule.polynomial = *polynomial;
       for (const auto index : examples.screening_indices())
         solve_constants(examples, candidate, examples.get(index, rule, candidate.order));

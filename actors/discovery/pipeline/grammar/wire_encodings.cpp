@@ -126,7 +126,9 @@ class hex_encoder {
     leaf.measures.reset();
     leaf.step.reset();
     if (!leaf.sums) return;
-    if (leaf.sums->written != checksum_relation::encoding::binary) return leaf.sums.reset();
+    // A message has one checksum that is verified, and that of the characters covers the other.
+    if (text_.checksum || leaf.sums->written != checksum_relation::encoding::binary)
+      return leaf.sums.reset();
     leaf.sums->written = checksum_relation::encoding::hex_message;
     leaf.sums->from = start_ + 2 * leaf.sums->from;
     if (!leaf.sums->ends_at_field) leaf.sums->skip_at_end = end_ + 2 * leaf.sums->skip_at_end;

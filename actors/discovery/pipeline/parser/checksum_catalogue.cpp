@@ -139,8 +139,8 @@ std::optional<std::string> name_with_unsent_bytes(const checksum_relation& rule)
   for (const auto& entry : catalogue) {
     if (register_of(entry.rule) != register_of(rule)) continue;
     if (const auto bytes = unsent_bytes(rule, rule.final_xor ^ entry.rule.final_xor))
-      return concat({entry.name, " with the unsent ", bytes->size() == 1 ? "byte " : "bytes ",
-                     to_hex(as_bytes(*bytes), " "), " appended"});
+      return concat({entry.name, " (going on over the unsent ",
+                     bytes->size() == 1 ? "byte " : "bytes ", to_hex(as_bytes(*bytes), " "), ")"});
   }
   return std::nullopt;
 }

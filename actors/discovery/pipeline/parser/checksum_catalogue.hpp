@@ -20,7 +20,7 @@ struct named_checksum {
 [[nodiscard]] std::span<const named_checksum> checksum_catalogue();
 
 /// For a CRC with `unsent_zeros`, returns the CRC of the catalogue and the constant bytes that give the
-/// same values, such as "CRC-16/XMODEM with the unsent bytes 47 0a appended", if there are such.
+/// same values, such as "CRC-16/XMODEM (going on over the unsent bytes 47 0a)", if there are such.
 [[nodiscard]] std::optional<std::string> name_with_unsent_bytes(const checksum_relation& rule);
 
 /// Returns the name in the catalogue, or else the algorithm with its parameters.

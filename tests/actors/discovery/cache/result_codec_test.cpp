@@ -55,6 +55,8 @@ discovery_result full() {
       .covered = length_relation::covers::items, .target = 1, .unit = 2, .bias = -3};
   number.sums =
       checksum_relation{checksum_relation::algorithm::crc, 1, 2, 16, 0x1021, 0xffff, true};
+  number.sums->ends_at_field = true;
+  number.sums->unsent_zeros = 2;
   number.step = -1;
   list items;
   items.name = "l";
@@ -205,8 +207,8 @@ std::size_t first_difference(const std::string& left, const std::string& right) 
 
 TEST(result_codec, the_bytes_of_a_result_change_only_together_with_the_number_of_the_format) {
   const auto bytes = stored();
-  EXPECT_EQ(stored_format, 5U);
-  EXPECT_EQ(XXH3_64bits(bytes.data(), bytes.size()), 3322749282955426531U)
+  EXPECT_EQ(stored_format, 6U);
+  EXPECT_EQ(XXH3_64bits(bytes.data(), bytes.size()), 3455521048043798974U)
       << "unless only a value in full() has changed, raise stored_format: other nodes and saved "
          "files hold the old bytes";
 }
@@ -280,9 +282,20 @@ TEST(result_codec, each_bit_of_the_key_and_of_the_model_version_is_compared) {
   }
 }
 
+TEST(result_codec, version_5_is_read_without_the_last_two_members_of_a_checksum) {
+  field sum;
+  sum.sums = {.modulus = 100};
+  auto bytes = encode_elements({{sum}});
+  sum.sums->ends_at_field = true;
+  bytes.erase(first_difference(bytes, encode_elements({{sum}})), 2);
+  EXPECT_FALSE(decodes_with_new_checksum(bytes));
+  bytes[4] = 5;
+  EXPECT_TRUE(decodes_with_new_checksum(bytes));
+}
+
 TEST(result_codec, an_earlier_version_of_the_format_is_foreign) {
   auto bytes = stored();
-  --bytes[4];
+  bytes[4] = oldest_stored_format - 1;
   EXPECT_EQ(std::get<decode_error>(decode(bytes, key, 5)), decode_error::foreign_format);
   EXPECT_EQ(std::get<decode_error>(decode_any(bytes)), decode_error::foreign_format);
 }

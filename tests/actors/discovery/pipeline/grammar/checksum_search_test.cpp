@@ -5,6 +5,7 @@
 #include "actors/discovery/pipeline/grammar/crc_algebra.hpp"
 #include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
 #include "actors/discovery/pipeline/parser/checksums.hpp"
+#include "actors/discovery/pipeline/parser/for_each_leaf.hpp"
 #include "tests/actors/discovery/pipeline/grammar/synthetic_traffic.hpp"
 
 namespace troupe::grammar {
@@ -161,6 +162,37 @@ TEST(checksum_search, a_copy_of_a_field_or_its_complement_is_no_checksum) {
     for (unsigned i = 0; i < 30; ++i)
       messages.push_back(payload{0x68, 0} + big(i * 7, 1) + payload{0} + big(i * 7 ^ mask, 1));
     EXPECT_FALSE(search(messages));
+  }
+}
+
+TEST(checksum_search, a_copy_among_complements_is_no_checksum) {
+  std::mt19937_64 random(1);
+  std::vector<payload> messages;
+  while (messages.size() < 30) {
+    const auto address = random() % 256;
+    const auto command = random() % 256;
+    messages.push_back(big(address, 1) + big(~address, 1) + big(command, 1) + big(~command, 1));
+  }
+  EXPECT_FALSE(search(messages));
+}
+
+TEST(checksum_search, a_checksum_that_fails_in_whole_flows_is_told_from_damage) {
+  for (const bool is_systematic : {false, true}) {
+    auto messages = framed({}, 40, 1);
+    for (std::size_t i = 0; i < messages.size(); i += 5) messages[i][3] ^= 0x11;
+    auto group = group_of(messages);
+    group.flows.resize(5);
+    for (std::uint32_t i = 0; i < messages.size(); ++i)
+      group.messages[i].flow = is_systematic ? i % 5 : i / 8;
+    std::size_t checksums = 0;
+    const auto inferred = infer(group);
+    for (const auto& type : inferred.types)
+      parser::for_each_leaf<field>(type.elements, [&](const field& leaf) {
+        if (!leaf.sums) return;
+        ++checksums;
+        EXPECT_EQ(leaf.unlisted.has_value(), is_systematic);
+      });
+    EXPECT_GT(checksums, 0U);
   }
 }
 

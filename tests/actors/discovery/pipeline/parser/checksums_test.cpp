@@ -42,6 +42,30 @@ TEST(checksums, the_field_counts_as_zero_and_a_range_beyond_the_message_is_empty
   EXPECT_EQ(expected_checksum({.skip_at_end = 9}, bytes, 2, 1), 0U);
 }
 
+TEST(checksums, a_checksum_in_half_a_byte_covers_the_other_half) {
+  using enum checksum_relation::encoding;
+  const std::vector<std::uint8_t> bytes{0x12, 0x34, 0x5f};
+  const checksum_relation low{.kind = algorithm::nibble_sum, .bits = 4, .written = low_bits};
+  const checksum_relation high{.kind = algorithm::nibble_sum, .bits = 4, .written = high_bits};
+  EXPECT_TRUE(checksum_holds(low, bytes, 2, 1, byte_order::big));
+  EXPECT_EQ(expected_checksum(high, bytes, 2, 1), (1U + 2 + 3 + 4 + 15) % 16);
+  EXPECT_EQ(stored_checksum(high, std::span(bytes).last(1), byte_order::big), 5U);
+}
+
+TEST(checksums, unsent_zeros_and_a_final_xor_stand_for_the_unsent_bytes_of_every_crc) {
+  for (const auto& [name, plain, check] : checksum_catalogue()) {
+    if (plain.kind != algorithm::crc) continue;
+    auto rule = plain;
+    rule.unsent_zeros = 1;
+    rule.final_xor ^= checksum_function(rule)(as_bytes("12345678")) ^ check;
+    EXPECT_EQ(checksum_function(rule)(as_bytes("abc")), checksum_function(plain)(as_bytes("abc9")))
+        << name;
+    if (name == "CRC-16/MODBUS") {
+      EXPECT_EQ(checksum_name(rule), "CRC-16/MODBUS (going on over the unsent byte 39)");
+    }
+  }
+}
+
 TEST(checksums, hexadecimal_text_is_decoded_first) {
   const checksum_relation rule{
       .from = 1, .skip_at_end = 2, .written = checksum_relation::encoding::hex_message};
@@ -51,6 +75,11 @@ TEST(checksums, hexadecimal_text_is_decoded_first) {
 
 TEST(checksums, parameters_that_do_not_fit_their_algorithm_are_not_computable) {
   EXPECT_FALSE(is_computable({.bits = 0}));
+  EXPECT_FALSE(is_computable({.bits = 4}));
+  EXPECT_FALSE(is_computable({.bits = 8, .written = checksum_relation::encoding::low_bits}));
+  EXPECT_FALSE(is_computable({.bits = 16, .reflected = true}));
+  EXPECT_FALSE(is_computable({.unsent_zeros = 1}));
+  EXPECT_FALSE(is_computable({.kind = algorithm::crc, .polynomial = 7, .unsent_zeros = 5}));
   EXPECT_FALSE(is_computable({.kind = algorithm::crc, .polynomial = 0x107}));
   EXPECT_FALSE(is_computable({.kind = algorithm::fletcher, .bits = 16}));
 }

@@ -166,5 +166,59 @@ TEST(validator, an_unknown_type_must_keep_the_rules_that_all_types_have_in_commo
             "0 0 strict : 2 bytes, too short for the length of the message");
 }
 
+/// Returns a format of two types with ten messages each, too few for any value to be certain. A message has
+/// its type, the constant "head", and any rest.
+format few_messages() {
+  auto type = type_of_one_byte(10);
+  auto head = leaf("head", fixed(4), field_kind::constant);
+  head.values = {{"head", 10}};
+  type.elements = {{leaf("kind", fixed(1))}, {head}, {leaf("rest", rest())}};
+  return two_types(type, type);
+}
+
+TEST(validator, a_message_is_foreign_if_three_of_its_first_bytes_are_new_and_none_is_known) {
+  const std::string foreign =
+      "0 0 strict : the first 3 bytes are unlike those of all message types";
+  // Each new byte is 20 times less likely than in an unknown protocol, so three are 13 bits.
+  EXPECT_EQ(verdict_on(few_messages(), {"99 98 97"}, strict), foreign);
+  EXPECT_EQ(verdict_on(few_messages(), {"99 98"}, strict), "valid");
+  EXPECT_EQ(verdict_on(few_messages(), {"99 98 97"}, standard), "valid");
+}
+
+TEST(validator, a_new_type_with_a_known_header_is_not_foreign) {
+  EXPECT_EQ(verdict_on(few_messages(), {"99 68 65 61 64 01"}, strict), "valid");
+  EXPECT_EQ(verdict_on(few_messages(), {"99 68 65 11 12 01"}, strict), "valid");
+}
+
+TEST(validator, a_rare_type_need_not_begin_like_the_others) {
+  auto format = few_messages();
+  format.types[1] = type_of_one_byte(1);
+  format.types[1].elements = {{leaf("all", rest())}};
+  format.types[0].elements[1] = {leaf("head", fixed(16), field_kind::constant)};
+  std::get<field>(format.types[0].elements[1].node).values = {{"a longer heading", 10}};
+  const std::string other_bytes(32, '9');
+  EXPECT_EQ(verdict_on(format, {"62" + other_bytes}, strict), "valid");
+  EXPECT_NE(verdict_on(format, {"61" + other_bytes}, strict), "valid");
+}
+
+TEST(validator, new_types_are_expected_until_fifty_messages_were_seen) {
+  EXPECT_EQ(verdict_on(two_types(type_of_one_byte(24), type_of_one_byte(25)), {"63"}, standard),
+            "valid");
+  EXPECT_EQ(verdict_on(two_types(type_of_one_byte(25), type_of_one_byte(25)), {"63"}, standard),
+            "0 0 standard : the message type is unknown");
+}
+
+TEST(validator, a_checksum_that_some_flows_compute_differently_is_not_required) {
+  auto sum = leaf("sum", fixed(1), field_kind::checksum);
+  sum.sums = {.skip_at_end = 1};
+  format summed;
+  summed.types.emplace_back().elements = {{leaf("data", fixed(2))}, {sum}};
+  summed.type_selector.types[{}] = 0;
+  EXPECT_EQ(verdict_on(summed, {"01 02 04"}, strict),
+            "0 2 strict sum: SUM-8 is 3, the field says 4");
+  std::get<field>(summed.types[0].elements[1].node).unlisted = 0.4;
+  EXPECT_EQ(verdict_on(summed, {"01 02 04"}, strict), "valid");
+}
+
 }  // namespace
 }  // namespace troupe::validator
