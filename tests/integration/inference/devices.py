@@ -146,8 +146,12 @@ class Devices(unittest.TestCase):
             with self.subTest(name):
                 rng = random.Random(f"{SEED} {name}")
                 messages = [kind(data, 5, rng) for data in bodies(rng, 40)]
-                offset = 6 if name.startswith("characters") else 3  # behind the command, and within the shortest range
-                messages[6] = messages[6][:offset] + (b"2" if messages[6][offset] == 49 else b"1") + messages[6][offset + 1:]
+                damaged = bytearray(messages[6])
+                if name.startswith("characters"):
+                    damaged[6] = ord("2") if damaged[6] == ord("1") else ord("1")
+                else:
+                    damaged[3] ^= 1
+                messages[6] = bytes(damaged)
                 self.assertRegex(self.assert_both_say_the_same(self.log(messages)), r"right in +39 of 40 messages\n +wrong in +line 7\n")
 
     def test_at_most_one_device_in_a_hundred_gets_a_checksum_that_it_has_not(self):

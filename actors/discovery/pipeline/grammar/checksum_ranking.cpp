@@ -62,10 +62,42 @@ bool follows_one_byte(std::span<const codeword> matches, std::uint32_t shift, st
   return false;
 }
 
-/// A polynomial without odd powers is a square, and repeats after a few bytes. No CRC has one, but bytes that
-/// are sent twice fit it.
-bool has_square_polynomial(const checksum_relation& rule) {
-  return rule.kind == rule_kind::crc && (rule.polynomial & 0xaaaaaaaaU) == 0;
+/// The polynomial x^n + 1 only says that the field is the XOR or a copy of other bytes. Others without odd
+/// powers are squares, which repeat after a few bytes. They fit bytes that are sent twice, so they are only
+/// believed at the end of a message.
+bool has_weak_polynomial(const checksum_relation& rule, const checksum_position& position) {
+  if (rule.kind != rule_kind::crc) return false;
+  const bool is_square = (rule.polynomial & 0xaaaaaaaaU) == 0;
+  return rule.polynomial == 1 || (is_square && (!position.in_trailer || position.is_inner));
+}
+
+/// The examples in which a candidate holds.
+struct agreement {
+  std::vector<codeword>
+      matches;  // without those in which it covers no byte, since they prove nothing
+  std::set<std::uint32_t> values;
+  std::size_t count = 0;
+  std::size_t work_bytes = 0;
+};
+
+/// Stops without matches once half of the examples have failed.
+agreement agreement_of(const checksum_examples& examples, const found_checksum& candidate) {
+  const parser::checksum_function compute(candidate.rule);
+  agreement out;
+  for (std::size_t i = 0; i < examples.size(); ++i) {
+    const auto example = examples.get(i, candidate.rule, candidate.order);
+    out.work_bytes += example.covered.size();
+    if (compute(example.covered) == example.checksum) {
+      ++out.count;
+      if (example.covered.empty()) continue;
+      out.matches.push_back(example);
+      out.values.insert(example.checksum);
+    } else if (2 * (i + 1 - out.count) >= examples.size()) {
+      out.matches.clear();
+      break;
+    }
+  }
+  return out;
 }
 
 bool is_copy(const codeword& example) {
@@ -132,21 +164,9 @@ std::size_t checksum_ranking::consider(const checksum_examples& examples, found_
                                        double free_bits) {
   const auto& position = examples.position;
   auto& rule = candidate.rule;
-  if (has_square_polynomial(rule)) return 0;
-  const parser::checksum_function compute(rule);
-  std::vector<codeword> matches;
-  std::set<std::uint32_t> values;
-  std::size_t work_bytes = 0;
-  for (std::size_t i = 0; i < examples.size(); ++i) {
-    const auto example = examples.get(i, rule, candidate.order);
-    work_bytes += example.covered.size();
-    if (!example.covered.empty() && compute(example.covered) == example.checksum) {
-      matches.push_back(example);
-      values.insert(example.checksum);
-    } else if (2 * (i + 1 - matches.size()) >= examples.size()) {
-      return work_bytes;
-    }
-  }
+  if (has_weak_polynomial(rule, position)) return 0;
+  const auto [matches, values, count, work_bytes] = agreement_of(examples, candidate);
+  if (matches.empty()) return work_bytes;
   if (varies_too_little(matches, rule,
                         free_bits == 0 && position.in_trailer && !position.is_inner) ||
       is_term_of_constant_sum(rule, position))
@@ -154,24 +174,23 @@ std::size_t checksum_ranking::consider(const checksum_examples& examples, found_
   if (position.is_inner || position.partial_bits > 0) free_bits += rare_position_bits;
   const auto bits_to_name_misses =
       static_cast<double>(examples.size()) *
-      entropy_bits(n_log_n(matches.size()) + n_log_n(examples.size() - matches.size()),
-                   examples.size());
+      entropy_bits(n_log_n(count) + n_log_n(examples.size() - count), examples.size());
   const auto value_count = static_cast<double>(values.size());
   const auto cost = free_bits + bits_to_name_misses;
   if (value_count * bits_of_value(rule) - cost < min_evidence_bits) return work_bytes;
   // Some bits of a sum hold wherever the whole sum does, and in some damaged messages too.
-  const auto explained_bits = static_cast<double>(matches.size() * rule.bits) - cost;
+  const auto explained_bits = static_cast<double>(count * rule.bits) - cost;
   if (best_ && rule.bits < 8 && rule.bits < best_->rule.bits && explained_bits <= explained_bits_)
     return work_bytes;
   const auto plausibility = rule.bits - free_bits + std::log2(value_count) +
                             (is_at_usual_position(rule, position) ? 0.4 : 0) -
                             (position.written == checksum_relation::encoding::high_bits ? 1 : 0);
-  if (best_ && std::tuple(matches.size(), plausibility) <= std::tuple(matches_, plausibility_))
+  if (best_ && std::tuple(count, plausibility) <= std::tuple(matches_, plausibility_))
     return work_bytes;
   rule.written = position.written;
   rule.ends_at_field = position.ends_range();
   best_ = candidate;
-  matches_ = matches.size();
+  matches_ = count;
   plausibility_ = plausibility;
   explained_bits_ = explained_bits;
   return work_bytes;

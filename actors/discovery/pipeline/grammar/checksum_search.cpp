@@ -65,11 +65,11 @@ search_budget budget_of(const work_context& work, checksum_extent extent,
   if (work.thorough_checksum_search)
     return is_for_type ? search_budget{20'000'000, 20'000'000}
                        : search_budget{400'000'000, 50'000'000};
-  if (is_for_type) return {200'000, 200'000};
+  if (is_for_type) return {100'000, 150'000};
   if (work.effort == quality_mode::fast) return {20'000, 0};
   if (work.effort == quality_mode::balanced || messages.empty()) return {200'000, 20'000};
   constexpr std::int64_t passes_for_catalogue = 4000;  // rules times ranges, in a trailer
-  return {4'000'000 + passes_for_catalogue * std::ssize(messages[messages.size() / 2]), 500'000};
+  return {4'000'000 + passes_for_catalogue * std::ssize(messages[messages.size() / 2]), 300'000};
 }
 
 class checksum_search {
@@ -149,7 +149,10 @@ class checksum_search {
   }
 
   void try_unsent_bytes(const checksum_examples& examples) {
-    if (examples.looks_like_crc()) verify(examples, guess_unsent_bytes(examples, ranges_));
+    constexpr std::int64_t passes = 1000;  // rules times numbers of bytes, ranges and examples
+    const bool is_affordable = passes * std::ssize(messages_[messages_.size() / 2]) <= budget_.rare;
+    if (is_affordable && examples.looks_like_crc())
+      verify(examples, guess_unsent_bytes(examples, ranges_));
   }
 
   void try_all_sums(const checksum_examples& examples) {
