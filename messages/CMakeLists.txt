@@ -4,6 +4,12 @@ troupe_library(troupe_messages
   SOURCES ids.cpp error.cpp objective.cpp breaker_state.cpp hex.cpp number_text.cpp rng.cpp text.cpp
           json_limits.cpp clean_text.cpp output_file.cpp)
 
+# The reader of the tables and small files that people save.
+troupe_library(troupe_tables
+  SOURCES tables/saved_text.cpp tables/numbers.cpp tables/written_time.cpp tables/times.cpp tables/table.cpp
+          tables/series.cpp
+  LIBRARIES troupe_messages)
+
 # The plain values of protocol discovery.
 troupe_library(troupe_discovery_messages
   SOURCES discovery/work.cpp discovery/traffic.cpp discovery/format.cpp discovery/findings.cpp discovery/request.cpp

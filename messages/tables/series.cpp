@@ -1,0 +1,176 @@
+#include "messages/tables/series.hpp"
+
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+#include <numeric>
+#include <utility>
+
+#include "messages/tables/saved_text.hpp"
+#include "messages/tables/table.hpp"
+
+namespace troupe::tables {
+namespace {
+
+bool has_cells(const table_column& column) {
+  return !std::ranges::all_of(column.cells, is_missing);
+}
+
+// The first cell of a column as a date or a time of day. It has neither if the cell is none.
+written_time first_time(const table_column& column) {
+  const auto cell = std::ranges::find_if_not(column.cells, is_missing);
+  return cell == column.cells.end() ? written_time{}
+                                    : read_written_time(*cell).value_or(written_time{});
+}
+
+// A heading that names time counts more than cells that look like times. Of equals, the first wins.
+int time_score(const table_column& column) {
+  if (!has_cells(column)) return -1;
+  const written_time time = first_time(column);
+  return (names_time(column.heading) ? 2 : 0) + (time.clock || time.has_date() ? 1 : 0);
+}
+
+class series_reader {
+ public:
+  series_reader(table cells, const time_context& context)
+      : table_(std::move(cells)), context_(context) {}
+
+  result<series_table> read() && {
+    if (table_.lines.empty()) return series_table{};
+    if (auto error = read_times(take_time_column())) return error;
+    std::vector<std::string> shown_marks;
+    for (const table_column& column : table_.columns)
+      if (const auto mark = shown_decimal_mark(column.cells))
+        shown_marks.emplace_back(mark == decimal_mark::point ? "0.5" : "0,5");
+    table_mark_ = shown_decimal_mark(shown_marks);
+    for (std::size_t index = 0; index < table_.columns.size(); ++index)
+      if (auto error = read_column(index)) return error;
+    return std::move(result_);
+  }
+
+ private:
+  [[nodiscard]] std::string at_line(std::size_t row, std::string_view text) const {
+    return concat({"line ", std::to_string(table_.lines[row]), ": ", text});
+  }
+
+  [[nodiscard]] std::string column_name(std::size_t index) const {
+    const std::string& heading = table_.columns[index].heading;
+    return concat({"column ", heading.empty() ? std::to_string(index + 1) : quoted_cell(heading)});
+  }
+
+  // Leaves the column empty. Dates and times of day in two columns are joined, and a date that is written
+  // once holds for the rows below it.
+  table_column take_time_column() {
+    const auto best = std::ranges::max_element(table_.columns, {}, time_score);
+    const written_time time = first_time(*best);
+    const bool is_written = time.clock || time.has_date();
+    if (!is_written && best != std::ranges::find_if(table_.columns, has_cells))
+      result_.warnings.push_back(
+          concat({"the times were taken from ",
+                  column_name(static_cast<std::size_t>(best - table_.columns.begin()))}));
+    table_column times = std::exchange(*best, {});
+    if (time.has_date() == time.clock.has_value()) return times;
+    const auto other = std::ranges::find_if(table_.columns, [&](const table_column& column) {
+      const written_time half = first_time(column);
+      return half.has_date() != time.has_date() && half.clock.has_value() == time.has_date();
+    });
+    if (other == table_.columns.end()) return times;
+    table_column dates = std::exchange(*other, {});
+    if (time.has_date()) std::swap(dates, times);
+    std::string_view date;
+    for (std::size_t row = 0; row < times.cells.size(); ++row) {
+      if (!dates.cells[row].empty()) date = std::string_view(dates.cells[row]).substr(0, 64);
+      if (!times.cells[row].empty()) times.cells[row] = concat({date, " ", times.cells[row]});
+    }
+    return times;
+  }
+
+  error read_times(table_column times) {
+    std::size_t rows = times.cells.size();
+    while (rows > 0 && std::ranges::none_of(with_ascii_forms(times.cells[rows - 1]), is_digit))
+      --rows;
+    if (rows > 0 && rows < times.cells.size()) {
+      result_.warnings.push_back(
+          at_line(rows, concat({quoted_cell(times.cells[rows]),
+                                " is no time, so the rows from here on are not used"})));
+      times.cells.resize(rows);
+      for (table_column& column : table_.columns)
+        column.cells.resize(std::min(rows, column.cells.size()));
+    }
+    time_reader reader(times.cells, concat({times.heading, " ", times.unit}), context_);
+    warn(reader.doubt());
+    for (const std::string& cell : times.cells) {
+      const auto seconds = reader.read(cell);
+      if (!seconds)
+        return {errc::bad_input,
+                at_line(seconds_.size(), concat({quoted_cell(cell),
+                                                 " is no time such as 12:03:10, "
+                                                 "2024-01-15 12:03:10 or 95.5 (seconds)"}))};
+      seconds_.push_back(*seconds);
+    }
+    rows_by_time_.resize(seconds_.size());
+    std::iota(rows_by_time_.begin(), rows_by_time_.end(), 0);
+    std::ranges::stable_sort(rows_by_time_, {}, [&](std::size_t row) { return seconds_[row]; });
+    return {};
+  }
+
+  error read_column(std::size_t index) {
+    const table_column& column = table_.columns[index];
+    if (!has_cells(column)) return {};
+    const number_notation notation =
+        context_.options.mark ? number_notation{*context_.options.mark}
+                              : find_number_notation(column.cells, table_mark_, table_.separator);
+    series values{.heading = column.heading, .column = index + 1};
+    std::optional<std::string> unit;
+    std::vector<std::size_t> text_rows;
+    for (const std::size_t row : rows_by_time_) {
+      if (is_missing(column.cells[row])) continue;
+      const auto number = read_number(column.cells[row], notation.mark);
+      if (number && !unit) unit = number->unit;
+      if (!number || number->unit != unit) {
+        text_rows.push_back(row);
+        continue;
+      }
+      values.seconds.push_back(seconds_[row]);
+      values.values.push_back(number->value);
+      values.resolution = std::min(values.resolution, number->resolution);
+    }
+    if (text_rows.empty()) {
+      warn(notation.doubt);
+      result_.columns.push_back(std::move(values));
+      return {};
+    }
+    const std::string reason =
+        concat({quoted_cell(column.cells[text_rows.front()]), " is no number",
+                unit ? " like the others of its column" : ""});
+    if (text_rows.size() <= values.values.size())
+      return {errc::bad_input,
+              at_line(text_rows.front(), concat({reason, "; leave out words, or the whole cell"}))};
+    result_.warnings.push_back(
+        at_line(text_rows.front(), concat({reason, ", so ", column_name(index), " is not used"})));
+    return {};
+  }
+
+  void warn(const std::optional<doubt>& guess) {
+    if (guess) result_.warnings.push_back(at_line(guess->index, guess->text));
+  }
+
+  table table_;
+  time_context context_;
+  std::optional<decimal_mark> table_mark_;
+  std::vector<double> seconds_;  // of each row
+  std::vector<std::size_t> rows_by_time_;
+  series_table result_;
+};
+
+}  // namespace
+
+result<series_table> read_series(std::string_view bytes, const time_context& context) {
+  const auto text = decode_text(bytes);
+  if (!text) return text.error();
+  auto cells = read_table(*text);
+  if (!cells) return cells.error();
+  return series_reader(*std::move(cells), context).read();
+}
+
+}  // namespace troupe::tables
