@@ -3,6 +3,7 @@
 #include <CLI/CLI.hpp>
 #include <iostream>
 #include <optional>
+#include <sstream>
 #include <stdexcept>
 #include <string>
 
@@ -13,6 +14,7 @@
 #include "chaos/engine/swarm/swarm.hpp"
 #include "chaos/kit/defined_workload.hpp"
 #include "chaos/kit/random_faults.hpp"
+#include "messages/clean_lines.hpp"
 
 namespace troupe {
 
@@ -111,7 +113,10 @@ int run(int count, const char* const* arguments, const install_function& install
   try {
     program.parse(count, arguments);
   } catch (const CLI::ParseError& error) {
-    return program.exit(error) == 0 ? 0 : wrong_usage;
+    std::ostringstream complaint;
+    const int status = program.exit(error, std::cout, complaint);
+    std::cerr << clean_lines(complaint.str());
+    return status == 0 ? 0 : wrong_usage;
   }
   if (simulate_command.parsed()) {
     return install ? simulate(scenario, seed.value_or(1), install)
@@ -122,7 +127,7 @@ int run(int count, const char* const* arguments, const install_function& install
                    : swarm(seeds, chaos::find_workload(workloads, workload));
   }
   if (chaos::explain(topic, {}, workloads, std::cout)) return 0;
-  std::cerr << "there is no fault '" << topic << "'; see `explain faults`\n";
+  std::cerr << "there is no fault '" << clean_text(topic) << "'; see `explain faults`\n";
   return wrong_usage;
 }
 
@@ -130,7 +135,7 @@ int report_exceptions(const std::function<int()>& command) {
   try {
     return command();
   } catch (const std::exception& error) {
-    std::cerr << error.what() << '\n';
+    std::cerr << clean_lines(error.what()) << '\n';
     return wrong_usage;
   }
 }

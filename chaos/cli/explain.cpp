@@ -1,12 +1,13 @@
 #include "chaos/cli/explain.hpp"
 
 #include <algorithm>
-#include <fstream>
 #include <iomanip>
 #include <ostream>
 
 #include "chaos/engine/history/sometimes.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
+#include "messages/clean_lines.hpp"
+#include "messages/tables/saved_text.hpp"
 
 namespace troupe::chaos {
 
@@ -94,7 +95,7 @@ void list_scenarios(const std::vector<std::filesystem::path>& files, const workl
                     std::ostream& out) {
   for (const auto& file : files) {
     const auto loaded = load_scenario(file, workloads);
-    out << std::left << std::setw(24) << file.stem().string()
+    out << std::left << std::setw(24) << clean_text(file.stem().string())
         << (loaded ? loaded->about : "cannot be read: " + loaded.error().text) << '\n';
   }
 }
@@ -127,8 +128,8 @@ bool explain(const std::string& topic, const std::vector<std::filesystem::path>&
     return scenario.stem().string() == topic || scenario == topic;
   });
   if (file == scenarios.end()) return false;
-  std::ifstream text(*file);
-  out << text.rdbuf();
+  const auto text = tables::read_text_file(*file, std::size_t{1} << 20U, "a scenario");
+  out << clean_lines(text ? *text : text.error().text + '\n');
   return true;
 }
 

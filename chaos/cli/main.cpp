@@ -4,11 +4,13 @@
 #include <csignal>
 #include <cstdlib>
 #include <iostream>
+#include <sstream>
 #include <string>
 
 #include "chaos/cli/cluster_command.hpp"
 #include "chaos/cli/commands.hpp"
 #include "chaos/cli/workloads.hpp"
+#include "messages/clean_lines.hpp"
 
 namespace troupe::chaos {
 namespace {
@@ -188,7 +190,10 @@ int run(int count, char** values) {
   try {
     program.parse(count, values);
   } catch (const CLI::ParseError& error) {
-    return program.exit(error) == 0 ? 0 : 2;
+    std::ostringstream complaint;
+    const int status = program.exit(error, std::cout, complaint);
+    std::cerr << clean_lines(complaint.str());
+    return status == 0 ? 0 : 2;
   }
   simulate_args.seed_given = seed_option->count() > 0;
   live_args.seed_given = live_seed_option->count() > 0;
@@ -211,7 +216,7 @@ int main(int count, char** values) {
   try {
     return troupe::chaos::run(count, values);
   } catch (const std::exception& error) {
-    std::cerr << "troupe-chaos: " << error.what() << '\n';
+    std::cerr << "troupe-chaos: " << troupe::clean_lines(error.what()) << '\n';
     return 2;
   }
 }

@@ -9,6 +9,7 @@
 #include "chaos/cli/json.hpp"
 #include "chaos/discovery/live/run_live.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
+#include "messages/clean_lines.hpp"
 #include "runtime/http/http_rules.hpp"
 
 namespace troupe::chaos {
@@ -77,7 +78,8 @@ exit_status run_and_print(const scenario& scenario, const live_request& request,
   try {
     return print_result(scenario, request, options, run(), terminal);
   } catch (const std::exception& error) {
-    terminal.err << "troupe-chaos: FAIL: could not be played: " << error.what() << '\n';
+    terminal.err << "troupe-chaos: FAIL: could not be played: " << clean_lines(error.what())
+                 << '\n';
     return status_of(run_verdict::fail);
   }
 }

@@ -1,12 +1,11 @@
 #include <troupe/load_options.hpp>
 #include <troupe/result.hpp>
+#include <troupe/support/clean_text.hpp>
 
 #include <algorithm>
-#include <fstream>
 #include <iomanip>
 #include <optional>
 #include <ostream>
-#include <sstream>
 
 #include "chaos/cli/commands.hpp"
 #include "chaos/cli/explain.hpp"
@@ -18,26 +17,17 @@
 #include "chaos/discovery/world/discovery_core.hpp"
 #include "chaos/engine/runner/simulate.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
+#include "messages/tables/saved_text.hpp"
 #include "runtime/discovery/models.hpp"
 
 namespace troupe::chaos {
 
 namespace {
 
-std::optional<cost_table> read_costs(const std::string& file, std::string& error_text) {
-  std::ifstream stream(file, std::ios::binary);
-  std::ostringstream text;
-  text << stream.rdbuf();
-  if (!stream) {
-    error_text = file + ": cannot be read";
-    return std::nullopt;
-  }
-  auto loaded = cost_table::read(text.str(), file);
-  if (!loaded) {
-    error_text = std::move(loaded.error().text);
-    return std::nullopt;
-  }
-  return *std::move(loaded);
+result<cost_table> read_costs(const std::string& file) {
+  const auto text = tables::read_text_file(file, std::size_t{1} << 20U, "a table of costs");
+  if (!text) return text.error();
+  return cost_table::read(*text, file);
 }
 
 // Loads the grammar model from the folder where `troupe` finds it.
@@ -76,9 +66,8 @@ std::vector<std::filesystem::path> shipped_scenarios(const terminal& terminal) {
 exit_status simulate_command(const simulate_request& request, terminal& terminal) {
   stage_setup stages;
   if (!request.costs.empty()) {
-    std::string error_text;
-    auto costs = read_costs(request.costs, error_text);
-    if (!costs) return usage_error(terminal, error_text);
+    auto costs = read_costs(request.costs);
+    if (!costs) return usage_error(terminal, costs.error().text);
     stages.costs = std::make_shared<const cost_table>(*std::move(costs));
   }
   if (request.real_stages) {
@@ -131,7 +120,7 @@ exit_status validate_command(const std::vector<std::string>& files, terminal& te
       terminal.err << loaded.error().text << '\n';
       status = 2;
     } else {
-      terminal.out << file << ": holds, " << loaded->faults.size() << " faults\n";
+      terminal.out << clean_text(file) << ": holds, " << loaded->faults.size() << " faults\n";
     }
   }
   return status;

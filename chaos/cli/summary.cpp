@@ -3,6 +3,7 @@
 #include <ostream>
 
 #include "chaos/cli/commands.hpp"
+#include "messages/clean_lines.hpp"
 
 // Functions that the commands for playing scenarios share.
 
@@ -31,7 +32,7 @@ exit_status status_of(run_verdict verdict) noexcept {
 }
 
 exit_status usage_error(terminal& terminal, const std::string& message) {
-  terminal.err << "troupe-chaos: " << message << '\n';
+  terminal.err << "troupe-chaos: " << clean_lines(message) << '\n';
   return 2;
 }
 
@@ -49,7 +50,7 @@ void summarize(const scenario& scenario, const run_options& options, const run_r
   out << painted(report.verdict, terminal.colors) << "  " << scenario.name << ", seed "
       << options.seed << '\n'
       << "  " << scenario.about << "\n\n";
-  for (const auto& reason : report.reasons) out << "  ! " << reason << '\n';
+  for (const auto& reason : report.reasons) out << "  ! " << clean_lines(reason) << '\n';
   if (!report.reasons.empty()) out << '\n';
   out << std::fixed << std::setprecision(1) << "  requests   " << report.accepted
       << ", exactly one answer " << report.answered_once << ", good " << report.good
@@ -72,7 +73,7 @@ bool write_page(const std::string& file, const std::string& page, terminal& term
   std::ofstream stream(file, std::ios::binary);
   stream << page;
   stream.flush();
-  if (!stream) terminal.err << "troupe-chaos: " << file << ": cannot be written\n";
+  if (!stream) terminal.err << "troupe-chaos: " << clean_text(file) << ": cannot be written\n";
   return static_cast<bool>(stream);
 }
 

@@ -1,3 +1,4 @@
+#include <troupe/support/clean_text.hpp>
 #include <troupe/support/text.hpp>
 
 #include <array>
@@ -148,12 +149,12 @@ class swarm {
     stream.flush();
     if (!stream) {
       written_ = false;
-      terminal_.err << "troupe-chaos: " << file.string() << ": cannot be written\n";
+      terminal_.err << "troupe-chaos: " << clean_text(file.string()) << ": cannot be written\n";
       return;
     }
     terminal_.out << "  shrunk to " << shrunk.reproducer.faults.size() << " faults and "
                   << shrunk.result.history.requests.size() << " requests: troupe-chaos simulate "
-                  << file.string() << '\n';
+                  << clean_text(file.string()) << '\n';
   }
 
   const swarm_request& request_;

@@ -1,5 +1,4 @@
 #include <cstdio>
-#include <fstream>
 #include <ostream>
 #include <set>
 #include <vector>
@@ -7,6 +6,9 @@
 #include "chaos/cli/commands.hpp"
 #include "chaos/engine/runner/simulate.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
+#include "messages/tables/saved_text.hpp"
+
+#include <troupe/support/clean_text.hpp>
 
 namespace troupe::chaos {
 
@@ -55,20 +57,22 @@ std::string row_of(const std::string& name, const run_result& result) {
          " |";
 }
 
-std::set<std::string> read_lines(const std::string& file) {
-  std::ifstream stream(file);
+result<std::set<std::string>> read_lines(const std::string& file) {
   std::set<std::string> out;
-  for (std::string line; std::getline(stream, line);) out.insert(line);
+  if (file.empty()) return out;
+  const auto text = tables::read_text_file(file, std::size_t{1} << 20U, "a table of results");
+  if (!text) return text.error();
+  for (std::string_view rest = *text; !rest.empty();) out.emplace(tables::take_line(rest));
+  if (out.empty()) return error{errc::bad_input, file + ": is empty"};
   return out;
 }
 
 }  // namespace
 
 exit_status table_command(const table_request& request, terminal& terminal) {
-  const auto known = read_lines(request.compare_with);
-  if (!request.compare_with.empty() && known.empty()) {
-    return usage_error(terminal, request.compare_with + ": cannot be read");
-  }
+  const auto lines = read_lines(request.compare_with);
+  if (!lines) return usage_error(terminal, lines.error().text);
+  const std::set<std::string>& known = *lines;
   std::vector<std::filesystem::path> files;
   for (const auto& name : request.scenarios) files.push_back(find_scenario(name, terminal));
   if (files.empty()) files = shipped_scenarios(terminal);
@@ -94,7 +98,7 @@ exit_status table_command(const table_request& request, terminal& terminal) {
   if (!request.scenarios.empty()) return status;
   for (const auto& row : stale) {
     if (!row.starts_with("| ") || row.starts_with("| scenario ")) continue;
-    terminal.out << "no longer right: " << row << '\n';
+    terminal.out << "no longer right: " << clean_text(row) << '\n';
     status = 1;
   }
   return status;

@@ -146,16 +146,16 @@ result<std::string> read_file(const std::string& path, std::size_t max_bytes,
   const std::unique_ptr<std::FILE, decltype(close)> file(std::fopen(path.c_str(), "rbe"), close);
   std::string bytes;
   std::array<char, 16'384> block{};
-  while (file && bytes.size() <= max_bytes) {
-    const std::size_t wanted = std::min(block.size(), max_bytes - bytes.size() + 1);
-    const std::size_t size = std::fread(block.data(), 1, wanted, file.get());
-    bytes.append(block.data(), size);
-    if (size < wanted) break;
+  bool fits = true;
+  for (std::size_t size = block.size(); file && fits && size == block.size();) {
+    size = std::fread(block.data(), 1, block.size(), file.get());
+    fits = size <= max_bytes - bytes.size();
+    if (fits) bytes.append(block.data(), size);
   }
   if (!file || std::ferror(file.get()) != 0)
     return error{errc::bad_input, concat({path, ": cannot be read: ", std::strerror(errno),
                                           "; check the name and the rights"})};
-  if (bytes.size() <= max_bytes) return bytes;
+  if (fits) return bytes;
   constexpr std::size_t mebibyte = std::size_t{1} << 20U;
   const std::string limit = max_bytes % mebibyte == 0
                                 ? concat({std::to_string(max_bytes / mebibyte), " MiB"})

@@ -23,8 +23,8 @@ enum class text_encoding : std::uint8_t { utf8, utf16_le, utf16_be, utf32_le, ut
 /// says what the file is if it is no text, such as a workbook.
 [[nodiscard]] result<std::string> decode_text(std::string_view bytes);
 
-/// Reads a file or a pipe as it is, and at most one byte more than `max_bytes`. `kind` is what the
-/// error calls such a file: "a file of hints". Errors begin with the path.
+/// Reads a file or a pipe as it is, unless it has more than `max_bytes`. `kind` is what the error
+/// calls such a file: "a file of hints". Errors begin with the path.
 [[nodiscard]] result<std::string> read_file(const std::string& path, std::size_t max_bytes,
                                             std::string_view kind);
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <set>
 #include <utility>
 
 #include "messages/tables/saved_text.hpp"
@@ -23,11 +24,12 @@ written_time first_time(const table_column& column) {
                                     : read_written_time(*cell).value_or(written_time{});
 }
 
-// A heading that names time counts more than cells that look like times. Of equals, the first wins.
-int time_score(const table_column& column) {
+// Cells that look like times count more than a heading that names time, unless that is the first one.
+int time_score(const table_column& column, bool is_first) {
   if (!has_cells(column)) return -1;
   const written_time time = first_time(column);
-  return (names_time(column.heading) ? 2 : 0) + (time.clock || time.has_date() ? 1 : 0);
+  const int heading_score = is_first ? 3 : 1;
+  return (names_time(column.heading) ? heading_score : 0) + (time.clock || time.has_date() ? 2 : 0);
 }
 
 class series_reader {
@@ -38,11 +40,10 @@ class series_reader {
   result<series_table> read() && {
     if (table_.lines.empty()) return series_table{};
     if (auto error = read_times(take_time_column())) return error;
-    std::vector<std::string> shown_marks;
+    std::set<decimal_mark> marks;
     for (const table_column& column : table_.columns)
-      if (const auto mark = shown_decimal_mark(column.cells))
-        shown_marks.emplace_back(mark == decimal_mark::point ? "0.5" : "0,5");
-    table_mark_ = shown_decimal_mark(shown_marks);
+      if (const auto mark = shown_decimal_mark(column.cells)) marks.insert(*mark);
+    if (marks.size() == 1) table_mark_ = *marks.begin();
     for (std::size_t index = 0; index < table_.columns.size(); ++index)
       if (auto error = read_column(index)) return error;
     return std::move(result_);
@@ -61,7 +62,9 @@ class series_reader {
   // Leaves the column empty. Dates and times of day in two columns are joined, and a date that is written
   // once holds for the rows below it.
   table_column take_time_column() {
-    const auto best = std::ranges::max_element(table_.columns, {}, time_score);
+    const auto best = std::ranges::max_element(table_.columns, {}, [&](const table_column& column) {
+      return time_score(column, &column == table_.columns.data());
+    });
     const written_time time = first_time(*best);
     const bool is_written = time.clock || time.has_date();
     if (!is_written && best != std::ranges::find_if(table_.columns, has_cells))

@@ -116,10 +116,11 @@ bool names_time(std::string_view heading) {
   const std::string word = words_of(heading).front();
   // A capital T is a temperature.
   if (word == "t") return heading.starts_with('t');
-  return is_among(word,
-                  "time times timestamp datetime date ts epoch elapsed seconds millis zeit uhrzeit "
-                  "zeitstempel datum temps heure fecha hora tiempo ora tijd czas tid "
-                  "Время время Дата дата 时间 時間 日期 時刻 日時 日付 시간");
+  return is_among(
+      word,
+      "time times timestamp datetime date ts epoch elapsed sec seconds millis zeit uhrzeit "
+      "zeitstempel datum temps heure fecha hora tiempo ora tijd czas tid "
+      "Время время Дата дата 时间 時間 日期 時刻 日時 日付 시간");
 }
 
 time_reader::time_reader(std::span<const std::string> cells, std::string_view heading,

@@ -35,8 +35,8 @@ exit_code show(const settings_request& request, console& io) {
     if (shipped && key != nullptr && !key->module.empty() && !has_module(io.modules, key->module))
       continue;
     rows.add({{source.key, ink::strong},
-              {clean_text(source.value)},
-              {clean_text(source.origin), shipped ? ink::dim : ink::good}});
+              {source.value},
+              {source.origin, shipped ? ink::dim : ink::good}});
   }
   io.out << rows.text(style_for(io, "auto"), 0);
   return exit_code::done;

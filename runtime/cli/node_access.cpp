@@ -2,6 +2,7 @@
 
 #include <troupe/support/http_get.hpp>
 
+#include "runtime/cli/own_node.hpp"
 #include "runtime/http/access_policy.hpp"
 #include "runtime/http/http_rules.hpp"
 
@@ -26,7 +27,14 @@ std::string default_token_file_for(const std::string& url, const console& io) {
   const auto file = default_token_file(io);
   std::error_code unreadable;
   const bool is_local = http::is_loopback_host(http::host_name_of(http::host_in_url(url)));
-  return is_local && std::filesystem::exists(file, unreadable) ? file : std::string();
+  if (!is_local || !std::filesystem::exists(file, unreadable)) return {};
+  const port_holder holder = holder_of_port(url);
+  if (holder == port_holder::stranger && !http::has_credentials(url)) {
+    console writable = io;
+    print_error(writable, "no node of yours listens at " + url +
+                              ", so your token is not sent; --token-file names one that is");
+  }
+  return holder == port_holder::own_node ? file : std::string();
 }
 
 result<options> load_node_settings(const settings_request& request, const console& io) {

@@ -3,6 +3,7 @@
 #include <stdexcept>
 
 #include <troupe/node.hpp>
+#include <troupe/support/clean_text.hpp>
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/exit_deadline.hpp"
 #include "runtime/cli/node_access.hpp"
@@ -49,7 +50,7 @@ std::string announce(const node& running, const options& settings, const extensi
     if (extension.name) name = extension.name(running);
     if (extension.greeting) greetings += extension.greeting(running, settings, io);
   }
-  io.out << io.program_name << " node " << name << " listens on "
+  io.out << io.program_name << " node " << clean_text(name) << " listens on "
          << url_of(settings.http, running.http_port()) << '\n'
          << greetings << std::flush;
   return name;

@@ -5,8 +5,9 @@
 
 #include <fstream>
 #include <ostream>
-#include <sstream>
 
+#include "messages/clean_lines.hpp"
+#include "messages/tables/saved_text.hpp"
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/node_access.hpp"
 #include "runtime/cli/settings.hpp"
@@ -35,17 +36,9 @@ bool is_url(const std::string& from) {
   return from.starts_with("http://") || from.starts_with("https://");
 }
 
-result<std::string> read_file(const std::string& name) {
-  std::ifstream stream(name, std::ios::binary);
-  std::ostringstream text;
-  if (!stream || !(text << stream.rdbuf())) {
-    return error{errc::bad_input, name + ": cannot be read"};
-  }
-  return std::move(text).str();
-}
-
 result<std::string> fetch(const report_request& request, const console& io) {
-  if (!is_url(request.from)) return read_file(request.from);
+  if (!is_url(request.from))
+    return tables::read_text_file(request.from, http::http_get_limits().max_bytes, "a report");
   const auto token = token_for(request.from, request.token_file, io);
   if (!token) return token;
   auto url = request.from;
@@ -79,7 +72,7 @@ exit_code report(const report_request& request, console& io) {
   const auto& document = *read;
   const auto shown = request.format == "json"   ? sla_report::to_json(document)
                      : request.format == "html" ? sla_report::sla_html(document)
-                                                : sla_report::sla_text(document);
+                                                : clean_lines(sla_report::sla_text(document));
   if (!write(shown, request.output, io)) return exit_code::bad_input;
   for (const auto& one : document.objectives) {
     if (one.state == objective_state::violated) return exit_code::some_rejected;

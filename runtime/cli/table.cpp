@@ -5,6 +5,8 @@
 
 #include "runtime/cli/text_width.hpp"
 
+#include <troupe/support/clean_text.hpp>
+
 namespace troupe::cli {
 namespace {
 
@@ -21,10 +23,12 @@ void trim_end(std::string& line) { line.erase(line.find_last_not_of(' ') + 1); }
 
 void table::add(std::vector<cell> cells) {
   cells.resize(columns_.size());
+  for (cell& entry : cells) entry.text = clean_text(entry.text);
   rows_.push_back({std::move(cells), {}});
 }
 
 void table::note(std::string text, std::size_t column_index) {
+  text = clean_text(text);
   rows_.back().notes.emplace_back(std::move(text), column_index);
 }
 

@@ -1,5 +1,6 @@
 // `troupe token` and `troupe open`.
 
+#include <troupe/support/clean_text.hpp>
 #include <troupe/support/hex.hpp>
 #include <troupe/support/output_file.hpp>
 
@@ -14,6 +15,7 @@
 
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/node_access.hpp"
+#include "runtime/cli/own_node.hpp"
 #include "runtime/http/http_rules.hpp"
 #include "runtime/http/tokens.hpp"
 
@@ -60,7 +62,8 @@ error issue(const token_request& request, console& io) {
       http::issue_token(file, {http::role_named(request.role).value(), request.name});
   if (!token) return token.error();
   io.out << *token << '\n';
-  io.err << "Its hash is in " << http::hashes_file_of(file) << ". Send SIGHUP to a running node.\n";
+  io.err << "Its hash is in " << clean_text(http::hashes_file_of(file))
+         << ". Send SIGHUP to a running node.\n";
   return {};
 }
 
@@ -118,6 +121,15 @@ error open_page(const open_request& request, console& io) {
     return {errc::bad_input, "the address of a node begins with http:// or https://"};
   }
   if (!url.ends_with('/')) url += '/';
+  // A file that the configuration names may be that of a node which runs as another user.
+  options defaults;
+  make_server(defaults, io);
+  const bool has_default_token =
+      request.token_file.empty() && own.token_file == defaults.http.token_file;
+  if (request.url.empty() && has_default_token && holder_of_port(url) == port_holder::stranger) {
+    return {errc::unavailable, "no node of yours listens at " + url +
+                                   "; set http.port, or name a token with --token-file"};
+  }
   const auto& file = request.token_file.empty() ? own.token_file : request.token_file;
   const auto token = request.url.empty() ? http::read_token(file, "the token of the node")
                                          : token_for(url, request.token_file, io);
@@ -125,7 +137,7 @@ error open_page(const open_request& request, console& io) {
     return {errc::bad_config, token.error().text + "; the first `troupe node` creates a token"};
   auto address = percent_encoded(url, ":/[].-_~%");
   if (!token->empty()) address += "#token=" + percent_encoded(*token);
-  io.out << (request.only_prints ? address : "opening " + url) << '\n' << std::flush;
+  io.out << (request.only_prints ? address : "opening " + clean_text(url)) << '\n' << std::flush;
   if (request.only_prints) return {};
   return token->empty() ? start_browser(address, io)
                         : open_through_file(address, file + ".html", io);

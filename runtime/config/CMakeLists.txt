@@ -3,4 +3,4 @@ troupe_library(troupe_config
   SOURCES keys.cpp module_keys.cpp key_values.cpp units.cpp reader.cpp load.cpp service_keys.cpp objectives.cpp pages.cpp reload.cpp
           # `options` has the members of these modules, so each program can load their keys.
           ../store/settings.cpp ../cluster/settings.cpp ../discovery/settings.cpp
-  LIBRARIES troupe_messages troupe_core_sla yaml-cpp)
+  LIBRARIES troupe_messages troupe_tables troupe_core_sla yaml-cpp)

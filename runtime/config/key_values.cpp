@@ -47,8 +47,8 @@ bool assign_text(const config_key& key, std::string_view text, std::string& into
 }
 
 bool assign_flag(std::string_view text, bool& into) {
-  if (text != "true" && text != "false") return false;
-  into = text == "true";
+  if (!equal_ignoring_case(text, "true") && !equal_ignoring_case(text, "false")) return false;
+  into = equal_ignoring_case(text, "true");
   return true;
 }
 

@@ -103,8 +103,8 @@ bool read_field(std::string_view field, std::string_view text, objective& into, 
     return put(into.window, window,
                window >= std::chrono::minutes(1) && window <= std::chrono::hours(24));
   }
-  enabled = text == "true";
-  return text == "true" || text == "false";
+  enabled = equal_ignoring_case(text, "true");
+  return equal_ignoring_case(text, "true") || equal_ignoring_case(text, "false");
 }
 
 std::vector<std::string_view> field_names() {

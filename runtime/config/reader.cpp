@@ -1,5 +1,6 @@
 #include "runtime/config/reader.hpp"
 
+#include "messages/tables/saved_text.hpp"
 #include "runtime/config/in_quotes.hpp"
 #include "runtime/config/objectives.hpp"
 #include "runtime/config/service_keys.hpp"
@@ -193,14 +194,18 @@ error config_error(const std::string& name, std::size_t line, const std::string&
 
 error parse(std::string_view text, const std::string& name, collector& events) {
   if (text.size() > config_text_limit::bytes) {
-    return config_error(name, 0, "larger than 256KiB: this is not a configuration file");
+    return config_error(name, 0,
+                        "larger than 256KiB, the size limit: this is not a configuration file");
   }
-  if (const auto zero = text.find('\0'); zero != std::string_view::npos) {
+  if (const auto zero = text.find('\0');
+      zero != std::string_view::npos && tables::encoding_of(text) == tables::text_encoding::utf8) {
     return config_error(
         name, 0, "has a zero byte at offset " + std::to_string(zero) + ": this is not a text file");
   }
+  const auto decoded = tables::decode_text(text);
+  if (!decoded) return config_error(name, 0, decoded.error().text);
   try {
-    std::istringstream stream{std::string(text)};
+    std::istringstream stream(*decoded);
     YAML::Parser parser(stream);
     while (parser.HandleNextDocument(events)) {
     }

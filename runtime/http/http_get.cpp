@@ -63,6 +63,11 @@ result<std::string> transfer(const char* method, const std::string& url, const s
   const auto outcome = curl_easy_perform(request.get());
   long status = 0;
   curl_easy_getinfo(request.get(), CURLINFO_RESPONSE_CODE, &status);
+  if (outcome == CURLE_WRITE_ERROR) {
+    return error{errc::unavailable, url + ": the response has more than " +
+                                        std::to_string(limits.max_bytes) +
+                                        " bytes, the size limit of a response; is it a node?"};
+  }
   if (outcome != CURLE_OK) {
     return error{errc::unavailable, url + ": " + curl_easy_strerror(outcome) +
                                         "; is a node running there, with HTTP?"};

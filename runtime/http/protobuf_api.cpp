@@ -12,6 +12,7 @@
 
 #include <stdexcept>
 
+#include "messages/protobuf_limits.hpp"
 #include "runtime/http/responses.hpp"
 
 namespace troupe {
@@ -75,11 +76,15 @@ void add_schemas(const protobuf::Descriptor& type, schema_map& schemas) {
 
 error decode(const std::string& body, bool is_json, protobuf::Message& message) {
   const auto problem = "the body is no " + message.GetTypeName();
-  if (!is_json) return message.ParseFromString(body) ? error{} : error{errc::bad_input, problem};
+  if (!is_json) {
+    if (const auto excess = protobuf_limit_check().check(body, *message.GetDescriptor()))
+      return {excess.code, concat({problem, " that is accepted: ", excess.text})};
+    return message.ParseFromString(body) ? error{} : error{errc::bad_input, problem};
+  }
   if (auto excess = check_json_limits(body)) return excess;
   const auto status = protobuf::util::JsonStringToMessage(body, &message);
   if (status.ok()) return {};
-  return {errc::bad_input, concat({problem, ": ", std::string(status.message())})};
+  return {errc::bad_input, concat({problem, ": ", std::string(status.message()).substr(0, 300)})};
 }
 
 http_response encode(const protobuf::Message& message, bool is_json) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "runtime/service/service_metrics.hpp"
+#include "runtime/service/short_deadline.hpp"
 
 namespace troupe::detail {
 
@@ -26,7 +27,32 @@ struct permit_note {
   time_point entered;
 };
 
+class lenient_gate final : public interceptor {
+ public:
+  lenient_gate(std::shared_ptr<breaker_gate> breaker, duration promised_latency)
+      : breaker_(std::move(breaker)), promised_latency_(promised_latency) {}
+
+  interception before(intercepted_call& call) override { return breaker_->before(call); }
+  interception after(const intercepted_call& call, const call_response& response) override {
+    if (!has_missed_short_deadline(call, response, promised_latency_))
+      return breaker_->after(call, response);
+    const auto note = call.note<permit_note>();
+    breaker_->leave(note.permit, errc::cancelled, call.now() - note.entered, call.now());
+    return interception::pass();
+  }
+
+ private:
+  std::shared_ptr<breaker_gate> breaker_;
+  duration promised_latency_;
+};
+
 }  // namespace
+
+std::shared_ptr<interceptor> ignoring_short_deadlines(const std::shared_ptr<breaker_gate>& breaker,
+                                                      duration promised_latency) {
+  if (!breaker || promised_latency <= duration{0}) return breaker;
+  return std::make_shared<lenient_gate>(breaker, promised_latency);
+}
 
 breaker_gate::breaker_gate(std::string service, const service_breaker& rules, logger log)
     : service_(std::move(service)), log_(std::move(log)), breaker_(breaker_options(rules)) {}

@@ -2,6 +2,8 @@
 
 #include <chrono>
 
+#include "runtime/service/short_deadline.hpp"
+
 namespace troupe::detail {
 
 namespace {
@@ -44,6 +46,7 @@ service_metrics::service_metrics(const std::string& service, duration promised_l
       failed_(requests_of(metrics, service, "failed")) {}
 
 interception service_metrics::after(const intercepted_call& call, const call_response& response) {
+  if (has_missed_short_deadline(call, response, promised_latency_)) return interception::pass();
   const errc code = response.failure().code;
   if (code == errc::none || response.was_accepted()) {
     count(code, call.now() - call.arrival());

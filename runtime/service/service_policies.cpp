@@ -7,6 +7,7 @@
 
 #include "runtime/interceptors/call_table.hpp"
 #include "runtime/interceptors/limits.hpp"
+#include "runtime/service/short_deadline.hpp"
 
 namespace troupe::detail {
 
@@ -142,7 +143,8 @@ service_policies make_policies(const std::string& path, const service_definition
   std::vector<interceptor_definition> own = interceptors::limits_of(options);
   own.push_back(definition_of("metrics", position::metrics, out.metrics));
   own.push_back(definition_of("cache", position::cache, out.cache));
-  own.push_back(definition_of("breaker", position::breaker, out.breaker));
+  own.push_back(definition_of("breaker", position::breaker,
+                              ignoring_short_deadlines(out.breaker, options.objective.latency)));
   own.insert(own.end(), options.interceptors.begin(), options.interceptors.end());
   out.chain = interceptors::chain_for(parts, context.target, own);
   const std::size_t never_holding = out.breaker ? 2 : 1;  // metrics and breaker

@@ -196,7 +196,7 @@ std::string to_json(const sla_document& document) {
 }
 
 result<sla_document> read_sla_json(std::string_view text, const std::string& name) {
-  if (const auto excess = check_json_limits(text, report_limits))
+  if (const auto excess = check_json_limits(text, {.max_values = 1U << 22U}))
     return error{excess.code, name + ": " + excess.text};
   try {
     const auto from = json::parse(text);

@@ -2,14 +2,15 @@
 
 #include <troupe/load_options.hpp>
 #include <troupe/module_declaration.hpp>
+#include <troupe/support/clean_text.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
-#include <fstream>
-#include <sstream>
 
 #include "chaos/engine/history/sometimes.hpp"
 #include "chaos/engine/scenario/yaml_fields.hpp"
+#include "chaos/engine/scenario/yaml_limits.hpp"
+#include "messages/tables/saved_text.hpp"
 #include "runtime/config/keys.hpp"
 
 namespace troupe::chaos {
@@ -252,15 +253,16 @@ result<scenario> read_scenario(const std::string& text, const std::string& file,
   problems problems(file);
   YAML::Node root;
   try {
+    yaml_limits::check(text);
     root = YAML::Load(text);
   } catch (const YAML::Exception& exception) {
-    return error{errc::bad_config,
-                 file + ":" + std::to_string(exception.mark.line + 1) + ": " + exception.msg};
+    return error{errc::bad_config, clean_text(file + ":" + std::to_string(exception.mark.line + 1) +
+                                              ": " + exception.msg)};
   }
   try {
     yaml_fields fields(root, "a scenario", problems);
     out = scenario_of_workload(fields, workloads);
-    out.name = std::filesystem::path(file).stem().string();
+    out.name = clean_text(std::filesystem::path(file).stem().string());
     fields.text("name", out.name);
     fields.text("about", out.about);
     std::size_t nodes = out.nodes;
@@ -304,16 +306,9 @@ result<scenario> read_scenario(const std::string& text, const std::string& file,
 }
 
 result<scenario> load_scenario(const std::filesystem::path& file, const workload_list& workloads) {
-  constexpr std::uintmax_t limit = 1U << 20U;
-  std::error_code status;
-  const auto size = std::filesystem::file_size(file, status);
-  if (status) return error{errc::bad_config, file.string() + ": " + status.message()};
-  if (size > limit) return error{errc::bad_config, file.string() + ": larger than 1 MiB"};
-  std::ifstream stream(file, std::ios::binary);
-  std::ostringstream text;
-  text << stream.rdbuf();
-  if (!stream) return error{errc::bad_config, file.string() + ": cannot be read"};
-  return read_scenario(text.str(), file.string(), workloads);
+  const auto text = tables::read_text_file(file, yaml_limits::max_file_bytes, "a scenario");
+  if (!text) return error{errc::bad_config, clean_text(text.error().text)};
+  return read_scenario(*text, file.string(), workloads);
 }
 
 }  // namespace troupe::chaos

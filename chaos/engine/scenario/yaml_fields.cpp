@@ -57,7 +57,7 @@ bool yaml_fields::scalar(std::string_view name, std::string& text, YAML::Node& n
 
 void yaml_fields::text(std::string_view name, std::string& into) {
   YAML::Node node;
-  static_cast<void>(scalar(name, into, node));
+  if (scalar(name, into, node)) into = clean_text(trimmed(into));
 }
 
 void yaml_fields::number(std::string_view name, double& into, double min, double max) {
@@ -136,8 +136,10 @@ void yaml_fields::word(std::string_view name, std::string& into,
   YAML::Node node;
   std::string text;
   if (!scalar(name, text, node)) return;
-  if (std::ranges::find(words, text) != words.end()) {
-    into = text;
+  const auto found = std::ranges::find_if(
+      words, [&](std::string_view word) { return equal_ignoring_case(word, text); });
+  if (found != words.end()) {
+    into = *found;
     return;
   }
   problems_.add(node, std::string(name) + ": '" + text + "' is none of " + join(words, ", "));

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include <troupe/ids.hpp>
+#include <troupe/support/clean_text.hpp>
 
 namespace troupe::chaos {
 
@@ -20,7 +21,8 @@ class problems {
   void add(const YAML::Node& node, const std::string& problem) {
     // yaml-cpp counts lines from 0. If there is no line, it returns -1.
     const auto line = std::max(node.Mark().line, 0) + 1;
-    lines_ += (lines_.empty() ? "" : "\n") + file_ + ":" + std::to_string(line) + ": " + problem;
+    if (!lines_.empty()) lines_ += '\n';
+    lines_ += clean_text(file_ + ":" + std::to_string(line) + ": " + problem);
   }
   [[nodiscard]] bool empty() const noexcept { return lines_.empty(); }
   [[nodiscard]] const std::string& text() const noexcept { return lines_; }
@@ -36,6 +38,7 @@ class yaml_fields {
  public:
   yaml_fields(YAML::Node map, std::string description, problems& problems);
 
+  /// Control characters are escaped, because such a text is printed.
   void text(std::string_view name, std::string& into);
   void number(std::string_view name, double& into, double min, double max);
   void count(std::string_view name, std::size_t& into, std::size_t min, std::size_t max);
@@ -45,7 +48,7 @@ class yaml_fields {
   void rate(std::string_view name, double& into);
   void time(std::string_view name, duration& into);
   void bytes(std::string_view name, double& into);
-  /// Accepts one of `words`.
+  /// Accepts one of `words`, in any case of letters.
   void word(std::string_view name, std::string& into, const std::vector<std::string_view>& words);
   /// Calls `read` with the field's node if the field exists.
   void section(std::string_view name, const std::function<void(const YAML::Node&)>& read);

@@ -12,6 +12,7 @@
 #include <ostream>
 
 #include "actors/cluster/member_table.hpp"
+#include "messages/clean_lines.hpp"
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/node_access.hpp"
 #include "runtime/cli/table.hpp"
@@ -43,12 +44,12 @@ void print_members(const nlohmann::json& view, console& io) {
          {member.at("load").dump()},
          {join(member.at("services").get<std::vector<std::string>>(), ", ")}});
   }
-  io.out << "The cluster as " << view.value("self", "") << " sees it:\n\n"
+  io.out << "The cluster as " << clean_text(view.value("self", "")) << " sees it:\n\n"
          << members.text(style_for(io, "auto"), 2);
   if (view.value("address", "").empty())
     io.out << "\nThis node was started without --cluster and --join, so it stays alone.\n";
   if (const auto problem = view.value("problem", ""); !problem.empty())
-    io.out << '\n' << problem << '\n';
+    io.out << '\n' << clean_text(problem) << '\n';
   if (view.at("partitioned"))
     io.out << "If the suspects are lost for good, use `troupe cluster remove NAME`.\n";
 }
@@ -64,7 +65,7 @@ void print_drained(const nlohmann::json& view, console& io) {
       std::any_of(members.begin(), members.end(), [](const nlohmann::json& member) {
         return member.at("state") == "up" && !member.at("draining");
       });
-  io.out << view.value("self", "")
+  io.out << clean_text(view.value("self", ""))
          << (has_successor ? " is drained.\n"
                            : " drains, but keeps its work, because no other member can take it.\n")
          << "The same command with `resume` in place of `drain` ends that.\n";
@@ -120,9 +121,9 @@ exit_code call_node(const cluster_call& call, console& io) try {
   if (call.order == "drain") return wait_for_drain(url, *token, io);
   const auto view = nlohmann::json::parse(*page);
   if (call.order == "leave") {
-    io.out << view.value("self", "") << " hands over its work and leaves.\n";
+    io.out << clean_text(view.value("self", "")) << " hands over its work and leaves.\n";
   } else if (call.as_json) {
-    io.out << *page;
+    io.out << clean_lines(*page);
   } else {
     print_members(view, io);
   }
@@ -178,7 +179,7 @@ error write_certificates(const certificates_request& request, console& io) {
   if (!std::filesystem::exists(authority + ".pem", failure) &&
       !std::filesystem::exists(authority + ".key", failure)) {
     if (auto problem = write_pair(authority, cluster::make_authority())) return problem;
-    io.out << request.folder
+    io.out << clean_text(request.folder)
            << "/ca.key admits any node to the cluster. Keep it away from the nodes.\n";
   }
   const auto certificate = http::read_small_file(authority + ".pem", "--to");
@@ -192,7 +193,7 @@ error write_certificates(const certificates_request& request, console& io) {
       return problem;
     if (auto problem = write_overlay(name, stem, authority)) return problem;
     io.out << name << ": valid for " << request.days << " days; use it with --config "
-           << request.folder << '/' << name << ".yaml\n";
+           << clean_text(request.folder) << '/' << name << ".yaml\n";
   }
   return {};
 }

@@ -1,3 +1,4 @@
+#include <troupe/support/clean_text.hpp>
 #include <troupe/support/http_get.hpp>
 
 #include <CLI/CLI.hpp>
@@ -40,7 +41,8 @@ exit_code save(const save_request& request, console& io) {
     return exit_code::bad_input;
   }
   const auto& [entries, bytes] = *result;
-  io.out << request.to << ": " << entries << " answers, " << bytes << " bytes\n" << std::flush;
+  io.out << clean_text(request.to) << ": " << entries << " answers, " << bytes << " bytes\n"
+         << std::flush;
   return exit_code::done;
 }
 

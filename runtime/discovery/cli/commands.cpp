@@ -5,6 +5,8 @@
 #include "runtime/cli/node_access.hpp"
 #include "runtime/discovery/cli/session.hpp"
 
+#include <optional>
+
 namespace troupe::cli {
 
 CLI::Option& add_names_option(CLI::App& command, settings_request& request,
@@ -85,9 +87,12 @@ void troupe::discovery_commands(cli::command_table& program) {
            "       'http://127.0.0.1:8080/v1/discover?mode=fast&deadline_ms=500'\n"
            "  curl -X POST --oauth2-bearer \"$(cat ~/.local/state/troupe/token)\" \\\n"
            "       'http://127.0.0.1:8080/v1/breakers/order?dependency=grammar&order=reset'\n",
-       .adjust = [](loaded_options& settings, const console& io) {
+       // A reload must not change the setting, though the other node may have ended by then.
+       .adjust = [token_file = std::make_shared<std::optional<std::string>>()](
+                     loaded_options& settings, const console& io) {
          cache_section& cache = settings.values.cache;
-         if (cache.warm_token_file.empty())
-           cache.warm_token_file = default_token_file_for(cache.warm_from, io);
+         if (!cache.warm_token_file.empty()) return;
+         if (!*token_file) *token_file = default_token_file_for(cache.warm_from, io);
+         cache.warm_token_file = **token_file;
        }});
 }

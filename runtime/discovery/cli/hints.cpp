@@ -4,14 +4,17 @@
 
 #include <algorithm>
 #include <fstream>
-#include <sstream>
 
 #include "actors/discovery/pipeline/formats/format_rows.hpp"
 #include "actors/discovery/pipeline/grammar/message_body.hpp"
 #include "actors/discovery/pipeline/questions/hint_text.hpp"
+#include "messages/tables/saved_text.hpp"
 
 namespace troupe::cli {
 namespace {
+
+constexpr std::size_t small_file_bytes = std::size_t{4} << 20U;
+constexpr std::size_t max_hints = 4096;
 
 bool is_applied(const field_hint& hint, const format& inferred) {
   return std::ranges::any_of(inferred.types, [&](const message_type& type) {
@@ -27,13 +30,7 @@ bool is_applied(const field_hint& hint, const format& inferred) {
 }  // namespace
 
 result<std::string> read_small_file(const std::string& path) {
-  std::string text(std::size_t{4} << 20U, '\0');
-  std::ifstream stream(path, std::ios::binary);
-  stream.read(text.data(), std::ssize(text));
-  if (!stream.eof())
-    return error{errc::bad_input, path + ": cannot be read, or has more than 4 MiB"};
-  text.resize(static_cast<std::size_t>(stream.gcount()));
-  return text;
+  return tables::read_text_file(path, small_file_bytes, "readings and hints");
 }
 
 result<std::vector<field_hint>> load_hints(const std::vector<std::string>& texts,
@@ -41,11 +38,17 @@ result<std::vector<field_hint>> load_hints(const std::vector<std::string>& texts
   const auto content = file.empty() ? result<std::string>("") : read_small_file(file);
   if (!content) return content.error();
   std::vector<std::pair<std::string, std::string>> sources;  // origin and text
-  std::istringstream lines(*content);
-  std::string line;
-  for (int number = 1; std::getline(lines, line); ++number)
-    if (!trimmed(line).empty() && line.front() != '#')
-      sources.emplace_back(file + ", line " + std::to_string(number) + ": ", line);
+  std::string_view lines = *content;
+  for (int number = 1; !lines.empty(); ++number) {
+    const std::string plain = tables::with_ascii_forms(tables::take_line(lines));
+    const std::string_view line = trimmed(std::string_view(plain).substr(0, plain.find('#')));
+    if (line.empty() || line.starts_with("```")) continue;
+    sources.emplace_back(file + ", line " + std::to_string(number) + ": ", line);
+    if (sources.size() > max_hints)
+      return error{errc::too_large,
+                   concat({sources.back().first, "more than ", std::to_string(max_hints),
+                           " hints, the limit of hints in a file; leave some out"})};
+  }
   for (const auto& text : texts) sources.emplace_back("--hint ", text);
   std::vector<field_hint> hints;
   for (const auto& [origin, text] : sources) {
@@ -57,9 +60,14 @@ result<std::vector<field_hint>> load_hints(const std::vector<std::string>& texts
 }
 
 error save_hints(std::span<const field_hint> hints, const std::string& file) {
-  const auto before = read_small_file(file);
-  std::ofstream stream(file, std::ios::app);
-  if (before && !before->empty() && !before->ends_with('\n')) stream << '\n';
+  const auto bytes = tables::read_file(file, small_file_bytes, "hints");
+  const auto before = bytes ? tables::decode_text(*bytes) : std::string();
+  if (!before) return {errc::bad_input, concat({file, ": ", before.error().text})};
+  // UTF-8 behind UTF-16 could not be read, so such a file is written again.
+  const bool is_wide = bytes && tables::encoding_of(*bytes) != tables::text_encoding::utf8;
+  std::ofstream stream(file, is_wide ? std::ios::trunc : std::ios::app);
+  if (is_wide) stream << *before;
+  if (!before->empty() && !before->ends_with('\n')) stream << '\n';
   for (const auto& hint : hints) stream << questions::hint_text(hint) << '\n';
   return stream.flush() ? error{} : error{errc::bad_input, "cannot write " + file};
 }

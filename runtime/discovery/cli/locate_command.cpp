@@ -24,29 +24,36 @@ struct locate_request : question_request {
   std::string time;
   std::string name = "value";
   double max_shift = 90;
+  std::string decimal_mark;
+  std::string date_order;
+  std::string time_unit;
 };
 
-using quantity_list = std::vector<questions::readings>;
+double seconds_spanned(const traffic_group& group) {
+  return std::chrono::duration<double>(
+             std::ranges::max(group.messages, {}, &message::since_start).since_start)
+      .count();
+}
 
-result<quantity_list> read_readings(const locate_request& request, double start) {
-  if (!request.values_file.empty()) {
-    const auto text = read_small_file(request.values_file);
-    if (!text) return text.error();
-    auto read = questions::parse_readings(*text, start);
-    if (!read) read.error().text.insert(0, request.values_file + ": ");
-    return read;
-  }
-  questions::readings single{parser::unique_names().take(request.name)};
-  if (!single.add_value(request.value))
-    return error{errc::bad_config, "expected --values FILE, or --value with a number such as 23.5"};
-  if (request.time.empty()) return quantity_list{single};
-  const auto seconds = questions::parse_time(request.time, start);
-  if (!seconds)
-    return error{errc::bad_config,
-                 "--at " + request.time +
-                     ": expected a time such as 12:03, 2024-01-15 12:03:10 or 95.5 (seconds)"};
-  single.seconds = {*seconds};
-  return quantity_list{single};
+/// Says on the error stream what was guessed or left out.
+result<std::vector<questions::readings>> read_readings(const locate_request& request,
+                                                       const traffic_group& group, console& io) {
+  const auto options =
+      tables::notation_options::parse(request.decimal_mark, request.date_order, request.time_unit);
+  if (!options) return options.error();
+  const double start = std::chrono::duration<double>(group.start_time).count();
+  const auto context =
+      questions::context_of_capture({start, start + seconds_spanned(group)}, *options);
+  const bool has_file = !request.values_file.empty();
+  const auto text = has_file ? read_small_file(request.values_file) : std::string();
+  if (!text) return text.error();
+  auto read = has_file
+                  ? questions::parse_readings(*text, context)
+                  : questions::parse_reading(request.name, request.value, request.time, context);
+  const std::string origin = has_file ? request.values_file + ": " : "";
+  if (!read) return error{read.error().code, origin + read.error().text};
+  for (const std::string& warning : read->warnings) print_error(io, origin + warning);
+  return std::move(read->quantities);
 }
 
 /// Removes the readings that lie outside of the capture, and says so. It is an error if none is left.
@@ -54,9 +61,7 @@ error keep_within(questions::readings& measured, const traffic_group& group, dou
                   console& io) {
   if (measured.seconds.empty()) return {};
   const auto start = std::chrono::duration<double>(group.start_time).count();
-  const auto span = std::chrono::duration<double>(
-                        std::ranges::max(group.messages, {}, &message::since_start).since_start)
-                        .count();
+  const double span = seconds_spanned(group);
   if (span == 0)
     return {errc::bad_input,
             "the messages have no times; --value without --at looks in all of them"};
@@ -65,7 +70,7 @@ error keep_within(questions::readings& measured, const traffic_group& group, dou
   const auto end =
       std::ranges::upper_bound(measured.seconds, span + max_shift) - measured.seconds.begin();
   const auto outside = measured.seconds.size() - static_cast<std::size_t>(end - begin);
-  const auto text = concat({measured.name, ": ", counted(outside, "reading"),
+  const auto text = concat({measured.title, ": ", counted(outside, "reading"),
                             " outside of the capture, which runs from ", grammar::date_text(start),
                             " to ", grammar::date_text(start + span), " UTC"});
   if (begin == end)
@@ -79,7 +84,7 @@ error keep_within(questions::readings& measured, const traffic_group& group, dou
 
 std::string locations_text(const questions::readings& measured,
                            const std::vector<questions::location>& locations, const style& style) {
-  auto text = paint(style, ink::heading, measured.name) + "  " +
+  auto text = paint(style, ink::heading, measured.title) + "  " +
               counted(measured.values.size(), "reading") + '\n';
   if (locations.empty())
     return text +
@@ -134,8 +139,7 @@ nlohmann::ordered_json locations_json(const std::vector<questions::location>& lo
 exit_code answer_locate(const locate_request& request, console& io) {
   const auto group = read_group(request.file, request.group, io);
   if (!group) return reject_question(io, group.error());
-  auto quantities =
-      read_readings(request, std::chrono::duration<double>((*group)->start_time).count());
+  auto quantities = read_readings(request, **group, io);
   if (!quantities) return reject_question(io, quantities.error());
   const auto inferred = infer_for_question(**group, request, io);
   if (!inferred) return reject_question(io, inferred.error());
@@ -151,7 +155,7 @@ exit_code answer_locate(const locate_request& request, console& io) {
     }
     if (io.poll_signal()) return exit_code::too_late;
     const auto locations = questions::locate(**group, traffic, measured, request.max_shift);
-    json[measured.name] = locations_json(locations);
+    json[measured.title] = locations_json(locations);
     if (request.format == "text")
       io.out << locations_text(measured, locations, style_for(io, "auto")) << std::flush;
     if (locations.empty()) continue;
@@ -160,7 +164,7 @@ exit_code answer_locate(const locate_request& request, console& io) {
     const bool is_clear = locations.size() == 1 || best.confidence >= 0.5;
     if (best.can_be_hinted && is_clear) hints.push_back(hint_of(best));
     if (!is_clear)
-      print_error(io, measured.name + ": several bytes fit; more readings would tell which");
+      print_error(io, measured.title + ": several bytes fit; more readings would tell which");
   }
   if (request.format == "json") io.out << json.dump(2) << '\n';
   const auto error = offer_hints(hints, request, request.file, **group, io);
@@ -202,6 +206,14 @@ void add_locate_command(CLI::App& program, chosen_command& chosen) {
       ->type_name("SECONDS")
       ->check(CLI::Range(0.0, 86'400.0))
       ->capture_default_str();
+  command.add_option("--decimal-mark", request->decimal_mark, "Decides what 1,651 and 1.651 are")
+      ->type_name("point|comma");
+  command.add_option("--date-order", request->date_order, "Decides which day 3/5/2024 is")
+      ->type_name("dmy|mdy|ymd");
+  command
+      .add_option("--time-unit", request->time_unit,
+                  "What times in plain numbers count; days are those of spreadsheets")
+      ->type_name("ns|us|ms|s|min|h|days");
   add_question_options(command, *request, true);
   command.callback([request, &chosen] {
     chosen = [request](console& io) { return answer_locate(*request, io); };

@@ -90,8 +90,8 @@ error offer_hints(std::span<const field_hint> hints, const question_request& req
     });
     io.out << "\nTo have the name in the report and in the exports:\n  troupe discover "
            << std::quoted(clean_text(capture))
-           << (group.l4 == transport::none ? "" : " --group '" + group.name + "'") << ' '
-           << (saves ? "--hints " + request.hints_file : options) << '\n';
+           << (group.l4 == transport::none ? "" : " --group '" + clean_text(group.name) + "'")
+           << ' ' << (saves ? "--hints " + clean_text(request.hints_file) : options) << '\n';
   }
   return saves ? save_hints(hints, request.hints_file) : error{};
 }

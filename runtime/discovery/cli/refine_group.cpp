@@ -2,13 +2,12 @@
 
 #include <algorithm>
 #include <chrono>
-#include <fstream>
 #include <future>
-#include <sstream>
 #include <stop_token>
 
 #include "actors/discovery/pipeline/formats/refine.hpp"
 #include "actors/discovery/pipeline/parser/parse_all.hpp"
+#include "messages/tables/saved_text.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -72,11 +71,10 @@ refined_group refine_and_parse(const stored_format& stored, const traffic_group&
 }  // namespace
 
 result<std::vector<stored_format>> read_stored_formats(const std::string& path) {
-  std::ifstream stream(path, std::ios::binary);
-  std::ostringstream text;
-  if (!stream || !(text << stream.rdbuf()))
-    return error{errc::bad_input, path + ": cannot be read, or is empty"};
-  auto read = read_formats(std::move(text).str());
+  const auto text = tables::read_text_file(path, std::size_t{256} << 20U, "a stored format");
+  if (!text) return text.error();
+  if (text->empty()) return error{errc::bad_input, path + ": is empty"};
+  auto read = read_formats(*text);
   if (!read) read.error().text.insert(0, path + ": ");
   return read;
 }

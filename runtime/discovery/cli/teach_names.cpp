@@ -110,8 +110,8 @@ result<own_name> learn(const std::string& name, const std::vector<std::string>& 
   const auto recognised = std::ranges::count_if(examples, [&](const auto& flow) {
     return classifier::match_own_names({&*learnt, 1}, flow.view(), flow.label).has_value();
   });
-  io.out << name << ": recognises " << recognised << " of the " << counted(examples.size(), "flow")
-         << " that it was taught\n";
+  io.out << clean_text(name) << ": recognises " << recognised << " of the "
+         << counted(examples.size(), "flow") << " that it was taught\n";
   return learnt;
 }
 
@@ -142,11 +142,11 @@ error update_names(const fs::path& path, const teach_request& request,
   for (const auto& [name, paths] : *files) {
     auto learnt = learn(name, paths, request, model, io);
     if (!learnt) return learnt.error();
-    if (remove(name)) io.out << name << ": this replaces what was taught before\n";
+    if (remove(name)) io.out << clean_text(name) << ": this replaces what was taught before\n";
     names->push_back(*std::move(learnt));
   }
   if (auto error = save(*names, path)) return error;
-  io.out << path.string() << ": "
+  io.out << clean_text(path.string()) << ": "
          << (names->empty() ? "no names" : clean_text(join(*names, ", ", &own_name::name))) << '\n';
   return {};
 }

@@ -2,6 +2,7 @@
 
 #include <troupe/discovery/capture.hpp>
 #include <troupe/result.hpp>
+#include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
 
 #include <ostream>
@@ -112,7 +113,7 @@ exit_code train_classifier_command(const train_classifier_request& request, cons
     if (!folder) return reject(folder.error(), exit_code::bad_input);
     for (const std::string& problem : folder->problems) print_error(io, problem);
     all_read = all_read && folder->problems.empty();
-    io.out << path << ": " << folder->flows.size() << " labelled flows, and "
+    io.out << clean_text(path) << ": " << folder->flows.size() << " labelled flows, and "
            << folder->declared_flows << " that their headers name\n";
     std::ranges::move(folder->flows, std::back_inserter(flows));
   }
@@ -130,7 +131,7 @@ exit_code train_classifier_command(const train_classifier_request& request, cons
     const auto model = classifier::train_classifier(*trials, options);
     if (const error error = classifier::save_model(model, request.model))
       return reject(error, exit_code::usage);
-    io.out << request.model << ": " << model.name << ", " << model.ensemble.labels.size()
+    io.out << clean_text(request.model + ": " + model.name) << ", " << model.ensemble.labels.size()
            << " labels, " << model.ensemble.vocab.entries().size() << " features\n";
   }
   return all_read ? exit_code::done : exit_code::some_rejected;

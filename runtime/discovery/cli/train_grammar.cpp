@@ -7,6 +7,7 @@
 #include <troupe/result.hpp>
 #include <troupe/support/output_file.hpp>
 #include "actors/discovery/pipeline/grammar_training/training_evaluation.hpp"
+#include "messages/clean_lines.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -85,11 +86,11 @@ std::array<std::string, 2> run_training(const train_grammar_request& request,
   const grammar::grammar_trainer trainer(request.options, [&](const std::string& text) {
     if (const auto signal = io.poll_signal())
       throw training_interrupted("stopped by " + *signal + "; nothing was written");
-    io.out << text << '\n' << std::flush;
+    io.out << clean_lines(text) << '\n' << std::flush;
   });
   const auto model = trainer.fine_tuned(data.to_learn());
   const auto figures = figures_of(trainer, model, data, request.evaluate);
-  io.out << figures;
+  io.out << clean_lines(figures);
   return {grammar::encode_grammar_model(model),
           grammar::model_card(model, request.options, data.to_learn(), figures)};
 }
@@ -126,7 +127,8 @@ exit_code train_grammar_command(const train_grammar_request& request, console& i
     if (const auto error = files[i]->commit()) return reject(error.text, exit_code::usage);
   }
   if (!files.empty())
-    io.out << request.output << ": " << request.options.name << "; its card: " << card << '\n';
+    io.out << clean_text(request.output + ": " + request.options.name + "; its card: " + card)
+           << '\n';
   return exit_code::done;
 }
 

@@ -5,22 +5,26 @@
 #include <troupe/support/json_limits.hpp>
 
 #include <google/protobuf/descriptor.h>
-#include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 #include <google/protobuf/util/json_util.h>
 #include <google/protobuf/util/type_resolver_util.h>
-#include <google/protobuf/wire_format_lite.h>
 
+#include <algorithm>
 #include <cctype>
 #include <cmath>
 
+#include "messages/protobuf_limits.hpp"
 #include "runtime/discovery/wire/body_kind.hpp"
+#include "runtime/discovery/wire/timed_body.hpp"
 #include "runtime/discovery/wire/to_proto.hpp"
 
 namespace troupe::wire {
 namespace {
 
 namespace pb = google::protobuf;
+
+constexpr std::size_t max_name_bytes = 8192;  // as much as fits into the parameter
+constexpr std::size_t max_reason_bytes = 300;
 
 error bad_input(std::string text) { return {errc::bad_input, std::move(text)}; }
 
@@ -29,47 +33,6 @@ error too_large(std::string text) { return {errc::too_large, std::move(text)}; }
 std::string member_path(int index, std::string_view member) {
   return "messages[" + std::to_string(index) + "]." + std::string(member);
 }
-
-// ---- limits, before memory is allocated -------------------------------------------------------
-
-// Counts the fields of the request and, one level down, of its messages. An empty message takes two
-// bytes of a body and about eighty bytes of memory, so a limit for the size of the body is not
-// enough.
-class field_counter {
- public:
-  explicit field_counter(std::uint64_t limit) : left_(limit) {}
-
-  // Returns 1 if the number of fields is allowed, 0 if there are too many, and -1 if the body is
-  // not valid Protobuf.
-  int count(std::string_view body, bool outer) {
-    pb::io::ArrayInputStream bytes(body.data(), static_cast<int>(body.size()));
-    pb::io::CodedInputStream in(&bytes);
-    while (const auto tag = in.ReadTag()) {
-      if (left_-- == 0) return 0;
-      const bool inner = outer && tag == messages_tag;
-      if (!inner) {
-        if (!pb::internal::WireFormatLite::SkipField(&in, tag)) return -1;
-        continue;
-      }
-      if (const int state = count_inner(in, body); state != 1) return state;
-    }
-    return in.ConsumedEntireMessage() ? 1 : -1;
-  }
-
- private:
-  static constexpr std::uint32_t messages_tag = (2U << 3U) | 2U;  // field 2, length-delimited
-
-  int count_inner(pb::io::CodedInputStream& in, std::string_view body) {
-    std::uint32_t size = 0;
-    if (!in.ReadVarint32(&size)) return -1;
-    const auto start = static_cast<std::size_t>(in.CurrentPosition());
-    if (size > body.size() - start) return -1;
-    const int state = count(body.substr(start, size), false);
-    return state == 1 && !in.Skip(static_cast<int>(size)) ? -1 : state;
-  }
-
-  std::uint64_t left_;
-};
 
 // ---- from Protobuf to plain values ------------------------------------------------------------
 
@@ -103,7 +66,7 @@ error read_message(request_message& out, InputMessage& proto, int index,
   if (out.bytes.size() > limits.message_bytes) {
     return too_large(member_path(index, proto.has_hex() ? "hex" : "data") + " has " +
                      std::to_string(out.bytes.size()) + " bytes, the limit for one message is " +
-                     std::to_string(limits.message_bytes));
+                     std::to_string(limits.message_bytes) + " (ingest.message_limit_bytes)");
   }
   if (proto.direction() < 0 || proto.direction() > Direction::s2c) {
     return bad_input(member_path(index, "direction") + ": expected c2s or s2c");
@@ -147,6 +110,9 @@ error read_settings(discover_body& out, DiscoverRequest& proto) {
     }
     if (auto error = apply_parameter(out, "fallback", order)) return error;
   }
+  if (proto.name().size() > max_name_bytes)
+    return too_large("name has more than " + std::to_string(max_name_bytes) +
+                     " bytes, the limit of a name");
   out.name = std::move(*proto.mutable_name());
   out.groups.assign(proto.groups().begin(), proto.groups().end());
   return {};
@@ -178,13 +144,13 @@ decoded from_proto(DiscoverRequest& proto, const body_limits& limits) {
 std::uint64_t max_fields(const body_limits& limits) { return 8ULL * limits.messages + 64; }
 
 decoded from_binary(std::string_view body, const body_limits& limits) {
-  field_counter counter(max_fields(limits));
-  switch (counter.count(body, true)) {
-    case 1: break;
-    case 0:
-      return too_large("the request has more than " + std::to_string(limits.messages) +
-                       " messages: send fewer, or a capture");
-    default: return bad_input("the body is not a DiscoverRequest: its Protobuf encoding is broken");
+  // The only list of numbers is that of the fallbacks.
+  protobuf_limit_check counter({.max_fields = max_fields(limits), .max_packed_numbers = 64});
+  if (const auto excess = counter.check(body, *DiscoverRequest::descriptor())) {
+    if (excess.code != errc::too_large)
+      return bad_input("the body is not a DiscoverRequest: " + excess.text);
+    return too_large("a request may have " + std::to_string(limits.messages) +
+                     " messages (ingest.group_budget_messages), and " + excess.text);
   }
   DiscoverRequest request;
   if (!request.ParseFromArray(body.data(), static_cast<int>(body.size()))) {
@@ -192,7 +158,8 @@ decoded from_binary(std::string_view body, const body_limits& limits) {
   }
   if (static_cast<std::uint64_t>(request.messages_size()) > limits.messages) {
     return too_large("the request has " + std::to_string(request.messages_size()) +
-                     " messages, the limit is " + std::to_string(limits.messages));
+                     " messages, the limit is " + std::to_string(limits.messages) +
+                     " (ingest.group_budget_messages)");
   }
   return from_proto(request, limits);
 }
@@ -207,17 +174,56 @@ pb::util::TypeResolver& types() {
 // code.
 std::string reason_of(const std::string& status) {
   const auto colon = status.find(':');
-  return clean_text(colon == std::string::npos ? status : status.substr(colon + 1));
+  return clean_text(status.substr(colon == std::string::npos ? 0 : colon + 1, max_reason_bytes));
 }
 
-decoded from_json(std::string_view body, const body_limits& limits) {
+// Hands a text to the parser in blocks, and ends early when the time is over. The blocks grow, because
+// the parser reads a token that a block has cut again from its beginning.
+class timed_stream final : public pb::io::ZeroCopyInputStream {
+ public:
+  timed_stream(std::string_view text, const std::function<bool()>& is_late)
+      : text_(text), is_late_(is_late) {}
+
+  bool Next(const void** data, int* size) override {
+    const std::string_view block =
+        text_.substr(offset_, std::max<std::size_t>(65'536, offset_ / 4));
+    was_cut = offset_ > 0 && !block.empty() && is_late_();
+    *data = block.data();
+    *size = static_cast<int>(block.size());
+    offset_ += block.size();
+    return !block.empty() && !was_cut;
+  }
+  void BackUp(int count) override { offset_ -= static_cast<std::size_t>(count); }
+  bool Skip(int count) override {
+    offset_ = std::min(text_.size(), offset_ + static_cast<std::size_t>(count));
+    return offset_ < text_.size();
+  }
+  [[nodiscard]] std::int64_t ByteCount() const override {
+    return static_cast<std::int64_t>(offset_);
+  }
+
+  bool was_cut = false;
+
+ private:
+  std::string_view text_;
+  std::size_t offset_ = 0;
+  const std::function<bool()>& is_late_;
+};
+
+decoded from_json(std::string_view body, const body_limits& limits,
+                  const std::function<bool()>& is_late) {
+  if (body.starts_with("\xef\xbb\xbf")) body.remove_prefix(3);  // RFC 8259, section 8.1
   if (auto error = check_json_limits(body, {.max_depth = 16, .max_values = max_fields(limits)}))
     return error;
-  pb::io::ArrayInputStream in(body.data(), static_cast<int>(body.size()));
+  timed_stream in(body, is_late);
   std::string binary;
   pb::io::StringOutputStream out(&binary);
   const auto status =
       pb::util::JsonToBinaryStream(&types(), "t/troupe.wire.DiscoverRequest", &in, &out);
+  if (in.was_cut)
+    return error{
+        errc::deadline_exceeded,
+        "the deadline passed while the JSON was read; raise deadline_ms, or send Protobuf"};
   if (!status.ok())
     return bad_input("the JSON body does not hold: " + reason_of(status.ToString()));
   return from_binary(binary, limits);
@@ -234,12 +240,17 @@ decoded from_capture(std::string_view body) {
 
 decoded decode_body(std::string_view content_type, std::string_view body,
                     const body_limits& limits) {
+  return decode_body_in_time(content_type, body, limits, [] { return false; });
+}
+
+decoded decode_body_in_time(std::string_view content_type, std::string_view body,
+                            const body_limits& limits, const std::function<bool()>& is_late) {
   if (body.size() > limits.bytes || body.size() > INT32_MAX) {
     return too_large("the body has " + std::to_string(body.size()) + " bytes, the limit is " +
                      std::to_string(limits.bytes));
   }
   const auto kind = body_kind_of(content_type);
-  if (kind == body_kind::json) return from_json(body, limits);
+  if (kind == body_kind::json) return from_json(body, limits, is_late);
   if (kind == body_kind::protobuf) return from_binary(body, limits);
   if (kind == body_kind::capture) return from_capture(body);
   return bad_input("content type \"" + clean_text(media_type(content_type).substr(0, 80)) +

@@ -1,4 +1,5 @@
 #include <troupe/store.hpp>
+#include <troupe/support/clean_text.hpp>
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
@@ -55,7 +56,7 @@ result<exit_code> verify_log(const durable_store& source, const std::string& kno
   const auto verdict = source.verify_audit(known_hash);
   if (!verdict) return verdict.error();
   if (!verdict->problem.empty()) {
-    io.out << "The audit log was tampered with: " << verdict->problem << ".\n";
+    io.out << "The audit log was tampered with: " << clean_text(verdict->problem) << ".\n";
     return exit_code::differs;
   }
   io.out << "The audit log is intact. Records: " << verdict->records << '\n';

@@ -22,8 +22,8 @@ namespace troupe::grammar {
 namespace {
 
 constexpr std::uint32_t max_flow = 1'000'000;
-constexpr double max_seconds = 9e9;                            // fits into 64 bits of nanoseconds
-constexpr std::size_t max_file_bytes = std::size_t{1} << 30U;  // after decompression
+constexpr double max_seconds = 9e9;                              // fits into 64 bits of nanoseconds
+constexpr std::size_t max_file_bytes = std::size_t{256} << 20U;  // after decompression
 
 /// Says what is wrong with a line. `read_labelled_protocol` catches it and adds the line's number.
 struct bad_line : std::runtime_error {
@@ -109,8 +109,10 @@ result<std::string> read_inflated(const std::string& path) {
   std::array<char, 65536> part{};
   int bytes_read = 0;
   while ((bytes_read = gzread(in.get(), part.data(), part.size())) > 0) {
-    text.append(part.data(), static_cast<std::size_t>(bytes_read));
-    if (text.size() > max_file_bytes) return input_error(path + ": more than 1 GiB are too much");
+    const auto size = static_cast<std::size_t>(bytes_read);
+    if (text.size() + size > max_file_bytes)
+      return input_error(path + ": has more than 256 MiB, the size limit of labelled messages");
+    text.append(part.data(), size);
   }
   int code = Z_OK;
   const std::string reason = gzerror(in.get(), &code);

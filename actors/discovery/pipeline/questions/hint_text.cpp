@@ -11,6 +11,7 @@
 
 #include "actors/discovery/pipeline/parser/export_text.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
+#include "messages/tables/saved_text.hpp"
 
 namespace troupe::questions {
 
@@ -33,7 +34,7 @@ constexpr auto order_words = std::to_array<std::pair<std::string_view, byte_orde
 constexpr auto sign_words = std::to_array<std::pair<std::string_view, bool>>({{"signed", true}});
 
 std::vector<std::string> words_of(std::string_view text) {
-  std::istringstream stream{std::string(text)};
+  std::istringstream stream{tables::with_ascii_forms(text)};
   return {std::istream_iterator<std::string>(stream), {}};
 }
 
@@ -79,13 +80,13 @@ result<field_hint> parse_hint(std::string_view text) {
     return reject("expected a name of a-z, 0-9 and _ behind the =");
   field_hint hint{.name = meaning.front(), .type = position.size() == 2 ? position.front() : ""};
   for (const auto& word : std::span(meaning).subspan(1))
-    if (!apply_word(word, hint))
+    if (!apply_word(tables::lower_case(word), hint))
       return reject(concat({word, " is neither a known word nor a scale"}));
   const std::string_view bytes = position.back();
   if (bytes.front() >= 'a' && bytes.find(':') == std::string_view::npos) {
     hint.inferred_name = bytes;
     hint.keeps_notation = std::ranges::none_of(
-        std::span(meaning).subspan(1), [](const auto& word) { return word.front() >= 'a'; });
+        std::span(meaning).subspan(1), [](const auto& word) { return word.front() >= 'A'; });
     return hint;
   }
   const auto colon = bytes.find(':');

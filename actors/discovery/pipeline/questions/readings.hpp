@@ -1,34 +1,41 @@
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include <troupe/result.hpp>
+#include "messages/tables/times.hpp"
 
 namespace troupe::questions {
 
 /// What a display or meter has shown of one quantity.
 struct readings {
-  std::string name;
+  std::string name;  // as hints and exports can have it
   std::vector<double> seconds =
       {};  // since the first message, ascending; empty for one value at any time
   std::vector<double> values = {};
-  double resolution = 1;  // of the last digit that was written
-
-  /// Appends a value such as "23.5" or "23,5". Returns false if it is no finite number.
-  bool add_value(std::string_view text);
+  double resolution = 1;   // of the last digit that was written
+  std::string title = {};  // for people: the name, or a heading in a script that a name cannot have
 };
 
-/// Reads a time, and returns the seconds since `start`, which counts from 1970. The forms are seconds
-/// since `start`, seconds since 1970, "12:03", "12:03:10" and "2024-01-15 12:03:10". Times are local
-/// unless they end in Z. One without a date is at most an hour before `start`.
-[[nodiscard]] std::optional<double> parse_time(std::string_view text, double start);
+struct readings_table {
+  std::vector<readings> quantities = {};
+  std::vector<std::string> warnings = {};  // what was guessed or left out
+};
 
-/// Reads a table whose first column has times, and each further one a quantity. A first line without a
-/// time has their names. Commas, semicolons or tabs separate the cells, which may be empty. The error
-/// names the line.
-[[nodiscard]] result<std::vector<readings>> parse_readings(std::string_view table, double start);
+/// Returns how the times of readings are read that were taken during a capture.
+[[nodiscard]] tables::time_context context_of_capture(tables::period capture,
+                                                      const tables::notation_options& options = {});
+
+/// Reads a saved table with times and a column for each quantity (docs/tables.md).
+[[nodiscard]] result<readings_table> parse_readings(std::string_view table,
+                                                    const tables::time_context& context);
+
+/// Reads the texts of --name, --value and --at. `time` may be empty.
+[[nodiscard]] result<readings_table> parse_reading(const std::string& name,
+                                                   const std::string& value,
+                                                   const std::string& time,
+                                                   const tables::time_context& context);
 
 }  // namespace troupe::questions

@@ -32,25 +32,31 @@ TEST(hints, a_wrong_one_is_rejected_with_an_example) {
 
 TEST(readings, times_count_from_the_start_of_the_capture) {
   constexpr double start = 1'700'000'000;  // 2023-11-14 22:13:20 UTC
-  EXPECT_EQ(parse_time("95.5", start), 95.5);
-  EXPECT_EQ(parse_time("1700000010", start), 10);
-  EXPECT_EQ(parse_time("22:14Z", start), 40);
-  EXPECT_EQ(parse_time("00:13:20Z", start), 7200);
-  EXPECT_EQ(parse_time("2023-11-14T22:13:19.5Z", start), -0.5);
-  EXPECT_EQ(parse_time("22:14 pm", start), std::nullopt);
+  const auto time_of = [&](const std::string& time) {
+    const auto read = parse_reading("level", "1", time, context_of_capture({start, start + 60}));
+    return read ? std::optional(read->quantities.at(0).seconds.at(0)) : std::nullopt;
+  };
+  EXPECT_EQ(time_of("95.5"), 95.5);
+  EXPECT_EQ(time_of("1700000010"), 10);
+  EXPECT_EQ(time_of("22:14Z"), 40);
+  EXPECT_EQ(time_of("00:13:20Z"), 7200);
+  EXPECT_EQ(time_of("2023-11-14T22:13:19.5Z"), -0.5);
+  EXPECT_EQ(time_of("22:14 pm"), std::nullopt);
 }
 
 TEST(readings, a_table_may_have_titles_gaps_decimal_commas_and_any_order) {
-  const auto read = parse_readings("Zeit;Room temp;power\r\n20;23,55;\r\n10;23,5;1480\r\n", 0);
+  const auto read = parse_readings("Zeit;Room temp;功率\r\n20;23,55;\r\n10;23,5;1480\r\n", {});
   ASSERT_TRUE(read) << read.error().text;
-  EXPECT_EQ(read->at(0).name, "room_temp");
-  EXPECT_EQ(read->at(0).values, (std::vector{23.5, 23.55}));
-  EXPECT_NEAR(read->at(0).resolution, 0.01, 1e-12);
-  EXPECT_EQ(read->at(1).seconds, std::vector{10.0});
-  EXPECT_EQ(parse_readings("1,\"23,5\"", 0)->at(0).values, std::vector{23.5});
+  const std::vector<readings>& quantities = read->quantities;
+  EXPECT_EQ(quantities.at(0).name, "room_temp");
+  EXPECT_EQ(quantities.at(0).values, (std::vector{23.5, 23.55}));
+  EXPECT_NEAR(quantities.at(0).resolution, 0.01, 1e-12);
+  EXPECT_EQ(quantities.at(1).seconds, std::vector{10.0});
+  EXPECT_EQ(quantities.at(1).title, "功率 (column_3)");
+
   EXPECT_TRUE(
-      contains(parse_readings("1,2\n2,3 V\n", 0).error().text, "line 2: \"3 V\" is no number"));
-  EXPECT_TRUE(contains(parse_readings("noon,2\n", 0).error().text, "line 1: \"noon\" is no time"));
+      contains(parse_readings("1,2\n2,3 V\n", {}).error().text, "line 2: \"3 V\" is no number"));
+  EXPECT_TRUE(contains(parse_readings("noon,2\n", {}).error().text, "line 1: \"noon\" is no time"));
 }
 
 /// The battery answers every 10 s.

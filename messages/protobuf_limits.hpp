@@ -1,0 +1,98 @@
+#pragma once
+
+#include <troupe/support/text.hpp>
+
+#include <google/protobuf/descriptor.h>
+#include <google/protobuf/io/coded_stream.h>
+#include <google/protobuf/wire_format_lite.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+
+#include <troupe/error.hpp>
+
+namespace troupe {
+
+/// What binary Protobuf from outside of the process may cost. A limit of its size is not enough: an empty
+/// message takes two bytes of it and about a hundred of memory, and a packed number one byte and eight.
+struct protobuf_limits {
+  std::uint32_t max_depth = 100;                 // what Protobuf's own parser accepts
+  std::uint64_t max_fields = 1U << 22U;          // of all messages together, known or not
+  std::uint64_t max_packed_numbers = 1U << 24U;  // varints; those of a fixed size do not grow
+};
+
+/// Walks through an encoded message before it is parsed, without allocating. One object checks one message.
+class protobuf_limit_check {
+ public:
+  explicit protobuf_limit_check(const protobuf_limits& limits = {}) : limits_(limits) {}
+
+  /// Returns `too_large` for too many fields or numbers, and `bad_input` for too many levels or a broken
+  /// encoding. There must be less than 2 GiB.
+  [[nodiscard]] error check(std::string_view bytes, const google::protobuf::Descriptor& type) {
+    return check_message(bytes, type, 0);
+  }
+
+ private:
+  using format = google::protobuf::internal::WireFormatLite;
+  using field = google::protobuf::FieldDescriptor;
+
+  static error broken() { return {errc::bad_input, "its Protobuf encoding is broken"}; }
+
+  static error excess(errc code, std::uint64_t limit, std::string_view unit) {
+    return {code, concat({"its Protobuf has more than ", std::to_string(limit), " ", unit})};
+  }
+
+  error check_message(std::string_view bytes, const google::protobuf::Descriptor& type,
+                      std::uint32_t depth) {
+    google::protobuf::io::CodedInputStream in(as_bytes(bytes).data(),
+                                              static_cast<int>(bytes.size()));
+    if (auto error = check_fields(in, bytes, &type, depth)) return error;
+    return in.ConsumedEntireMessage() ? error{} : broken();
+  }
+
+  // Reads up to the end of the message or group. `type` is null in a group that the message does not know.
+  error check_fields(google::protobuf::io::CodedInputStream& in, std::string_view bytes,
+                     const google::protobuf::Descriptor* type, std::uint32_t depth) {
+    if (depth > limits_.max_depth)
+      return excess(errc::bad_input, limits_.max_depth, "levels, the limit of depth: nest less");
+    for (std::uint32_t tag = in.ReadTag();
+         tag != 0 && format::GetTagWireType(tag) != format::WIRETYPE_END_GROUP;
+         tag = in.ReadTag()) {
+      if (++fields_ > limits_.max_fields)
+        return excess(errc::too_large, limits_.max_fields,
+                      "fields, the limit of fields: use fewer");
+      const field* known =
+          type == nullptr ? nullptr : type->FindFieldByNumber(format::GetTagFieldNumber(tag));
+      if (auto error = check_value(in, bytes, tag, known, depth)) return error;
+    }
+    return {};
+  }
+
+  error check_value(google::protobuf::io::CodedInputStream& in, std::string_view bytes,
+                    std::uint32_t tag, const field* known, std::uint32_t depth) {
+    const google::protobuf::Descriptor* inner = known == nullptr ? nullptr : known->message_type();
+    if (format::GetTagWireType(tag) == format::WIRETYPE_START_GROUP)
+      return check_fields(in, bytes, inner, depth + 1);
+    if (format::GetTagWireType(tag) != format::WIRETYPE_LENGTH_DELIMITED || known == nullptr)
+      return format::SkipField(&in, tag) ? error{} : broken();
+    int size = 0;
+    if (!in.ReadVarintSizeAsInt(&size) || !in.Skip(size)) return broken();
+    const std::string_view content = bytes.substr(
+        static_cast<std::size_t>(in.CurrentPosition() - size), static_cast<std::size_t>(size));
+    if (known->type() == field::TYPE_MESSAGE) return check_message(content, *inner, depth + 1);
+    const auto form = format::WireTypeForFieldType(static_cast<format::FieldType>(known->type()));
+    if (form != format::WIRETYPE_VARINT) return {};
+    packed_numbers_ += static_cast<std::uint64_t>(
+        std::ranges::count_if(as_bytes(content), [](std::uint8_t byte) { return byte < 0x80; }));
+    if (packed_numbers_ <= limits_.max_packed_numbers) return {};
+    return excess(errc::too_large, limits_.max_packed_numbers,
+                  "numbers in lists, the limit of packed numbers: use fewer");
+  }
+
+  protobuf_limits limits_;
+  std::uint64_t fields_ = 0;
+  std::uint64_t packed_numbers_ = 0;
+};
+
+}  // namespace troupe
