@@ -101,7 +101,9 @@ class operated_service {
     effects_.add(now_, "request " + std::to_string(number), response_text(code, retry_after));
   }
   void reject(int number, errc code, duration retry_after = {}) {
-    ++totals_["failed"];
+    // A caller that leaves no time does not spend the budget of an objective.
+    if (code != errc::deadline_exceeded || options_.objective.latency == duration{0})
+      ++totals_["failed"];
     respond(number, code, retry_after);
   }
   void log_change(breaker_state before) {
