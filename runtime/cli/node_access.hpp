@@ -20,8 +20,8 @@ namespace troupe::cli {
 /// Makes these two changes alone.
 void make_server(options& settings, const console& io);
 
-/// The default token file if it exists and the node at `url` is on this machine, else an empty text: the
-/// default token is sent only to loopback.
+/// The default token file if it exists and a node of this user listens at `url` on this machine, else an
+/// empty text. If somebody else listens there, it says so on the error stream.
 [[nodiscard]] std::string default_token_file_for(const std::string& url, const console& io);
 
 /// The URL of a node with these settings on `port`: "http://127.0.0.1:8080".
@@ -30,8 +30,8 @@ void make_server(options& settings, const console& io);
 /// The same for a client on this machine, which uses loopback if the node listens on all addresses.
 [[nodiscard]] std::string local_url(http_section settings);
 
-/// Reads the token for the node at `url` from `file`. Without a file, it reads the default one if that
-/// exists and the node is on this machine. Otherwise it returns an empty token.
+/// Reads the token for the node at `url` from `file`. Without a file, it reads that of
+/// `default_token_file_for`, or returns an empty token.
 [[nodiscard]] result<std::string> token_for(const std::string& url, const std::string& file,
                                             const console& io);
 

@@ -1,7 +1,7 @@
 #include "runtime/discovery/discover_call.hpp"
 
-#include <troupe/discovery/capture.hpp>
 #include <troupe/support/text.hpp>
+#include "actors/discovery/ingest/timed_reading.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -11,6 +11,7 @@
 #include "runtime/discovery/wire/body_kind.hpp"
 #include "runtime/discovery/wire/discover_body.hpp"
 #include "runtime/discovery/wire/discover_response.hpp"
+#include "runtime/discovery/wire/timed_body.hpp"
 
 namespace troupe::detail {
 
@@ -94,7 +95,7 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
     }
     // Without this rule, a long queue would leave every request with no time for its work.
     if (started_ - request_.received > std::max(budget / 2, settings_->admission.target)) {
-      node_->count_rejection();
+      if (!has_short_deadline()) node_->count_rejection();
       return {errc::overloaded,
               "the request has waited for half of its time before it could be read"};
     }
@@ -102,12 +103,35 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
     return {};
   }
 
+  // The objectives are promised for `discovery.deadline`. Otherwise any client could spend their budgets.
+  [[nodiscard]] bool has_short_deadline() const {
+    return body_.deadline && *body_.deadline < settings_->discovery.deadline / 2;
+  }
+
+  // While the body is read, a deadline that it names is not known yet.
+  [[nodiscard]] duration time_for_body() const {
+    wire::discover_body named;
+    const auto parameter = request_.parameter("deadline_ms");
+    if (parameter && !wire::apply_parameter(named, "deadline_ms", *parameter))
+      return std::min<duration>(*named.deadline, settings_->discovery.deadline_limit);
+    const bool is_json =
+        wire::body_kind_of(request_.header("Content-Type").value_or("")) == wire::body_kind::json;
+    const bool may_name_one = is_json && request_.body.find("deadline") != std::string::npos;
+    return may_name_one ? settings_->discovery.deadline_limit : settings_->discovery.deadline;
+  }
+
   error decode() {
+    const duration budget = time_for_body();
     const wire::body_limits limits{settings_->http.body_limit_bytes,
                                    settings_->ingest.group_budget_messages,
                                    settings_->ingest.message_limit_bytes};
-    auto decoded = wire::decode_body(request_.header("Content-Type").value_or(""),
-                                     std::exchange(request_.body, {}), limits);
+    auto decoded = wire::decode_body_in_time(
+        request_.header("Content-Type").value_or(""), std::exchange(request_.body, {}), limits,
+        [&] { return node_->clock->now() >= request_.received + budget; });
+    if (!decoded && decoded.error().code == errc::deadline_exceeded) {
+      body_.deadline = budget;
+      if (auto overload = check_deadline()) return overload;  // The time was spent in the queue.
+    }
     if (!decoded) return decoded.error();
     body_ = *std::move(decoded);
     for (const auto& [name, value] : request_.parameters) {
@@ -127,7 +151,9 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
       return {};
     }
     const auto capture = std::move(body_.capture);
-    auto read = read_capture(as_bytes(capture), answer_.input, ingest_of(*settings_));
+    auto read =
+        ingest::read_capture_in_time(as_bytes(capture), answer_.input, ingest_of(*settings_),
+                                     [this] { return node_->clock->now() >= deadline_; });
     if (!read) return read.error();
     auto& result = *read;
     inputs_ = std::move(result.groups);
@@ -182,8 +208,10 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
     const auto index = next_group_++;
     if (index >= answer_.groups.size()) return;
     if (index >= max_parallel_groups && request_.stop.stop_requested()) return;
-    node_->discover(request_for(answer_.groups[index].input),
-                    std::bind_front(&discover_call::finish_group, shared_from_this(), index));
+    const bool is_short = has_short_deadline() && node_->discover_with_short_deadline;
+    const auto& discover = is_short ? node_->discover_with_short_deadline : node_->discover;
+    discover(request_for(answer_.groups[index].input),
+             std::bind_front(&discover_call::finish_group, shared_from_this(), index));
   }
 
   // Runs on the thread of an actor, so it leaves the work to the threads of the route.

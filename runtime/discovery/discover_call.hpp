@@ -34,6 +34,9 @@ struct discovery_backend {
   std::function<void(std::optional<std::uint64_t> model_version)> invalidate;
   std::function<result<std::string>(std::uint64_t from)> cache_page;
   std::shared_ptr<const thread_clock> clock = std::make_shared<thread_clock>();
+  // See `request_dispatcher::discover_with_short_deadline`. If it is empty, `discover` is used.
+  std::function<void(discovery_request, std::function<void(discovery_outcome)>)>
+      discover_with_short_deadline = {};
   // Returns null outside of a cluster, and for requests that another node has forwarded.
   std::function<std::shared_ptr<const discovery_cluster>()> cluster = [] { return nullptr; };
 };

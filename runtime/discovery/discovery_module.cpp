@@ -117,7 +117,9 @@ discovery_backend discovery_module::local_backend() {
       .count_rejection = [this] { requests_.count_rejection(); },
       .invalidate = [this](std::optional<std::uint64_t> version) { cache_.invalidate(version); },
       .cache_page = [this](std::uint64_t from) { return cache_.page(from); },
-      .clock = clock_};
+      .clock = clock_,
+      .discover_with_short_deadline =
+          std::bind_front(&request_dispatcher::discover_with_short_deadline, &requests_)};
 }
 
 std::shared_ptr<const options> discovery_module::current_settings() const {

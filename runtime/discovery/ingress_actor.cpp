@@ -72,13 +72,18 @@ void ingress_state::accept(ingress_request& request) {
     request.caller->deliver(std::move(error));
     return arm(now);
   }
-  const pending_request pending{
-      .id = job.request.id, .input = job.input, .accepted = job.accepted, .deadline = job.deadline};
+  const pending_request pending{.id = job.request.id,
+                                .input = job.input,
+                                .accepted = job.accepted,
+                                .deadline = job.deadline,
+                                .has_short_deadline = request.has_short_deadline};
   const auto key = open_.add({std::move(request.caller)}, job.deadline + ingress_grace);
   self_->request(deps_.router, caf::infinite, std::move(job))
       .then([this, key,
              pending](const discovery_result_ptr& result) { answered(key, pending, result); },
-            [this, key](const caf::error& error) { failed(key, error); });
+            [this, key, is_short = pending.has_short_deadline](const caf::error& error) {
+              failed(key, error, is_short);
+            });
   arm(now);
 }
 
@@ -95,13 +100,16 @@ void ingress_state::answered(std::uint64_t key, const pending_request& pending,
                             : open_.answer(key, as_late(*result, now - pending.accepted));
   if (!answered) return;  // `tick` has already answered and counted it
   deps_.outcomes.count(*result);
-  ++(in_time ? counts_.in_time : counts_.missed);
+  if (in_time || !pending.has_short_deadline) ++(in_time ? counts_.in_time : counts_.missed);
 }
 
-void ingress_state::failed(std::uint64_t key, const caf::error& error) {
+void ingress_state::failed(std::uint64_t key, const caf::error& error, bool has_short_deadline) {
   if (!open_.answer(key, error)) return;
-  deps_.outcomes.count_failed(1);
   const auto code = code_of(error);
+  // Admission says `overloaded` if even a short queue is too long for the deadline.
+  if (has_short_deadline && (code == errc::deadline_exceeded || code == errc::overloaded))
+    return deps_.outcomes.count_short_deadline();
+  deps_.outcomes.count_failed(1);
   if (code != errc::bad_input && code != errc::stopping) ++counts_.missed;
   if (code == errc::overloaded) ++new_rejections_;
 }

@@ -27,6 +27,7 @@ inline constexpr duration ingress_grace = 2 * routing::coordinator_grace;
 struct ingress_request {
   coordinator_job job;
   std::shared_ptr<completion> caller;
+  bool has_short_deadline = false;  // Then it is no miss if the time is not enough.
 };
 
 /// Sent when the node stops. The ingress then answers all open and all later requests with
@@ -88,13 +89,14 @@ class ingress_state {
     content_hash input;
     time_point accepted;
     time_point deadline;
+    bool has_short_deadline = false;
   };
 
   void accept(ingress_request& request);
   [[nodiscard]] error check_rate(const coordinator_job& job, time_point now);
   void answered(std::uint64_t key, const pending_request& pending,
                 const discovery_result_ptr& result);
-  void failed(std::uint64_t key, const caf::error& error);
+  void failed(std::uint64_t key, const caf::error& error, bool has_short_deadline = false);
   void tick();
   void review_load(time_point now);
   void arm(time_point now);

@@ -26,6 +26,7 @@ class outcome_metrics {
   void count_failed(std::uint64_t requests) const {
     failed_.Increment(static_cast<double>(requests));
   }
+  void count_short_deadline() const { short_deadline_.Increment(); }
   void count_rate_limited() const { rate_limited_.Increment(); }
 
  private:
@@ -40,6 +41,7 @@ class outcome_metrics {
   prometheus::Counter& cached_ = requests_with("cached");
   prometheus::Counter& failed_ = requests_with("failed");
   prometheus::Counter& rate_limited_ = requests_with("rate_limited");
+  prometheus::Counter& short_deadline_ = requests_with("short_deadline");
 };
 
 }  // namespace troupe::detail

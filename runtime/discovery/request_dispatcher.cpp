@@ -89,13 +89,26 @@ void request_dispatcher::count_rejection() const {
 }
 
 void request_dispatcher::discover(discovery_request request, callback done) {
+  dispatch(std::move(request), std::move(done), false);
+}
+
+void request_dispatcher::discover_with_short_deadline(discovery_request request, callback done) {
+  dispatch(std::move(request), std::move(done), true);
+}
+
+void request_dispatcher::dispatch(discovery_request request, callback done,
+                                  bool has_short_deadline) {
   const auto accepted = deps_.clock->now();
   ids_.assign(request.id, request.trace);
   const log_context context{request.id, request.trace};
-  auto answer = accept(request, accepted, done);
+  auto answer = accept(request, accepted, done, has_short_deadline);
   if (!answer) return;
   const auto code = *answer ? errc::none : answer->error().code;
-  if (code == errc::unavailable || code == errc::deadline_exceeded) rejections_->count();
+  if (code == errc::deadline_exceeded && has_short_deadline) {
+    deps_.outcomes.count_short_deadline();
+  } else if (code == errc::unavailable || code == errc::deadline_exceeded) {
+    rejections_->count();
+  }
   const bool was_delivering = std::exchange(delivering_cached_answer, true);
   const scope_exit reset_on_exit([&] { delivering_cached_answer = was_delivering; });
   invoke_callback(done, *std::move(answer), deps_.log, context);
@@ -104,7 +117,8 @@ void request_dispatcher::discover(discovery_request request, callback done) {
 // Returns the answer if it is known immediately. `nullopt` means that the request was sent to the
 // ingress, together with `done`.
 std::optional<discovery_outcome> request_dispatcher::accept(discovery_request& request,
-                                                            time_point accepted, callback& done) {
+                                                            time_point accepted, callback& done,
+                                                            bool has_short_deadline) {
   const auto permit = deps_.lifecycle.enter();
   if (!permit) return permit.error();
   if (auto error = check(request)) return error;
@@ -113,7 +127,7 @@ std::optional<discovery_outcome> request_dispatcher::accept(discovery_request& r
   coordinator_job job{
       .request = std::move(request), .input = input, .accepted = accepted, .deadline = deadline};
   if (auto cached = find_cached(job)) return *std::move(cached);
-  submit(std::move(job), std::move(done));
+  submit(std::move(job), std::move(done), has_short_deadline);
   return std::nullopt;
 }
 
@@ -126,7 +140,7 @@ std::optional<discovery_result_ptr> request_dispatcher::find_cached(const coordi
   return cached;
 }
 
-void request_dispatcher::submit(coordinator_job job, callback done) {
+void request_dispatcher::submit(coordinator_job job, callback done, bool has_short_deadline) {
   const auto key = open_->new_key();
   const bool keeps_answer = deps_.cache && !bypasses_cache_ && job.request.use_cache;
   auto caller =
@@ -147,7 +161,8 @@ void request_dispatcher::submit(coordinator_job job, callback done) {
         invoke_callback(done, std::move(outcome), log, context);
       });
   open_->add(key, caller);
-  caf::anon_send(deps_.directory->ingress(), ingress_request{std::move(job), caller});
+  caf::anon_send(deps_.directory->ingress(),
+                 ingress_request{std::move(job), caller, has_short_deadline});
 }
 
 bool request_dispatcher::wait_for_answers(time_point until) {

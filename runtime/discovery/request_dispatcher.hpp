@@ -35,6 +35,9 @@ class request_dispatcher {
 
   /// Calls `done` exactly once, see `node::discover`.
   void discover(discovery_request request, callback done);
+  /// The same for a client that allows far less time than the objectives are promised for. If the time is
+  /// not enough, that does not count against them.
+  void discover_with_short_deadline(discovery_request request, callback done);
   /// Counts a request that the node has rejected before it came here, in the metrics and against the
   /// objective for deadlines, and as a sign of overload.
   void count_rejection() const;
@@ -50,10 +53,12 @@ class request_dispatcher {
  private:
   struct rejection_counter;
 
+  void dispatch(discovery_request request, callback done, bool has_short_deadline);
   [[nodiscard]] std::optional<discovery_outcome> accept(discovery_request& request,
-                                                        time_point accepted, callback& done);
+                                                        time_point accepted, callback& done,
+                                                        bool has_short_deadline);
   [[nodiscard]] std::optional<discovery_result_ptr> find_cached(const coordinator_job& job);
-  void submit(coordinator_job job, callback done);
+  void submit(coordinator_job job, callback done, bool has_short_deadline);
   [[nodiscard]] bool wait_for_answers(time_point until);
 
   dependencies deps_;

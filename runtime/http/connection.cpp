@@ -1,6 +1,7 @@
 #include "runtime/http/connection.hpp"
 
 #include <algorithm>
+#include <new>
 #include <utility>
 
 #include "runtime/http/http_rules.hpp"
@@ -14,6 +15,19 @@ request_slots::limits limits_of(http_executor executor, const http_section& sett
   if (executor == http_executor::event_loop) return {};
   // Bodies at handlers cannot give way, so they leave a quarter of the buffers to probes and responses.
   return {settings.client_requests, settings.max_requests, settings.buffer_bytes / 4 * 3};
+}
+
+error out_of_memory() {
+  return {errc::overloaded, "the node has no memory left for this request",
+          std::chrono::seconds(1)};
+}
+
+// Returns false if there is no memory for it.
+bool try_append(std::string& bytes, const std::string& more) try {
+  bytes += more;
+  return true;
+} catch (const std::bad_alloc&) {
+  return false;
 }
 
 }  // namespace
@@ -45,7 +59,14 @@ void connection::read(time_point now) {
     request_ = open_request{.began = now};
     keeps_alive_ = false;  // until it is known where this request ends
   }
-  auto state = reader_.read(server_.settings.body_limit_bytes);
+  auto state = progress::incomplete;
+  try {
+    state = reader_.read(server_.settings.body_limit_bytes);
+  } catch (const std::bad_alloc&) {
+    if (!request_->route) throw;  // Only a body is large enough to be the cause.
+    if (request_->route->on_overload) request_->route->on_overload();
+    return interrupt(out_of_memory(), now);
+  }
   if (state == progress::head) {
     if (auto rejected = check_head()) {
       keeps_alive_ = reader_.keeps_alive() && !reader_.has_body();
@@ -168,9 +189,17 @@ void connection::responded(const http_response& response, time_point now) {
 
 void connection::respond(const http_response& response, time_point now) {
   keeps_alive_ = keeps_alive_ && server_.phase == server_phase::serving;
-  auto bytes = response_head(response, {summary().ids.request, summary().ids.trace, keeps_alive_});
-  if (summary().method != "HEAD") bytes += response.body;
-  record(response.status, now);
+  const auto head_of = [this](const http_response& sent) {
+    return response_head(sent, {summary().ids.request, summary().ids.trace, keeps_alive_});
+  };
+  auto bytes = head_of(response);
+  int status = response.status;
+  if (summary().method != "HEAD" && !try_append(bytes, response.body)) {
+    const http_response substitute = error_response(out_of_memory());
+    bytes = head_of(substitute) + substitute.body;
+    status = substitute.status;
+  }
+  record(status, now);
   keeps_alive_ ? reader_.finish() : reader_.clear();
   held_bytes_ = bytes.size();
   enter(phase::writing, now);

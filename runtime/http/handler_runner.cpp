@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <map>
+#include <new>
 #include <shared_mutex>
 #include <stdexcept>
 #include <utility>
@@ -70,12 +71,14 @@ class handler_runner::exchange final : public detail::http_exchange,
 
   ~exchange() override {
     if (is_delivered_) return;
-    if (!has_begun_ && route_->on_overload) route_->on_overload();
-    if (stop_.stop_requested()) {
-      deliver(error_response({errc::cancelled, "nobody waits for the response"}));
-    } else {
-      fail("the handler has dropped its responder");
-    }
+    unless_memory_is_out([this] {
+      if (!has_begun_ && route_->on_overload) route_->on_overload();
+      if (stop_.stop_requested()) {
+        deliver(error_response({errc::cancelled, "nobody waits for the response"}));
+      } else {
+        fail("the handler has dropped its responder");
+      }
+    });
   }
   exchange(const exchange&) = delete;
   exchange& operator=(const exchange&) = delete;
@@ -111,12 +114,27 @@ class handler_runner::exchange final : public detail::http_exchange,
  private:
   template <class Work>
   void guard(const Work& work) {
+    unless_memory_is_out([&] {
+      try {
+        work();
+      } catch (const std::bad_alloc&) {
+        log_.error("http_out_of_memory", {{"path", route_->path}}, ids_);
+        deliver(error_response({errc::overloaded, "the node has no memory left for this request"}));
+      } catch (const std::exception& thrown) {
+        fail(thrown.what());
+      } catch (...) {
+        fail("an exception that is no std::exception");
+      }
+    });
+  }
+
+  // If not even an error can be made, the connection responds when its time for the handler is over.
+  template <class Work>
+  void unless_memory_is_out(const Work& work) {
     try {
       work();
-    } catch (const std::exception& thrown) {
-      fail(thrown.what());
-    } catch (...) {
-      fail("an exception that is no std::exception");
+    } catch (const std::bad_alloc&) {
+      log_.error("http_out_of_memory", {}, ids_);
     }
   }
 

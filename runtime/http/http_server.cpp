@@ -6,7 +6,10 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include <poll.h>
+
 #include <future>
+#include <new>
 #include <thread>
 #include <unordered_map>
 #include <utility>
@@ -106,7 +109,11 @@ class event_loop final : public server_io {
   static void close_on_exec(int descriptor) { ::fcntl(descriptor, F_SETFD, FD_CLOEXEC); }
 
   void wait_for_clients() {
-    listener_.async_wait(tcp_socket::wait_read, [this](const auto&) { accept_clients(); });
+    listener_.async_wait(tcp_socket::wait_read, [this](const auto&) {
+      is_waiting_for_clients_ = false;
+      accept_clients();
+    });
+    is_waiting_for_clients_ = true;
   }
 
   void accept_clients() {
@@ -121,7 +128,6 @@ class event_loop final : public server_io {
       if (failure) {
         // Most likely the process has no file descriptor left. The next tick tries again.
         deps_.log.error("http_accept_failed", {{"reason", failure.message()}});
-        is_accept_paused_ = true;
         return;
       }
       close_on_exec(socket.native_handle());
@@ -137,9 +143,11 @@ class event_loop final : public server_io {
   void tick() {
     int expired = 0;
     while (expired < batch_size && state_.expire_next(clock::now())) ++expired;
-    if (std::exchange(is_accept_paused_, false)) accept_clients();
+    if (!is_waiting_for_clients_) accept_clients();
     ticker_.expires_after(expired == batch_size ? batch_pause : tick_period);
-    ticker_.async_wait([this](const auto&) { tick(); });
+    ticker_.async_wait([this](const auto& cancelled) {
+      if (!cancelled) tick();
+    });
   }
 
   /// Runs `work` on the loop, and waits for it. This and the next function are for other threads.
@@ -154,7 +162,29 @@ class event_loop final : public server_io {
     ended->get_future().wait();
   }
 
+  // Without memory, all connections give way. Their clients try again, and the process lives on.
   void run() {
+    for (bool has_failed = false; !context_.stopped(); has_failed = true) {
+      try {
+        if (has_failed) start_again();
+        run_handlers();
+      } catch (const std::bad_alloc&) {
+        for (const auto& [id, socket] : sockets_)
+          if (socket) socket->close();
+        sockets_.clear();
+        state_.drop_connections();
+        ::poll(nullptr, 0, 1);  // The memory may be that of another thread.
+      }
+    }
+  }
+
+  // The exception may have ended the chain of ticks, or that of accepting.
+  void start_again() {
+    deps_.log.error("http_out_of_memory", {{"consequence", "all connections were closed"}});
+    tick();
+  }
+
+  void run_handlers() {
     while (context_.run_one() > 0) {
       if (waiter_.ended && (waiter_.condition() || clock::now() >= waiter_.until)) {
         std::exchange(waiter_, {}).ended->set_value();
@@ -176,7 +206,7 @@ class event_loop final : public server_io {
   std::unordered_map<connection_id, std::shared_ptr<client_socket>> sockets_;
   connection_id last_id_ = 0;
   std::uint16_t port_ = 0;
-  bool is_accept_paused_ = false;
+  bool is_waiting_for_clients_ = false;
   waiter waiter_;
   server_state state_;
   handler_runner handlers_;

@@ -101,6 +101,16 @@ server_state::held_by_requests server_state::held() const {
   return out;
 }
 
+void server_state::drop_connections() {
+  for (auto& [id, dropped] : connections_)
+    if (dropped.is_handling()) dropped.input_ended({});
+  connections_.clear();
+  table_ = {};
+  context_.slots.clear();
+  context_.metrics.connections.Set(0);
+  context_.metrics.buffered_bytes.Set(0);
+}
+
 void server_state::drain() { context_.phase = std::max(context_.phase, server_phase::draining); }
 
 void server_state::stop(time_point now) {

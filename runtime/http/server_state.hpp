@@ -30,6 +30,10 @@ class server_state {
   /// same moment, so the caller serves others between its calls.
   bool expire_next(time_point now);
 
+  /// Forgets all connections and cancels their requests, without allocating. An event that has thrown
+  /// may have left any of them half changed. The caller closes the sockets.
+  void drop_connections();
+
   // The three steps of a stop.
 
   /// Rejects new work.

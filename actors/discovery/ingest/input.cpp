@@ -10,6 +10,7 @@
 
 #include "actors/discovery/ingest/input.hpp"
 #include "actors/discovery/ingest/link_type.hpp"
+#include "actors/discovery/ingest/timed_reading.hpp"
 
 namespace troupe::ingest {
 namespace {
@@ -63,8 +64,9 @@ bool looks_like_utf16(byte_view head, bool little_endian) {
 }
 
 result<ingest_result> read_source(std::unique_ptr<byte_source> source, const std::string& name,
-                                  const ingest_options& options) {
-  const auto input = open_input(std::move(source), name, options.input_limit_bytes);
+                                  const ingest_options& options,
+                                  const std::function<bool()>& is_late = {}) {
+  const auto input = open_input(std::move(source), name, options.input_limit_bytes, is_late);
   if (!input) return input.error();
   group_collector collector(name, options);
   std::uint64_t count = 0;
@@ -77,7 +79,7 @@ result<ingest_result> read_source(std::unique_ptr<byte_source> source, const std
 }  // namespace
 
 result<packet_input> open_input(std::unique_ptr<byte_source> source, const std::string& name,
-                                std::uint64_t limit_bytes) {
+                                std::uint64_t limit_bytes, const std::function<bool()>& is_late) {
   packet_input input;
   auto& reader = input.reader;
   reader = std::make_unique<byte_reader>(std::move(source), limit_bytes);
@@ -90,6 +92,9 @@ result<packet_input> open_input(std::unique_ptr<byte_source> source, const std::
     input.encodings += "UTF-16, ";
     reader = std::make_unique<byte_reader>(from_utf16(std::move(reader), little_endian));
   }
+  if (is_late)
+    reader =
+        std::make_unique<byte_reader>(std::make_unique<timed_source>(std::move(reader), is_late));
   const auto head = reader->peek(8);
   if (head.empty())
     return reject(name, reader->problem().empty() ? "it is empty" : reader->problem(),
@@ -139,6 +144,16 @@ ingest_result group_collector::finish(ingest_report report) {
   std::ranges::move(builder_.rejected().take(), std::back_inserter(report.rejected));
   std::ranges::move(builder_.notes(), std::back_inserter(report.notes));
   return {std::move(groups), std::move(report)};
+}
+
+result<ingest_result> read_capture_in_time(byte_view bytes, const std::string& name,
+                                           const ingest_options& options,
+                                           const std::function<bool()>& is_late) {
+  bool was_cut = false;
+  auto read = read_source(open_memory(bytes), name, options, [&] { return was_cut = is_late(); });
+  if (!was_cut) return read;
+  return error{errc::deadline_exceeded,
+               name + ": the deadline passed while it was read; raise deadline_ms, or send less"};
 }
 
 error nothing_usable(const std::string& name, const ingest_report& report) {

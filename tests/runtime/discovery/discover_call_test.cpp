@@ -125,6 +125,34 @@ TEST_F(discover_over_http, a_request_may_wait_for_half_of_its_time_or_for_the_ad
   }
 }
 
+TEST_F(discover_over_http, a_deadline_is_short_below_half_of_the_configured_one) {
+  int short_requests = 0;
+  node_.discover_with_short_deadline = [&](const auto&, const auto&) { ++short_requests; };
+  post_message({{"deadline_ms", "50"}});
+  EXPECT_EQ(short_requests, 0);
+  post_message({{"deadline_ms", "49.999"}});
+  EXPECT_EQ(short_requests, 1);
+  clock_->time += 1s;
+  post_message({{"deadline_ms", "1"}});
+  EXPECT_EQ(status(), 503);
+  EXPECT_EQ(rejections_, 0);
+}
+
+TEST_F(discover_over_http, reading_ends_at_the_deadline_unless_the_body_names_a_later_one) {
+  test::pcap_builder capture;
+  for (int number = 0; number < 30; ++number) capture.add(datagram(1, std::string(1000, 'a')));
+  const std::string json = std::string(70'000, ' ') + R"({"messages":[{"hex":"01"}])";
+  clock_->time += 1ms;
+  post_capture(test::gzip(capture.done()), {{"deadline_ms", "1"}});
+  EXPECT_EQ(status(), 504);
+  post_body("application/json", json + "}", {{"deadline_ms", "1"}});
+  EXPECT_EQ(status(), 504);
+  EXPECT_TRUE(open_.empty());
+  clock_->time += 1s;
+  post_body("application/json", json + R"(,"deadline_ms":9000})");
+  EXPECT_EQ(open_.size(), 1U);
+}
+
 TEST_F(discover_over_http, the_actors_get_two_seconds_to_reject_a_request_that_has_expired) {
   clock_->time += 10ms;
   post_message({{"deadline_ms", "1"}});

@@ -98,7 +98,8 @@ class entrance_test : public virtual_time {
   // Sends a request and returns the list to which its outcomes are added. There must be one at
   // most.
   std::shared_ptr<std::vector<discovery_outcome>> call(duration budget = 100ms,
-                                                       client_id client = {}) {
+                                                       client_id client = {},
+                                                       bool has_short_deadline = false) {
     auto outcomes = std::make_shared<std::vector<discovery_outcome>>();
     coordinator_job job;
     job.request.client = client;
@@ -108,7 +109,8 @@ class entrance_test : public virtual_time {
         ingress_,
         detail::ingress_request{job, std::make_shared<detail::completion>([outcomes](auto outcome) {
                                   outcomes->push_back(std::move(outcome));
-                                })});
+                                }),
+                                has_short_deadline});
     settle();
     return outcomes;
   }
@@ -176,6 +178,20 @@ TEST_F(entrance_test, an_answer_after_the_deadline_is_delivered_and_is_a_miss) {
   advance(review_period);
   EXPECT_EQ(code(*outcomes), errc::none);
   EXPECT_FALSE((*outcomes->front())->in_time) << "whatever it said before";
+  EXPECT_EQ(*seen_, (sla_counts{0, 1}));
+}
+
+TEST_F(entrance_test, a_short_deadline_is_a_miss_only_if_something_else_than_time_was_missing) {
+  for (const auto expected : {errc::overloaded, errc::deadline_exceeded, errc::poisoned}) {
+    script_->rejection = error{expected, "scripted"};
+    EXPECT_EQ(code(*call(1ms, {}, true)), expected);
+  }
+  script_->holds = true;
+  const auto late = call(1ms, {}, true);
+  advance(2ms);
+  release_held();
+  advance(review_period);
+  EXPECT_EQ(code(*late), errc::none);
   EXPECT_EQ(*seen_, (sla_counts{0, 1}));
 }
 
