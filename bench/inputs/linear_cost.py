@@ -40,10 +40,11 @@ CASES = [
     Case("readings", 100_000, rows, "troupe locate one.log --values"),
     Case("hints", 4000, lambda n: (b"0:1 = a" + b" +1" * 300 + b"\n") * n + b"!", "troupe discover one.log --hints"),
     Case("configuration", 4000, lambda n: b"a:\n" + b"".join(b" k%d: 1\n" % k for k in range(n)), "troupe config check"),
-    Case("scenario", 5000, lambda n: b"faults:\n" + b"".join(b"- {fault: crash, name: f%d}\n" % k for k in range(n * 3 // 5)),
+    Case("scenario", 3000, lambda n: b"faults:\n" + b"".join(b"- {fault: crash, name: f%d}\n" % k for k in range(n)),
          "troupe-chaos validate"),
     Case("report, JSON", 2_000_000, lambda n: b"[" + b"{}," * n + b"0]", "troupe sla report"),
-    Case("stored format, JSON", 500_000, lambda n: b'{"results":[' + b"{}," * n + b"{}]}", "troupe discover one.log --refine"),
+    Case("stored format, JSON", 500_000, lambda n: b'{"results":[' + b"{}," * n + b"{}]}",
+         "troupe discover one.log --refine"),
     Case("log, gzip", 100_000, lambda n: gzip.compress(LINE * n), "troupe discover --group none"),
     Case("request, JSON", 99_000, lambda n: b'{"messages":[' + b'{"hex":"0102","t":1.5},' * n + b"{}]}",
          content_type="application/json"),
@@ -86,7 +87,8 @@ def main() -> int:
         os.chdir(folder)
         pathlib.Path("one.log").write_bytes(LINE * 9)
         for case in CASES:
-            costs = [[measure(case, units, programs) for _ in range(options.runs)] for units in (1, case.units // 10, case.units)]
+            sizes = (1, case.units // 10, case.units)
+            costs = [[measure(case, units, programs) for _ in range(options.runs)] for units in sizes]
             seconds, kibibytes = ([min(run[kind] for run in runs) for runs in costs] for kind in (0, 1))
             for (base, small, large), noise in [(seconds, MIN_SECONDS), (kibibytes, MIN_KIBIBYTES)]:
                 ratios.append((large - base) / max(small - base, noise))

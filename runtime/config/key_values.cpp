@@ -39,10 +39,11 @@ bool in_range(const config_key& key, double value) {
 
 bool assign_text(const config_key& key, std::string_view text, std::string& into) {
   if (text.size() > max_text_bytes || std::ranges::any_of(text, is_control)) return false;
-  if (!key.choices.empty() && std::ranges::find(key.choices, text) == key.choices.end()) {
-    return false;
-  }
-  into = text;
+  const auto choice = std::ranges::find_if(
+      key.choices, [&](std::string_view word) { return equal_ignoring_case(word, text); });
+  if (choice == key.choices.end() && !key.choices.empty()) return false;
+  const bool is_exact = key.choices.empty() || std::ranges::count(key.choices, text) > 0;
+  into = is_exact ? text : *choice;
   return true;
 }
 

@@ -4,6 +4,7 @@
 #include "runtime/config/in_quotes.hpp"
 #include "runtime/config/objectives.hpp"
 #include "runtime/config/service_keys.hpp"
+#include "runtime/config/yaml_advice.hpp"
 
 #include <yaml-cpp/emitter.h>
 #include <yaml-cpp/eventhandler.h>
@@ -211,9 +212,12 @@ error parse(std::string_view text, const std::string& name, collector& events) {
     }
     return {};
   } catch (const rejection& rejected) {
-    return config_error(name, rejected.line, rejected.reason);
+    return config_error(name, rejected.line,
+                        concat({rejected.reason, yaml_advice(*decoded, rejected.line)}));
   } catch (const YAML::Exception& error) {
-    return config_error(name, line_of(error.mark), "not valid YAML: " + error.msg);
+    return config_error(
+        name, line_of(error.mark),
+        concat({"not valid YAML: ", error.msg, yaml_advice(*decoded, line_of(error.mark))}));
   } catch (const std::exception& error) {
     return config_error(name, 0, std::string("cannot be read as YAML: ") + error.what());
   }

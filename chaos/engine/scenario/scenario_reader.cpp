@@ -12,6 +12,7 @@
 #include "chaos/engine/scenario/yaml_limits.hpp"
 #include "messages/tables/saved_text.hpp"
 #include "runtime/config/keys.hpp"
+#include "runtime/config/yaml_advice.hpp"
 
 namespace troupe::chaos {
 
@@ -256,8 +257,9 @@ result<scenario> read_scenario(const std::string& text, const std::string& file,
     yaml_limits::check(text);
     root = YAML::Load(text);
   } catch (const YAML::Exception& exception) {
-    return error{errc::bad_config, clean_text(file + ":" + std::to_string(exception.mark.line + 1) +
-                                              ": " + exception.msg)};
+    const std::size_t line = static_cast<std::size_t>(std::max(exception.mark.line, 0)) + 1;
+    return error{errc::bad_config, clean_text(concat({file, ":", std::to_string(line), ": ",
+                                                      exception.msg, yaml_advice(text, line)}))};
   }
   try {
     yaml_fields fields(root, "a scenario", problems);

@@ -1,4 +1,4 @@
-"""What the tests of limits and of saved files share: both programs and a node, each within 1 GB and 5 s of processor time."""
+"""What the tests of limits and of saved files share: programs and a node, each within 1 GB and 5 s of processor time."""
 import http.client
 import os
 import pathlib

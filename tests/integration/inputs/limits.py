@@ -39,7 +39,8 @@ class Files(WithNode):
 
     def test_readings_and_hints(self):
         self.check([TROUPE, "locate", "a.log", "--values"], [
-            ("4 MiB, the size limit", None), ("limit of columns", "1," * 2_000_000), ("limit of quantities", "1," * 258),
+            ("4 MiB, the size limit", None), ("limit of columns", "1," * 2_000_000),
+            ("limit of quantities", "1," * 258),
             ("limit of cells", "1," * 1000 + "\n" + "1,1\n" * 1_000_000), ("never closed", '1,2\n3,"' + "4\n" * 2_000_000)])
         self.check([TROUPE, "discover", "a.log", "--hints"],
                    [("4 MiB, the size limit", None), ("limit of hints", "0:1 = a\n" * 4097)])
@@ -47,7 +48,8 @@ class Files(WithNode):
     def test_configuration(self):
         self.check([TROUPE, "config", "check"], [
             ("256KiB, the size limit", None), ("a list stands where a value belongs", "[" * 250_000),
-            ("aliases", "node: {name: &a x, seed: *a}"), ("4096 keys", "a:\n" + "".join(f" k{n}: 1\n" for n in range(4097)))])
+            ("aliases", "node: {name: &a x, seed: *a}"),
+            ("4096 keys", "a:\n" + "".join(f" k{n}: 1\n" for n in range(4097)))])
 
     def test_scenarios(self):
         self.check([CHAOS, "validate"], [
@@ -110,7 +112,8 @@ class Requests(WithNode):
         self.start_node()
         for number in range(40):
             body = json.dumps({"messages": [{"hex": f"{number:04x}{index:04x}"} for index in range(200)]})
-            self.assertNotEqual(self.call(f"/v1/discover?deadline_ms={[0.001, 0.3][number % 2]}&fallback=none", body)[0], 400)
+            deadline_ms = [0.001, 0.3][number % 2]
+            self.assertNotEqual(self.call(f"/v1/discover?deadline_ms={deadline_ms}&fallback=none", body)[0], 400)
         self.assertEqual(self.call("/v1/discover?deadline_ms=60000", LOG, CAPTURE)[0], 200)
 
         def count(series):

@@ -35,8 +35,8 @@ class ReportedFiles(WithNode):
 
     def test_deep_json_is_rejected_by_its_depth(self):
         self.start_node()
-        for body in ['{"messages":' + "[" * 4_000_000, '{"messages":' + "[" * 60_000_000, '{"messages":[' + "[0," * 1_500_000]:
-            status, text = self.call("/v1/discover", body)
+        for body in ["[" * 4_000_000, "[" * 60_000_000, "[" + "[0," * 1_500_000]:
+            status, text = self.call("/v1/discover", '{"messages":' + body)
             self.assertEqual(status, 400)
             self.assertIn("depth", text)
         self.node.terminate()

@@ -9,7 +9,7 @@ from harness import TROUPE, InFolder
 
 RANDOM = random.Random(7)
 SAMPLES = [(minute, RANDOM.randrange(100, 900), RANDOM.randrange(1000, 9000)) for minute in range(30)]
-LOG = "".join(f"2025-02-07 09:{minute:02}:00 RX 55 aa {level.to_bytes(2, 'big').hex(' ')} {flow.to_bytes(2, 'big').hex(' ')}\n"
+LOG = "".join(f"2025-02-07 09:{minute:02}:00 RX 55 aa {(level << 16 | flow).to_bytes(4, 'big').hex(' ')}\n"
               for minute, level, flow in SAMPLES)
 HINTS = ["2:2 = level /10", "4:2 = flow"]
 SAVINGS = {
@@ -45,7 +45,8 @@ class SavedFiles(InFolder):
                 table("time\tlevel\tflow\n", "07/02/25 09:{:02}\t{} cm\t{}".format),
                 table("Datum;Uhrzeit;Level;Flow\n",
                       lambda *row: "07_02_2025;09:{:02};{};{:_}".format(*row).replace(".", ",").replace("_", ".")),
-                table("level,flow,time\n", lambda minute, *row: "{},{},{:.10f}".format(*row, 45695.375 + minute / 1440))]:
+                table("level,flow,time\n", "{1},{2},7 Feb 2025 09:{0:02}".format),
+                table("time,level,flow\n", lambda minute, *row: "{:.10f},{},{}".format(45695.375 + minute / 1440, *row))]:
             self.assertEqual(self.locate(text), (HINTS, ""), text)
 
     def test_headings_in_another_script_stay_apart(self):
@@ -74,6 +75,12 @@ class SavedFiles(InFolder):
             self.assertRegex(text, r"(?s)node.name +Küche.*http.enabled +true", name)
             scenario = write("b.yaml", save("# Küche\nfaults:\n  - fault: crash\nexpect:\n  predictable: FALSE\n"))
             self.assertEqual(capped(CHAOS, "validate", scenario), (0, "b.yaml: holds, 1 faults\n"), name)
+
+    def test_a_cause_that_is_hard_to_see_is_named(self):
+        for cause, text in [("tabs", "log:\n\tlevel: warn\n"), ("code fence", "```yaml\nlog:\n"),
+                            ("no-break", "log:\n  level:\u00a0warn\n  format: json\n")]:
+            self.assertIn(cause, capped(TROUPE, "config", "check", write("a.yaml", text))[1])
+        self.assertEqual(capped(TROUPE, "config", "check", write("a.yaml", "log: {level: WARN}"))[0], 0)
 
     def test_a_workbook_is_named(self):
         pathlib.Path("readings.xlsx").write_bytes(b"PK\3\4" + bytes(99))
