@@ -4,4 +4,4 @@ troupe_library(troupe_config
           # The shipped configuration has the keys of these modules, so each program can load them.
           ../store/settings.cpp ../cluster/settings.cpp ../discovery/settings.cpp ../rollouts/settings.cpp
           ../models/settings.cpp
-  LIBRARIES troupe_messages troupe_core_sla yaml-cpp)
+  LIBRARIES troupe_messages troupe_tables troupe_core_sla yaml-cpp)

@@ -1,8 +1,10 @@
 #include "runtime/config/reader.hpp"
 
+#include "messages/tables/saved_text.hpp"
 #include "runtime/config/in_quotes.hpp"
 #include "runtime/config/objectives.hpp"
 #include "runtime/config/service_keys.hpp"
+#include "runtime/config/yaml_advice.hpp"
 
 #include <yaml-cpp/emitter.h>
 #include <yaml-cpp/eventhandler.h>
@@ -193,22 +195,29 @@ error config_error(const std::string& name, std::size_t line, const std::string&
 
 error parse(std::string_view text, const std::string& name, collector& events) {
   if (text.size() > config_text_limit::bytes) {
-    return config_error(name, 0, "larger than 256KiB: this is not a configuration file");
+    return config_error(name, 0,
+                        "larger than 256KiB, the size limit: this is not a configuration file");
   }
-  if (const auto zero = text.find('\0'); zero != std::string_view::npos) {
+  if (const auto zero = text.find('\0');
+      zero != std::string_view::npos && tables::encoding_of(text) == tables::text_encoding::utf8) {
     return config_error(
         name, 0, "has a zero byte at offset " + std::to_string(zero) + ": this is not a text file");
   }
+  const auto decoded = tables::decode_text(text);
+  if (!decoded) return config_error(name, 0, decoded.error().text);
   try {
-    std::istringstream stream{std::string(text)};
+    std::istringstream stream(*decoded);
     YAML::Parser parser(stream);
     while (parser.HandleNextDocument(events)) {
     }
     return {};
   } catch (const rejection& rejected) {
-    return config_error(name, rejected.line, rejected.reason);
+    return config_error(name, rejected.line,
+                        concat({rejected.reason, yaml_advice(*decoded, rejected.line)}));
   } catch (const YAML::Exception& error) {
-    return config_error(name, line_of(error.mark), "not valid YAML: " + error.msg);
+    return config_error(
+        name, line_of(error.mark),
+        concat({"not valid YAML: ", error.msg, yaml_advice(*decoded, line_of(error.mark))}));
   } catch (const std::exception& error) {
     return config_error(name, 0, std::string("cannot be read as YAML: ") + error.what());
   }
