@@ -62,12 +62,19 @@ class postgresql_connection final : public sql_connection {
     // The default prints them.
     PQsetNoticeProcessor(
         handle_.get(), [](void*, const char*) {}, nullptr);
-    // A client that is paused must not keep its locks.
     deadline_ = std::chrono::steady_clock::now() + settings.timeout;
-    execute_script(concat(
-        {"SET statement_timeout = '", seconds, "s'; SET idle_in_transaction_session_timeout = '",
-         seconds,
-         "s'; SET bytea_output = hex; SET default_transaction_isolation = 'read committed'"}));
+    // A client that is paused must not keep its locks.
+    const auto set_all = [&](std::string_view set) {
+      return concat({set, " statement_timeout = '", seconds, "s'; ", set,
+                     " idle_in_transaction_session_timeout = '", seconds, "s'; ", set,
+                     " bytea_output = hex; "});
+    };
+    if (is_behind_pooler()) {
+      transaction_start_ =
+          "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; " + set_all("SET LOCAL");
+    } else {
+      run_script(set_all("SET") + "SET default_transaction_isolation = 'read committed'");
+    }
   }
 
   [[nodiscard]] dialect language() const noexcept override { return dialect::postgresql; }
@@ -80,6 +87,39 @@ class postgresql_connection final : public sql_connection {
   }
 
   sql_rows execute(const std::string& statement, std::initializer_list<sql_value> values) override {
+    if (transaction_start_.empty() || !is_idle()) return run_statement(statement, values);
+    execute_script("BEGIN");
+    try {
+      sql_rows rows = run_statement(statement, values);
+      run_script("COMMIT");
+      return rows;
+    } catch (const sql_error& failure) {
+      if (failure.code == errc::fenced) run_script("ROLLBACK");  // Other errors end the connection.
+      throw;
+    }
+  }
+
+  // The statements of a script are one transaction, which a BEGIN among them keeps open.
+  void execute_script(const std::string& statements) override {
+    // The server would take a COMMIT for a ROLLBACK, and report success.
+    if (PQtransactionStatus(handle_.get()) == PQTRANS_INERROR) {
+      throw sql_error(errc::bad_input,
+                      "PostgreSQL commits no transaction with a rejected statement", true);
+    }
+    run_script(is_idle() ? transaction_start_ + statements : statements);
+  }
+
+ private:
+  [[nodiscard]] bool is_idle() const { return PQtransactionStatus(handle_.get()) == PQTRANS_IDLE; }
+
+  // A pooler such as PgBouncer may give each transaction another session, which other clients use too.
+  // It cannot name the server's process at the start of a connection, and makes up a number.
+  [[nodiscard]] bool is_behind_pooler() {
+    return run_statement("SELECT pg_backend_pid()", {}).at(0).at(0) !=
+           std::to_string(PQbackendPID(handle_.get()));
+  }
+
+  sql_rows run_statement(const std::string& statement, std::initializer_list<sql_value> values) {
     std::vector<std::string> texts;
     std::vector<const char*> pointers;
     texts.reserve(values.size());
@@ -102,17 +142,11 @@ class postgresql_connection final : public sql_connection {
     return rows_of(last_result().get());
   }
 
-  void execute_script(const std::string& statements) override {
-    // The server would take a COMMIT for a ROLLBACK, and report success.
-    if (PQtransactionStatus(handle_.get()) == PQTRANS_INERROR) {
-      throw sql_error(errc::bad_input,
-                      "PostgreSQL commits no transaction with a rejected statement", true);
-    }
+  void run_script(const std::string& statements) {
     if (PQsendQuery(handle_.get(), statements.c_str()) == 0) fail();
     last_result();
   }
 
- private:
   [[noreturn]] void fail(bool is_rejection = false) const {
     const std::string_view text = PQerrorMessage(handle_.get());
     if (text.find(fenced_message) != std::string_view::npos)
@@ -148,6 +182,7 @@ class postgresql_connection final : public sql_connection {
 
   std::unique_ptr<PGconn, decltype(&PQfinish)> handle_{nullptr, PQfinish};
   time_point deadline_;
+  std::string transaction_start_;  // the settings, if they cannot be those of the session
 };
 
 }  // namespace

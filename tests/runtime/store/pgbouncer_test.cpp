@@ -1,0 +1,84 @@
+// The store behind a real PgBouncer, which gives all transactions of all clients the same session.
+
+#include <sys/wait.h>
+
+#include <csignal>
+
+#include "runtime/store/postgresql.hpp"
+#include "tests/runtime/store/store_fixture.hpp"
+
+namespace troupe::store {
+namespace {
+
+class behind_pgbouncer : public store_fixture {
+ protected:
+  behind_pgbouncer() : store_fixture(true) {}
+
+  void SetUp() override {
+    if (!std::filesystem::exists("/usr/sbin/pgbouncer"))
+      GTEST_SKIP() << "pgbouncer is absent (Debian package pgbouncer)";
+    ASSERT_TRUE(sql("ALTER ROLE troupe SET bytea_output = escape"));
+    ASSERT_TRUE(sql("ALTER ROLE troupe SET default_transaction_isolation = serializable"));
+    const std::string own = sockets_ / "";
+    const bool is_root = ::geteuid() == 0;
+    ASSERT_TRUE(!is_root || ::chown(own.c_str(), 65534, 65534) == 0);
+    std::ofstream(own + "users") << R"("troupe" "open sesame")" << '\n';
+    std::ofstream(own + "settings")
+        << "[databases]\npostgres = " << server->address()
+        << "\n[pgbouncer]\npool_mode = transaction\ndefault_pool_size = 1\n"
+        << "auth_type = scram-sha-256\nauth_file = users\nlogfile = log\n"
+        << "unix_socket_dir = " << own << '\n';
+    const std::string line = concat(
+        {"cd ", own, " && exec /usr/sbin/pgbouncer -q ", is_root ? "-u nobody " : "", "settings"});
+    if ((process_ = ::fork()) == 0) ::_exit(::execl("/bin/sh", "sh", "-c", line.c_str(), nullptr));
+    const std::string wait = concat(
+        {"timeout 60 sh -c 'until pg_isready -q -p 6432 -d postgres -h ", own, "; do :; done'"});
+    ASSERT_EQ(std::system(wait.c_str()), 0);
+    settings.postgresql = "user=troupe dbname=postgres port=6432 host=" + own;
+    store = durable_store(settings);
+  }
+  void TearDown() override {
+    if (process_ > 0 && ::kill(process_, SIGKILL) == 0) ::waitpid(process_, nullptr, 0);
+  }
+
+  std::unique_ptr<sql_connection> connect(duration timeout) {
+    store_section own = settings;
+    own.timeout = timeout;
+    auto connection = open_postgresql(own);
+    EXPECT_TRUE(connection->begin_use(std::chrono::steady_clock::now() + 1min));
+    return connection;
+  }
+
+  test::temporary_folder sockets_;
+  pid_t process_ = 0;
+};
+
+TEST_F(behind_pgbouncer, each_client_has_its_own_settings_and_leaves_none_in_the_session) {
+  const std::string shown =
+      "SELECT current_setting('statement_timeout'), current_setting('transaction_isolation'), "
+      "current_setting('idle_in_transaction_session_timeout'), current_setting('bytea_output')";
+  const auto first = connect(17s);
+  const auto second = connect(23s);
+  EXPECT_EQ(first->execute(shown), (sql_rows{{"17s", "read committed", "17s", "hex"}}));
+  second->exclusive_transaction([&] {
+    EXPECT_EQ(second->execute(shown), (sql_rows{{"23s", "read committed", "23s", "hex"}}));
+  });
+  const std::string check = concat({"PGPASSWORD='open sesame' psql -XAt '", settings.postgresql,
+                                    "' -c \"", shown, "\" | grep -qx '0|serializable|0|escape'"});
+  EXPECT_EQ(std::system(check.c_str()), 0);
+}
+
+TEST_F(behind_pgbouncer, leases_and_values_work_also_after_a_fenced_write) {
+  const std::string bytes("\0\xff\\", 3);
+  const auto former = *store.acquire("job", "a", 1h);
+  EXPECT_FALSE(former.put("key", bytes));
+  ASSERT_TRUE(sql("UPDATE troupe_leases SET fencing = fencing + 1"));
+  EXPECT_EQ(former.put("key", "late").code, errc::fenced);
+  EXPECT_EQ(store.get("job", "key")->value, bytes);
+  EXPECT_FALSE(store.get("job", "key")->stale);
+  EXPECT_FALSE(store.set_setting("name", "value", "user"));
+  EXPECT_EQ(store.verify_audit()->records, 1U);
+}
+
+}  // namespace
+}  // namespace troupe::store
