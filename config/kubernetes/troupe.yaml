@@ -5,11 +5,11 @@ metadata: {name: troupe, namespace: troupe}
 data:
   troupe.yaml: |
     cluster:
-      listen: 0.0.0.0:7000
+      listen: "[::]:7000"  # IPv6 and IPv4
       join: troupe-peers.troupe.svc:7000
       ca_file: /run/troupe/certificates/ca.pem
     http:
-      address: 0.0.0.0
+      address: "::"
     store:
       postgresql: postgresql://troupe@postgresql.troupe.svc/troupe?sslmode=require
       password_file: /run/troupe/secrets/database-password
@@ -68,13 +68,12 @@ spec:
             - --environment=production
             - --config=/run/troupe/config/troupe.yaml
             - --set=node.name=$(POD_NAME)
-            - --set=cluster.advertise=$(POD_IP):7000
+            - --set=cluster.advertise=$(POD_NAME).troupe-peers.troupe.svc:7000
             - --set=cluster.certificate_file=/run/troupe/certificates/$(POD_NAME).pem
             - --set=cluster.key_file=/run/troupe/certificates/$(POD_NAME).key
             - --set=http.token_file=/run/troupe/secrets/token
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
           ports:
             - {name: http, containerPort: 8080}
             - {name: cluster, containerPort: 7000}

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
+import os from 'node:os';
 import test from 'node:test';
 import { eventually, importPackage, program, readText, run, source, startProcess, temporaryFolder } from './running_node.mjs';
 
@@ -20,11 +21,14 @@ test('each object fits the schema of its kind, and a wrong one does not', async 
   await assert.rejects(validate(text.replace('maxReplicas', 'mostReplicas')), /maxReplicas/);
 });
 
-test('a node starts with the arguments and the configuration of the pod, and answers its probes', async context => {
+const hasIpv6 = Object.values(os.networkInterfaces()).flat().some(each => each.address === '::1');
+
+test('a node starts with the arguments and the configuration of the pod, and answers its probes', { skip: !hasIpv6 }, async context => {
+  assert.doesNotMatch(text, /podIP|0\.0\.0\.0/, 'the address of a pod may be one of IPv6');
   const folder = temporaryFolder();
   // Only paths, addresses and ports differ from those in the pod.
   const local = text.replaceAll(/\/run\/troupe\/\w+|\/var\/lib\/troupe/g, folder).replaceAll('$(POD_NAME)', 'troupe-0')
-    .replaceAll(/0\.0\.0\.0|\$\(POD_IP\)|[\w-]+\.troupe\.svc/g, '127.0.0.1').replaceAll(':7000', ':0');
+    .replaceAll('[::]', '[::1]').replaceAll('"::"', '"::1"').replaceAll(/[\w.-]+\.troupe\.svc/g, 'localhost').replaceAll(':7000', ':0');
   const named = kind => objectsIn(local).find(object => object.kind === kind);
   const [container] = named('StatefulSet').spec.template.spec.containers;
   assert.equal(container.image, run(program, ['--version']).trim().replace(' ', ':'));

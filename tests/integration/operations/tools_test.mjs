@@ -47,6 +47,7 @@ test('systemd accepts the unit and rates its exposure at 2.0 at most', context =
   const verified = spawnSync('systemd-analyze', ['verify', '--man=no', unit], { encoding: 'utf8' });
   assert.equal(verified.status, 0, verified.stderr);
   assert.doesNotMatch(verified.stderr, /troupe\.service/);
+  assert.match(readText(unit), /^RestrictAddressFamilies=.*AF_UNIX/m, 'libpq uses a Unix socket if no host is named');
   context.diagnostic(run('systemd-analyze', ['security', '--offline=true', '--threshold=20', unit]).trim().split('\n').at(-1));
   run(program, ['config', 'check', source('config/systemd/troupe.yaml')]);
 });
