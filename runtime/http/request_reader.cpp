@@ -87,6 +87,23 @@ http_response too_long(int status, std::string_view part, std::size_t max_bytes)
   return rejection(status, concat({part, " may have ", std::to_string(max_bytes), " bytes"}));
 }
 
+// Clients send "http://host/path" to proxies, and a server must accept it too. That host then counts
+// instead of the header (RFC 9112, section 3.2.2). Returns false if the host is invalid.
+bool resolve_absolute_target(http_request& head) {
+  const std::string_view target = head.path;
+  const std::string_view scheme = target.substr(0, target.find("://"));
+  const bool is_http = equal_ignoring_case(scheme, "http") || equal_ignoring_case(scheme, "https");
+  if (!is_http || scheme.size() == target.size()) return true;
+  const std::string_view rest = target.substr(scheme.size() + 3);
+  const std::string_view host = rest.substr(0, rest.find('/'));
+  if (host.empty() || host.starts_with(':') || host.find('@') != host.npos) return false;
+  std::erase_if(head.headers,
+                [](const auto& header) { return equal_ignoring_case(header.first, "Host"); });
+  head.headers.emplace_back("Host", host);
+  head.path = host.size() == rest.size() ? "/" : std::string(rest.substr(host.size()));
+  return true;
+}
+
 }  // namespace
 
 request_reader::request_reader() = default;
@@ -125,6 +142,10 @@ request_reader::progress request_reader::check_head() {
   const auto hosts = count_headers(head, "Host");
   if (hosts > 1 || (hosts == 0 && !parser_->is_version_1_0)) {
     return reject(rejection(400, "a request must have exactly one Host header"));
+  }
+  if (!resolve_absolute_target(head)) {
+    head.path.clear();  // The access log must not get a password.
+    return reject(rejection(400, "the target of a request must have a host, and no user"));
   }
   if (const auto encoding = head.header("Transfer-Encoding")) {
     // Ambiguous lengths are used to smuggle requests past a proxy (RFC 9112, section 6.1).

@@ -7,6 +7,9 @@
 #include <boost/beast/http/status.hpp>
 
 #include <algorithm>
+#include <array>
+#include <cstdio>
+#include <ctime>
 #include <memory>
 #include <new>
 
@@ -37,6 +40,22 @@ bool has_header(const http_response& response, std::string_view name) {
   });
 }
 
+// RFC 9110, section 5.6.7. The names of strftime would depend on the locale of the program.
+std::string date_text(std::chrono::system_clock::time_point date) {
+  constexpr std::array days{"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
+  constexpr std::array months{"Jan", "Feb", "Mar", "Apr", "May", "Jun",
+                              "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
+  const std::time_t seconds = std::chrono::system_clock::to_time_t(date);
+  std::tm utc{};
+  gmtime_r(&seconds, &utc);
+  std::array<char, 80> text{};
+  std::snprintf(text.data(), text.size(), "%s, %02d %s %04d %02d:%02d:%02d GMT",
+                days.at(static_cast<std::size_t>(utc.tm_wday)), utc.tm_mday,
+                months.at(static_cast<std::size_t>(utc.tm_mon)), utc.tm_year + 1900, utc.tm_hour,
+                utc.tm_min, utc.tm_sec);
+  return text.data();
+}
+
 }  // namespace
 
 http_response rejection(int status, std::string text, http_fields headers) {
@@ -57,6 +76,7 @@ std::string response_head(const http_response& response, const response_context&
   const auto add = [&head](std::string_view name, std::string_view value) {
     head.append(name).append(": ").append(value).append("\r\n");
   };
+  if (!has_header(response, "Date")) add("Date", date_text(context.date));
   if (may_have_body(response.status)) {
     add("Content-Type", response.content_type);
     add("Content-Length", std::to_string(response.body.size()));

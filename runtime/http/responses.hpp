@@ -2,6 +2,7 @@
 
 #include <troupe/http.hpp>
 
+#include <chrono>
 #include <string>
 #include <string_view>
 
@@ -17,6 +18,7 @@ struct response_context {
   request_id id;
   trace_id trace;
   bool keep_alive = false;
+  std::chrono::system_clock::time_point date = std::chrono::system_clock::now();
 };
 
 /// Returns the status line and the headers, with the empty line after them.

@@ -145,14 +145,20 @@ TEST(http_responses, a_response_that_would_confuse_the_client_is_a_defect) {
 }
 
 TEST(http_responses, a_head_has_the_headers_of_the_server_and_then_those_of_the_handler) {
-  const response_context context{.id = {42}, .trace = {1, 2}, .keep_alive = true};
+  const response_context context{.id = {42},
+                                 .trace = {1, 2},
+                                 .keep_alive = true,
+                                 .date = std::chrono::system_clock::from_time_t(784'111'777)};
   const auto head =
       response_head({.status = 201, .body = "abc", .headers = {{"Location", "/a"}}}, context);
   EXPECT_TRUE(head.starts_with("HTTP/1.1 201 Created\r\nCache-Control: no-store\r\n")) << head;
   EXPECT_EQ(head.substr(head.find("nosniff")),
-            "nosniff\r\nContent-Type: application/json\r\nContent-Length: 3\r\n"
+            "nosniff\r\nDate: Sun, 06 Nov 1994 08:49:37 GMT\r\n"
+            "Content-Type: application/json\r\nContent-Length: 3\r\n"
             "Connection: keep-alive\r\nX-Request-Id: 42\r\ntraceparent: " +
                 traceparent_of({1, 2}, {42}) + "\r\nLocation: /a\r\n\r\n");
+  EXPECT_EQ(response_head({.headers = {{"date", "its own"}}}, context).find("GMT"),
+            std::string::npos);
   for (const int status : {204, 304}) {
     EXPECT_EQ(response_head({.status = status}, context).find("Content-Length"), std::string::npos);
   }

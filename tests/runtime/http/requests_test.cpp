@@ -40,6 +40,28 @@ TEST_F(http_requests, the_handler_gets_body_parameters_and_ids_and_the_response_
                 trace);
 }
 
+TEST_F(http_requests, an_absolute_target_gives_the_path_and_replaces_the_host_header) {
+  for (const std::string origin : {"http://127.0.0.1:80", "HTTPS://[::1]", "http://localhost"}) {
+    const auto id =
+        connect("POST " + origin + "/work?mode=on HTTP/1.1\r\nHost: other.test\r\n\r\n");
+    const auto request = peers[id].at_handler.value();
+    EXPECT_EQ(request.path, "/work");
+    EXPECT_EQ(request.parameter("mode"), "on");
+    EXPECT_EQ(request.header("Host"), origin.substr(origin.find("//") + 2));
+    finish(id);
+  }
+  for (const auto& [target, status] : {std::pair{"http://other.test/work", 403},
+                                       {"http://user:secret@localhost/work", 400},
+                                       {"http:///work", 400},
+                                       {"http://:80/work", 400},
+                                       {"ftp://localhost/work", 404},
+                                       {"/http://localhost/work", 404},
+                                       {"http", 404}}) {
+    EXPECT_EQ(last_response(connect(head(std::string("POST ") + target))).status, status) << target;
+    EXPECT_FALSE(contains(log->lines().back(), "secret"));
+  }
+}
+
 TEST_F(http_requests, pipelined_requests_are_answered_in_order_wherever_their_bytes_are_cut) {
   const auto bytes = work("first") + "\r\n" + head("GET /none") + chunked +
                      "2;x=y\r\nth\r\n3\r\nird\r\n0\r\nTrailer: 1\r\n\r\n" + work("last");
