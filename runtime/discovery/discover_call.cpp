@@ -8,6 +8,9 @@
 #include <memory>
 #include <utility>
 
+#include "runtime/discovery/accept_header.hpp"
+#include "runtime/discovery/model_calls.hpp"
+#include "runtime/discovery/request_memo.hpp"
 #include "runtime/discovery/wire/body_kind.hpp"
 #include "runtime/discovery/wire/discover_body.hpp"
 #include "runtime/discovery/wire/discover_response.hpp"
@@ -47,7 +50,9 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
         respond_(std::move(respond)) {}
 
   void start() {
-    if (auto error = decode()) return reject_body(error);
+    if (node_->memo) memo_key_ = node_->memo->key_of(request_, wants_binary_, *settings_);
+    if (memo_key_) known_ = node_->memo->find(*memo_key_, started_);
+    if (auto error = known_ ? recall() : decode()) return reject_body(error);
     if (auto error = check_deadline()) return respond_(error_response(error));
     if (!cluster_) return run_locally();
     respond_.expire_at(deadline_ + stuck_node_grace);
@@ -68,15 +73,33 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
   }
 
   void run_locally() {
-    if (auto error = read_input()) return respond_(error_response(error));
-    select_groups();
-    if (answer_.groups.empty()) return respond();
-    respond_.expire_at(std::max(deadline_, node_->clock->now()) + stuck_node_grace);
-    unanswered_ = answer_.groups.size();
+    if (!known_) {
+      if (auto error = read_input()) return respond_(error_response(error));
+      select_groups();
+    }
+    if (auto error = choose_models()) return respond_(error_response(error));
+    // This function counts as well, so that it can respond itself if the cache has all results.
+    unanswered_ = answer_.groups.size() + 1;
     for (std::size_t count = 0; count < max_parallel_groups; ++count) discover_next_group();
+    if (--unanswered_ == 0) return respond();
+    respond_.expire_at(std::max(deadline_, node_->clock->now()) + stuck_node_grace);
+  }
+
+  // All groups get the same versions.
+  error choose_models() {
+    if (answer_.groups.empty() || (!node_->choose_models && request_.attributes.version.empty()))
+      return {};
+    if (!node_->choose_models) return {errc::bad_input, "this node has no versions of models"};
+    discovery_request first = request_for(answer_.groups.front().input);
+    first.version = request_.attributes.version;
+    auto chosen = node_->choose_models(first);
+    if (!chosen) return chosen.error();
+    models_ = *std::move(chosen);
+    return {};
   }
 
   void send(http_response response) const {
+    if (models_) response.headers.emplace_back("Troupe-Version", models_->text());
     for (auto& header : cluster_ ? cluster_->headers() : http_fields()) {
       if (std::ranges::count(response.headers, header.first, &http_fields::value_type::first) == 0)
         response.headers.push_back(std::move(header));
@@ -144,13 +167,24 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
     return {};
   }
 
+  // Stands for `decode`, `read_input` and `select_groups`. Each outcome is replaced later.
+  error recall() {
+    body_ = known_->body;
+    answer_ = known_->response.original();
+    for (const auto& [name, value] : request_.parameters) {
+      if (name != "deadline_ms") continue;
+      if (auto error = wire::apply_parameter(body_, name, value)) return error;
+    }
+    return {};
+  }
+
   error read_input() {
     answer_.input = body_.name.empty() ? "request" : body_.name;
     if (body_.capture.empty()) {
       inputs_.push_back(wire::group_of(body_));
       return {};
     }
-    const auto capture = std::move(body_.capture);
+    const std::string capture = memo_key_ ? body_.capture : std::move(body_.capture);
     auto read =
         ingest::read_capture_in_time(as_bytes(capture), answer_.input, ingest_of(*settings_),
                                      [this] { return node_->clock->now() >= deadline_; });
@@ -200,6 +234,7 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
     request.caller = request_.attributes.caller;
     request.routing_key = request_.attributes.routing_key;
     if (body_.fallbacks) request.fallbacks = *body_.fallbacks;
+    if (models_) models_->apply_to(request);
     return request;
   }
 
@@ -216,6 +251,7 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
 
   // Runs on the thread of an actor, so it leaves the work to the threads of the route.
   void finish_group(std::size_t index, discovery_outcome outcome) {
+    if (models_) models_->add(answer_.groups[index].input, outcome);
     answer_.groups[index].outcome = std::move(outcome);
     if (--unanswered_ == 0) {
       respond_.resume([self = shared_from_this()] { self->respond(); });
@@ -225,14 +261,24 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
   }
 
   void respond() {
+    if (models_) models_->finish();
     const auto error = overall_error();
     if (!answer_.error) answer_.error = error;
-    const bool binary =
-        request_.header("Accept").value_or("").find("protobuf") != std::string::npos;
     send({.status = http_status_of(error.code),
-          .content_type = binary ? "application/x-protobuf" : "application/json",
-          .body = binary ? wire::to_protobuf(answer_) : wire::to_json(answer_, false),
+          .content_type = wants_binary_ ? "application/x-protobuf" : "application/json",
+          .body = encode(),
           .retry_after = error.retry_after});
+  }
+
+  // Only a request that the cache has answered is remembered, because most others never come again.
+  [[nodiscard]] std::string encode() {
+    if (known_ && known_->response.fits(answer_)) return known_->response.body_for(answer_);
+    if (!memo_key_ || !encoded_response::is_reusable(answer_))
+      return wants_binary_ ? wire::to_protobuf(answer_) : wire::to_json(answer_, false);
+    known_ = std::make_shared<const request_memo::entry>(
+        request_memo::entry{std::move(body_), encoded_response(answer_, wants_binary_)});
+    node_->memo->keep(*memo_key_, known_, node_->clock->now());
+    return known_->response.body_for(answer_);
   }
 
   // Returns no error, so that the status is 200, if any group has a result. Otherwise returns the
@@ -252,6 +298,10 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
   http_request request_;
   const http_responder respond_;
   const time_point started_ = node_->clock->now();
+  const bool wants_binary_ = prefers_protobuf(request_.header("Accept").value_or(""));
+  std::optional<content_hash> memo_key_;
+  request_memo::entry_ptr known_;        // null unless an equal request has left it
+  std::shared_ptr<model_calls> models_;  // null in a node without the registry
   time_point deadline_;
   wire::discover_body body_;
   std::vector<traffic_group_ptr> inputs_;

@@ -15,6 +15,10 @@
 
 namespace troupe::detail {
 
+class model_calls;
+
+class request_memo;
+
 /// What the HTTP handlers use of the other nodes of a cluster. Callbacks are called on any thread.
 struct discovery_cluster {
   // The callback gets `nullopt` if this node must handle the request itself.
@@ -31,7 +35,8 @@ struct discovery_backend {
   std::function<std::shared_ptr<const options>()> settings;
   std::function<void(discovery_request, std::function<void(discovery_outcome)>)> discover;
   std::function<void()> count_rejection;
-  std::function<void(std::optional<std::uint64_t> model_version)> invalidate;
+  // Blocks until the shared cache has confirmed it. Memory is emptied even if it returns an error.
+  std::function<error(std::optional<std::uint64_t> model_version)> invalidate;
   std::function<result<std::string>(std::uint64_t from)> cache_page;
   std::shared_ptr<const thread_clock> clock = std::make_shared<thread_clock>();
   // See `request_dispatcher::discover_with_short_deadline`. If it is empty, `discover` is used.
@@ -39,6 +44,9 @@ struct discovery_backend {
       discover_with_short_deadline = {};
   // Returns null outside of a cluster, and for requests that another node has forwarded.
   std::function<std::shared_ptr<const discovery_cluster>()> cluster = [] { return nullptr; };
+  std::shared_ptr<request_memo> memo = {};  // may be null
+  // See `model_versions::choose`. It is empty in a node without the registry.
+  std::function<result<std::shared_ptr<model_calls>>(const discovery_request&)> choose_models = {};
 };
 
 /// Handles POST /v1/discover. It reads the capture on the calling thread, and returns without waiting

@@ -15,6 +15,7 @@
 #include "runtime/discovery/breaker_registry.hpp"
 #include "runtime/discovery/discover_call.hpp"
 #include "runtime/discovery/discovery_parts.hpp"
+#include "runtime/discovery/model_versions.hpp"
 #include "runtime/discovery/node_cache.hpp"
 #include "runtime/discovery/node_parts.hpp"
 #include "runtime/discovery/request_dispatcher.hpp"
@@ -27,9 +28,7 @@ class discovery_module final : public node_module, public discovery_handle {
  public:
   discovery_module(const module_context& node, const node_parts& parts);
 
-  void discover(discovery_request request, std::function<void(discovery_outcome)> done) override {
-    requests_.discover(std::move(request), std::move(done));
-  }
+  void discover(discovery_request request, std::function<void(discovery_outcome)> done) override;
   [[nodiscard]] pending_answer discover(discovery_request request) override;
   [[nodiscard]] discovery_backend local_backend();
   /// From now on, requests over HTTP are shared with the other nodes.
@@ -72,6 +71,10 @@ class discovery_module final : public node_module, public discovery_handle {
   request_dispatcher requests_;
   node_cache cache_;
   breaker_registry breakers_;
+  // These are empty in a node without the modules for rollouts and models.
+  std::shared_ptr<const feature_gate> gate_;
+  std::function<model_versions()> offer_models_;
+  std::optional<model_versions> versions_;  // from `add_services` on
 };
 
 }  // namespace troupe::detail

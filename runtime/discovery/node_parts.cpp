@@ -16,9 +16,9 @@
 
 namespace troupe::detail {
 
-store_io_factory connect_store(const cache_section& settings) {
+store_io_factory connect_store(const cache_section& settings, const cache::redis_settings& login) {
   if (!settings.enabled || settings.tier == "memory") return {};
-  auto connection = cache::redis_options_of(settings);
+  auto connection = cache::redis_options_of(settings, login);
   connection.key_prefix = "troupe:" + std::to_string(cache::stored_format) + ":";
   return [connection] { return cache::make_redis_io(connection); };
 }
@@ -70,7 +70,7 @@ node_parts load_stages(const options& settings, bool needs_models) {
   out.model_version = std::hash<std::string>{}(versions);
   out.stages = std::make_shared<const worker::stage_table>(
       worker::make_stage_table(out.classifier, out.grammar));
-  out.connect_store = connect_store(settings.cache);
+  out.connect_store = connect_store(settings.cache, settings.of<cache::redis_settings>());
   out.warm_from = connect_warm_source(settings.cache);
   return out;
 }

@@ -33,6 +33,8 @@ class request_dispatcher {
 
   explicit request_dispatcher(dependencies deps);
 
+  /// Generates the ids that are missing.
+  void assign_ids(discovery_request& request) { ids_.assign(request.id, request.trace); }
   /// Calls `done` exactly once, see `node::discover`.
   void discover(discovery_request request, callback done);
   /// The same for a client that allows far less time than the objectives are promised for. If the time is
