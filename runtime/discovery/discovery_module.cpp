@@ -70,11 +70,34 @@ discovery_module::discovery_module(const module_context& node, const node_parts&
     availability->changed(stage, change.to, clock->now());
     if (notify) notify(stage, change);
   };
+  if (auto* rollouts = node.find_if_present<rollouts_handle>())
+    gate_ = rollouts->gate("discovery", true);
+  if (auto* registry = node.find_if_present<model_registry>())
+    offer_models_ = [registry, node, parts] { return model_versions(*registry, node, parts); };
   parts_.warmed = cache_.warming_reporter();
   define_module_metrics(
       *parts_.node_metrics,
       {.objective_met = [met = parts_.objective_met] { return met->load(); },
        .cached_answers = [cache = parts_.caller_cache] { return cache ? cache->repeats() : 0; }});
+}
+
+void discovery_module::discover(discovery_request request,
+                                std::function<void(discovery_outcome)> done) {
+  if (!versions_ && request.version.empty())
+    return requests_.discover(std::move(request), std::move(done));
+  requests_.assign_ids(request);
+  auto chosen = versions_ ? versions_->choose(request)
+                          : error{errc::bad_input, "this node has no versions of models"};
+  if (!chosen) return requests_.reject(request, chosen.error(), done);
+  const std::shared_ptr<model_calls>& models = *chosen;
+  models->apply_to(request);
+  if (request.receipt) *request.receipt = {models->text(), request.id};
+  auto finish = [models, input = request.input, done = std::move(done)](discovery_outcome outcome) {
+    models->add(input, outcome);
+    models->finish();
+    done(std::move(outcome));
+  };
+  requests_.discover(std::move(request), std::move(finish));
 }
 
 pending_answer discovery_module::discover(discovery_request request) {
@@ -92,6 +115,7 @@ module_children discovery_module::children() {
 }
 
 void discovery_module::add_services(group& services) {
+  if (offer_models_) versions_ = std::exchange(offer_models_, {})();
   if (members_ != nullptr && parts_.settings.cluster.enabled())
     join(share_discovery(services, *members_, local_backend()));
 }
@@ -107,17 +131,29 @@ std::vector<http_route> discovery_module::routes() {
     const std::lock_guard hold(settings_lock_);
     return cluster_;
   };
-  return discovery_routes(std::move(backend));
+  std::vector<http_route> all = discovery_routes(std::move(backend));
+  for (http_route& route : all) {
+    if (gate_ && route.path.starts_with("/v1/discover")) route = gate_->guard(std::move(route));
+  }
+  return all;
 }
 
 discovery_backend discovery_module::local_backend() {
-  return {.settings = [this] { return current_settings(); },
-          .discover = std::bind_front(&request_dispatcher::discover, &requests_),
-          .count_rejection = [this] { requests_.count_rejection(); },
-          .invalidate = std::bind_front(&node_cache::invalidate_and_wait, &cache_),
-          .cache_page = [this](std::uint64_t from) { return cache_.page(from); },
-          .clock = clock_,
-          .memo = cache_.memo()};
+  const auto choose_models = [this](const discovery_request& request) {
+    return versions_->choose(request);
+  };
+  discovery_backend backend{
+      .settings = [this] { return current_settings(); },
+      .discover = std::bind_front(&request_dispatcher::discover, &requests_),
+      .count_rejection = [this] { requests_.count_rejection(); },
+      .invalidate = std::bind_front(&node_cache::invalidate_and_wait, &cache_),
+      .cache_page = [this](std::uint64_t from) { return cache_.page(from); },
+      .clock = clock_,
+      .discover_with_short_deadline =
+          std::bind_front(&request_dispatcher::discover_with_short_deadline, &requests_),
+      .memo = cache_.memo()};
+  if (offer_models_ || versions_) backend.choose_models = choose_models;
+  return backend;
 }
 
 std::shared_ptr<const options> discovery_module::current_settings() const {

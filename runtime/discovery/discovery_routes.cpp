@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "messages/discovery.pb.h"
+#include "runtime/discovery/batch_call.hpp"
 
 namespace troupe::detail {
 namespace {
@@ -91,6 +92,15 @@ std::vector<http_route> discovery_routes(discovery_backend backend) {
   static const auto schemas = [&] {
     auto both = json_schemas_of(request_type);
     both.merge(json_schemas_of(response_type));
+    both["BatchRequest"] = R"({"type": "object", "required": ["inputs"], "properties": {"inputs": {
+        "type": "array", "items": {"$ref": "#/components/schemas/)" +
+                           request_type.full_name() + R"("}}}})";
+    both["BatchResponse"] =
+        R"({"type": "object", "required": ["results"], "properties": {"results": {
+        "type": "array", "items": {"type": "object", "required": ["status"], "properties": {
+          "status": {"type": "integer"}, "version": {"type": "string"}, "error": {"type": "object"},
+          "result": {"$ref": "#/components/schemas/)" +
+        response_type.full_name() + R"("}}}}}})";
     return both;
   }();
   return {
@@ -132,6 +142,19 @@ std::vector<http_route> discovery_routes(discovery_backend backend) {
                        .example = "0"}},
        .response_body = {{"application/octet-stream"}},
        .handler = std::bind_front(send_cache_page, node)},
+      {.method = "POST",
+       .path = "/v1/discover/batch",
+       .name = "discover_batch",
+       .description =
+           "Does what /v1/discover does for up to 1,000 inputs under one deadline, and returns "
+           "a result or an error for each.",
+       .access = http_access::local,
+       .parameters = discover_parameters(),
+       .request_body = {{"application/json", "BatchRequest"}},
+       .response_body = {{"application/json", "BatchResponse"}},
+       .schemas = schemas,
+       .handler = std::bind_front(handle_batch, node),
+       .on_overload = node->count_rejection},
   };
 }
 

@@ -88,6 +88,11 @@ void request_dispatcher::count_rejection() const {
     caf::anon_send(deps_.directory->ingress(), rejected_atom::value);
 }
 
+void request_dispatcher::reject(const discovery_request& request, error reason,
+                                const callback& done) const {
+  invoke_callback(done, std::move(reason), deps_.log, {request.id, request.trace});
+}
+
 void request_dispatcher::discover(discovery_request request, callback done) {
   dispatch(std::move(request), std::move(done), false);
 }

@@ -35,6 +35,8 @@ class request_dispatcher {
 
   /// Generates the ids that are missing.
   void assign_ids(discovery_request& request) { ids_.assign(request.id, request.trace); }
+  /// Calls `done` with the error of a request that was not sent.
+  void reject(const discovery_request& request, error reason, const callback& done) const;
   /// Calls `done` exactly once, see `node::discover`.
   void discover(discovery_request request, callback done);
   /// The same for a client that allows far less time than the objectives are promised for. If the time is
