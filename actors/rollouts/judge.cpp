@@ -189,8 +189,9 @@ error fit_to_nodes(const node_reports& nodes, const std::string& service, rollou
                                      " does not say on all nodes that it is safe to "
                                      "shadow; see service_options::shadow"})};
   }
-  const std::string failure = readiness_of(nodes, service, started).failure;
-  if (!failure.empty() && !started.is_rollback) return {errc::bad_input, failure};
+  const readiness ready = readiness_of(nodes, service, started);
+  if (!ready.failure.empty() && !(started.is_rollback && ready.is_anywhere))
+    return {errc::bad_input, ready.failure};
   started.options.criteria.latency.only_reports |= has_cache;
   for (rollout_step& step : started.options.steps) {
     if (step.criteria) step.criteria->latency.only_reports |= has_cache;

@@ -78,6 +78,7 @@ void version_table::member_removed(const std::string& path) {
 void version_table::add_version(const std::string& path, detail::service_definition definition) {
   const std::string name = name_of(path);
   const std::string version = definition.options.version;
+  wait_for_removal(name, version);
   with_service(name, [&](versioned_service& versions) {
     versions.add(std::move(definition));
     has_versions_of_program_ = true;
@@ -92,6 +93,19 @@ void version_table::add_version(const std::string& path, detail::service_definit
   throw std::runtime_error(concat(
       {path, "@", version,
        " did not start: ", outcome.problem.empty() ? "it takes too long" : outcome.problem}));
+}
+
+void version_table::wait_for_removal(const std::string& name, const std::string& version) {
+  const detail::start_outcome never;
+  for (const time_point until = host_->now() + start_time; host_->now() < until;) {
+    bool is_ending = false;
+    with_service(name, [&](const versioned_service& versions) {
+      apply_locked();
+      is_ending = versions.is_ending(version);
+    });
+    if (!is_ending) return;
+    static_cast<void>(detail::wait_for(*host_, never, host_->now() + 1ms));
+  }
 }
 
 void version_table::remove_version(const std::string& path, const std::string& version) {

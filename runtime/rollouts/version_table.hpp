@@ -91,6 +91,7 @@ class version_table final : public detail::version_keeper {
   [[nodiscard]] node_report own_report() const;
   [[nodiscard]] node_reports all_reports() const;
   [[nodiscard]] plan plan_of(const std::string& name, const node_reports& nodes) const;
+  void wait_for_removal(const std::string& name, const std::string& version);
   void apply_locked();
 
   const std::shared_ptr<detail::supervised_group> root_;

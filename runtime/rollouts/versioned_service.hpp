@@ -52,6 +52,9 @@ class versioned_service {
   /// These two throw std::invalid_argument, see `group`.
   void add(detail::service_definition definition);
   void remove(const std::string& version, const plan& current);
+  [[nodiscard]] bool is_ending(const std::string& version) const {
+    return versions_.contains(version) && versions_.at(version).is_removed;
+  }
   /// Unloads all versions, because the service is gone.
   void retire();
   [[nodiscard]] bool has_branches() const;

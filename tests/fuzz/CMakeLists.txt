@@ -46,6 +46,7 @@ troupe_fuzzer(fuzz_cluster_peer SOURCES fuzz_cluster_peer.cpp LIBRARIES troupe_c
 troupe_fuzzer(fuzz_inference SOURCES fuzz_inference.cpp LIBRARIES troupe_core_grammar troupe_core_questions troupe_core_validator)
 troupe_fuzzer(fuzz_readings SOURCES fuzz_readings.cpp LIBRARIES troupe_core_questions)
 troupe_fuzzer(fuzz_tables SOURCES fuzz_tables.cpp LIBRARIES troupe_tables)
+troupe_fuzzer(fuzz_model_package SOURCES fuzz_model_package.cpp LIBRARIES troupe_core_models)
 troupe_fuzzer(fuzz_own_names SOURCES fuzz_own_names.cpp LIBRARIES troupe_core_classifier)
 foreach(form hex_log offset_dump can_log csv_table sigrok_log tshark_json)
   troupe_fuzzer(fuzz_${form} SOURCES fuzz_log.cpp LIBRARIES troupe_core_logs)

@@ -1,0 +1,95 @@
+#include "actors/rollouts/buckets.hpp"
+#include "tests/actors/rollouts/played_rollout.hpp"
+
+namespace troupe::rollouts {
+namespace {
+
+TEST(a_routing_key, has_the_same_bucket_in_every_release) {
+  EXPECT_EQ(bucket_of(unit_of("alice", 1)), 0U);
+  EXPECT_EQ(bucket_of(unit_of("alice", 2)), 0U);
+}
+
+TEST(a_routing_key, stays_with_the_new_version_when_an_operator_raises_the_share) {
+  played_rollout small({.steps = {{10}}});
+  plan wider = small.current;
+  ASSERT_TRUE(start(wider, {"2.0"}, {.steps = {{25}}}, {{}, 99}));
+  step_recorder large(wider.latest, 5);
+  int in_large = 0;
+  for (int number = 0; number < 10'000; ++number) {
+    const std::string key = std::to_string(number);
+    const std::uint32_t arm = large.assign({key}, {}).arm;
+    EXPECT_GE(arm, small.recorder->assign({key}, {}).arm);
+    in_large += static_cast<int>(arm);
+  }
+  EXPECT_NEAR(in_large, 2500, 150);
+}
+
+TEST(a_recorder, counts_a_call_only_when_all_before_it_have_ended) {
+  played_rollout played({.steps = {{50}}});
+  const auto slow = played.recorder->assign({}, {});
+  played.succeed(10);
+  const auto units = [&] {
+    return played.recorder->tally().arms[0].errors.units +
+           played.recorder->tally().arms[1].errors.units;
+  };
+  EXPECT_EQ(units(), 0U);
+  played.recorder->finish(slow.serial, {});
+  EXPECT_EQ(units(), 11U);
+}
+
+TEST(a_recorder, counts_a_key_once_and_its_first_loss_whenever_it_comes) {
+  played_rollout played({.steps = {{50}}});
+  std::uint32_t arm = 0;
+  for (const bool has_failed : {false, false, true, true})
+    arm = played.call("alice", [&](std::uint32_t) { return step_recorder::outcome{has_failed}; });
+  EXPECT_EQ(played.recorder->tally().arms[arm].errors, (loss_counts{1, 0, 1}));
+}
+
+TEST(a_recorder, leaves_each_key_to_one_of_the_nodes) {
+  const rollout running = played_rollout({.steps = {{50}}}).current.latest;
+  step_tally sum = running.empty_tally();
+  for (std::uint32_t rank = 0; rank < 3; ++rank) {
+    step_recorder node(running, rank);
+    node.set_rank(rank, 3);
+    for (int number = 0; number < 300; ++number)
+      node.finish(node.assign({std::to_string(number)}, {}).serial, {});
+    sum.add(node.tally());
+  }
+  EXPECT_EQ(sum.arms[0].errors.units + sum.arms[1].errors.units, 300U);
+}
+
+TEST(a_recorder, takes_only_the_first_call_with_a_content_as_evidence) {
+  played_rollout played({.steps = {{50}}});
+  EXPECT_NE(played.recorder->assign({.content = 7}, {}).serial, 0U);
+  EXPECT_EQ(played.recorder->assign({.content = 7}, {}).serial, 0U);
+  EXPECT_NE(played.recorder->assign({.content = 8}, {}).serial, 0U);
+}
+
+TEST(a_recorder, calls_slow_what_is_clearly_above_the_95th_percentile_of_the_active_version) {
+  played_rollout played({.steps = {{0.01}}});
+  for (int number = 0; number < 200; ++number)
+    played.call({}, [&](std::uint32_t) { return step_recorder::outcome{false, number * 4ms}; });
+  EXPECT_EQ(played.recorder->slow(), 951ms);
+  for (const duration time : {duration(951ms), 951ms + 1ns})
+    played.call({}, [&](std::uint32_t) { return step_recorder::outcome{false, time}; });
+  EXPECT_EQ(played.recorder->tally().arms[0].slow, (loss_counts{2, 1, 0}));
+}
+
+TEST(a_reward, counts_once_and_only_within_its_time) {
+  reward_window window(10s);
+  window.add_call({1}, 5, 1, time_point(0s));
+  window.add_call({2}, 5, 1, time_point(9s));
+  window.add_call({3}, 0, 0, time_point(9s));
+  EXPECT_TRUE(window.add_reward({1}, 1));
+  EXPECT_FALSE(window.add_reward({1}, 1));
+  EXPECT_TRUE(window.add_reward({2}, 0.5));
+  EXPECT_FALSE(window.take_due(time_point(10s - 1ns)));
+  EXPECT_EQ(window.take_due(time_point(10s))->mean, 0.75);
+  window.add_call({4}, 5, 1, time_point(11s));
+  EXPECT_FALSE(window.add_reward({4}, 1)) << "the key has had its time";
+  EXPECT_EQ(window.take_due(time_point(19s))->mean, std::nullopt);
+  EXPECT_FALSE(window.add_reward({3}, 1));
+}
+
+}  // namespace
+}  // namespace troupe::rollouts

@@ -1,0 +1,6 @@
+troupe_test(rollouts_test SOURCES versions_test.cpp registry_test.cpp cluster_rollouts_test.cpp
+  LIBRARIES troupe_models troupe_simulation troupe_cluster LABELS chaos TIMEOUT 600)
+
+# The program of tests/integration/operations/canary_test.mjs.
+troupe_executable(rollouts_test_shop SOURCES shop.cpp
+  LIBRARIES troupe_rollouts_commands troupe_cluster_commands troupe_protobuf)
