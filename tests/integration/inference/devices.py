@@ -1,6 +1,7 @@
-"""Asks `troupe checksum`, `discover` and `compare` about drawn devices. The checksums are computed here, without the product's code.
+"""Asks `troupe checksum`, `discover` and `compare` about drawn devices.
 
-TROUPE_DEVICES sets the number of devices of each kind, and TROUPE_SEED their seed. The rates in docs/checksums.md are printed.
+The checksums are computed here, without the product's code. TROUPE_DEVICES sets the number of devices of each kind, and
+TROUPE_SEED their seed. The rates in docs/checksums.md are printed.
 """
 import binascii
 import json
@@ -48,14 +49,16 @@ def bodies(rng, count, sizes=1):
     def column():
         value, codes, step = rng.randrange(256), rng.sample(range(256), 3), rng.choice([1, 1, 2, 8, 16])
         return rng.choice([
-            lambda i, data: value, lambda i, data: (value + step * i) % 256, lambda i, data: (value + i // 5 + rng.randrange(3)) % 256,
+            lambda i, data: value, lambda i, data: (value + step * i) % 256,
+            lambda i, data: (value + i // 5 + rng.randrange(3)) % 256,
             lambda i, data: rng.choice(codes), lambda i, data: rng.randrange(16), lambda i, data: rng.randrange(256),
             lambda i, data: data[-1] ^ 255, lambda i, data: data[1]])
 
     def noise(i, data):
         return rng.randrange(256)
 
-    columns = [noise, *(column() for _ in range(rng.randint(1, 9))), noise, noise, *(column() for _ in range(rng.randint(0, 2)))]
+    columns = [noise, *(column() for _ in range(rng.randint(1, 9))), noise, noise,
+               *(column() for _ in range(rng.randint(0, 2)))]
     mark, messages = rng.randrange(1, 256), []
     for i in range(count):
         data = [mark]
@@ -80,13 +83,15 @@ KINDS = {
     "sum of nibbles": lambda d, k, rng: with_nibble(d, lambda d: sum(nibbles(d)) + k),
     "negated sum of nibbles": lambda d, k, rng: with_nibble(d, lambda d: k - sum(nibbles(d))),
     "xor of nibbles": lambda d, k, rng: with_nibble(d, lambda d: xor(nibbles(d))),
-    "nibbles, lowest bit first": lambda d, k, rng: with_nibble(d, lambda d: reverse(sum(reverse(n, 4) for n in nibbles(d)) % 16, 4), 4),
+    "nibbles, lowest bit first": lambda d, k, rng: with_nibble(
+        d, lambda d: reverse(sum(reverse(n, 4) for n in nibbles(d)) % 16, 4), 4),
     "nibbles in a whole byte": lambda d, k, rng: d + bytes([sum(nibbles(d)) % 256]),
     "seven bits and a flag": lambda d, k, rng: d + bytes([sum(d) % 128 + 128 * rng.randrange(2)]),
     "lowest bit first": lambda d, k, rng: d + bytes([reverse((sum(map(reverse, d)) + k) % 256)]),
     "lowest bit first, complemented": lambda d, k, rng: d + bytes([255 - reverse(sum(map(reverse, d)) % 256), 0x0D]),
     "characters of hex text": lambda d, k, rng: b":" + as_text(d) + b"%02X\r\n" % (sum(as_text(d)) % 256),
-    "characters of a command": lambda d, k, rng: (t := b"#01RD %d T%d" % (d[1] * 3, d[-1] + d[2])) + b"%02X\r" % (sum(t) % 256),
+    "characters of a command": lambda d, k, rng: (
+        (t := b"#01RD %d T%d" % (d[1] * 3, d[-1] + d[2])) + b"%02X\r" % (sum(t) % 256)),
     "CRC with an unsent id": lambda d, k, rng: binascii.crc_hqx(d + bytes([k, 7]), 0xFFFF).to_bytes(2, "little") + d,
     "CRC with an unsent byte": lambda d, k, rng: d + crc(d[1:] + bytes([k]), 16, 0x8408, 0xFFFF),
     "CRC behind an unsent address": lambda d, k, rng: d + crc(bytes([k]) + d, 8, 0x8C, 0),
@@ -152,7 +157,8 @@ class Devices(unittest.TestCase):
                 else:
                     damaged[3] ^= 1
                 messages[6] = bytes(damaged)
-                self.assertRegex(self.assert_both_say_the_same(self.log(messages)), r"right in +39 of 40 messages\n +wrong in +line 7\n")
+                said = self.assert_both_say_the_same(self.log(messages))
+                self.assertRegex(said, r"right in +39 of 40 messages\n +wrong in +line 7\n")
 
     def test_at_most_one_device_in_a_hundred_gets_a_checksum_that_it_has_not(self):
         false = []
@@ -195,7 +201,8 @@ class Devices(unittest.TestCase):
             self.assertEqual(kinds[-1], "enumeration")
 
     def test_a_format_accepts_values_that_its_sample_lacked_in_every_mode(self):
-        messages = [bytes([0xC4, i % 256, 0x21, 9 if i in (1234, 3333) else 7, 0x66, i // 97, 200 if i == 77 else i % 5]) for i in range(6000)]
+        messages = [bytes([0xC4, i % 256, 0x21, 9 if i in (1234, 3333) else 7, 0x66, i // 97, 200 if i == 77 else i % 5])
+                    for i in range(6000)]
         for mode in ("fast", "balanced", "accurate"):
             self.assertIn("6000 of 6000 messages valid", self.troupe("discover", self.log(messages), "--mode", mode), mode)
 
@@ -204,13 +211,16 @@ class Devices(unittest.TestCase):
 
         def session(level, commands, first):
             """Polls and commands have one size. A command has bit 0 of byte 1 set, and the other bits count."""
-            return [bytes([0x5A, (first + i) * 2 % 256 + (i in commands), 0x10, 0, level if i in commands else 0, 0, rng.randrange(256)])
-                    for i in range(30)]
+            return [bytes([0x5A, (first + i) * 2 % 256 + (i in commands), 0x10, 0, level if i in commands else 0, 0,
+                           rng.randrange(256)]) for i in range(30)]
 
         for commands in ((11,), (3, 12, 20, 27)):
-            found = self.ask("compare", self.log(session(0x20, commands, 0), "dim"), self.log(session(0xE0, commands, 50), "bright"))
-            self.assertEqual([found["differences"][0][key] for key in ("offset", "width", "values")], [4, 1, ["20", "e0"]], found)
-        found = self.ask("compare", self.log(session(0x20, commands, 0), "dim"), self.log(session(0x20, commands, 50), "same"))
+            found = self.ask("compare", self.log(session(0x20, commands, 0), "dim"),
+                             self.log(session(0xE0, commands, 50), "bright"))
+            first = found["differences"][0]
+            self.assertEqual([first[key] for key in ("offset", "width", "values")], [4, 1, ["20", "e0"]], found)
+        found = self.ask("compare", self.log(session(0x20, commands, 0), "dim"),
+                         self.log(session(0x20, commands, 50), "same"))
         self.assertEqual([difference for difference in found["differences"] if difference["condition"]], [])
 
 

@@ -11,7 +11,8 @@ logs = options.shared / "data/reports/logs"
 
 def run(command, case, *arguments):
     files = sorted((path for path in (logs / case).iterdir() if path.suffix != ".md"), reverse=True)
-    return subprocess.run([options.troupe, command, *files, *arguments], check=True, capture_output=True, encoding="utf-8").stdout
+    words = [options.troupe, command, *files, *arguments]
+    return subprocess.run(words, check=True, capture_output=True, encoding="utf-8").stdout
 
 
 for case, name, count in (("sum-of-nibbles", "4-bit sum of nibbles", 40), ("sum-lsb-first", "lowest bit first", 24),
@@ -20,7 +21,8 @@ for case, name, count in (("sum-of-nibbles", "4-bit sum of nibbles", 40), ("sum-
     [rule] = json.loads(run("checksum", case, "--format", "json"))
     assert name in rule["name"] and (rule["right"], rule["wrong"]) == (count, []), (case, rule)
     report = run("discover", case)
-    assert re.findall(r"right in +(\d+ of \d+)", report) == [f"{count} of {count}"] and name in " ".join(report.split()), report
+    assert re.findall(r"right in +(\d+ of \d+)", report) == [f"{count} of {count}"], report
+    assert name in " ".join(report.split()), report
 
 code = {}
 exec(json.loads(run("checksum", "crc-with-unsent-id", "--format", "json"))[0]["python"], code)

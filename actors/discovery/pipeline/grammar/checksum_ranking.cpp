@@ -40,24 +40,42 @@ std::size_t varying_columns(std::span<const codeword> examples, bool counts_nibb
   return counts_nibbles ? low.count() + high.count() : (low | high).count();
 }
 
-/// Whether a byte of the checksum that varies is the same column of all examples, or its complement. With
-/// `allows_constant` it may differ from that by any constant, as two counters do.
-bool follows_one_byte(std::span<const codeword> matches, std::uint32_t shift, std::uint32_t mask,
-                      bool allows_constant) {
-  const auto byte_of = [&](const codeword& word) { return word.checksum >> shift; };
-  const auto is_constant = [&](auto value_of) {
-    return std::ranges::all_of(matches, [&](const codeword& word) {
-      return ((value_of(word) ^ value_of(matches.front())) & mask) == 0;
-    });
+/// A byte or a nibble of the checksum.
+struct checksum_part {
+  std::uint32_t shift = 0;
+  std::uint32_t mask = 0xff;
+  bool may_differ_by_constant = false;  // as two counters do
+};
+
+/// Whether a part of the checksum varies, and is the same as a column of the examples or as its complement.
+template <class Column>
+bool follows(std::span<const codeword> matches, checksum_part part, Column column_of) {
+  const auto value_of = [&](auto combine, const codeword& word) {
+    return combine(word.checksum >> part.shift, column_of(word.covered)) & part.mask;
   };
-  if (is_constant(byte_of)) return false;
+  const auto is_constant = [&](auto combine) {
+    const auto first = value_of(combine, matches.front());
+    return std::ranges::all_of(
+        matches, [&](const codeword& word) { return value_of(combine, word) == first; });
+  };
+  if (is_constant([](std::uint32_t own, std::uint32_t) { return own; })) return false;
+  if (part.may_differ_by_constant)
+    return is_constant(std::bit_xor{}) || is_constant(std::minus{}) || is_constant(std::plus{});
+  return is_constant(std::bit_xor{}) && value_of(std::bit_xor{}, matches.front()) % part.mask == 0;
+}
+
+/// Tries each byte, counted from either end of the range. For a nibble it tries both halves.
+bool follows_one_column(std::span<const codeword> matches, checksum_part part) {
   for (std::size_t offset = 0; offset < matches.front().covered.size(); ++offset) {
-    const auto flipped = [&](const codeword& word) { return byte_of(word) ^ word.covered[offset]; };
-    const auto added = [&](const codeword& word) { return byte_of(word) - word.covered[offset]; };
-    const auto total = [&](const codeword& word) { return byte_of(word) + word.covered[offset]; };
-    if (is_constant(flipped) && (allows_constant || (flipped(matches.front()) & mask) % mask == 0))
-      return true;
-    if (allows_constant && (is_constant(added) || is_constant(total))) return true;
+    for (std::uint32_t shift = 0; shift <= (part.mask == 15 ? 4U : 0U); shift += 4) {
+      const auto from_start = [&](bytes_view bytes) {
+        return std::uint32_t{bytes[offset]} >> shift;
+      };
+      const auto from_end = [&](bytes_view bytes) {
+        return std::uint32_t{bytes[bytes.size() - 1 - offset]} >> shift;
+      };
+      if (follows(matches, part, from_start) || follows(matches, part, from_end)) return true;
+    }
   }
   return false;
 }
@@ -106,33 +124,15 @@ bool is_copy(const codeword& example) {
   });
 }
 
-/// Whether one nibble of the covered bytes alone gives the checksum, as if a byte is followed by its complement.
-bool follows_one_nibble(std::span<const codeword> matches) {
-  for (std::size_t nibble = 0; nibble < 2 * matches.front().covered.size(); ++nibble) {
-    std::array<std::optional<std::uint32_t>, 16> checksums;
-    const auto agrees = [&](const codeword& word) {
-      auto& known = checksums[nibble % 2 == 0 ? word.covered[nibble / 2] / 16U
-                                              : word.covered[nibble / 2] % 16U];
-      return std::exchange(known, word.checksum).value_or(word.checksum) == word.checksum;
-    };
-    // Where no value of the nibble recurs, anything follows from it.
-    if (std::ranges::all_of(matches, agrees) &&
-        16 - std::ranges::count(checksums, std::optional<std::uint32_t>{}) <
-            std::ssize(matches) - 2)
-      return true;
-  }
-  return false;
-}
-
 /// A copy of a field, or its complement, would pass as the sum of bytes that are constant otherwise.
 bool varies_too_little(std::span<const codeword> matches, const checksum_relation& rule,
                        bool is_plain_trailer) {
   if (is_of_nibbles(rule))
     return varying_columns(matches, true) < (is_plain_trailer ? 2U : 3U) ||
-           follows_one_nibble(matches);
+           follows_one_column(matches, {0, 15, true});
   for (std::uint32_t shift = 0; shift < rule.bits; shift += 8)
-    if (follows_one_byte(matches, shift, parser::all_ones(std::min(rule.bits, 8U)),
-                         !is_plain_trailer))
+    if (follows_one_column(matches,
+                           {shift, parser::all_ones(std::min(rule.bits, 8U)), !is_plain_trailer}))
       return true;
   const auto varying = varying_columns(matches, false);
   if (varying < 2 && std::ranges::all_of(matches, is_copy)) return true;
