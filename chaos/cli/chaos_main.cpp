@@ -7,6 +7,7 @@
 #include <stdexcept>
 #include <string>
 
+#include <troupe/support/clean_lines.hpp>
 #include "chaos/cli/explain.hpp"
 #include "chaos/engine/runner/simulate.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
@@ -14,7 +15,6 @@
 #include "chaos/engine/swarm/swarm.hpp"
 #include "chaos/kit/defined_workload.hpp"
 #include "chaos/kit/random_faults.hpp"
-#include "messages/clean_lines.hpp"
 
 namespace troupe {
 

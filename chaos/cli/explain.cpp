@@ -4,10 +4,10 @@
 #include <iomanip>
 #include <ostream>
 
+#include <troupe/support/clean_lines.hpp>
+#include <troupe/tables/saved_text.hpp>
 #include "chaos/engine/history/sometimes.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
-#include "messages/clean_lines.hpp"
-#include "messages/tables/saved_text.hpp"
 
 namespace troupe::chaos {
 

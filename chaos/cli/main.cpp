@@ -7,10 +7,10 @@
 #include <sstream>
 #include <string>
 
+#include <troupe/support/clean_lines.hpp>
 #include "chaos/cli/cluster_command.hpp"
 #include "chaos/cli/commands.hpp"
 #include "chaos/cli/workloads.hpp"
-#include "messages/clean_lines.hpp"
 
 namespace troupe::chaos {
 namespace {

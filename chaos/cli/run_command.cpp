@@ -4,12 +4,12 @@
 #include <stdexcept>
 #include <tuple>
 
+#include <troupe/support/clean_lines.hpp>
 #include "chaos/cli/commands.hpp"
 #include "chaos/cli/html.hpp"
 #include "chaos/cli/json.hpp"
 #include "chaos/discovery/live/run_live.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
-#include "messages/clean_lines.hpp"
 #include "runtime/http/http_rules.hpp"
 
 namespace troupe::chaos {

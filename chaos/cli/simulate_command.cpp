@@ -7,6 +7,7 @@
 #include <optional>
 #include <ostream>
 
+#include <troupe/tables/saved_text.hpp>
 #include "chaos/cli/commands.hpp"
 #include "chaos/cli/explain.hpp"
 #include "chaos/cli/html.hpp"
@@ -17,7 +18,6 @@
 #include "chaos/discovery/world/discovery_core.hpp"
 #include "chaos/engine/runner/simulate.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
-#include "messages/tables/saved_text.hpp"
 #include "runtime/discovery/models.hpp"
 
 namespace troupe::chaos {

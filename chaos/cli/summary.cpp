@@ -2,8 +2,8 @@
 #include <iomanip>
 #include <ostream>
 
+#include <troupe/support/clean_lines.hpp>
 #include "chaos/cli/commands.hpp"
-#include "messages/clean_lines.hpp"
 
 // Functions that the commands for playing scenarios share.
 

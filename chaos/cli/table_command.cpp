@@ -3,10 +3,10 @@
 #include <set>
 #include <vector>
 
+#include <troupe/tables/saved_text.hpp>
 #include "chaos/cli/commands.hpp"
 #include "chaos/engine/runner/simulate.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
-#include "messages/tables/saved_text.hpp"
 
 #include <troupe/support/clean_text.hpp>
 

@@ -1,4 +1,4 @@
-#include "messages/tables/numbers.hpp"
+#include <troupe/tables/numbers.hpp>
 
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <cmath>
 
-#include "messages/tables/saved_text.hpp"
+#include <troupe/tables/saved_text.hpp>
 
 namespace troupe::tables {
 namespace {

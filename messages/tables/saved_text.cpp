@@ -1,4 +1,4 @@
-#include "messages/tables/saved_text.hpp"
+#include <troupe/tables/saved_text.hpp>
 
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/text.hpp>

@@ -1,4 +1,4 @@
-#include "messages/tables/series.hpp"
+#include <troupe/tables/series.hpp>
 
 #include <troupe/support/text.hpp>
 
@@ -7,8 +7,8 @@
 #include <set>
 #include <utility>
 
-#include "messages/tables/saved_text.hpp"
-#include "messages/tables/table.hpp"
+#include <troupe/tables/saved_text.hpp>
+#include <troupe/tables/table.hpp>
 
 namespace troupe::tables {
 namespace {

@@ -1,4 +1,4 @@
-#include "messages/tables/table.hpp"
+#include <troupe/tables/table.hpp>
 
 #include <troupe/support/text.hpp>
 
@@ -9,8 +9,8 @@
 #include <tuple>
 #include <utility>
 
-#include "messages/tables/saved_text.hpp"
-#include "messages/tables/times.hpp"
+#include <troupe/tables/saved_text.hpp>
+#include <troupe/tables/times.hpp>
 
 namespace troupe::tables {
 namespace {

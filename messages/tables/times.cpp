@@ -1,4 +1,4 @@
-#include "messages/tables/times.hpp"
+#include <troupe/tables/times.hpp>
 
 #include <troupe/support/text.hpp>
 
@@ -7,7 +7,7 @@
 #include <cmath>
 #include <ctime>
 
-#include "messages/tables/saved_text.hpp"
+#include <troupe/tables/saved_text.hpp>
 
 namespace troupe::tables {
 namespace {

@@ -1,4 +1,4 @@
-#include "messages/tables/written_time.hpp"
+#include <troupe/tables/written_time.hpp>
 
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
@@ -7,7 +7,7 @@
 #include <array>
 #include <string>
 
-#include "messages/tables/saved_text.hpp"
+#include <troupe/tables/saved_text.hpp>
 
 namespace troupe::tables {
 namespace {

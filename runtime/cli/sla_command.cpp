@@ -6,8 +6,8 @@
 #include <fstream>
 #include <ostream>
 
-#include "messages/clean_lines.hpp"
-#include "messages/tables/saved_text.hpp"
+#include <troupe/support/clean_lines.hpp>
+#include <troupe/tables/saved_text.hpp>
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/node_access.hpp"
 #include "runtime/cli/settings.hpp"

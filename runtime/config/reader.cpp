@@ -1,6 +1,6 @@
 #include "runtime/config/reader.hpp"
 
-#include "messages/tables/saved_text.hpp"
+#include <troupe/tables/saved_text.hpp>
 #include "runtime/config/in_quotes.hpp"
 #include "runtime/config/objectives.hpp"
 #include "runtime/config/service_keys.hpp"

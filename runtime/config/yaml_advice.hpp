@@ -2,7 +2,7 @@
 
 #include <string_view>
 
-#include "messages/tables/saved_text.hpp"
+#include <troupe/tables/saved_text.hpp>
 
 namespace troupe {
 

@@ -12,7 +12,7 @@
 
 #include <stdexcept>
 
-#include "messages/protobuf_limits.hpp"
+#include <troupe/support/protobuf_limits.hpp>
 #include "runtime/http/responses.hpp"
 
 namespace troupe {
@@ -77,7 +77,7 @@ void add_schemas(const protobuf::Descriptor& type, schema_map& schemas) {
 error decode(const std::string& body, bool is_json, protobuf::Message& message) {
   const auto problem = "the body is no " + message.GetTypeName();
   if (!is_json) {
-    if (const auto excess = protobuf_limit_check().check(body, *message.GetDescriptor()))
+    if (const auto excess = check_protobuf_limits(body, *message.GetDescriptor()))
       return {excess.code, concat({problem, " that is accepted: ", excess.text})};
     return message.ParseFromString(body) ? error{} : error{errc::bad_input, problem};
   }

@@ -1,11 +1,12 @@
 #include "runtime/sla_report/status_json.hpp"
 
 #include <troupe/support/enum_named.hpp>
-#include <troupe/support/json_limits.hpp>
 
 #include <nlohmann/json.hpp>
 
 #include <array>
+
+#include "messages/parse_json.hpp"
 
 namespace troupe::sla_report {
 
@@ -196,10 +197,11 @@ std::string to_json(const sla_document& document) {
 }
 
 result<sla_document> read_sla_json(std::string_view text, const std::string& name) {
-  if (const auto excess = check_json_limits(text, {.max_values = 1U << 22U}))
-    return error{excess.code, name + ": " + excess.text};
+  const std::string complaint = name + ": is no report of objectives as /v1/sla gives it: ";
+  const auto parsed = parse_json(text, {.max_values = 1U << 22U});
+  if (!parsed) return error{parsed.error().code, complaint + parsed.error().text};
   try {
-    const auto from = json::parse(text);
+    const json& from = *parsed;
     if (const auto version = from.value("version", report_version); version > report_version) {
       return error{errc::bad_input, name + ": the report has version " + std::to_string(version) +
                                         ": use the release that wrote it"};
@@ -208,9 +210,7 @@ result<sla_document> read_sla_json(std::string_view text, const std::string& nam
     for (const auto& one : from.at("objectives")) out.objectives.push_back(status_at(one));
     return out;
   } catch (const std::exception& exception) {  // from the JSON library or `word_at`
-    std::string message = name;
-    message += ": is no report of objectives as /v1/sla gives it: ";
-    return error{errc::bad_input, message + exception.what()};
+    return error{errc::bad_input, complaint + exception.what()};
   }
 }
 

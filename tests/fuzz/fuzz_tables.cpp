@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <cmath>
 
-#include "messages/tables/saved_text.hpp"
-#include "messages/tables/series.hpp"
-#include "messages/tables/table.hpp"
+#include <troupe/tables/saved_text.hpp>
+#include <troupe/tables/series.hpp>
+#include <troupe/tables/table.hpp>
 #include "tests/fuzz/must.hpp"
 
 namespace {

@@ -6,9 +6,9 @@
 #include <array>
 #include <random>
 
-#include "messages/tables/saved_text.hpp"
-#include "messages/tables/series.hpp"
-#include "messages/tables/table.hpp"
+#include <troupe/tables/saved_text.hpp>
+#include <troupe/tables/series.hpp>
+#include <troupe/tables/table.hpp>
 #include "tests/support/contains.hpp"
 
 namespace troupe::tables {

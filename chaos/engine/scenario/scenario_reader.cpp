@@ -7,10 +7,10 @@
 
 #include <algorithm>
 
+#include <troupe/tables/saved_text.hpp>
 #include "chaos/engine/history/sometimes.hpp"
 #include "chaos/engine/scenario/yaml_fields.hpp"
 #include "chaos/engine/scenario/yaml_limits.hpp"
-#include "messages/tables/saved_text.hpp"
 #include "runtime/config/keys.hpp"
 #include "runtime/config/yaml_advice.hpp"
 

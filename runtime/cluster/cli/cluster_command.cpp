@@ -11,8 +11,8 @@
 
 #include <ostream>
 
+#include <troupe/support/clean_lines.hpp>
 #include "actors/cluster/member_table.hpp"
-#include "messages/clean_lines.hpp"
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/node_access.hpp"
 #include "runtime/cli/table.hpp"

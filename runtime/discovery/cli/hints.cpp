@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <fstream>
 
+#include <troupe/tables/saved_text.hpp>
 #include "actors/discovery/pipeline/formats/format_rows.hpp"
 #include "actors/discovery/pipeline/grammar/message_body.hpp"
 #include "actors/discovery/pipeline/questions/hint_text.hpp"
-#include "messages/tables/saved_text.hpp"
 
 namespace troupe::cli {
 namespace {

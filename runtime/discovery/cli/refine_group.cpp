@@ -5,9 +5,9 @@
 #include <future>
 #include <stop_token>
 
+#include <troupe/tables/saved_text.hpp>
 #include "actors/discovery/pipeline/formats/refine.hpp"
 #include "actors/discovery/pipeline/parser/parse_all.hpp"
-#include "messages/tables/saved_text.hpp"
 
 namespace troupe::cli {
 namespace {

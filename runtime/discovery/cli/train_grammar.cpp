@@ -5,9 +5,9 @@
 #include <ostream>
 
 #include <troupe/result.hpp>
+#include <troupe/support/clean_lines.hpp>
 #include <troupe/support/output_file.hpp>
 #include "actors/discovery/pipeline/grammar_training/training_evaluation.hpp"
-#include "messages/clean_lines.hpp"
 
 namespace troupe::cli {
 namespace {

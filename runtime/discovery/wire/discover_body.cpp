@@ -13,7 +13,7 @@
 #include <cctype>
 #include <cmath>
 
-#include "messages/protobuf_limits.hpp"
+#include <troupe/support/protobuf_limits.hpp>
 #include "runtime/discovery/wire/body_kind.hpp"
 #include "runtime/discovery/wire/timed_body.hpp"
 #include "runtime/discovery/wire/to_proto.hpp"
@@ -145,8 +145,8 @@ std::uint64_t max_fields(const body_limits& limits) { return 8ULL * limits.messa
 
 decoded from_binary(std::string_view body, const body_limits& limits) {
   // The only list of numbers is that of the fallbacks.
-  protobuf_limit_check counter({.max_fields = max_fields(limits), .max_packed_numbers = 64});
-  if (const auto excess = counter.check(body, *DiscoverRequest::descriptor())) {
+  const protobuf_limits max{.max_fields = max_fields(limits), .max_packed_numbers = 64};
+  if (const auto excess = check_protobuf_limits(body, *DiscoverRequest::descriptor(), max)) {
     if (excess.code != errc::too_large)
       return bad_input("the body is not a DiscoverRequest: " + excess.text);
     return too_large("a request may have " + std::to_string(limits.messages) +

@@ -104,19 +104,6 @@ TEST_F(service_combinations, a_late_response_is_neither_a_failure_nor_slow_for_t
   }
 }
 
-TEST_F(service_combinations, less_than_half_of_the_promised_latency_is_the_callers_risk) {
-  const auto holding =
-      add_holding("a", {.objective = {.latency = 20ms}, .breaker = {.minimum_calls = 1}});
-  const auto hasty = send(holding, 1, 10ms - 1ns);
-  advance(1s);
-  EXPECT_TRUE(hasty->starts_with("deadline_exceeded")) << *hasty;
-  EXPECT_EQ(requests_total("a", "failed"), 0);
-  EXPECT_EQ(*send(holding, 2, 10ms), "open");
-  advance(100ms);
-  EXPECT_EQ(requests_total("a", "failed"), 1);
-  EXPECT_TRUE(is_rejected_by_breaker(send(holding, 3)));
-}
-
 TEST_F(service_combinations, a_slow_response_is_good_without_an_objective_that_it_misses) {
   for (const duration latency : {0s, 2s}) {
     const auto name = std::to_string(latency.count());

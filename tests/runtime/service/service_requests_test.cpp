@@ -227,5 +227,18 @@ TEST_F(service_callers, responses_are_counted_as_good_late_or_failed_from_their_
   EXPECT_EQ(metric("troupe_service_seconds_sum{service=\"services/a\"}"), 1.25);
 }
 
+TEST_F(service_callers, less_than_half_of_the_promised_latency_is_the_callers_risk) {
+  const auto holding =
+      add_holding("a", {.objective = {.latency = 20ms}, .breaker = {.minimum_calls = 1}});
+  const auto hasty = send(holding, 1, 10ms - 1ns);
+  advance(1s);
+  EXPECT_TRUE(hasty->starts_with("deadline_exceeded")) << *hasty;
+  EXPECT_EQ(requests_total("a", "failed"), 0);
+  EXPECT_EQ(*send(holding, 2, 10ms), "open");
+  advance(100ms);
+  EXPECT_EQ(requests_total("a", "failed"), 1);
+  EXPECT_TRUE(send(holding, 3)->starts_with("unavailable: the circuit breaker"));
+}
+
 }  // namespace
 }  // namespace troupe::test

@@ -9,9 +9,9 @@
 #include <iterator>
 #include <sstream>
 
+#include <troupe/tables/saved_text.hpp>
 #include "actors/discovery/pipeline/parser/export_text.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
-#include "messages/tables/saved_text.hpp"
 
 namespace troupe::questions {
 

@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
+#include <troupe/tables/series.hpp>
 #include "actors/discovery/pipeline/parser/export_text.hpp"
-#include "messages/tables/series.hpp"
 
 namespace troupe::questions {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include <troupe/result.hpp>
-#include "messages/tables/times.hpp"
+#include <troupe/tables/times.hpp>
 
 namespace troupe::questions {
 

@@ -1,4 +1,4 @@
-#pragma once
+#include <troupe/support/protobuf_limits.hpp>
 
 #include <troupe/support/text.hpp>
 
@@ -10,38 +10,21 @@
 #include <cstdint>
 #include <string>
 
-#include <troupe/error.hpp>
-
 namespace troupe {
+namespace {
 
-/// What binary Protobuf from outside of the process may cost. A limit of its size is not enough: an empty
-/// message takes two bytes of it and about a hundred of memory, and a packed number one byte and eight.
-struct protobuf_limits {
-  std::uint32_t max_depth = 100;                 // what Protobuf's own parser accepts
-  std::uint64_t max_fields = 1U << 22U;          // of all messages together, known or not
-  std::uint64_t max_packed_numbers = 1U << 24U;  // varints; those of a fixed size do not grow
-};
+using format = google::protobuf::internal::WireFormatLite;
+using field = google::protobuf::FieldDescriptor;
 
-/// Walks through an encoded message before it is parsed, without allocating. One object checks one message.
-class protobuf_limit_check {
+error broken() { return {errc::bad_input, "its Protobuf encoding is broken"}; }
+
+error excess(errc code, std::uint64_t limit, std::string_view unit) {
+  return {code, concat({"its Protobuf has more than ", std::to_string(limit), " ", unit})};
+}
+
+class field_counter {
  public:
-  explicit protobuf_limit_check(const protobuf_limits& limits = {}) : limits_(limits) {}
-
-  /// Returns `too_large` for too many fields or numbers, and `bad_input` for too many levels or a broken
-  /// encoding. There must be less than 2 GiB.
-  [[nodiscard]] error check(std::string_view bytes, const google::protobuf::Descriptor& type) {
-    return check_message(bytes, type, 0);
-  }
-
- private:
-  using format = google::protobuf::internal::WireFormatLite;
-  using field = google::protobuf::FieldDescriptor;
-
-  static error broken() { return {errc::bad_input, "its Protobuf encoding is broken"}; }
-
-  static error excess(errc code, std::uint64_t limit, std::string_view unit) {
-    return {code, concat({"its Protobuf has more than ", std::to_string(limit), " ", unit})};
-  }
+  explicit field_counter(const protobuf_limits& limits) : limits_(limits) {}
 
   error check_message(std::string_view bytes, const google::protobuf::Descriptor& type,
                       std::uint32_t depth) {
@@ -51,6 +34,7 @@ class protobuf_limit_check {
     return in.ConsumedEntireMessage() ? error{} : broken();
   }
 
+ private:
   // Reads up to the end of the message or group. `type` is null in a group that the message does not know.
   error check_fields(google::protobuf::io::CodedInputStream& in, std::string_view bytes,
                      const google::protobuf::Descriptor* type, std::uint32_t depth) {
@@ -94,5 +78,12 @@ class protobuf_limit_check {
   std::uint64_t fields_ = 0;
   std::uint64_t packed_numbers_ = 0;
 };
+
+}  // namespace
+
+error check_protobuf_limits(std::string_view bytes, const google::protobuf::Descriptor& type,
+                            const protobuf_limits& limits) {
+  return field_counter(limits).check_message(bytes, type, 0);
+}
 
 }  // namespace troupe

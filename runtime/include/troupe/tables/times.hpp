@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include <troupe/result.hpp>
-#include "messages/tables/numbers.hpp"
-#include "messages/tables/written_time.hpp"
+#include <troupe/tables/numbers.hpp>
+#include <troupe/tables/written_time.hpp>
 
 namespace troupe::tables {
 
