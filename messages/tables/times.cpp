@@ -64,6 +64,13 @@ double seconds_of(std::chrono::sys_days day) {
   return static_cast<double>(day.time_since_epoch().count()) * day_seconds;
 }
 
+// Times have three decimals far more often than they have marks between thousands.
+decimal_mark decimal_mark_of_times(std::span<const std::string> cells) {
+  const auto has_comma = [](const std::string& cell) { return cell.find(',') != cell.npos; };
+  return shown_decimal_mark(cells).value_or(
+      std::ranges::any_of(cells, has_comma) ? decimal_mark::comma : decimal_mark::point);
+}
+
 // A spreadsheet writes a whole second as a long fraction of a day, which a count of seconds seldom is.
 bool look_like_days(const std::vector<cell_number>& numbers) {
   const auto is_multiple = [](double value, double step, double tolerance) {
@@ -179,10 +186,7 @@ void time_reader::decide_order(std::span<const std::string> cells) {
 }
 
 void time_reader::decide_unit(std::span<const std::string> cells) {
-  // Times have three decimals far more often than they have marks between thousands.
-  const auto has_comma = [](const std::string& cell) { return cell.find(',') != cell.npos; };
-  mark_ = context_.options.mark.value_or(shown_decimal_mark(cells).value_or(
-      std::ranges::any_of(cells, has_comma) ? decimal_mark::comma : decimal_mark::point));
+  mark_ = context_.options.mark.value_or(decimal_mark_of_times(cells));
   unit_ = context_.options.unit.value_or(unit_);
   std::vector<cell_number> numbers;
   std::size_t last = 0;
