@@ -10,7 +10,7 @@ troupe_actor_library(troupe_discovery
           model_calls.cpp model_kinds.cpp model_versions.cpp batch_call.cpp
   LIBRARIES troupe_cluster troupe_actors_breaker troupe_actors_cache troupe_actors_coordinator troupe_actors_deadlines
             troupe_actors_worker troupe_forwarding_proto troupe_stages troupe_protobuf troupe_wire troupe_cache_io troupe_core_ingest troupe_core_formats
-            OpenSSL::Crypto nlohmann_json::nlohmann_json)
+            nlohmann_json::nlohmann_json)
 troupe_embed(troupe_discovery troupe::detail::discovery_page_files
   page/discover.html page/discover.css page/discover.js page/hex_view.js page/order_graph.js)
 add_subdirectory(cli)

@@ -1,11 +1,7 @@
 #include "runtime/discovery/request_memo.hpp"
 
-#include <openssl/evp.h>
-#include <openssl/sha.h>
+#include <xxhash.h>
 
-#include <array>
-#include <cstring>
-#include <new>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -16,23 +12,13 @@ namespace troupe::detail {
 
 namespace {
 
-// Clients choose the texts, so the hash must be one for which they cannot find collisions.
+// It is the hash function by which the cache itself knows an input.
 content_hash hash_of_texts(const std::vector<std::string_view>& texts) {
-  const std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)> state(EVP_MD_CTX_new(),
-                                                                      EVP_MD_CTX_free);
-  bool has_worked = state && EVP_DigestInit_ex(state.get(), EVP_sha256(), nullptr) == 1;
-  for (const std::string_view text : texts) {
-    const std::uint64_t size = text.size();
-    has_worked = has_worked && EVP_DigestUpdate(state.get(), &size, sizeof size) == 1 &&
-                 EVP_DigestUpdate(state.get(), text.data(), size) == 1;
-  }
-  std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
-  if (!has_worked || EVP_DigestFinal_ex(state.get(), digest.data(), nullptr) != 1)
-    throw std::bad_alloc();
-  content_hash key;
-  std::memcpy(&key.high, digest.data(), sizeof key.high);
-  std::memcpy(&key.low, digest.data() + sizeof key.high, sizeof key.low);
-  return key;
+  std::vector<XXH128_hash_t> parts;
+  parts.reserve(texts.size());
+  for (const std::string_view text : texts) parts.push_back(XXH3_128bits(text.data(), text.size()));
+  const XXH128_hash_t digest = XXH3_128bits(parts.data(), parts.size() * sizeof(XXH128_hash_t));
+  return {digest.high64, digest.low64};
 }
 
 std::uint64_t weight_of_input(const traffic_group& input) {

@@ -10,7 +10,7 @@ namespace troupe::discovery {
 
 namespace {
 
-// While requests have waited long for admission, the queue is checked this often.
+// While requests wait for admission, the queue is checked this often.
 constexpr duration queue_period = std::chrono::milliseconds(1);
 // If a tick is delayed by more than this, the coordinator itself was held up, and missing responses
 // do not count against the stages.
@@ -304,7 +304,7 @@ void coordinator_state::tick() {
 void coordinator_state::arm(time_point now) {
   if (open_.empty()) return;
   auto due = std::min(now + flush_period, *open_.next_due());
-  due = std::min(due, std::max(admission_.first_review(), now + queue_period));
+  if (admission_.has_waiting()) due = std::min(due, now + queue_period);
   clock_.wake_by(due, now);
 }
 

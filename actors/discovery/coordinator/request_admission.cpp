@@ -42,13 +42,7 @@ error request_admission::check_limit(std::size_t open, time_point now) {
 request_admission::decision request_admission::offer(const candidate& offered, time_point now) {
   const auto [ticket, tickets] =
       admission_.offer(rank_of(offered.priority), offered.deadline, offered.cost, now);
-  if (ticket) {
-    const auto& limits = settings_.admission_options;
-    const time_point review =
-        std::min(now + std::min(limits.target, limits.interval), offered.deadline - offered.cost);
-    waiting_.emplace(ticket, waiting_request{offered.request, review});
-    reviews_.insert(review);
-  }
+  if (ticket) waiting_.emplace(ticket, offered.request);
   return {ticket, orders_for(tickets, offered.request)};
 }
 
@@ -57,7 +51,7 @@ request_admission::orders request_admission::finish(ticket_id ticket, time_point
 }
 
 request_admission::orders request_admission::withdraw(ticket_id ticket, time_point now) {
-  if (waiting_.contains(ticket)) take_waiting(ticket);
+  waiting_.erase(ticket);
   return orders_for(admission_.finish(ticket, now, false));
 }
 
@@ -70,22 +64,20 @@ bool request_admission::is_shedding(time_point now) noexcept {
   return full || admission_.is_shedding(now);
 }
 
-request_key request_admission::take_waiting(ticket_id ticket) {
-  const waiting_request taken = waiting_.at(ticket);
-  waiting_.erase(ticket);
-  reviews_.erase(reviews_.find(taken.review));
-  return taken.request;
-}
-
 // A rejection without a ticket is for the request that has just been offered.
 request_admission::orders request_admission::orders_for(
     const resilience::admission::orders& tickets, request_key offered) {
+  const auto take = [this](ticket_id ticket) {
+    const auto request = waiting_.at(ticket);
+    waiting_.erase(ticket);
+    return request;
+  };
   orders out;
   for (const auto& rejection : tickets.reject) {
     out.reject.push_back(
-        {rejection.ticket ? take_waiting(rejection.ticket) : offered, rejection_error(rejection)});
+        {rejection.ticket ? take(rejection.ticket) : offered, rejection_error(rejection)});
   }
-  for (const auto ticket : tickets.start) out.start.push_back(take_waiting(ticket));
+  for (const auto ticket : tickets.start) out.start.push_back(take(ticket));
   return out;
 }
 

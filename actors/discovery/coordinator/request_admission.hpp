@@ -7,7 +7,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <unordered_map>
 #include <vector>
 
@@ -67,13 +66,8 @@ class request_admission {
   [[nodiscard]] orders finish(ticket_id ticket, time_point now);
   /// A request has stopped waiting.
   [[nodiscard]] orders withdraw(ticket_id ticket, time_point now);
-  /// Applies changes that only depend on time. Call it every millisecond from `first_review` on.
+  /// Applies changes that only depend on time. Call it every millisecond while requests wait.
   [[nodiscard]] orders tick(time_point now);
-  /// Before this time no request has waited too long, and none has too little time left. Under overload
-  /// most requests start earlier, and a timer for each millisecond would take time from their work.
-  [[nodiscard]] time_point first_review() const noexcept {
-    return reviews_.empty() ? time_point::max() : *reviews_.begin();
-  }
 
   /// The number of requests that run or wait.
   [[nodiscard]] std::uint32_t admitted() const noexcept {
@@ -88,19 +82,12 @@ class request_admission {
   [[nodiscard]] bool is_shedding(time_point now) noexcept;
 
  private:
-  struct waiting_request {
-    request_key request = 0;
-    time_point review;
-  };
-
-  request_key take_waiting(ticket_id ticket);
   [[nodiscard]] orders orders_for(const resilience::admission::orders& tickets,
                                   request_key offered = 0);
 
   options settings_;
   resilience::admission admission_;
-  std::unordered_map<ticket_id, waiting_request> waiting_;
-  std::multiset<time_point> reviews_;        // of `waiting_`
+  std::unordered_map<ticket_id, request_key> waiting_;
   std::optional<time_point> limit_reached_;  // when a request was last rejected for the limit
 };
 

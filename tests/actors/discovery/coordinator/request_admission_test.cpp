@@ -37,20 +37,6 @@ TEST(request_admission, starts_requests_up_to_its_limit_and_the_next_when_one_en
   EXPECT_FALSE(admission.has_waiting());
 }
 
-TEST(request_admission, the_queue_needs_no_timer_until_a_wait_is_long_or_a_deadline_is_near) {
-  auto admission = admission_for(1);
-  const auto running = admission.offer(candidate(1), start);
-  EXPECT_EQ(admission.first_review(), time_point::max());
-  ASSERT_TRUE(admission.offer(candidate(2), start + 1ms).ticket);
-  EXPECT_EQ(admission.first_review(), start + 21ms);
-  const auto hurried = admission.offer(candidate(3, 10ms), start + 2ms);
-  EXPECT_EQ(admission.first_review(), start + 9ms);
-  EXPECT_EQ(admission.withdraw(hurried.ticket, start + 3ms), request_admission::orders{});
-  EXPECT_EQ(admission.first_review(), start + 21ms);
-  EXPECT_EQ(admission.finish(running.ticket, start + 4ms).start, keys{2});
-  EXPECT_EQ(admission.first_review(), time_point::max());
-}
-
 TEST(request_admission, a_request_that_has_stopped_waiting_does_not_start) {
   auto admission = admission_for(1);
   const auto first = admission.offer(candidate(1), start);
