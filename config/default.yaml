@@ -186,7 +186,7 @@ cache:
   shards: 1
   # memory for stored answers, over all shards
   bytes: 64MiB
-  # memory of the process cache, and again of the coordinator router's cache; 0B: none
+  # memory of each of: process cache, coordinator router's cache, repeated HTTP requests; 0B: none
   near_bytes: 8MiB
   # how long an answer is fresh
   time_to_live: 5m
@@ -206,6 +206,8 @@ cache:
   redis_address: 127.0.0.1
   # port of Redis
   redis_port: 6379
+  # user of Redis's access control list; empty: its default user
+  redis_user: ""
   # file with the password for Redis; empty: none is sent
   redis_password_file: ""
   # timeout of each call to Redis; after that, memory is used alone

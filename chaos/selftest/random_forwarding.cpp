@@ -122,6 +122,7 @@ class random_forwarding_run {
     out.count_rejection = [this, name] { events_.add(now(), name + " counts a rejection"); };
     out.invalidate = [this, name](std::optional<std::uint64_t> version) {
       events_.add(now(), invalidation_text(name, version));
+      return error{};
     };
     out.discover = [this, name](const discovery_request& request, auto done) {
       events_.add_group(now(), name, request);

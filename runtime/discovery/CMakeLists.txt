@@ -6,7 +6,7 @@ troupe_actor_library(troupe_discovery
   SOURCES discovery_api.cpp discovery_module.cpp discovery_health.cpp module_metrics.cpp discovery_parts.cpp node_parts.cpp models.cpp
           breaker_registry.cpp node_cache.cpp shard_page.cpp request_dispatcher.cpp pending_answer.cpp ingress_actor.cpp
           discover_call.cpp discovery_routes.cpp deadline_monitor.cpp cache_branch.cpp resilience_branch.cpp compute_branch.cpp
-          gateway_branch.cpp routers.cpp cluster_forwarding.cpp
+          gateway_branch.cpp routers.cpp cluster_forwarding.cpp encoded_response.cpp request_memo.cpp
   LIBRARIES troupe_cluster troupe_actors_breaker troupe_actors_cache troupe_actors_coordinator troupe_actors_deadlines
             troupe_actors_worker troupe_forwarding_proto troupe_stages troupe_protobuf troupe_wire troupe_cache_io troupe_core_ingest troupe_core_formats)
 troupe_embed(troupe_discovery troupe::detail::discovery_page_files

@@ -38,6 +38,7 @@ supervised_child store_child(const discovery_parts& parts) {
     deps.metrics = metrics;
     deps.time = context.environment->time;
     deps.log = parts.log;
+    deps.invalidations = context.heir.get<cache::pending_invalidations>();
     return spawn_worker<actor_base<cache::store_link_state>>(
         context, placement::pool, store_limits(parts.settings.cache), deps);
   });

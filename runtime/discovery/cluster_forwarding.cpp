@@ -195,12 +195,14 @@ discovery_cluster share_discovery(group& node, const cluster_access& members,
       discovery_service,
       discovery_worker{std::make_shared<discovery_backend>(local), threads, members.view().self},
       {.concurrent = settings->http.max_requests, .breaker = {.enabled = false}});
-  node.add_function(
-      cache_service,
-      [invalidate = local.invalidate](const Invalidation& order) {
-        invalidate(order.all_models() ? std::nullopt : std::optional(order.model_version()));
-      },
-      {.blocking = true});
+  node.add_function(cache_service,
+                    [invalidate = local.invalidate](const Invalidation& order) -> result<success> {
+                      const auto version =
+                          order.all_models() ? std::nullopt : std::optional(order.model_version());
+                      if (error problem = invalidate(version)) return problem;
+                      return success{};
+                    },
+                    {.blocking = true, .breaker = {.enabled = false}});
   return {std::bind_front(forward_discovery, members, settings->cluster.message_limit_bytes),
           std::bind_front(invalidate_on_members, members), std::bind_front(labels_of, members)};
 }

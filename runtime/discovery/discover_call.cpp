@@ -8,6 +8,8 @@
 #include <memory>
 #include <utility>
 
+#include "runtime/discovery/accept_header.hpp"
+#include "runtime/discovery/request_memo.hpp"
 #include "runtime/discovery/wire/body_kind.hpp"
 #include "runtime/discovery/wire/discover_body.hpp"
 #include "runtime/discovery/wire/discover_response.hpp"
@@ -46,7 +48,9 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
         respond_(std::move(respond)) {}
 
   void start() {
-    if (auto error = decode()) return reject_body(error);
+    if (node_->memo) memo_key_ = node_->memo->key_of(request_, wants_binary_, *settings_);
+    if (memo_key_) known_ = node_->memo->find(*memo_key_, started_);
+    if (auto error = known_ ? recall() : decode()) return reject_body(error);
     if (auto error = check_deadline()) return respond_(error_response(error));
     if (!cluster_) return run_locally();
     respond_.expire_at(deadline_ + stuck_node_grace);
@@ -67,12 +71,15 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
   }
 
   void run_locally() {
-    if (auto error = read_input()) return respond_(error_response(error));
-    select_groups();
-    if (answer_.groups.empty()) return respond();
-    respond_.expire_at(std::max(deadline_, node_->clock->now()) + stuck_node_grace);
-    unanswered_ = answer_.groups.size();
+    if (!known_) {
+      if (auto error = read_input()) return respond_(error_response(error));
+      select_groups();
+    }
+    // This function counts as well, so that it can respond itself if the cache has all results.
+    unanswered_ = answer_.groups.size() + 1;
     for (std::size_t count = 0; count < max_parallel_groups; ++count) discover_next_group();
+    if (--unanswered_ == 0) return respond();
+    respond_.expire_at(std::max(deadline_, node_->clock->now()) + stuck_node_grace);
   }
 
   void send(http_response response) const {
@@ -120,13 +127,24 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
     return {};
   }
 
+  // Stands for `decode`, `read_input` and `select_groups`. Each outcome is replaced later.
+  error recall() {
+    body_ = known_->body;
+    answer_ = known_->response.original();
+    for (const auto& [name, value] : request_.parameters) {
+      if (name != "deadline_ms") continue;
+      if (auto error = wire::apply_parameter(body_, name, value)) return error;
+    }
+    return {};
+  }
+
   error read_input() {
     answer_.input = body_.name.empty() ? "request" : body_.name;
     if (body_.capture.empty()) {
       inputs_.push_back(wire::group_of(body_));
       return {};
     }
-    const auto capture = std::move(body_.capture);
+    const std::string capture = memo_key_ ? body_.capture : std::move(body_.capture);
     auto read = read_capture(as_bytes(capture), answer_.input, ingest_of(*settings_));
     if (!read) return read.error();
     auto& result = *read;
@@ -199,12 +217,21 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
   void respond() {
     const auto error = overall_error();
     if (!answer_.error) answer_.error = error;
-    const bool binary =
-        request_.header("Accept").value_or("").find("protobuf") != std::string::npos;
     send({.status = http_status_of(error.code),
-          .content_type = binary ? "application/x-protobuf" : "application/json",
-          .body = binary ? wire::to_protobuf(answer_) : wire::to_json(answer_, false),
+          .content_type = wants_binary_ ? "application/x-protobuf" : "application/json",
+          .body = encode(),
           .retry_after = error.retry_after});
+  }
+
+  // Only a request that the cache has answered is remembered, because most others never come again.
+  [[nodiscard]] std::string encode() {
+    if (known_ && known_->response.fits(answer_)) return known_->response.body_for(answer_);
+    if (!memo_key_ || !encoded_response::is_reusable(answer_))
+      return wants_binary_ ? wire::to_protobuf(answer_) : wire::to_json(answer_, false);
+    known_ = std::make_shared<const request_memo::entry>(
+        request_memo::entry{std::move(body_), encoded_response(answer_, wants_binary_)});
+    node_->memo->keep(*memo_key_, known_, node_->clock->now());
+    return known_->response.body_for(answer_);
   }
 
   // Returns no error, so that the status is 200, if any group has a result. Otherwise returns the
@@ -224,6 +251,9 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
   http_request request_;
   const http_responder respond_;
   const time_point started_ = node_->clock->now();
+  const bool wants_binary_ = prefers_protobuf(request_.header("Accept").value_or(""));
+  std::optional<content_hash> memo_key_;
+  request_memo::entry_ptr known_;  // null unless an equal request has left it
   time_point deadline_;
   wire::discover_body body_;
   std::vector<traffic_group_ptr> inputs_;

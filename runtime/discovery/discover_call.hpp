@@ -15,6 +15,8 @@
 
 namespace troupe::detail {
 
+class request_memo;
+
 /// What the HTTP handlers use of the other nodes of a cluster. Callbacks are called on any thread.
 struct discovery_cluster {
   // The callback gets `nullopt` if this node must handle the request itself.
@@ -31,11 +33,13 @@ struct discovery_backend {
   std::function<std::shared_ptr<const options>()> settings;
   std::function<void(discovery_request, std::function<void(discovery_outcome)>)> discover;
   std::function<void()> count_rejection;
-  std::function<void(std::optional<std::uint64_t> model_version)> invalidate;
+  // Blocks until the shared cache has confirmed it. Memory is emptied even if it returns an error.
+  std::function<error(std::optional<std::uint64_t> model_version)> invalidate;
   std::function<result<std::string>(std::uint64_t from)> cache_page;
   std::shared_ptr<const thread_clock> clock = std::make_shared<thread_clock>();
   // Returns null outside of a cluster, and for requests that another node has forwarded.
   std::function<std::shared_ptr<const discovery_cluster>()> cluster = [] { return nullptr; };
+  std::shared_ptr<request_memo> memo = {};  // may be null
 };
 
 /// Handles POST /v1/discover. It reads the capture on the calling thread, and returns without waiting

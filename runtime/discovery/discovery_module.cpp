@@ -111,13 +111,13 @@ std::vector<http_route> discovery_module::routes() {
 }
 
 discovery_backend discovery_module::local_backend() {
-  return {
-      .settings = [this] { return current_settings(); },
-      .discover = std::bind_front(&request_dispatcher::discover, &requests_),
-      .count_rejection = [this] { requests_.count_rejection(); },
-      .invalidate = [this](std::optional<std::uint64_t> version) { cache_.invalidate(version); },
-      .cache_page = [this](std::uint64_t from) { return cache_.page(from); },
-      .clock = clock_};
+  return {.settings = [this] { return current_settings(); },
+          .discover = std::bind_front(&request_dispatcher::discover, &requests_),
+          .count_rejection = [this] { requests_.count_rejection(); },
+          .invalidate = std::bind_front(&node_cache::invalidate_and_wait, &cache_),
+          .cache_page = [this](std::uint64_t from) { return cache_.page(from); },
+          .clock = clock_,
+          .memo = cache_.memo()};
 }
 
 std::shared_ptr<const options> discovery_module::current_settings() const {

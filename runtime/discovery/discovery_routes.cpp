@@ -2,6 +2,7 @@
 
 #include <troupe/protobuf.hpp>
 #include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
 
 #include <utility>
 
@@ -20,8 +21,10 @@ void invalidate_cache(const backend_ptr& node, const http_request& request,
     return respond(
         error_response({errc::bad_input, "parameter \"model\": expected a decimal number"}));
   }
-  node->invalidate(version);
-  const auto finish = [respond](const error& problem) {
+  const auto finish = [respond, local = node->invalidate(version)](error problem) {
+    if (local)
+      problem = {local.code,
+                 problem ? concat({local.text, "; apart from that, ", problem.text}) : local.text};
     respond(problem ? error_response(problem) : http_response{.body = "{\"invalidated\":true}\n"});
   };
   if (const auto others = node->cluster()) return others->invalidate_others(version, finish);

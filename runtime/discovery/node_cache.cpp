@@ -5,7 +5,9 @@
 #include <array>
 #include <utility>
 
+#include "actors/discovery/cache/store_link_actor.hpp"
 #include "runtime/discovery/cache/saved_answers.hpp"
+#include "runtime/discovery/request_memo.hpp"
 #include "runtime/discovery/shard_page.hpp"
 
 namespace troupe::detail {
@@ -22,12 +24,29 @@ node_cache::node_cache(const cache_section& settings, bool has_source, const run
       is_warmed_(settings.enabled && has_source),
       tree_(tree),
       directory_(std::move(directory)),
-      log_(std::move(log)) {}
+      log_(std::move(log)) {
+  if (settings.enabled && settings.near_bytes > 0)
+    memo_ = std::make_shared<request_memo>(settings.near_bytes, settings.time_to_live);
+}
 
 void node_cache::invalidate(std::optional<std::uint64_t> model_version) {
   log_.info("cache_invalidated",
             {{"model", model_version ? std::to_string(*model_version) : "all"}});
   directory_->invalidate({model_version});
+  if (memo_) memo_->clear();
+}
+
+error node_cache::invalidate_and_wait(std::optional<std::uint64_t> model_version) {
+  const auto permit = tree_.lifecycle().enter();
+  // If the link is restarted meanwhile, its successor may not have got the invalidation.
+  const cache_store_actor link = permit ? directory_->store() : cache_store_actor{};
+  invalidate(model_version);
+  if (!permit && settings_.enabled && settings_.tier != "memory")
+    return {errc::unavailable, "the node is starting or stopping"};
+  if (!link) return {};
+  const auto confirmed = query<caf::atom_value>(
+      tree_, link, cache::confirmation_timeout + query_timeout, cache::confirm_atom::value);
+  return confirmed ? error{} : error{errc::unavailable, confirmed.error().text};
 }
 
 result<std::string> node_cache::page(std::uint64_t from) const {

@@ -16,6 +16,8 @@
 
 namespace troupe::detail {
 
+class request_memo;
+
 /// The operations on the whole cache of a node: invalidating, reading, saving and warming it.
 /// Thread-safe.
 class node_cache {
@@ -27,6 +29,11 @@ class node_cache {
   /// Removes the answers of this model version from memory and from the shared store. `nullopt`
   /// means all versions.
   void invalidate(std::optional<std::uint64_t> model_version);
+  /// The same, but it waits for the shared store, and returns an error unless that has confirmed it.
+  [[nodiscard]] error invalidate_and_wait(std::optional<std::uint64_t> model_version);
+
+  /// What the HTTP route remembers of repeated requests. Null without a process cache.
+  [[nodiscard]] const std::shared_ptr<request_memo>& memo() const noexcept { return memo_; }
 
   /// One page of cache entries, beginning with entry number `from`, in the format of
   /// `saved_page.hpp`. Entries that were used most recently come first.
@@ -54,6 +61,7 @@ class node_cache {
   const running_actors& tree_;
   std::shared_ptr<node_directory> directory_;
   logger log_;
+  std::shared_ptr<request_memo> memo_;
   std::shared_ptr<warming_status> warming_ = std::make_shared<warming_status>();
 };
 

@@ -15,9 +15,9 @@
 
 namespace troupe::detail {
 
-store_io_factory connect_store(const cache_section& settings) {
+store_io_factory connect_store(const cache_section& settings, const cache::redis_settings& login) {
   if (!settings.enabled || settings.tier == "memory") return {};
-  auto connection = cache::redis_options_of(settings);
+  auto connection = cache::redis_options_of(settings, login);
   connection.key_prefix = "troupe:" + std::to_string(cache::stored_format) + ":";
   return [connection] { return cache::make_redis_io(connection); };
 }
@@ -73,7 +73,7 @@ node_parts load_stages(const options& settings) {
 
 node_parts configured_node_parts(const options& settings) {
   auto parts = load_stages(settings);
-  parts.connect_store = connect_store(settings.cache);
+  parts.connect_store = connect_store(settings.cache, settings.of<cache::redis_settings>());
   parts.warm_from = connect_warm_source(settings.cache);
   return parts;
 }

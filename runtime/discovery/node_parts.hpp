@@ -1,6 +1,6 @@
 #pragma once
 
-#include <troupe/cache/store_io.hpp>
+#include <troupe/cache/redis_io.hpp>
 #include <troupe/module/supervision.hpp>
 #include <troupe/options.hpp>
 #include <troupe/resilience/circuit_breaker.hpp>
@@ -42,7 +42,8 @@ struct node_parts {
 
 /// Returns a function that connects to the configured Redis. It is empty if none is configured.
 /// Throws std::runtime_error if the password file cannot be used.
-[[nodiscard]] store_io_factory connect_store(const cache_section& settings);
+[[nodiscard]] store_io_factory connect_store(const cache_section& settings,
+                                             const cache::redis_settings& login = {});
 
 /// The configured source from which the cache is warmed. It is empty if none is configured. Throws
 /// std::runtime_error if the address contains a password or the token file cannot be used.

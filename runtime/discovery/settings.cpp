@@ -1,5 +1,6 @@
 // The keys and objectives of protocol discovery.
 
+#include <troupe/cache/redis_io.hpp>
 #include <troupe/settings.hpp>
 
 namespace troupe::detail {
@@ -82,7 +83,8 @@ std::vector<config_key> discovery_keys() {
       size("cache.bytes", slot_of<&o::cache, &cache_section::bytes>, 0, 1024 * gib,
            "memory for stored answers, over all shards"),
       size("cache.near_bytes", slot_of<&o::cache, &cache_section::near_bytes>, 0, 1024 * gib,
-           "memory of the process cache, and again of the coordinator router's cache; 0B: none"),
+           "memory of each of: process cache, coordinator router's cache, repeated HTTP requests; "
+           "0B: none"),
       time("cache.time_to_live", slot_of<&o::cache, &cache_section::time_to_live>, ms, 24 * hour,
            "how long an answer is fresh"),
       number("cache.jitter", slot_of<&o::cache, &cache_section::jitter>, 0, 0.9,
@@ -104,6 +106,8 @@ std::vector<config_key> discovery_keys() {
            "host of Redis; the connection is not encrypted"),
       number("cache.redis_port", slot_of<&o::cache, &cache_section::redis_port>, 1, 65535,
              "port of Redis"),
+      text("cache.redis_user", &cache::redis_settings::user,
+           "user of Redis's access control list; empty: its default user"),
       text("cache.redis_password_file", slot_of<&o::cache, &cache_section::redis_password_file>,
            "file with the password for Redis; empty: none is sent"),
       time("cache.redis_timeout", slot_of<&o::cache, &cache_section::redis_timeout>, ms,

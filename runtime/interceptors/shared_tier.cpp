@@ -53,7 +53,8 @@ void shared_tier::put(const content_hash& key, std::string bytes, duration time_
 
 void shared_tier::forget(std::optional<content_hash> key) {
   if (!pipeline_.is_connected() || open_forgets_.size() >= max_open_forgets) {
-    has_lost_forget_ = true;
+    if (!std::exchange(has_lost_forget_, true) && !pipeline_.is_connected())
+      log_.warn("redis_invalidation_failed", {{"service", service_}, {"reason", "no connection"}});
     return;
   }
   open_forgets_.insert(++last_forget_);
@@ -61,7 +62,8 @@ void shared_tier::forget(std::optional<content_hash> key) {
 }
 
 void shared_tier::repeat_lost_forget() {
-  if (open_forgets_.empty() && std::exchange(has_lost_forget_, false)) forget(std::nullopt);
+  if (!pipeline_.is_connected() || !open_forgets_.empty()) return;
+  if (std::exchange(has_lost_forget_, false)) forget(std::nullopt);
 }
 
 bool shared_tier::handle(const store_reply& reply, time_point now) {
@@ -76,7 +78,10 @@ bool shared_tier::handle(const store_reply& reply, time_point now) {
   if (reply.type == kind::down) {
     static_cast<void>(pipeline_.disconnected(now));
     connected_.Set(0);
-    has_lost_forget_ = has_lost_forget_ || !open_forgets_.empty();
+    if (!open_forgets_.empty()) {
+      has_lost_forget_ = true;
+      log_.warn("redis_invalidation_failed", {{"service", service_}, {"reason", reply.reason}});
+    }
     open_forgets_.clear();
     if (!std::exchange(has_reported_down_, true)) {
       log_.warn("redis_down", {{"service", service_}, {"reason", reply.reason}});
@@ -92,7 +97,7 @@ bool shared_tier::handle(const store_reply& reply, time_point now) {
   } else {
     has_lost_forget_ =
         true;  // The next call repeats it, so a server that rejects it is not flooded.
-    log_.warn("redis_invalidation_failed", {{"service", service_}});
+    log_.warn("redis_invalidation_failed", {{"service", service_}, {"reason", reply.reason}});
   }
   return false;
 }

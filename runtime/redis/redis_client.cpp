@@ -15,8 +15,15 @@ using reply_type = redis_reply::kind;
 // The number of keys that one step of a SCAN looks at.
 constexpr const char* scan_step = "500";
 
-store_reply done_or_rejected(std::uint64_t call, bool succeeded) {
-  return {.call = call, .type = succeeded ? store_reply::kind::done : store_reply::kind::rejected};
+// Returns why no call can succeed on a connection with this reply, or an empty text.
+std::string server_problem(const redis_reply& reply) {
+  if (reply.type != reply_type::error) return {};
+  const std::string code = reply.text.substr(0, reply.text.find(' '));
+  if (code == "READONLY" || code == "MASTERDOWN")
+    return code + ": it is a replica; cache.redis_address must lead to the primary";
+  if (code == "MOVED" || code == "ASK" || code == "CROSSSLOT" || code == "CLUSTERDOWN")
+    return code + ": it is part of a Redis Cluster; the cache needs a server without cluster mode";
+  return {};
 }
 
 }  // namespace
@@ -53,7 +60,14 @@ void redis_client::connect(time_point now) {
   phase_ = phase::handshake;
   due_ = now + options_.connect_timeout;
   actions_.emplace_back(open_socket{});
-  if (!options_.password.empty()) send({step::auth}, {"AUTH", options_.password});
+  if (!options_.user.empty()) {
+    send({step::auth}, {"AUTH", options_.user, options_.password});
+  } else if (!options_.password.empty()) {
+    send({step::auth}, {"AUTH", options_.password});
+  }
+  // No entry has these keys. A replica rejects any write, and a cluster keys of two slots.
+  if (doubts_server_)
+    send({step::trial_write}, {"UNLINK", options_.key_prefix + "{a}", options_.key_prefix + "{b}"});
   send({step::first_ping}, {"PING"});
 }
 
@@ -113,6 +127,18 @@ void redis_client::finish(store_reply reply) {
   actions_.emplace_back(std::move(reply));
 }
 
+void redis_client::fail(std::uint64_t call, const redis_reply& reply) {
+  auto& failure = calls_.at(call).failure;
+  if (!failure) failure = reply.type == reply_type::error ? reply.text : "an unexpected reply";
+}
+
+// Ends the call with this reply, unless one of its commands has failed.
+void redis_client::conclude(store_reply reply) {
+  const auto& failure = calls_.at(reply.call).failure;
+  if (!failure) return finish(std::move(reply));
+  finish({.call = reply.call, .type = store_reply::kind::rejected, .reason = *failure});
+}
+
 void redis_client::handle_partial_reply(std::uint64_t bytes, time_point now) {
   if (bytes > options_.reply_limit_bytes)
     disconnect("its reply is longer than any answer of ours", now);
@@ -122,20 +148,33 @@ void redis_client::handle_reply(redis_reply reply, time_point now) {
   if (expected_replies_.empty()) return disconnect("it answers what nobody asked for", now);
   const auto [command, call] = expected_replies_.front();
   expected_replies_.pop_front();
+  if (const std::string problem = server_problem(reply); !problem.empty()) {
+    doubts_server_ = true;
+    return disconnect(problem, now);
+  }
   switch (command) {
-    case step::auth:
-      if (reply.type == reply_type::error)
-        auth_error_ = "it refuses the password of cache.redis_password_file: " + reply.text;
-      return;
+    case step::auth: return handle_auth(reply, now);
+    case step::trial_write: return;
     case step::first_ping: return handle_first_ping(reply, now);
     case step::get: return handle_value(call, std::move(reply));
     case step::pttl: return handle_ttl(call, reply);
-    case step::set: return finish(done_or_rejected(call, reply.type == reply_type::status));
+    case step::set:
+      if (reply.type != reply_type::status) fail(call, reply);
+      return conclude({.call = call, .type = store_reply::kind::done});
     case step::scan: return handle_scan(call, std::move(reply));
     case step::unlink:
-      if (reply.type != reply_type::integer) calls_.at(call).failed = true;
+      if (reply.type != reply_type::integer) fail(call, reply);
       return;
-    case step::last_ping: return finish(done_or_rejected(call, !calls_.at(call).failed));
+    case step::last_ping: return conclude({.call = call, .type = store_reply::kind::done});
+  }
+}
+
+void redis_client::handle_auth(const redis_reply& reply, time_point now) {
+  if (reply.type != reply_type::error) return;
+  if (options_.user.empty()) {
+    auth_error_ = "it refuses the password of cache.redis_password_file: " + reply.text;
+  } else {  // The server might go on with the rights of its default user.
+    disconnect("it refuses cache.redis_user with cache.redis_password_file: " + reply.text, now);
   }
 }
 
@@ -152,32 +191,39 @@ void redis_client::handle_value(std::uint64_t call, redis_reply reply) {
   if (reply.type == reply_type::string) {
     calls_.at(call).bytes = std::make_shared<const std::string>(std::move(reply.text));
   } else if (reply.type != reply_type::nil) {
-    calls_.at(call).failed = true;  // The key has another type, or the permission is missing.
+    fail(call, reply);  // The key has another type, or the permission is missing.
   }
 }
 
 void redis_client::handle_ttl(std::uint64_t call, const redis_reply& reply) {
-  auto& get = calls_.at(call);
-  if (get.failed || reply.type != reply_type::integer)
-    return finish({.call = call, .type = store_reply::kind::rejected});
+  if (reply.type != reply_type::integer) fail(call, reply);
   // The reply is negative if the key has expired since the GET, or if it never expires.
-  finish({.call = call,
-          .type = store_reply::kind::value,
-          .bytes = std::move(get.bytes),
-          .ttl = std::chrono::milliseconds(std::max<std::int64_t>(0, reply.integer))});
+  conclude({.call = call,
+            .type = store_reply::kind::value,
+            .bytes = std::move(calls_.at(call).bytes),
+            .ttl = std::chrono::milliseconds(std::max<std::int64_t>(0, reply.integer))});
 }
 
 void redis_client::handle_scan(std::uint64_t call, redis_reply reply) {
   const bool is_valid = reply.type == reply_type::array && reply.elements.size() == 2 &&
                         reply.elements[0].type == reply_type::string &&
                         reply.elements[1].type == reply_type::array;
-  if (!is_valid) return finish({.call = call, .type = store_reply::kind::rejected});
+  if (!is_valid) {
+    fail(call, reply);
+    return conclude({.call = call});
+  }
   redis_command words{"UNLINK"};
   for (auto& key : reply.elements[1].elements) {
     if (key.type == reply_type::string) words.push_back(std::move(key.text));
   }
-  if (words.size() > 1) send({step::unlink, call}, std::move(words));
   const auto& cursor = reply.elements[0].text;
+  open_call& forget = calls_.at(call);
+  // That a replica has no entries says nothing about the primary, and only a write shows that it is one.
+  if (cursor == "0" && words.size() == 1 && !forget.has_unlinked) words.push_back(forget.pattern);
+  if (words.size() > 1) {
+    forget.has_unlinked = true;
+    send({step::unlink, call}, std::move(words));
+  }
   if (cursor != "0") return scan(call, cursor);
   // The reply to this command arrives after that of the last UNLINK.
   send({step::last_ping, call}, {"PING"});

@@ -37,6 +37,9 @@ struct redis_reply {
 /// Keys are "<prefix><model>:<key>", with model and key in hexadecimal. A get sends GET and
 /// PTTL, a put sends SET with PX, and a forget sends UNLINK, after SCAN for many. Calls are lost
 /// unless the client is ready. Those that are open at a disconnect get no reply besides `down`.
+///
+/// Some errors concern the server and not the call: it is a replica, for example after a failover, or a
+/// part of a Redis Cluster. They end the connection, and each later handshake tries a write first.
 class redis_client {
  public:
   struct open_socket {};
@@ -64,13 +67,24 @@ class redis_client {
 
  private:
   enum class phase : std::uint8_t { disconnected, handshake, ready };
-  enum class step : std::uint8_t { auth, first_ping, get, pttl, set, scan, unlink, last_ping };
+  enum class step : std::uint8_t {
+    auth,
+    trial_write,
+    first_ping,
+    get,
+    pttl,
+    set,
+    scan,
+    unlink,
+    last_ping
+  };
 
   /// A call whose replies from Redis have not all arrived.
   struct open_call {
     std::shared_ptr<const std::string> bytes = {};  // for a get: the value, once it has arrived
     std::string pattern = {};                       // for a forget: the keys to delete
-    bool failed = false;
+    std::optional<std::string> failure = {};        // the first reason
+    bool has_unlinked = false;
   };
   struct expected_reply {
     step command = step::auth;
@@ -83,6 +97,9 @@ class redis_client {
   void send(expected_reply expected, redis_command command);
   void scan(std::uint64_t call, std::string cursor);
   void finish(store_reply reply);
+  void fail(std::uint64_t call, const redis_reply& reply);
+  void conclude(store_reply reply);
+  void handle_auth(const redis_reply& reply, time_point now);
   void handle_first_ping(const redis_reply& reply, time_point now);
   void handle_value(std::uint64_t call, redis_reply reply);
   void handle_ttl(std::uint64_t call, const redis_reply& reply);
@@ -93,6 +110,7 @@ class redis_client {
   time_point due_ = time_point::min();  // the end of the pause or of the handshake
   std::uint32_t connect_attempts_ = 0;
   std::string auth_error_;
+  bool doubts_server_ = false;  // it has been unusable before
   std::map<std::uint64_t, open_call> calls_;
   std::deque<expected_reply> expected_replies_;  // in the order of the commands
   std::deque<action> actions_;

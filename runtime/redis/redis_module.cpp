@@ -18,7 +18,8 @@ class redis_connector final : public node_module {
     const thread_clock& clock = *node.actors.clock();
     const bool is_simulated = typeid(clock) != typeid(thread_clock);
     node.parts.interceptors->connect_cache =
-        [is_simulated, server = cache::redis_options_of(node.parts.settings.cache)](
+        [is_simulated, server = cache::redis_options_of(node.parts.settings.cache,
+                                                        node.settings<cache::redis_settings>())](
             const std::string& key_prefix) -> std::unique_ptr<store_io> {
       if (is_simulated) return nullptr;
       cache::redis_options connection = server;
@@ -30,8 +31,10 @@ class redis_connector final : public node_module {
 
 }  // namespace
 
-cache::redis_options cache::redis_options_of(const cache_section& settings) {
+cache::redis_options cache::redis_options_of(const cache_section& settings,
+                                             const redis_settings& login) {
   redis_options connection;
+  connection.user = login.user;
   connection.address = settings.redis_address;
   connection.port = settings.redis_port;
   if (!settings.redis_password_file.empty()) {

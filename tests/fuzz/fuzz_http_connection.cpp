@@ -2,6 +2,7 @@
 // pieces the network cuts them. `simulated_server` throws if a rule is broken.
 #include <cstdint>
 
+#include "runtime/discovery/accept_header.hpp"
 #include "runtime/http/responses.hpp"
 #include "tests/runtime/http/simulated_server.hpp"
 
@@ -18,6 +19,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     server.write(id, bytes.substr(offset, piece));
     while (const auto& request = server.peers[id].at_handler) {
       static_cast<void>(accepts_gzip(request->header("Accept-Encoding").value_or("")));
+      static_cast<void>(troupe::detail::prefers_protobuf(request->header("Accept").value_or("")));
       server.finish(id);
     }
   }

@@ -1,6 +1,7 @@
 #include "actors/discovery/cache/store_link_actor.hpp"
 
 #include <troupe/module/actor_base.hpp>
+#include <troupe/support/text.hpp>
 
 #include <algorithm>
 #include <utility>
@@ -22,11 +23,19 @@ const char* text_of(store_pipeline::rejection reason) noexcept {
   return "";
 }
 
+caf::error unconfirmed(const std::string& problem) {
+  return make_error(
+      error{errc::unavailable, concat({"the shared cache has not confirmed the invalidation (",
+                                       problem, "); this node repeats it until it succeeds"})});
+}
+
 }  // namespace
 
 store_link_state::store_link_state(handle::pointer self, store_pipeline::options limits,
                                    dependencies deps)
-    : self_(self), deps_(std::move(deps)), pipeline_(limits), io_(deps_.connect()) {}
+    : self_(self), deps_(std::move(deps)), pipeline_(limits), io_(deps_.connect()) {
+  deps_.invalidations->lost();
+}
 
 store_link_state::~store_link_state() { io_->stop(); }
 
@@ -62,22 +71,15 @@ void store_link_state::fail(std::uint64_t call, errc code, const char* reason) {
 void store_link_state::handle_reply(const store_reply& reply) {
   using kind = store_reply::kind;
   const auto now = deps_.time.now(self_);
+  if (deps_.invalidations->is_open(reply.call)) return handle_forgotten(reply, now);
   switch (reply.type) {
     case kind::up:
       pipeline_.connected();
       last_down_reason_.clear();
       deps_.log.info("shared_cache_up", {});
+      send_forget(now);
       break;
-    case kind::down:
-      for (const auto call : pipeline_.disconnected(now)) {
-        deps_.metrics->lost();
-        fail(call, errc::unavailable, "the connection to the shared cache broke");
-      }
-      // The same reason is logged once, not at each attempt to connect.
-      if (std::exchange(last_down_reason_, reply.reason) != reply.reason) {
-        deps_.log.warn("shared_cache_down", {{"reason", reply.reason}});
-      }
-      break;
+    case kind::down: handle_down(reply.reason, now); break;
     case kind::value:
     case kind::done:
       if (!pipeline_.end(reply.call, true, now)) break;
@@ -89,14 +91,76 @@ void store_link_state::handle_reply(const store_reply& reply) {
       }
       break;
     case kind::rejected:
-    case kind::lost:
-      // A store that rejects a call does respond, so the breaker records a success.
-      if (!pipeline_.end(reply.call, reply.type == kind::rejected, now)) break;
-      reply.type == kind::lost ? deps_.metrics->lost() : deps_.metrics->failed();
-      fail(reply.call, errc::unavailable, "the shared cache did not execute the call");
-      break;
+    case kind::lost: handle_failure(reply, now); break;
   }
   deps_.metrics->update(pipeline_);
+}
+
+void store_link_state::handle_down(const std::string& reason, time_point now) {
+  for (const auto call : pipeline_.disconnected(now)) {
+    deps_.metrics->lost();
+    fail(call, errc::unavailable, "the connection to the shared cache broke");
+  }
+  // The same reason is logged once, not at each attempt to connect.
+  if (std::exchange(last_down_reason_, reason) != reason) {
+    deps_.log.warn("shared_cache_down", {{"reason", reason}});
+  }
+  deps_.invalidations->lost();
+  send_forget(now);
+}
+
+void store_link_state::handle_failure(const store_reply& reply, time_point now) {
+  const bool is_rejected = reply.type == store_reply::kind::rejected;
+  const std::string code = reply.reason.substr(0, reply.reason.find(' '));
+  if (!code.empty() && std::exchange(last_error_code_, code) != code)
+    deps_.log.warn("shared_cache_error", {{"reason", reply.reason}});
+  // A store that rejects a call does respond, so the breaker records a success.
+  if (!pipeline_.end(reply.call, is_rejected, now)) return;
+  is_rejected ? deps_.metrics->failed() : deps_.metrics->lost();
+  fail(reply.call, errc::unavailable, "the shared cache did not execute the call");
+}
+
+void store_link_state::send_forget(time_point now) {
+  if (deps_.invalidations->size() == 0) return;
+  if (!pipeline_.is_connected()) {
+    return report_invalidation(last_down_reason_.empty() ? "it is not connected"
+                                                         : last_down_reason_);
+  }
+  if (const auto next = deps_.invalidations->begin(now))
+    io_->submit(next->call, store_forget{next->model_version});
+  arm(now);
+}
+
+void store_link_state::handle_forgotten(const store_reply& reply, time_point now) {
+  if (reply.type == store_reply::kind::done) {
+    deps_.metrics->written();
+    deps_.invalidations->succeeded();
+    if (deps_.invalidations->size() == 0) report_invalidation({});
+  } else {
+    reply.type == store_reply::kind::lost ? deps_.metrics->lost() : deps_.metrics->failed();
+    deps_.invalidations->failed(now);
+    report_invalidation(reply.reason.empty() ? "the call was lost" : reply.reason);
+  }
+  send_forget(now);
+}
+
+// An empty `problem` means that all invalidations have succeeded.
+void store_link_state::report_invalidation(const std::string& problem) {
+  while (const auto key = confirmations_.first_due(time_point::max())) {
+    problem.empty() ? confirmations_.answer(*key, confirm_atom::value)
+                    : confirmations_.answer(*key, unconfirmed(problem));
+  }
+  if (std::exchange(invalidation_problem_, problem) == problem) return;
+  problem.empty() ? deps_.log.info("shared_cache_invalidated", {})
+                  : deps_.log.warn("shared_cache_not_invalidated", {{"reason", problem}});
+}
+
+caf::result<confirm_atom> store_link_state::confirm() {
+  if (deps_.invalidations->size() == 0) return confirm_atom::value;
+  if (!pipeline_.is_connected()) return unconfirmed(invalidation_problem_);
+  auto response = self_->make_response_promise<confirm_atom>();
+  confirmations_.add(response, deps_.time.now(self_) + confirmation_timeout);
+  return response;
 }
 
 void store_link_state::tick() {
@@ -106,11 +170,13 @@ void store_link_state::tick() {
     deps_.metrics->timed_out();
     fail(call, errc::deadline_exceeded, "the shared cache did not answer in time");
   }
-  if (pipeline_.detect_stuck(now)) {
+  if (confirmations_.first_due(now)) report_invalidation("it has not finished within 2 s");
+  if (pipeline_.detect_stuck(now) || deps_.invalidations->detect_stuck(now)) {
     deps_.log.warn("shared_cache_stuck", {{"calls", std::to_string(pipeline_.in_flight())}});
     io_->drop();
   }
   deps_.metrics->update(pipeline_);
+  send_forget(now);
   if (pipeline_.in_flight() > 0) arm(now);
 }
 
@@ -131,11 +197,8 @@ store_link_state::handle::behavior_type store_link_state::make_behavior() {
       [this](const store_get& request) { return get(request); },
       [this](const store_put& request) { put(request); },
       [this](const store_forget& request) {
-        const auto now = deps_.time.now(self_);
-        const auto begun = pipeline_.begin(sizeof request, now);
-        if (begun.call == 0) return deps_.metrics->rejected();
-        io_->submit(begun.call, request);
-        arm(now);
+        deps_.invalidations->add(request.model_version);
+        send_forget(deps_.time.now(self_));
       },
       [this](const store_reply& reply) { handle_reply(reply); },
       [this](breaker_query) { return pipeline_.status(deps_.time.now(self_)); },
@@ -146,6 +209,7 @@ store_link_state::handle::behavior_type store_link_state::make_behavior() {
         return pipeline_.status(now);
       },
       [this](tick_atom) { tick(); },
+      [this](confirm_atom) { return confirm(); },
   };
 }
 

@@ -228,18 +228,21 @@ void check_store_errors(node_session& node) {
   for (const auto* order : {"POST /v1/cache/invalidate?model=1", "POST /v1/cache/invalidate"}) {
     node.wait(3ms);
     store.reject(node.rng.chance(0.5) ? "SCAN" : "UNLINK");
-    node.page(order);
+    node.expect_equal(node.call(order).status, 503,
+                      "the status of an invalidation that has failed");
     node.wait(1ms);
     expect_store_delay(node, request, 0ns, "an invalidated value that the store has kept");
     add_store_calls(ledger, {"failed", "hit", "written"});
   }
   store.reject({});
+  node.wait(1200ms);  // The invalidation is repeated, and then the link has no timer left.
+  add_store_calls(ledger, {"written"});
   store.stall([] {});
-  node.wait(node.settings.cache.redis_timeout + 100ms);  // The link has no timer left.
-  node.page("POST /v1/cache/invalidate");
-  node.wait(node.settings.cache.redis_timeout + 1ms);
+  node.expect_equal(node.call("POST /v1/cache/invalidate").status, 503,
+                    "the status of an invalidation without a reply");
   store.stall({});
-  add_store_calls(ledger, {"timeout"});
+  node.wait(10ms);
+  add_store_calls(ledger, {"written"});
   ledger.compare("with errors of the store");
 }
 

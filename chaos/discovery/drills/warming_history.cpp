@@ -161,9 +161,10 @@ class warming_history {
   void invalidate() {
     constexpr std::array queries{"", "?model=1", "?model=2"};
     const auto index = node_.rng.below(queries.size());
+    const time_point ordered = node_.now();  // The response waits for the shared store.
     node_.page(concat({"POST /v1/cache/invalidate", queries[index]}));
     if (index == 2) return;
-    invalidated_ = node_.now();
+    invalidated_ = ordered;
     for (auto& shard : shards_) shard.clear();
   }
 

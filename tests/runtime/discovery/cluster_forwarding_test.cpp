@@ -73,6 +73,7 @@ struct fake_member {
       if (version == broken_version) throw std::runtime_error("the cache is broken");
       const std::lock_guard hold(lock);
       state.invalidated.push_back(version);
+      return error{};
     };
     others = share_discovery(node, node, backend);
   }

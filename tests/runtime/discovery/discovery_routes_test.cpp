@@ -10,7 +10,10 @@ class routes_of_discovery : public discover_over_http {
   using versions = std::vector<std::optional<std::uint64_t>>;
 
   routes_of_discovery() {
-    node_.invalidate = [this](auto version) { invalidated_.push_back(version); };
+    node_.invalidate = [this](auto version) {
+      invalidated_.push_back(version);
+      return version == 13U ? error{errc::unavailable, "not Redis"} : error{};
+    };
     node_.cache_page = [](std::uint64_t from) -> result<std::string> {
       if (from == 9) return error{errc::unavailable, "later"};
       return "page " + std::to_string(from);
@@ -76,7 +79,10 @@ TEST_F(routes_of_discovery, invalidate_the_other_nodes_too_and_report_their_outc
   EXPECT_TRUE(call("/v1/cache/invalidate").starts_with("200"));
   EXPECT_EQ(call("/v1/cache/invalidate", {{"model", "7"}}),
             "503 " + error_response({errc::unavailable, "not beta"}).body);
-  EXPECT_EQ(invalidated_, (versions{std::nullopt, 7}));
+  EXPECT_EQ(
+      call("/v1/cache/invalidate", {{"model", "13"}}),
+      "503 " + error_response({errc::unavailable, "not Redis; apart from that, not beta"}).body);
+  EXPECT_EQ(invalidated_, (versions{std::nullopt, 7, 13}));
   EXPECT_EQ(elsewhere, invalidated_);
 }
 

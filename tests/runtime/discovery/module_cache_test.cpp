@@ -44,9 +44,10 @@ TEST_F(module_cache, an_invalidation_reaches_every_cache_and_the_store_and_is_lo
   };
   const auto invalidate = [&](std::optional<std::uint64_t> version) {
     std::ignore = module->order_breaker("store", breaker_order::reset);
-    module->local_backend().invalidate(version);
+    module->cache().invalidate(version);
     advance(1ms);
     EXPECT_EQ(std::get<store_forget>(store->commands.back()).model_version, version);
+    store->reply({.call = store->last_call, .type = store_reply::kind::done});
     return take_log().back();
   };
   discover_all("whole");

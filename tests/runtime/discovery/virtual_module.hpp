@@ -80,8 +80,10 @@ struct interceptor {
 /// The calls that have reached the connection to the shared store.
 struct store_calls {
   std::function<void(store_reply)> reply;
-  std::vector<store_io::command> commands;  // The number of a call is its index plus one.
+  std::vector<store_io::command>
+      commands;  // Without forgets, the number of a call is its index plus one.
   int drops = 0;
+  std::uint64_t last_call = 0;
 };
 
 class recording_store final : public store_io {
@@ -92,7 +94,8 @@ class recording_store final : public store_io {
     calls_->reply = std::move(on_reply);
     calls_->reply({.type = store_reply::kind::up});
   }
-  void submit(std::uint64_t, command request) override {
+  void submit(std::uint64_t call, command request) override {
+    calls_->last_call = call;
     calls_->commands.push_back(std::move(request));
   }
   void drop() override { ++calls_->drops; }

@@ -1,6 +1,8 @@
 // The caches of services on two nodes, with a real redis-server.
 
+#include <troupe/cache/redis_io.hpp>
 #include <troupe/redis.hpp>
+#include <troupe/support/text.hpp>
 
 #include <google/protobuf/wrappers.pb.h>
 #include <gtest/gtest.h>
@@ -35,8 +37,9 @@ struct stock {
 /// A node whose service responds with `count`, whatever the request.
 class warehouse {
  public:
-  warehouse(std::uint16_t port, cache_tier tier, duration timeout = long_time)
-      : node_(settings_for(port, timeout), {redis_module()}),
+  warehouse(std::uint16_t port, cache_tier tier, duration timeout = long_time,
+            const std::string& user = {})
+      : node_(settings_for(port, timeout, user), {redis_module()}),
         service_(node_.add_function("stock", [this](const std::string&) { return stock{count}; },
                                     {.cache = {.time_to_live = 1h, .tier = tier}})) {}
 
@@ -66,8 +69,9 @@ class warehouse {
   std::atomic<int> count = 0;
 
  private:
-  static options settings_for(std::uint16_t port, duration timeout) {
+  static options settings_for(std::uint16_t port, duration timeout, const std::string& user) {
     options settings = quiet();
+    settings.of<cache::redis_settings>().user = user;
     settings.cache.redis_port = port;
     settings.cache.redis_timeout = timeout;
     return settings;
@@ -144,6 +148,29 @@ TEST_F(redis_tier, an_invalidation_without_a_connection_is_repeated_when_there_i
   EXPECT_EQ(cut_off.handle().invalidate("tea"), error{});
   server_.resume();
   EXPECT_TRUE(warehouse::eventually([&] { return first_.ask("tea") == 3; }));
+}
+
+TEST_F(redis_tier, an_invalidation_that_a_demoted_primary_rejects_is_repeated_for_a_named_user) {
+  const auto order = [&](const std::string& words) {
+    const auto line =
+        concat({"redis-cli -p ", std::to_string(server_.port()), " ", words, " >/dev/null"});
+    ASSERT_EQ(std::system(line.c_str()), 0);
+  };
+  static_cast<void>(first_.ask("tea"));
+  first_.flush();
+  first_.count = 3;
+  order("ACL SETUSER shop on nopass '~troupe:*' +@all");
+  order("ACL SETUSER default -unlink");
+  const warehouse named(server_.port(), cache_tier::redis, long_time, "shop");
+  ASSERT_TRUE(named.becomes_connected(true));
+  const auto [listener, silent_port] = test::listen_anywhere();
+  order("REPLICAOF 127.0.0.1 " + std::to_string(silent_port));
+  EXPECT_EQ(named.handle().invalidate("tea"), error{});
+  EXPECT_TRUE(named.becomes_connected(false));
+  EXPECT_EQ(first_.ask("tea"), 1);
+  order("REPLICAOF NO ONE");
+  EXPECT_TRUE(warehouse::eventually([&] { return first_.ask("tea") == 3; }));
+  close(listener);
 }
 
 TEST(redis_tiers, a_node_without_the_module_says_what_it_needs) {

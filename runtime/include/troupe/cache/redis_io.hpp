@@ -25,11 +25,18 @@ struct redis_options {
   // A longer reply is invalid: the connection is closed.
   std::uint64_t reply_limit_bytes = 4ULL << 20U;
   std::string key_prefix = "troupe:";  // It should have the version of the stored format.
+  std::string user = {};               // of Redis's ACL; empty: its user `default`
+};
+
+/// The keys `cache.redis_*` that `cache_section` does not have: `settings.of<redis_settings>()`.
+struct redis_settings {
+  std::string user;
 };
 
 /// The connection that `cache.redis_*` describes. Throws std::runtime_error if the file of the password
 /// cannot be used.
-[[nodiscard]] redis_options redis_options_of(const cache_section& settings);
+[[nodiscard]] redis_options redis_options_of(const cache_section& settings,
+                                             const redis_settings& login = {});
 
 /// Returns a `store_io` for a real Redis server. It executes the actions of a `redis_client` with the
 /// reader and writer of hiredis on a thread of its own, which waits in poll(), so callers never block.

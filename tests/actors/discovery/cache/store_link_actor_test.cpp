@@ -70,13 +70,13 @@ TEST_F(store_link_test, each_command_reaches_the_connection_unchanged_under_a_nu
   get();
   put(10);
   forget();
-  ASSERT_EQ(io_->calls, (std::vector<std::uint64_t>{1, 2, 3}));
+  ASSERT_EQ(io_->calls, (std::vector<std::uint64_t>{1, 2, (1ULL << 63U) + 1}));
   EXPECT_EQ(std::get<store_get>(io_->commands[0]).key, (content_hash{1, 2}));
   EXPECT_EQ(std::get<store_get>(io_->commands[0]).model_version, 3U);
   EXPECT_EQ(*std::get<store_put>(io_->commands[1]).bytes, "xxxxxxxxxx");
   EXPECT_EQ(std::get<store_put>(io_->commands[1]).ttl, 1s);
   EXPECT_EQ(std::get<store_forget>(io_->commands[2]).model_version, 3U);
-  EXPECT_EQ(held_counts(link_).at("bytes of calls"), sizeof(store_get) + 10 + sizeof(store_forget));
+  EXPECT_EQ(held_counts(link_).at("bytes of calls"), sizeof(store_get) + 10);
 }
 
 TEST_F(store_link_test, each_reply_is_counted_under_its_outcome_and_frees_its_call) {
@@ -135,8 +135,7 @@ TEST_F(store_link_test, calls_that_cannot_be_sent_are_counted_and_a_get_learns_t
   const auto expect_rejections = [&](const std::string& reason) {
     EXPECT_EQ(error_of(get()), (error{errc::unavailable, reason}));
     put(1);
-    forget();
-    rejected += 3;
+    rejected += 2;
     EXPECT_EQ(counted_calls(), (metric_values{{"{outcome=refused}", rejected}})) << reason;
   };
   expect_rejections("the shared cache is not connected");

@@ -63,6 +63,7 @@ class store_link_test : public virtual_time {
     deps.metrics = std::make_shared<cache::store_metrics>(registry_);
     deps.log = logger(log_);
     deps.value_limit_bytes = 100;
+    if (heir_) deps.invalidations = heir_;
     link_ = owned(system().spawn<actor_base<cache::store_link_state>>(limits, deps));
     settle();
   }
@@ -81,8 +82,8 @@ class store_link_test : public virtual_time {
                                     .ttl = 1s});
     settle();
   }
-  void forget() {
-    caf::anon_send(link_, store_forget{3});
+  void forget(std::optional<std::uint64_t> model_version = 3) {
+    caf::anon_send(link_, store_forget{model_version});
     settle();
   }
   void reply_to_last_call(kind type) {
@@ -101,7 +102,8 @@ class store_link_test : public virtual_time {
   prometheus::Registry registry_;
   std::shared_ptr<recorded_log> log_ = std::make_shared<recorded_log>();
   std::shared_ptr<io_script> io_;
-  cache_store_actor link_;
+  std::shared_ptr<cache::pending_invalidations> heir_;  // null: each link has its own
+  cache::store_link_state::handle link_;
 };
 
 }  // namespace troupe::test

@@ -37,9 +37,6 @@ class store_link_history : public store_link_test, public ::testing::WithParamIn
     open_call call{.bytes = sizeof(store_get), .begun = now(), .permit = {}, .response = {}};
     if (choice < 2) {
       call.response = get();
-    } else if (choice == 2) {
-      call.bytes = sizeof(store_forget);
-      forget();
     } else {
       call.bytes = below(110);
       put(call.bytes);

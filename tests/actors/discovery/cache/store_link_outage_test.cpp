@@ -52,9 +52,8 @@ TEST_F(store_link_test, a_connection_without_a_reply_for_a_second_is_dropped) {
   EXPECT_EQ(io_->drops, 1);
 }
 
-TEST_F(store_link_test, each_kind_of_call_times_out_exactly_at_the_configured_timeout) {
-  const std::vector<std::function<void()>> calls{[&] { get(); }, [&] { put(1); },
-                                                 [&] { forget(); }};
+TEST_F(store_link_test, gets_and_puts_time_out_exactly_at_the_configured_timeout) {
+  const std::vector<std::function<void()>> calls{[&] { get(); }, [&] { put(1); }};
   double timeouts = 0;
   for (const auto& call : calls) {
     start({.timeout = 17ms});
@@ -134,6 +133,114 @@ TEST_F(store_link_test, each_stuck_connection_is_logged_and_dropped_once) {
     disconnect("it does not answer");
     advance(100ms);  // the last timer of this connection passes
   }
+}
+
+class store_link_invalidations : public store_link_test {
+ protected:
+  using versions = std::vector<std::optional<std::uint64_t>>;
+
+  auto confirm() { return request_now<cache::confirm_atom>(link_, cache::confirm_atom::value); }
+  [[nodiscard]] versions sent() const {
+    versions out;
+    for (const auto& command : io_->commands)
+      out.push_back(std::get<store_forget>(command).model_version);
+    return out;
+  }
+};
+
+TEST_F(store_link_invalidations, are_confirmed_once_the_store_has_executed_all_of_them) {
+  notify({.type = kind::up});
+  request_now<breaker_status>(link_, breaker_order::force_open);
+  forget(1);
+  forget(2);
+  const auto confirmation = confirm();
+  advance(1999ms);
+  reply_to_last_call(kind::done);
+  EXPECT_TRUE(confirmation->open());
+  reply_to_last_call(kind::done);
+  EXPECT_TRUE(confirmation->value);
+  EXPECT_EQ(sent(), (versions{1, 2}));
+  EXPECT_TRUE(confirm()->value);
+  advance(100ms);
+  EXPECT_TRUE(scheduler().clock().schedule().empty());
+}
+
+TEST_F(store_link_invalidations, that_are_rejected_say_why_and_are_repeated_each_second) {
+  notify({.type = kind::up});
+  forget();
+  const auto confirmation = confirm();
+  for (std::size_t attempts = 1; attempts <= 3; ++attempts) {
+    notify({.call = io_->calls.back(), .type = kind::rejected, .reason = "NOPERM"});
+    advance(999ms);
+    EXPECT_EQ(sent().size(), attempts);
+    advance(1ms);
+  }
+  EXPECT_EQ(
+      to_error(confirmation->error.value()),
+      (error{errc::unavailable,
+             "the shared cache has not confirmed the invalidation (NOPERM); this node repeats "
+             "it until it succeeds"}));
+  reply_to_last_call(kind::done);
+  EXPECT_EQ(log_->lines,
+            (std::vector<std::string>{"info shared_cache_up",
+                                      "warn shared_cache_not_invalidated reason=NOPERM",
+                                      "info shared_cache_invalidated"}));
+}
+
+TEST_F(store_link_invalidations, outlast_a_connection_and_a_link) {
+  heir_ = std::make_shared<cache::pending_invalidations>();
+  start({});
+  forget();
+  EXPECT_EQ(confirm()->code(), errc::unavailable);
+  notify({.type = kind::up});
+  const auto confirmation = confirm();
+  disconnect("READONLY");
+  EXPECT_EQ(confirmation->code(), errc::unavailable);
+  notify({.type = kind::up});
+  EXPECT_EQ(sent(), (versions{3, 3}));
+  caf::anon_send_exit(link_, caf::exit_reason::kill);
+  settle();
+  start({});
+  notify({.type = kind::up});
+  EXPECT_EQ(sent(), versions{3});
+}
+
+TEST_F(store_link_invalidations, of_more_than_64_versions_become_one_of_all) {
+  for (const std::uint64_t count : {64U, 65U}) {
+    start({});
+    for (std::uint64_t version = 0; version < count; ++version) forget(version);
+    forget(0);
+    notify({.type = kind::up});
+    EXPECT_EQ(sent(), count == 64 ? versions{0} : versions{std::nullopt});
+  }
+}
+
+TEST_F(store_link_invalidations, without_a_reply_fail_their_caller_and_get_twice_the_time_later) {
+  notify({.type = kind::up});
+  forget();
+  const auto confirmation = confirm();
+  advance(2s);
+  EXPECT_EQ(confirmation->code(), errc::unavailable);
+  int drops = 0;
+  for (const duration timeout : {8s, 20s}) {
+    advance(timeout - 1ms);
+    EXPECT_EQ(io_->drops, drops);
+    advance(1ms);
+    EXPECT_EQ(io_->drops, ++drops);
+    disconnect("it does not answer");
+    notify({.type = kind::up});
+  }
+}
+
+TEST_F(store_link_test, an_error_of_the_store_is_logged_once_for_each_kind) {
+  notify({.type = kind::up});
+  for (const char* reason : {"OOM a", "OOM b", "NOPERM c"}) {
+    put(1);
+    notify({.call = io_->calls.back(), .type = kind::rejected, .reason = reason});
+  }
+  EXPECT_EQ(log_->lines, (std::vector<std::string>{"info shared_cache_up",
+                                                   "warn shared_cache_error reason=OOM a",
+                                                   "warn shared_cache_error reason=NOPERM c"}));
 }
 
 }  // namespace

@@ -84,7 +84,7 @@ TEST_F(redis_client_test, forgets_that_overlap_each_keep_their_own_pattern_curso
                           {"UNLINK", "b"},
                           {"PING"}}));
   respond({no_permission, scan_reply("0", {"c"}), scan_reply("0", {}), integer_reply(0), pong,
-           integer_reply(1), pong, pong});
+           integer_reply(1), pong, integer_reply(0), pong});
   expect_outcomes({{3, kind::done}, {1, kind::rejected}, {2, kind::done}});
 }
 
@@ -99,6 +99,32 @@ TEST_F(redis_client_test, a_forget_unlinks_every_key_of_any_number_of_steps) {
   }
   respond({scan_reply("0", {}), pong});
   expect_outcomes({{1, kind::done}});
+}
+
+TEST_F(redis_client_test, a_forget_that_finds_nothing_still_shows_that_the_server_takes_writes) {
+  client_.submit(1, store_forget{});
+  respond({scan_reply("0", {})});
+  EXPECT_EQ(take_commands(),
+            (command_list{scan_command("0", ""), {"UNLINK", prefix + "*"}, {"PING"}}));
+}
+
+TEST_F(redis_client_test, a_replica_or_a_cluster_is_left_and_is_not_up_before_it_takes_a_write) {
+  for (const std::string code :
+       {"READONLY", "MASTERDOWN", "MOVED", "ASK", "CROSSSLOT", "CLUSTERDOWN"}) {
+    const redis_reply problem{.type = redis_reply::kind::error, .text = code + " and more"};
+    client_.submit(1, store_get{});
+    respond({problem, integer_reply(1)});
+    take_commands();
+    EXPECT_TRUE(replies_.at(0).reason.starts_with("127.0.0.1:6379: " + code + ": it is "));
+    client_.tick(now_ += 50ms);
+    EXPECT_EQ(take_commands(),
+              (command_list{{"UNLINK", prefix + "{a}", prefix + "{b}"}, {"PING"}}));
+    respond({problem, pong});
+    client_.tick(now_ += 100ms);
+    respond({integer_reply(0), pong});
+    expect_outcomes({{0, kind::down}, {0, kind::down}, {0, kind::up}});
+    replies_.clear();
+  }
 }
 
 TEST_F(redis_client_test, a_value_without_a_remaining_time_is_returned_as_the_oldest_possible) {

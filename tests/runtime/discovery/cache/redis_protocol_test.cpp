@@ -211,8 +211,8 @@ TEST_F(redis_protocol_test, a_forget_whose_last_unlink_fails_is_rejected) {
   server_.respond(scan_reply("0", {"a"}));
   expect_command({"UNLINK", "a"});
   expect_command({"PING"});
-  server_.respond("-READONLY\r\n+PONG\r\n");
-  expect_reply(7, kind::rejected);
+  server_.respond("-NOPERM\r\n+PONG\r\n");
+  EXPECT_EQ(expect_reply(7, kind::rejected).reason, "NOPERM");
 }
 
 TEST_F(redis_protocol_test, a_forget_is_rejected_unless_the_scan_returns_a_cursor_and_a_list) {
