@@ -18,6 +18,9 @@ troupe_package(spdlog DEBIAN libspdlog-dev TARGETS spdlog::spdlog)
 troupe_package(prometheus-cpp DEBIAN prometheus-cpp-dev TARGETS prometheus-cpp::core)
 # Gzip for HTTP, captures and message bodies
 troupe_package(ZLIB DEBIAN zlib1g-dev TARGETS ZLIB::ZLIB)
+# Captures and logs in zstd and xz
+troupe_package(zstd DEBIAN libzstd-dev TARGETS troupe_zstd LIBRARY zstd HEADER zstd.h)
+troupe_package(lzma DEBIAN liblzma-dev TARGETS troupe_lzma LIBRARY lzma HEADER lzma.h)
 # Configuration with line numbers
 troupe_package(yaml-cpp DEBIAN libyaml-cpp-dev TARGETS yaml-cpp)
 # JSONL input and small JSON answers

@@ -1,4 +1,4 @@
-// Reads any bytes as a capture file: pcap, pcapng, or one of them compressed by gzip.
+// Reads any bytes as a capture file: pcap, pcapng, or one of them in gzip, zstd or xz.
 #include "tests/fuzz/read_and_check.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

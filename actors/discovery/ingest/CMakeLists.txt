@@ -4,4 +4,5 @@ troupe_discovery_core(ingest
           link_type.cpp link_layer.cpp ip_layer.cpp tunnels.cpp device_links.cpp bluetooth.cpp duplicate_filter.cpp
           packet_decoder.cpp header_numbers.cpp fragments.cpp tcp_stream.cpp sctp_stream.cpp framing_rule.cpp cutter.cpp
           service.cpp message_pool.cpp group_store.cpp group_build.cpp traffic_builder.cpp log_group.cpp
-  LIBRARIES troupe_core_logs troupe_pcap troupe_xxhash ZLIB::ZLIB)
+          unpacking.cpp
+  LIBRARIES troupe_core_logs troupe_pcap troupe_xxhash ZLIB::ZLIB troupe_zstd troupe_lzma)

@@ -80,8 +80,13 @@ class byte_reader {
 /// member is reported as a problem unless it is all zeros.
 [[nodiscard]] std::unique_ptr<byte_source> inflate(std::unique_ptr<byte_reader> reader);
 
-/// Converts UTF-16 to UTF-8 while it is read. Surrogates are not combined, because no log needs them.
-[[nodiscard]] std::unique_ptr<byte_source> from_utf16(std::unique_ptr<byte_reader> reader,
-                                                      bool little_endian);
+/// Decompresses the frames of zstd or the streams of xz, one after the other, while they are read.
+[[nodiscard]] std::unique_ptr<byte_source> unpack_zstd(std::unique_ptr<byte_reader> reader);
+[[nodiscard]] std::unique_ptr<byte_source> unpack_xz(std::unique_ptr<byte_reader> reader);
+
+/// Converts UTF-16 or UTF-32, whose units have `unit_bytes`, to UTF-8 while it is read.
+[[nodiscard]] std::unique_ptr<byte_source> from_wide_text(std::unique_ptr<byte_reader> reader,
+                                                          std::size_t unit_bytes,
+                                                          bool little_endian);
 
 }  // namespace troupe::ingest

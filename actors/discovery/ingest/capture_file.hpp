@@ -11,6 +11,10 @@
 #include "actors/discovery/ingest/byte_source.hpp"
 #include "actors/discovery/ingest/tally.hpp"
 
+namespace troupe::logs {
+struct parser_options;
+}  // namespace troupe::logs
+
 namespace troupe::ingest {
 
 /// One record of a capture file.
@@ -23,6 +27,7 @@ struct raw_packet {
   // Only logs have the following.
   std::string_view flow = {};  // the name of a connection or a bus
   direction dir = direction::client_to_server;
+  bool flow_is_address = false;  // of the server, as on an I2C bus
 };
 
 /// A capture file, a log or an interface, read packet by packet from the beginning.
@@ -74,6 +79,7 @@ inline constexpr std::uint32_t record_limit_bytes = 1U << 20U;
 [[nodiscard]] std::unique_ptr<capture_file> open_pcap(byte_reader& reader);
 [[nodiscard]] std::unique_ptr<capture_file> open_pcapng(byte_reader& reader);
 /// Returns null if the reader's text has none of the forms of logs.
-[[nodiscard]] std::unique_ptr<capture_file> open_log(byte_reader& reader);
+[[nodiscard]] std::unique_ptr<capture_file> open_log(byte_reader& reader,
+                                                     const logs::parser_options& options);
 
 }  // namespace troupe::ingest

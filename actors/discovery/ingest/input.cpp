@@ -2,6 +2,8 @@
 #include <troupe/support/hex.hpp>
 #include <troupe/support/text.hpp>
 
+#include <algorithm>
+#include <array>
 #include <filesystem>
 #include <limits>
 #include <memory>
@@ -10,13 +12,16 @@
 
 #include "actors/discovery/ingest/input.hpp"
 #include "actors/discovery/ingest/link_type.hpp"
+#include "actors/discovery/ingest/logs/parser_options.hpp"
+#include "actors/discovery/ingest/timed_reading.hpp"
+#include "messages/tables/saved_text.hpp"
 
 namespace troupe::ingest {
 namespace {
 
 constexpr auto readable_forms =
     "give a capture (pcap, pcapng, btsnoop), a log with bytes (55 AA, 55AA, 55:AA, 0x55, 85 170, "
-    "\\x55), a dump (xxd, hexdump, "
+    "\\x55, bits, base64, pulses), a dump (xxd, hexdump, "
     "tshark -x or -T json), CSV, JSONL, or an export of candump, sigrok or Saleae; see `troupe "
     "help inputs`";
 
@@ -52,19 +57,58 @@ std::string log_name(const std::string& path) {
   return file_name.substr(0, file_name.find('.'));
 }
 
-// UTF-16 begins with a byte order mark, or with characters whose high bytes are zero.
-bool looks_like_utf16(byte_view head, bool little_endian) {
-  if (head.size() >= 2 && load(head, 2, little_endian) == 0xfeff) return true;
-  for (std::size_t offset = 0; offset < 8; offset += 2)
-    if (offset + 2 > head.size() ||
-        !is_text_byte(static_cast<int>(load(head.subspan(offset), 2, little_endian))))
-      return false;
-  return true;
+struct packing {
+  std::string_view magic;
+  std::string_view name;
+  std::unique_ptr<byte_source> (*unpack)(std::unique_ptr<byte_reader>);  // null if it is not read
+};
+
+// pzstd begins with a frame that is skipped.
+constexpr std::array<packing, 9> packings{{{"\x1f\x8b", "gzip", inflate},
+                                           {"\x28\xb5\x2f\xfd", "zstd", unpack_zstd},
+                                           {"\x50\x2a\x4d\x18", "zstd", unpack_zstd},
+                                           {"\xfd\x37zXZ", "xz", unpack_xz},
+                                           {"BZh91AY&", "bzip2", nullptr},
+                                           {"\x04\x22\x4d\x18", "lz4", nullptr},
+                                           {"7z\xbc\xaf", "7-Zip", nullptr},
+                                           {"PK\3\4", "zip, as workbooks are", nullptr},
+                                           {"Rar!\x1a", "rar", nullptr}}};
+
+const packing* packing_of(byte_reader& reader) {
+  const auto found = std::ranges::find_if(packings, [&](const packing& each) {
+    return as_text(reader.peek(8)).starts_with(each.magic);
+  });
+  return found == packings.end() ? nullptr : &*found;
+}
+
+std::unique_ptr<capture_file> open_text(packet_input& input, const logs::parser_options& options) {
+  using enum tables::text_encoding;
+  auto& reader = input.reader;
+  if (const auto encoding = tables::encoding_of(as_text(reader->buffered())); encoding != utf8) {
+    const std::size_t unit_bytes = encoding == utf16_le || encoding == utf16_be ? 2 : 4;
+    input.encodings += unit_bytes == 2 ? "UTF-16, " : "UTF-32, ";
+    reader = std::make_unique<byte_reader>(from_wide_text(
+        std::move(reader), unit_bytes, encoding == utf16_le || encoding == utf32_le));
+  }
+  return open_log(*reader, options);
+}
+
+error not_recognised(const std::string& name, byte_reader& reader, const log_options& log) {
+  if (const packing* packed = packing_of(reader))
+    return reject(name, concat({"it is packed with ", packed->name}),
+                  "unpack it, or save a workbook as CSV; one layer of gzip, zstd or xz is read");
+  const std::string head = to_hex(reader.peek(8), " ");
+  if (!reader.problem().empty()) return reject(name, reader.problem(), readable_forms);
+  if (!log.encoding.empty())
+    return reject(name, concat({"no line has bytes in --encoding ", log.encoding}), readable_forms);
+  return reject(name, "not a capture or a log with bytes, it begins with " + head, readable_forms);
 }
 
 result<ingest_result> read_source(std::unique_ptr<byte_source> source, const std::string& name,
-                                  const ingest_options& options) {
-  const auto input = open_input(std::move(source), name, options.input_limit_bytes);
+                                  const ingest_options& options,
+                                  const std::function<bool()>& is_late = {}) {
+  const auto input =
+      open_input(std::move(source), name, options.input_limit_bytes, options.log, is_late);
   if (!input) return input.error();
   group_collector collector(name, options);
   std::uint64_t count = 0;
@@ -77,32 +121,30 @@ result<ingest_result> read_source(std::unique_ptr<byte_source> source, const std
 }  // namespace
 
 result<packet_input> open_input(std::unique_ptr<byte_source> source, const std::string& name,
-                                std::uint64_t limit_bytes) {
+                                std::uint64_t limit_bytes, const log_options& log,
+                                const std::function<bool()>& is_late) {
+  const auto options = logs::parser_options::parse(log);
+  if (!options) return options.error();
   packet_input input;
   auto& reader = input.reader;
   reader = std::make_unique<byte_reader>(std::move(source), limit_bytes);
-  if (as_text(reader->peek(2)) == "\x1f\x8b") {
-    input.encodings = "gzip, ";
-    reader = std::make_unique<byte_reader>(inflate(std::move(reader)), limit_bytes);
+  if (const packing* packed = packing_of(*reader); packed != nullptr && packed->unpack != nullptr) {
+    input.encodings = concat({packed->name, ", "});
+    reader = std::make_unique<byte_reader>(packed->unpack(std::move(reader)), limit_bytes);
   }
-  if (const bool little_endian = looks_like_utf16(reader->peek(8), true);
-      little_endian || looks_like_utf16(reader->peek(8), false)) {
-    input.encodings += "UTF-16, ";
-    reader = std::make_unique<byte_reader>(from_utf16(std::move(reader), little_endian));
-  }
+  if (is_late)
+    reader =
+        std::make_unique<byte_reader>(std::make_unique<timed_source>(std::move(reader), is_late));
   const auto head = reader->peek(8);
   if (head.empty())
     return reject(name, reader->problem().empty() ? "it is empty" : reader->problem(),
                   readable_forms);
-  const auto open = looks_like_pcap(head)      ? open_pcap
-                    : looks_like_pcapng(head)  ? open_pcapng
-                    : looks_like_btsnoop(head) ? open_btsnoop
-                                               : open_log;
-  input.packets = open(*reader);
-  if (!input.packets)
-    return reject(
-        name, "not a capture or a log with bytes, it begins with " + to_hex(reader->peek(8), " "),
-        readable_forms);
+  input.packets = looks_like_pcap(head)            ? open_pcap(*reader)
+                  : looks_like_pcapng(head)        ? open_pcapng(*reader)
+                  : looks_like_btsnoop(head)       ? open_btsnoop(*reader)
+                  : packing_of(*reader) == nullptr ? open_text(input, *options)
+                                                   : nullptr;
+  if (!input.packets) return not_recognised(name, *reader, log);
   return input;
 }
 
@@ -139,6 +181,16 @@ ingest_result group_collector::finish(ingest_report report) {
   std::ranges::move(builder_.rejected().take(), std::back_inserter(report.rejected));
   std::ranges::move(builder_.notes(), std::back_inserter(report.notes));
   return {std::move(groups), std::move(report)};
+}
+
+result<ingest_result> read_capture_in_time(byte_view bytes, const std::string& name,
+                                           const ingest_options& options,
+                                           const std::function<bool()>& is_late) {
+  bool was_cut = false;
+  auto read = read_source(open_memory(bytes), name, options, [&] { return was_cut = is_late(); });
+  if (!was_cut) return read;
+  return error{errc::deadline_exceeded,
+               name + ": the deadline passed while it was read; raise deadline_ms, or send less"};
 }
 
 error nothing_usable(const std::string& name, const ingest_report& report) {

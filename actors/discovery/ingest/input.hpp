@@ -18,7 +18,9 @@ struct packet_input {
 
 /// Reads as much as is needed to recognise the form. Errors begin with `name`.
 [[nodiscard]] result<packet_input> open_input(std::unique_ptr<byte_source> source,
-                                              const std::string& name, std::uint64_t limit_bytes);
+                                              const std::string& name, std::uint64_t limit_bytes,
+                                              const log_options& log = {},
+                                              const std::function<bool()>& is_late = {});
 
 /// Builds groups from packets and from the messages of logs. Call `add` for each, then `finish` once.
 class group_collector {

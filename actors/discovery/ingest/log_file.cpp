@@ -7,6 +7,7 @@
 #include "actors/discovery/ingest/ip_layer.hpp"
 #include "actors/discovery/ingest/link_type.hpp"
 #include "actors/discovery/ingest/logs/byte_joiner.hpp"
+#include "actors/discovery/ingest/logs/message_mender.hpp"
 
 namespace troupe::ingest {
 namespace {
@@ -37,6 +38,19 @@ duration to_duration(double seconds) {
                                 : duration(0);
 }
 
+// A log may mix its line ends. Those at the edges of a line are a part of one such as "\r\n".
+template <class Function>
+void for_each_line(std::string_view text, Function&& function) {
+  text = text.substr(0, text.find_last_not_of("\r\n") + 1);
+  text.remove_prefix(std::min(text.find_first_not_of("\r\n"), text.size()));
+  for (bool has_more = true; has_more;) {
+    const auto end = std::ranges::find_if(text, [](char c) { return c == '\r' || c == '\n'; });
+    has_more = end != text.end();
+    function(logs::plain_line({text.begin(), end}));
+    if (has_more) text = {end + 1, text.end()};
+  }
+}
+
 // Unless the text is complete, its last line may be cut. It is only used if there is no other.
 std::vector<std::string> sample_of(std::string_view text, bool is_complete) {
   constexpr std::size_t max_lines = 32'768;
@@ -45,18 +59,15 @@ std::vector<std::string> sample_of(std::string_view text, bool is_complete) {
   std::vector<std::string> lines;
   while (!text.empty() && lines.size() < max_lines) {
     const auto line = text.substr(0, text.find(line_end));
-    lines.push_back(logs::plain_line(line));
+    for_each_line(line, [&](std::string plain) { lines.push_back(std::move(plain)); });
     text.remove_prefix(std::min(line.size() + 1, text.size()));
   }
+  lines.resize(std::min(lines.size(), max_lines));
   return lines;
 }
 
 // A dump does not say whether it shows messages or whole packets.
-std::optional<std::uint32_t> link_type_of_dump(logs::sample_lines sample) {
-  const auto parser = logs::make_parser(sample);
-  for (std::uint64_t number = 0; const auto& line : sample) parser->add(line, ++number);
-  parser->finish();
-  const auto& records = parser->output().records;
+std::optional<std::uint32_t> link_type_of_dump(const logs::record_queue& records) {
   std::size_t packets = 0;
   for (const auto& record : records) {
     const auto type =
@@ -68,25 +79,23 @@ std::optional<std::uint32_t> link_type_of_dump(logs::sample_lines sample) {
 
 class log_file final : public capture_file {
  public:
-  log_file(byte_reader& reader, logs::parser_ptr parser, std::vector<std::string> sample)
+  /// Nothing is given out before `sample_lines` are read, because their records are learnt from.
+  log_file(byte_reader& reader, logs::parser_ptr parser, std::uint64_t sample_lines,
+           bool keeps_lines)
       : reader_(reader),
         line_end_(line_end_of(as_text(reader.buffered()))),
         parser_(std::move(parser)),
-        sample_(std::move(sample)) {}
+        sample_lines_(sample_lines),
+        keeps_lines_(keeps_lines) {}
 
   std::optional<raw_packet> next() override {
-    auto& records = parser_->output().records;
-    while (records.empty() && !ended_) read_line();
-    if (records.empty()) return std::nullopt;
-    record_ = std::move(records.front());
-    records.pop_front();
-    if (record_.may_be_packet && !record_.link_type) {
-      if (!sample_.empty()) dump_link_type_ = link_type_of_dump(std::exchange(sample_, {}));
-      record_.link_type = dump_link_type_;
-    }
+    while (ready_.empty() && !ended_) read_records();
+    if (ready_.empty()) return std::nullopt;
+    record_ = std::move(ready_.front());
+    ready_.pop_front();
     if (record_.link_type) {
       link_types_.insert(*record_.link_type);
-    } else if (record_.lacks_boundaries) {
+    } else if (record_.lacks_boundaries && !keeps_lines_) {
       cut_record();
     }
     if (record_.seconds) latest_time_ = to_duration(*record_.seconds);
@@ -96,7 +105,8 @@ class log_file final : public capture_file {
                       .bytes = record_.bytes,
                       .wire_bytes = static_cast<std::uint32_t>(record_.bytes.size()),
                       .flow = record_.flow,
-                      .dir = record_.dir.value_or(direction::client_to_server)};
+                      .dir = record_.dir.value_or(direction::client_to_server),
+                      .flow_is_address = record_.flow_is_address};
   }
 
   void describe(ingest_report& report) const override {
@@ -113,9 +123,29 @@ class log_file final : public capture_file {
                           : concat({"directions from ", output.directions_from}));
     facts.emplace_back(latest_time_ ? "with times" : "no times");
     report.read_as = join(facts, ", ");
+    if (!output.example.empty()) report.notes.push_back(output.example);
+    for (const auto& notes : {output.notes, mender_.notes()})
+      report.notes.insert(report.notes.end(), notes.begin(), notes.end());
+    if (output.repeats > 0) report.notes.push_back(logs::repeats_note(output.repeats));
+    for (const logs::bad_line& doubt : output.doubts) {
+      report.warnings.push_back(
+          doubt.line == 0 ? doubt.reason : concat({line_label(doubt.line), ": ", doubt.reason}));
+      report.notes.push_back(concat({"warning: ", report.warnings.back()}));
+    }
   }
 
  private:
+  void read_records() {
+    logs::log_output& output = parser_->output();
+    while (!ended_ && (output.records.empty() || lines_ < sample_lines_)) read_line();
+    std::swap(ready_, output.records);
+    if (std::exchange(sample_lines_, 0) > 0 && !ready_.empty() && ready_[0].may_be_packet)
+      dump_link_type_ = link_type_of_dump(ready_);
+    for (logs::log_record& record : ready_)
+      if (record.may_be_packet && !record.link_type) record.link_type = dump_link_type_;
+    if (!keeps_lines_ && !output.has_whole_messages) mender_.process(ready_, ended_);
+  }
+
   // It waits for no byte behind the line, because a pipe may deliver the next one much later.
   void read_line() {
     bool is_too_long = false;
@@ -131,7 +161,8 @@ class log_file final : public capture_file {
       rejected_.add(concat({"line over ", std::to_string(line_limit_bytes), " bytes"}), 1, 0,
                     line_label(++lines_));
     } else if (!ended_ || end > 0) {
-      parser_->add(logs::plain_line(as_text(reader_.buffered().first(end))), ++lines_);
+      for_each_line(as_text(reader_.buffered().first(end)),
+                    [&](const std::string& line) { parser_->add(line, ++lines_); });
     }
     reader_.skip(end + 1);
     if (ended_) {
@@ -145,11 +176,10 @@ class log_file final : public capture_file {
   // Keeps the first message of a stream as the record, and puts the others back.
   void cut_record() {
     const auto cuts = logs::cut_stream(record_.bytes);
-    auto& output = parser_->output();
-    if (!cuts.offsets.empty()) output.framing = cuts.description;
+    if (!cuts.offsets.empty()) parser_->output().framing = cuts.description;
     for (auto offset = cuts.offsets.rbegin(); offset != cuts.offsets.rend(); ++offset) {
       const auto message = byte_view(record_.bytes).subspan(*offset);
-      output.records.push_front(
+      ready_.push_front(
           {.bytes = {message.begin(), message.end()}, .line = record_.line, .dir = record_.dir});
       record_.bytes.resize(*offset);
       record_.flow.clear();
@@ -159,7 +189,10 @@ class log_file final : public capture_file {
   byte_reader& reader_;
   char line_end_;
   logs::parser_ptr parser_;
-  std::vector<std::string> sample_;  // kept until `dump_link_type_` is needed
+  std::uint64_t sample_lines_;  // 0 once they are read
+  bool keeps_lines_;
+  logs::message_mender mender_;
+  logs::record_queue ready_;
   std::optional<std::uint32_t> dump_link_type_;
   logs::log_record record_;
   std::optional<duration> latest_time_;
@@ -169,7 +202,7 @@ class log_file final : public capture_file {
 
 }  // namespace
 
-std::unique_ptr<capture_file> open_log(byte_reader& reader) {
+std::unique_ptr<capture_file> open_log(byte_reader& reader, const logs::parser_options& options) {
   // A slow pipe would need hours to fill the sample, so its form is learnt from the first lines that have one.
   std::ptrdiff_t min_lines = 8;
   auto sample_bytes = min_sample_bytes;
@@ -180,9 +213,10 @@ std::unique_ptr<capture_file> open_log(byte_reader& reader) {
     if (has_more && !is_full && (lines < min_lines || !reader.is_idle())) continue;
     if (is_binary(text)) return nullptr;
     const bool is_complete = !has_more && !is_full;
-    auto sample = sample_of(text, is_complete);
-    if (auto parser = logs::make_parser(sample))
-      return std::make_unique<log_file>(reader, std::move(parser), std::move(sample));
+    const auto sample = sample_of(text, is_complete);
+    if (auto parser = logs::make_parser(sample, options))
+      return std::make_unique<log_file>(reader, std::move(parser),
+                                        sample.size() + (is_complete ? 1 : 0), options.keeps_lines);
     if (text.size() == max_sample_bytes || is_complete) return nullptr;
     if (is_full) sample_bytes *= 4;
     min_lines = lines + lines / 4;

@@ -19,7 +19,8 @@ void log_group::add(const raw_packet& message, tally& rejected) {
     return rejected.add("over the limit of " + std::to_string(options_.flows_limit) + " flows", 1,
                         message.bytes.size(), line_label(message.number));
   }
-  if (is_new) group_.flows.emplace_back();
+  if (is_new)
+    group_.flows.emplace_back().server = message.flow_is_address ? message.flow.substr(0, 64) : "";
   ++group_.messages_seen;
   group_.bytes_seen += message.bytes.size();
   add_opening(group_.flows[found->second], message);

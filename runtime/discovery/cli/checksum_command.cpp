@@ -121,8 +121,8 @@ struct checksum_request : question_request {
   std::string file;
 };
 
-exit_code answer_checksum(const checksum_request& request, console& io) {
-  const auto group = read_group(request.file, request.group, io);
+exit_code answer_checksum(checksum_request& request, console& io) {
+  const auto group = read_group(request.file, request.group, request, io);
   if (!group) return reject_question(io, group.error());
   const auto inferred = infer_for_question(**group, request, io);
   if (!inferred) return reject_question(io, inferred.error());
@@ -151,7 +151,7 @@ void add_checksum_command(CLI::App& program, chosen_command& chosen) {
       ->type_name("FILE");
   add_question_options(command, *request, false);
   command.callback([request, &chosen] {
-    chosen = [request](console& io) { return answer_checksum(*request, io); };
+    chosen = [request](console& io) { return request->with_doubts(answer_checksum(*request, io)); };
   });
 }
 

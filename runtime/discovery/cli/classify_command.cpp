@@ -9,6 +9,7 @@ namespace {
 struct classify_request {
   std::vector<std::string> files;
   live_source live;
+  log_options log;
   std::string format = "text";
   std::string target;
   std::string color = "auto";
@@ -42,6 +43,7 @@ exit_code classify(const classify_request& request, console& io) {
   discovery_parameters parameters;
   parameters.seed = settings.values.node.seed;
   parameters.live = request.live;
+  parameters.log = request.log;
   parameters.only_stages = {stage_id::classifier};
   const auto color = request.color == "auto" && !flow_output.is_stream() ? "never" : request.color;
   auto style = style_for(io, color);
@@ -59,7 +61,7 @@ void add_classify_command(CLI::App& program, chosen_command& chosen) {
   auto request = std::make_shared<classify_request>();
   auto& command = *program.add_subcommand("classify", "Name the protocol of each flow");
   command.footer(std::string(classify_examples) + exit_codes_help);
-  add_input_options(command, request->files, request->live, request->settings);
+  add_input_options(command, request->files, request->live, request->log, request->settings);
   command.add_option("--format", request->format, "What to write")
       ->check(CLI::IsMember({"text", "jsonl"}))
       ->capture_default_str();

@@ -2,6 +2,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "actors/discovery/ingest/logs/parser_options.hpp"
 #include "runtime/cli/node_access.hpp"
 #include "runtime/discovery/cli/session.hpp"
 
@@ -16,8 +17,33 @@ CLI::Option& add_names_option(CLI::App& command, settings_request& request,
   return *command.add_option_function<std::string>("--names", set, description)->type_name("FILE");
 }
 
+void add_log_options(CLI::App& command, log_options& options) {
+  const auto add = [&](const char* name, std::string log_options::*member, const char* values,
+                       const char* description) {
+    if (command.get_option_no_throw(name) != nullptr) return;
+    const auto check = [member](const std::string& value) {
+      log_options single;
+      single.*member = value;
+      const auto parsed = logs::parser_options::parse(single);
+      // The text begins with the name of the option, which CLI11 puts in front of it too.
+      return parsed ? "" : parsed.error().text.substr(parsed.error().text.find(' ') + 1);
+    };
+    command.add_option(name, options.*member, description)
+        ->type_name(values)
+        ->check(check)
+        ->group("Logs");
+  };
+  add("--columns", &log_options::columns, "LIST",
+      "Such as time,id,length,data; see `troupe help inputs`");
+  add("--encoding", &log_options::encoding, "NAME", "hex, decimal, bits, base64 or pulses");
+  add("--time-unit", &log_options::time_unit, "UNIT", "ns, us, ms, s, min, h or days");
+  add("--date-order", &log_options::date_order, "ORDER", "dmy, mdy or ymd, in a table");
+  command.add_flag("--keep-lines", options.keeps_lines, "Do not join, split or drop lines")
+      ->group("Logs");
+}
+
 void add_input_options(CLI::App& command, std::vector<std::string>& files, live_source& live,
-                       settings_request& request) {
+                       log_options& log, settings_request& request) {
   auto* file_option =
       command
           .add_option("file", files,
@@ -32,6 +58,7 @@ void add_input_options(CLI::App& command, std::vector<std::string>& files, live_
       ->type_name("FILTER")
       ->needs(interface_option);
   add_names_option(command, request, "Own names; else $XDG_DATA_HOME/troupe/names.model");
+  add_log_options(command, log);
   command.parse_complete_callback([&files, &live] {
     if (files.empty() && live.interface.empty()) throw CLI::RequiredError("file");
   });

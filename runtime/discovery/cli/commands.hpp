@@ -7,6 +7,10 @@ namespace CLI {
 class Option;
 }  // namespace CLI
 
+namespace troupe {
+struct log_options;
+}  // namespace troupe
+
 // The commands of protocol discovery, and what they share.
 
 namespace troupe::cli {
@@ -32,9 +36,12 @@ CLI::Option& add_names_option(CLI::App& command, settings_request& request,
 
 struct live_source;
 
-/// Adds the files, --interface, --filter and --names, which `discover` and `classify` share.
+/// Adds the options that say how a log is read. It leaves out those that the command has for another file.
+void add_log_options(CLI::App& command, log_options& options);
+
+/// Adds the files, --interface, --filter, --names and those of logs, which `discover` and `classify` share.
 void add_input_options(CLI::App& command, std::vector<std::string>& files, live_source& live,
-                       settings_request& request);
+                       log_options& log, settings_request& request);
 
 /// Returns $XDG_DATA_HOME/troupe/names.model, or an empty path if there is no home folder.
 [[nodiscard]] std::filesystem::path default_names_file(const console& io);

@@ -28,7 +28,7 @@ struct named_states {
   std::string first_path;
 };
 
-result<named_states> read_states(const compare_request& request, console& io) {
+result<named_states> read_states(compare_request& request, console& io) {
   named_states out;
   auto group_name = request.group;
   for (const auto& argument : request.files) {
@@ -40,7 +40,7 @@ result<named_states> read_states(const compare_request& request, console& io) {
         clean_text(equals == std::string::npos ? stem_of(path) : argument.substr(0, equals));
     if (equals == std::string::npos && std::ranges::count(out.names, name) > 0)
       name = clean_text(path);
-    const auto group = read_group(path, group_name, io);
+    const auto group = read_group(path, group_name, request, io);
     if (!group) return group.error();
     if ((*group)->l4 != transport::none) group_name = (*group)->name;
     if (out.names.empty()) out.first_path = path;
@@ -101,7 +101,7 @@ std::string differences_text(std::span<const questions::state_difference> differ
   return text;
 }
 
-exit_code answer_compare(const compare_request& request, console& io) {
+exit_code answer_compare(compare_request& request, console& io) {
   const auto states = read_states(request, io);
   if (!states) return reject_question(io, states.error());
   const auto inferred = infer_for_question(states->captures.group, request, io);
@@ -150,7 +150,7 @@ void add_compare_command(CLI::App& program, chosen_command& chosen) {
       ->capture_default_str();
   add_question_options(command, *request, true);
   command.callback([request, &chosen] {
-    chosen = [request](console& io) { return answer_compare(*request, io); };
+    chosen = [request](console& io) { return request->with_doubts(answer_compare(*request, io)); };
   });
 }
 

@@ -16,6 +16,7 @@ namespace {
 struct discover_request {
   std::vector<std::string> files;
   live_source live;
+  log_options log;
   std::string mode = "accurate";
   std::string deadline = "60s";
   std::string level;
@@ -89,6 +90,7 @@ exit_code discover(const discover_request& request, console& io) {
   parameters.level = wire::level_named(level).value_or(validation_level::standard);
   parameters.budget = *budget;
   parameters.live = request.live;
+  parameters.log = request.log;
   parameters.seed = request.seed.value_or(settings.values.node.seed);
   parameters.groups = request.groups;
   auto hints = load_hints(request.hints, request.hints_file);
@@ -116,7 +118,7 @@ void add_discover_command(CLI::App& program, chosen_command& chosen) {
   auto& command = *program.add_subcommand(
       "discover", "Find out the format, protocol and validity of captured traffic");
   command.footer(std::string(discover_examples) + exit_codes_help);
-  add_input_options(command, request->files, request->live, request->settings);
+  add_input_options(command, request->files, request->live, request->log, request->settings);
   command.add_option("--mode", request->mode, "How hard to try")
       ->check(CLI::IsMember({"fast", "balanced", "accurate"}))
       ->capture_default_str();

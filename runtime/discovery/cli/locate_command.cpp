@@ -131,8 +131,8 @@ nlohmann::ordered_json locations_json(const std::vector<questions::location>& lo
   return out;
 }
 
-exit_code answer_locate(const locate_request& request, console& io) {
-  const auto group = read_group(request.file, request.group, io);
+exit_code answer_locate(locate_request& request, console& io) {
+  const auto group = read_group(request.file, request.group, request, io);
   if (!group) return reject_question(io, group.error());
   auto quantities =
       read_readings(request, std::chrono::duration<double>((*group)->start_time).count());
@@ -204,7 +204,7 @@ void add_locate_command(CLI::App& program, chosen_command& chosen) {
       ->capture_default_str();
   add_question_options(command, *request, true);
   command.callback([request, &chosen] {
-    chosen = [request](console& io) { return answer_locate(*request, io); };
+    chosen = [request](console& io) { return request->with_doubts(answer_locate(*request, io)); };
   });
 }
 

@@ -28,18 +28,19 @@ void add_question_options(CLI::App& command, question_request& request, bool giv
         .add_option("--save-hints", request.hints_file,
                     "Append the answer, for `troupe discover --hints`")
         ->type_name("FILE");
+  add_log_options(command, request.log);
   add_settings_options(command, request.settings);
 }
 
 result<traffic_group_ptr> read_group(const std::string& path, const std::string& name,
-                                     console& io) {
+                                     question_request& request, console& io) {
   progress_line line(io, std::chrono::steady_clock::now());
   std::stop_source stop;
   const auto on_progress = [&](std::uint64_t done, std::uint64_t total) {
     if (io.poll_signal()) stop.request_stop();
     line.show_reading(path, done, total, std::chrono::steady_clock::now());
   };
-  const auto read = read_capture(path, {}, on_progress, stop.get_token());
+  const auto read = read_capture(path, {.log = request.log}, on_progress, stop.get_token());
   line.clear();
   if (!read) return read.error();
   const auto names = join(read->groups, ", ", [](const auto& group) { return group->name; });
@@ -53,6 +54,11 @@ result<traffic_group_ptr> read_group(const std::string& path, const std::string&
   if (name.empty() && read->groups.size() > 1)
     print_error(io, path + ": using " + (*group)->name + "; --group chooses among " +
                         truncated(names, 200));
+  // The first note shows a line of the log, which is only of interest if there is a doubt.
+  for (const std::string& note : read->report.notes)
+    if (!read->report.warnings.empty() || !note.starts_with("line "))
+      print_error(io, concat({path, ": ", note}));
+  request.has_doubtful_input |= !read->report.warnings.empty();
   if (!read->report.problem.empty()) print_error(io, path + ": " + read->report.problem);
   for (const auto* list : {&read->report.rejected, &(*group)->unused})
     for (const auto& unused : *list) print_error(io, path + ": not used: " + unused_text(unused));

@@ -26,6 +26,7 @@ ingest_options options_of(const options& settings, const discovery_parameters& p
   out.stream_budget_bytes = settings.ingest.stream_budget_bytes;
   out.message_limit_bytes = settings.ingest.message_limit_bytes;
   out.seed = parameters.seed;
+  out.log = parameters.log;
   if (parameters.only_stages ==
       std::vector{stage_id::classifier}) {  // The memory of messages is free for flows.
     out.keeps_messages = false;
@@ -262,7 +263,9 @@ void session::count_outcome(const std::string& path, const wire::group_result& a
 // by sampling, or cut by the capture) do not count: the group still has its result.
 void session::report_unused(const std::string& path, const ingest_result& input,
                             const result_sink& sink) {
-  if (!input.report.rejected.empty()) ++counts_.rejected;
+  if (!input.report.rejected.empty() || !input.report.warnings.empty()) ++counts_.rejected;
+  for (const std::string& warning : input.report.warnings)
+    print_error(io_, concat({input_name(path), ": warning: ", warning}));
   if (sink.shows_unused()) return;
   ingest::tally unused;
   unused.add(input.report.rejected);

@@ -81,6 +81,7 @@ struct discovery_parameters {
   std::vector<std::string> groups;
   std::vector<field_hint> hints;
   live_source live;
+  log_options log;
   // The formats to refine. Null means that formats are discovered anew.
   std::shared_ptr<const std::vector<stored_format>> stored;
   // The weights for refining.

@@ -68,7 +68,7 @@ class rolling_memory {
 namespace {
 
 result<ingest::packet_input> open_stream(const std::string& path, const live_source& source,
-                                         const std::stop_token& stop) {
+                                         const log_options& log, const std::stop_token& stop) {
   if (!source.interface.empty()) {
     auto packets = ingest::open_interface(source.interface, source.filter, stop);
     if (!packets) return packets.error();
@@ -76,7 +76,7 @@ result<ingest::packet_input> open_stream(const std::string& path, const live_sou
   }
   auto pipe = ingest::open_file(path, {}, stop);
   if (!pipe) return pipe.error();
-  return ingest::open_input(*std::move(pipe), input_name(path), 0);
+  return ingest::open_input(*std::move(pipe), input_name(path), 0, log);
 }
 
 }  // namespace
@@ -109,7 +109,9 @@ result<ingest_result> session::read_stream(const std::string& path, const ingest
                      .file_bytes = is_interface ? 0 : size_of_file(path),
                      .line{io_, started_}};
   packet_stream stream(
-      [&](const std::stop_token& stop) { return open_stream(path, parameters_.live, stop); },
+      [&](const std::stop_token& stop) {
+        return open_stream(path, parameters_.live, options.log, stop);
+      },
       (state.file_bytes > 0 ? 4U : 64U) << 20U);
   while (auto batch = stream.take(window_time)) {
     state.add(std::move(*batch), sink.while_live());

@@ -1,7 +1,7 @@
 # Inputs that real tools write. They need Debian's Python, which has Scapy, python-can and pySerial.
-foreach(script logs carriers streams names labelled)
+foreach(script logs carriers streams names labelled columns layouts reported)
   add_test(NAME inputs.${script} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}.py -v)
   set_tests_properties(inputs.${script} PROPERTIES LABELS integration SKIP_RETURN_CODE 77 TIMEOUT 600
     ENVIRONMENT "TROUPE=$<TARGET_FILE:troupe>")
 endforeach()
-set_tests_properties(inputs.labelled PROPERTIES LABELS data)
+set_tests_properties(inputs.labelled inputs.reported PROPERTIES LABELS data)

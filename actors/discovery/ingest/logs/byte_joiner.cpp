@@ -49,7 +49,8 @@ void byte_joiner::learn_pause() {
 
 void byte_joiner::append(const decoded_byte& byte) {
   auto& message = open_messages_[side_of(byte)];
-  if (byte.transfer != message.transfer) deliver(message, "cut at the ends of transfers");
+  if (byte.transfer != message.transfer || byte.record.flow != message.record.flow)
+    deliver(message, "cut at the ends of transfers");
   if (byte.position && message.position && *byte.position - *message.position > *pause_)
     deliver(message, "cut at pauses");
   if (!byte.position && byte.transfer == 0)

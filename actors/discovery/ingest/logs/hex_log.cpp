@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "actors/discovery/ingest/logs/hex_doubts.hpp"
 #include "actors/discovery/ingest/logs/json_line.hpp"
 #include "actors/discovery/ingest/logs/line_marks.hpp"
 #include "actors/discovery/ingest/logs/notation.hpp"
@@ -13,10 +14,10 @@
 namespace troupe::logs {
 namespace {
 
-bool is_blank_or_comment(std::string_view line) {
-  line = trimmed(line);
-  static const RE2 comment(R"(^(?:$|#(?:$|[^\dd])|//))", RE2::Latin1);  // but not "#1" or "#define"
-  return RE2::PartialMatch(re2_text(line), comment);
+bool is_hex_line(std::string_view line) {
+  static const RE2 begins_with_unix_time(R"(^1[3-9]\d{8}\s)", RE2::Latin1);
+  if (RE2::PartialMatch(re2_text(line), begins_with_unix_time)) return false;
+  return std::holds_alternative<byte_string>(parse_hex(trimmed(line)));
 }
 
 // Lines with nothing but hex digits.
@@ -38,7 +39,10 @@ std::string without_remarks(std::string line) {
   static const RE2 remark(
       R"((?i)\b(?:len|length|size) ?[=: ] ?\d+\b|\b\w{8}(?:-\w{4}){3}-\w{12}\b|\b\d+ ?bytes?\b|/\*.{0,80}?\*/|\s//.*|\s# .*)",
       RE2::Latin1);
+  static const RE2 reading(
+      concat({R"((^|[\s(,;|])(?:-?[1-9]\d{0,5}|-?\d+[.,]\d+)()", unit_pattern, ")"}), RE2::Latin1);
   RE2::GlobalReplace(&line, remark, "    ");
+  RE2::GlobalReplace(&line, reading, R"(\1    \2)");
   std::erase(line, '*');  // the emphasis of forums
   return line;
 }
@@ -61,11 +65,16 @@ bool is_mere_number(const byte_run& run, notation form) {
          !RE2::FullMatch(re2_text(run.after), only_punctuation);
 }
 
-// Returns the text around a run in which its direction may stand.
+// In "55 aa 23.5" the run has gone on into a fraction.
+bool ends_in_fraction(const byte_run& run) {
+  static const RE2 fraction(R"(^[.,]\d+(?:$|[^\w.,]))", RE2::Latin1);
+  return run.bytes.size() > 1 && run.bytes.back() < 0xa0 && run.bytes.back() % 16 < 10 &&
+         RE2::PartialMatch(re2_text(run.after), fraction);
+}
+
 std::string marks_around(const byte_run& run, std::string_view text, notation form) {
-  static const RE2 trailing_mark(R"((?i)[^\w"]*(?:[tr]x|sent|received)\W*)", RE2::Latin1);
   if (form == notation::brackets) return std::string(text.substr(0, run.before.size() + 1));
-  return concat({run.before, RE2::FullMatch(re2_text(run.after), trailing_mark) ? run.after : ""});
+  return direction_text(run.before, run.after);
 }
 
 // Tools such as gatttool take bytes without spaces, and print them with spaces.
@@ -84,14 +93,18 @@ struct split_line {
         form == notation::quoted ? std::min(line.find_first_of("'\""), line.size()) : line.size();
     text = line.substr(0, quote);
     seconds = times.take(text);
+    if (seconds) stamp = removed_part(line, text);
     text = without_remarks(text).append(line.substr(quote));
     run = main_run(text, form);
-    if (form == notation::spaced && run && ends_in_text_column(*run, text)) run->bytes.pop_back();
+    if (form == notation::spaced && run &&
+        (ends_in_text_column(*run, text) || ends_in_fraction(*run)))
+      run->bytes.pop_back();
     if (!run && seconds && form == notation::colons) {
       // Three bytes at the end of the line looked like a clock.
       if (auto clock = main_run(line, form); clock && clock->after.empty()) {
         run = std::move(clock);
         seconds.reset();
+        stamp = {};
       }
     }
     if (run && is_mere_number(*run, form)) run.reset();
@@ -102,6 +115,7 @@ struct split_line {
 
   std::string text;
   std::optional<double> seconds;
+  std::string_view stamp;
   std::optional<byte_run> run;  // refers to `text` or to the line
   std::string marks;            // the part in which a direction may stand
 };
@@ -152,7 +166,10 @@ class hex_log_parser final : public log_parser {
     directions_.read(parts.marks, record);
     if (!parts.run && record.dir && form_ == notation::spaced) parts.run = typed_run(parts.text);
     if (parts.run) {
+      record.wording = wording_of(parts.run->before, parts.run->after);
       add_bytes(parts, record);
+      if (pending_.line == number && !in_array_ && !is_hex_line(line))
+        output_.explain(line, pending_, {{"time", parts.stamp}});
     } else {
       add_heading(parts.text, record);
     }
@@ -161,6 +178,7 @@ class hex_log_parser final : public log_parser {
   }
 
   void finish() override {
+    settle_undirected({});
     pending_.lacks_boundaries = !has_delivered_;
     deliver();
   }
@@ -195,17 +213,37 @@ class hex_log_parser final : public log_parser {
       return reject(record, "its bytes are shortened, or interrupted by something else");
     // Addresses, and parts of messages that a program logs again, look like messages too.
     if (needs_directions_ && !record.dir && !inherits_marks && !in_array_)
-      return reject(record, "bytes without a direction, in a log that has directions");
+      return add_undirected(run.bytes, record);
+    settle_undirected(run.bytes);
     if (is_bare && continues_) return append(run);
     deliver();
     if (add_list_of_arrays(parts.text, record) || add_exchange(parts, record)) return;
+    if (!is_dump_row) other_runs_.check(run, form_, record.line, output_);
     pending_ = is_bare ? heading_ : record;
     pending_.line = record.line;
     if (!is_bare) heading_ = {};
     append(run);
   }
 
+  // They are no loss if the line before or behind has them too.
+  void add_undirected(const byte_string& bytes, log_record record) {
+    continues_ = false;
+    settle_undirected({});
+    record.bytes = bytes;
+    undirected_ = std::move(record);
+    if (bytes == latest_bytes_) settle_undirected(bytes);
+  }
+
+  void settle_undirected(const byte_string& next_bytes) {
+    const std::optional<log_record> record = std::exchange(undirected_, {});
+    if (record && record->bytes == next_bytes) ++output_.repeats;
+    if (record && record->bytes != next_bytes)
+      output_.bad_lines.push_back(
+          {record->line, "bytes without a direction, in a log that has directions"});
+  }
+
   void append(const byte_run& run) {
+    if (needs_directions_) latest_bytes_ = run.bytes;
     pending_.bytes.insert(pending_.bytes.end(), run.bytes.begin(), run.bytes.end());
     const bool is_full_row = run.bytes.size() % (heading_.dir ? 16 : 8) == 0;
     const bool ends_text_line =
@@ -273,6 +311,9 @@ class hex_log_parser final : public log_parser {
   time_reader times_;
   log_record heading_;
   log_record pending_;
+  std::optional<log_record> undirected_;
+  byte_string latest_bytes_;
+  other_run_check other_runs_;
   bool continues_ = false;  // A bare row would belong to `pending_`.
   bool in_array_ = false;
   bool has_delivered_ = false;
@@ -289,15 +330,10 @@ std::array<std::size_t, 2> count_directions(direction_reader reader, sample_line
   return counts;
 }
 
-bool is_hex_line(std::string_view line) {
-  static const RE2 begins_with_unix_time(R"(^1[3-9]\d{8}\s)", RE2::Latin1);
-  if (RE2::PartialMatch(re2_text(line), begins_with_unix_time)) return false;
-  return std::holds_alternative<byte_string>(parse_hex(trimmed(line)));
-}
-
 struct log_survey {
   std::vector<std::string> marks;
   std::vector<std::string> marks_of_bytes;  // only of the lines that have some
+  std::vector<byte_string> messages;
   std::size_t characters = 0;
   std::size_t bytes = 0;
   std::size_t annotated_lines = 0;  // `hex_lines_parser` would reject their bytes or times.
@@ -309,19 +345,28 @@ struct log_survey {
     if (!is_hex_line(line) && (parts.seconds || (parts.run && !is_damaged(*parts.run, form))))
       ++annotated_lines;
     if (!parts.run) return;
+    messages.push_back(parts.run->bytes);
     if (parts.run->bytes.size() > 3 || trimmed(parts.run->after).size() <= 2)
       bytes += parts.run->bytes.size();
     if (parts.run->bytes.size() > 2) marks_of_bytes.push_back(parts.marks);
   }
 };
 
+parser_ptr make_hex_lines(sample_lines lines, const parser_options& options) {
+  auto parser = std::make_unique<hex_lines_parser>();
+  if (!options.encoding) doubt_hex_lines(first_lines(lines), parser->output());
+  return parser;
+}
+
 }  // namespace
 
-parser_ptr make_hex_log(sample_lines sample) {
+parser_ptr make_hex_log(sample_lines sample, const parser_options& options) {
   std::vector<std::string> lines(sample.begin(), sample.end());
   std::erase_if(lines, is_blank_or_comment);
-  const auto hex_lines = static_cast<std::size_t>(std::ranges::count_if(lines, is_hex_line));
-  if (hex_lines > 0 && hex_lines == lines.size()) return std::make_unique<hex_lines_parser>();
+  const auto hex_lines = options.allows(encoding::hex)
+                             ? static_cast<std::size_t>(std::ranges::count_if(lines, is_hex_line))
+                             : 0;
+  if (hex_lines > 0 && hex_lines == lines.size()) return make_hex_lines(lines, options);
 
   time_reader times;
   auto texts = lines;
@@ -329,20 +374,22 @@ parser_ptr make_hex_log(sample_lines sample) {
     times.take(text);
     text = without_remarks(text);
   }
-  const auto form = choose_notation(texts, 2).value_or(notation::spaced);
+  const auto form = choose_notation(texts, 2, options).value_or(notation::spaced);
   log_survey survey;
   for (const auto& line : lines) survey.add(line, form, times);
-  const auto& [marks, marks_of_bytes, characters, bytes, annotated_lines] = survey;
+  const auto& [marks, marks_of_bytes, messages, characters, bytes, annotated_lines] = survey;
   direction_reader directions(marks);
   if (hex_lines > 10 * annotated_lines &&
       count_directions(directions, marks) == std::array<std::size_t, 2>{})
-    return std::make_unique<hex_lines_parser>();
+    return make_hex_lines(lines, options);
   const auto [requests, responses] = count_directions(directions, marks_of_bytes);
   // Prose and source code have a few numbers too.
   if (bytes < 4 || (bytes * 100 < characters && requests + responses < 4)) return nullptr;
   const bool needs_directions =
       requests > 0 && responses > 0 && 2 * (requests + responses) >= marks_of_bytes.size();
-  return std::make_unique<hex_log_parser>(form, std::move(directions), needs_directions);
+  auto parser = std::make_unique<hex_log_parser>(form, std::move(directions), needs_directions);
+  if (!options.encoding) doubt_notation(messages, form, parser->output());
+  return parser;
 }
 
 }  // namespace troupe::logs

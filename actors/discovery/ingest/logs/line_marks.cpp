@@ -53,7 +53,8 @@ double zone_seconds(const std::string& zone) {
 std::optional<double> take_counted_time(std::string& line) {
   static const RE2 minutes(R"(^\W*((\d\d?):([0-5]\d(?:\.\d{1,9})?))[\] \t]+\S)", RE2::Latin1);
   static const RE2 seconds(
-      R"(^[\s\[(+<>]*?(?:\d+\s+)?(-?\d{1,10}\.\d+|1[3-9]\d{8}(?:\d{3})?)[^\w.])", RE2::Latin1);
+      R"(^[\s\[(+<>]*?(?:\d+(?:\s+|\s*[,;|]\s*)[\[(]?)?(-?\d{1,10}\.\d+|1[3-9]\d{8}(?:\d{3})?)[^\w.])",
+      RE2::Latin1);
   // "I (1234)" of ESP-IDF, "[1234][D]" of Arduino
   static const RE2 milliseconds(
       R"(^(?:[EWIDV] \(|\[ *)(\d{1,13})(?:\)| ?ms\]|\](?:\[[EWIDV]\]| \[\w{3})))", RE2::Latin1);
@@ -96,7 +97,8 @@ std::span<const RE2> mark_kinds() {
       word_marks("req(?:uest)?s?|query|cmd|command|out(?:going)?|master|client|host",
                  "resp?|responses?|rsp|reply|answer|in(?:coming)?|slave|server|device"),
       word_marks("[stwq]:", "[ra]:"),
-      {R"(^\s*(?:(\[)|(<))$)", RE2::Latin1}};  // libmodbus prints [01][03] and <01><03>.
+      {R"(^\s*(?:(\[)|(<))$)", RE2::Latin1},  // libmodbus prints [01][03] and <01><03>.
+      {R"((?:^|[\s\[,;|])(?:([TWS])|(R))[\s\],;|])", RE2::Latin1}};
   return kinds;
 }
 
@@ -126,7 +128,7 @@ std::optional<std::pair<std::string, std::string>> parties_of(std::string_view t
 std::optional<double> time_reader::take(std::string& line) {
   // The characters around a clock tell it from bytes such as 10:20:30:40.
   static const RE2 clock(
-      R"((?:^|[^[:xdigit:]:])(([012]?\d):([0-5]\d):([0-5]\d)(?:\.(\d{1,9})|[,:](\d{3}|\d{6}))?(?: ([AP])M)?(?:Z|([+-]\d\d:?\d\d))?)(?:$|[^[:xdigit:]:]|:[^[:xdigit:]]))",
+      R"((?:^|[^[:xdigit:]:])(([012]?\d):([0-5]\d):([0-5]\d)(?:\.(\d{1,9})|[,:](\d{3,4}|\d{6}))?(?: ([AP])M)?(?:Z|([+-]\d\d:?\d\d))?)(?:$|[^[:xdigit:]:]|:[^[:xdigit:]]))",
       RE2::Latin1);
   re2::StringPiece whole;
   int hour = 0;
@@ -205,6 +207,63 @@ std::string direction_reader::description() const {
   if (first_marks_[0].empty() != first_marks_[1].empty())
     return concat({first_marks_[0], first_marks_[1], " only"});
   return join(first_marks_, "/");
+}
+
+bool is_blank_or_comment(std::string_view line) {
+  line = trimmed(line);
+  // "#1" and "#define" begin no comment.
+  const bool may_count = line.size() > 1 && (line[1] == 'd' || (line[1] >= '0' && line[1] <= '9'));
+  return line.empty() || line.starts_with("//") || (line.starts_with('#') && !may_count);
+}
+
+std::string_view without_comment(std::string_view line) {
+  return line.substr(0, std::min({line.find(" # "), line.find(" //"), line.find("\t# ")}));
+}
+
+std::string_view removed_part(std::string_view line, std::string_view rest) {
+  line = line.substr(0, rest.size());
+  while (!line.empty() && line.back() == rest[line.size() - 1]) line.remove_suffix(1);
+  return {std::ranges::mismatch(line, rest).in1, line.end()};
+}
+
+std::string direction_text(std::string_view before, std::string_view after) {
+  static const RE2 trailing_mark(R"("?[^\w"]*(?i:[tr]x|sent|received)\W*)", RE2::Latin1);
+  return concat({before, RE2::FullMatch(re2_text(after), trailing_mark) ? after : ""});
+}
+
+std::string marks_beside(std::string_view line, std::string_view data) {
+  std::string before(text_before(line, data));
+  time_reader().take(before);
+  return direction_text(before, line.substr(before.size() + data.size()));
+}
+
+std::size_t wording_of(std::string_view before, std::string_view after) {
+  std::size_t hash = 0;
+  for (const std::string_view text : {before, after})
+    for (const char c : text)  // The letters up to f are those of numbers.
+      if ((c | 0x20) > 'f' && (c | 0x20) <= 'z') hash = hash * 31 + static_cast<std::size_t>(c);
+  return hash * 2 + 1;
+}
+
+bool begins_with_unit(std::string_view text) {
+  static const RE2 unit(concat({"^", unit_pattern}), RE2::Latin1);
+  // Most numbers are followed by another byte.
+  const bool is_digit = text.size() > 1 && text[1] >= '0' && text[1] <= '9';
+  return !text.empty() && !is_digit && RE2::PartialMatch(re2_text(text), unit);
+}
+
+double time_unit_in(std::string_view text) {
+  static const RE2 unit(R"((?:^|[^a-z])(?:(ms|millis)|(us|\xc2\xb5s|micros)|s|sec\w*)(?:$|[^a-z]))",
+                        RE2::Latin1);
+  std::string milli;
+  std::string micro;
+  if (!RE2::PartialMatch(re2_text(text), unit, &milli, &micro)) return 0;
+  return !milli.empty() ? 1e-3 : !micro.empty() ? 1e-6 : 1;
+}
+
+double seconds_of(tables::time_unit unit) {
+  return std::array{
+      1e-9, 1e-6, 1e-3, 1.0, 60.0, 3600.0, seconds_per_day}[static_cast<std::size_t>(unit)];
 }
 
 }  // namespace troupe::logs

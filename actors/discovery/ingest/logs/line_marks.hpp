@@ -39,4 +39,35 @@ class direction_reader {
   std::array<std::string, 2> first_marks_;
 };
 
+[[nodiscard]] bool is_blank_or_comment(std::string_view line);
+
+/// Returns the line without a comment at its end, which begins with " # " or " //".
+[[nodiscard]] std::string_view without_comment(std::string_view line);
+
+/// Returns the text before `part`, which must lie within `line`.
+[[nodiscard]] inline std::string_view text_before(std::string_view line, std::string_view part) {
+  return {line.data(), part.data()};
+}
+
+/// Returns the part of `line` that `time_reader` has taken out of its copy `rest`.
+[[nodiscard]] std::string_view removed_part(std::string_view line, std::string_view rest);
+
+/// Returns the text around bytes in which their direction may stand.
+[[nodiscard]] std::string direction_text(std::string_view before, std::string_view after);
+/// The same for `data` within a line that still has its time stamp.
+[[nodiscard]] std::string marks_beside(std::string_view line, std::string_view data);
+
+/// Returns a hash of the words around bytes, which is never 0.
+[[nodiscard]] std::size_t wording_of(std::string_view before, std::string_view after);
+
+/// The pattern of a unit behind a number, which makes it a reading and no byte.
+inline constexpr const char* unit_pattern =
+    R"( ?(?:\xc2?\xb0|%(?:$|[\s,;)])|(?:[Dd]eg(?:rees?|C|F)?|[Cc]elsius|[Gg]rad|dBm?|m[VAWs]|k?Wh|kW|k?Hz|hPa|rpm|ppm|lux|[Vv]olts?|[Ww]atts?|amps?|percent|sec(?:onds?|s)?|min(?:utes?)?|[Bb]ytes?|[Bb]its?)(?:$|[^\w=])))";
+
+[[nodiscard]] bool begins_with_unit(std::string_view text);
+
+/// Returns the seconds of the unit that a heading such as "time [ms]" or a cell such as "12ms" names, or 0.
+[[nodiscard]] double time_unit_in(std::string_view text);
+[[nodiscard]] double seconds_of(tables::time_unit unit);
+
 }  // namespace troupe::logs

@@ -1,12 +1,16 @@
 #include "actors/discovery/ingest/logs/log_parser.hpp"
 
+#include <troupe/support/clean_text.hpp>
+#include <troupe/support/hex.hpp>
 #include <troupe/support/text.hpp>
 
 #include <re2/re2.h>
 
 #include <algorithm>
+#include <array>
 
 #include "actors/discovery/ingest/logs/json_line.hpp"
+#include "messages/tables/saved_text.hpp"
 
 namespace troupe::logs {
 namespace {
@@ -16,6 +20,7 @@ class jsonl_parser final : public log_parser {
   jsonl_parser() {
     output_.form = "JSONL";
     output_.directions_from = "c2s/s2c";
+    output_.has_whole_messages = true;
   }
 
   void add(std::string_view line, std::uint64_t number) override {
@@ -33,7 +38,7 @@ class jsonl_parser final : public log_parser {
 };
 
 // JSON lines of other programs have other keys. They are read like any other log.
-parser_ptr make_jsonl(sample_lines sample) {
+parser_ptr make_jsonl(sample_lines sample, const parser_options& /*options*/) {
   static const RE2 has_hex_key(R"(^\s*\{.*"hex"\s*:)", RE2::Latin1);
   const auto count = std::ranges::count_if(
       sample, [](const auto& line) { return RE2::PartialMatch(line, has_hex_key); });
@@ -41,14 +46,104 @@ parser_ptr make_jsonl(sample_lines sample) {
   return std::make_unique<jsonl_parser>();
 }
 
+// Returns the beginning of the text, with single spaces.
+std::string excerpt(std::string_view text, std::size_t max_size) {
+  static const RE2 spaces(R"(\s+)", RE2::Latin1);
+  std::string plain(trimmed(text).substr(0, 4 * max_size));
+  RE2::GlobalReplace(&plain, spaces, " ");
+  return clean_text(plain.size() > max_size ? concat({plain.substr(0, max_size), "..."}) : plain);
+}
+
+constexpr std::array<std::size_t, 7> can_fd_sizes{12, 16, 20, 24,
+                                                  32, 48, 64};  // of the codes 9 to 15
+
 }  // namespace
 
-parser_ptr make_parser(sample_lines sample) {
+parser_ptr make_parser(sample_lines sample, const parser_options& options) {
+  if (!options.columns.empty()) {
+    parser_ptr table = make_csv_table(sample, options);
+    return table ? std::move(table) : make_column_log(sample, options);
+  }
   // The strictest forms come first. The last one would find some bytes in all of them.
-  for (const auto make : {make_jsonl, make_tshark_json, make_csv_table, make_can_log,
-                          make_sigrok_log, make_offset_dump, make_hex_log})
-    if (auto parser = make(sample)) return parser;
+  for (const auto make :
+       {make_jsonl, make_tshark_json, make_usb_log, make_csv_table, make_can_log, make_sigrok_log,
+        make_pulse_log, make_offset_dump, make_bit_log, make_base64_log, make_column_log}) {
+    const bool reads_hex_only =
+        make == make_can_log || make == make_sigrok_log || make == make_offset_dump;
+    if (reads_hex_only && !options.allows(encoding::hex)) continue;
+    if (make == make_column_log && options.encoding >= encoding::bits) break;
+    if (auto parser = make(sample, options)) return parser;
+  }
   return nullptr;
+}
+
+sample_lines first_lines(sample_lines sample) {
+  // Lines without digits cost little, and a log may begin with many.
+  constexpr std::size_t max_lines = 512;
+  std::size_t size = 0;
+  for (std::size_t count = 0; size < sample.size() && count < max_lines; ++size)
+    if (std::ranges::any_of(sample[size], tables::is_digit)) ++count;
+  return sample.first(size);
+}
+
+void log_output::explain(std::string_view line, const log_record& record,
+                         const std::vector<line_part>& parts, std::string_view data_role) {
+  if (!example.empty() || record.bytes.empty()) return;
+  example = concat({"line ", std::to_string(record.line), ", \"", excerpt(line, 100), "\", has "});
+  for (const line_part& part : parts)
+    if (!trimmed(part.text).empty())
+      example += concat({part.role, " ", excerpt(part.text, 40), ", "});
+  if (record.dir) example += concat({"direction ", to_string(*record.dir), ", "});
+  const auto bytes = std::span(record.bytes);
+  example +=
+      concat({data_role, data_role == "data" ? " " : " for ",
+              bytes.size() <= 12
+                  ? to_hex(bytes, " ")
+                  : concat({to_hex(bytes.first(6), " "), " ... ", to_hex(bytes.last(4), " ")})});
+}
+
+void log_output::warn(std::uint64_t line, std::string_view reason) {
+  if (std::ranges::find(doubts, reason, &bad_line::reason) == doubts.end())
+    doubts.push_back({line, std::string(reason)});
+}
+
+void log_output::count_bits(std::size_t bits) {
+  if (bits % 8 == 0 ||
+      std::ranges::any_of(notes, [](const auto& note) { return note.ends_with("zeros"); }))
+    return;
+  notes.push_back(concat({"messages such as one of ", std::to_string(bits),
+                          " bits are filled up to whole bytes with zeros"}));
+}
+
+std::string repeats_note(std::uint64_t count) {
+  return concat({std::to_string(count), " x a message that was logged twice counts once"});
+}
+
+bool is_can_size(std::size_t bytes) {
+  return bytes <= 8 || std::ranges::find(can_fd_sizes, bytes) != can_fd_sizes.end();
+}
+
+bool is_can_length(std::size_t length, std::size_t bytes) {
+  // A classic frame has eight bytes for all codes above 8.
+  return length == bytes ||
+         (length > 8 && length < 16 && (bytes == 8 || bytes == can_fd_sizes[length - 9]));
+}
+
+void wrap_as_usb_transfer(log_record& record, const usb_event& event) {
+  constexpr std::uint32_t link_usb_event = 189;
+  byte_string header(48);
+  header[9] = event.is_isochronous ? 0 : event.setup.empty() ? 3 : 2;
+  header[10] =
+      static_cast<std::uint8_t>((event.endpoint & 15U) | (event.is_from_device ? 0x80U : 0U));
+  header[11] = static_cast<std::uint8_t>(event.device);
+  for (unsigned i = 0; i < 2; ++i) header[12 + i] = static_cast<std::uint8_t>(event.bus >> (8 * i));
+  for (unsigned i = 0; i < 4; ++i)
+    header[32 + i] = static_cast<std::uint8_t>(event.size >> (8 * i));
+  std::copy_n(event.setup.begin(), std::min<std::size_t>(event.setup.size(), 8),
+              header.begin() + 40);
+  record.bytes.insert(record.bytes.begin(), header.begin(), header.end());
+  record.link_type = link_usb_event;
+  record.dir.reset();
 }
 
 void append_number(byte_string& bytes, std::uint64_t number, unsigned width) {
@@ -67,13 +162,11 @@ void wrap_as_can_frame(log_record& record, std::uint32_t id, bool is_extended) {
 }
 
 std::string plain_line(std::string_view line) {
-  static const RE2 invisible(R"(\x1b\[[0-9;]*[mK]|\xef\xbb\xbf|\r+$)", RE2::Latin1);
-  static const RE2 no_break_space(R"(\xc2\xa0)", RE2::Latin1);
+  static const RE2 invisible(R"(\x1b\[[0-9;]*[mK]|\xef\xbb\xbf|[\r\x1a]+$)", RE2::Latin1);
   std::string plain(line);
   if (std::ranges::all_of(line, is_printable)) return plain;
   RE2::GlobalReplace(&plain, invisible, "");
-  RE2::GlobalReplace(&plain, no_break_space, " ");
-  return plain;
+  return tables::with_ascii_forms(plain);
 }
 
 }  // namespace troupe::logs

@@ -10,6 +10,7 @@
 
 #include <troupe/discovery/traffic.hpp>
 #include <troupe/interface.hpp>
+#include "actors/discovery/ingest/logs/parser_options.hpp"
 
 namespace troupe::logs {
 
@@ -32,6 +33,16 @@ struct log_record {
       {};  // set if the bytes are known to be a packet with headers
   bool may_be_packet = false;
   bool lacks_boundaries = false;  // The log does not show where its messages end.
+  bool flow_is_address = false;   // as on an I2C bus
+  std::size_t wording = 0;        // the same for lines with the same words; 0 if unknown
+};
+
+using record_queue = std::deque<log_record>;
+
+/// A part of a line, and what it was taken for.
+struct line_part {
+  std::string_view role;
+  std::string_view text;  // empty if the line has none
 };
 
 struct bad_line {
@@ -41,12 +52,25 @@ struct bad_line {
 
 /// What a parser has found. Its user takes the records and the bad lines out.
 struct log_output {
-  std::deque<log_record> records;
+  record_queue records;
   std::vector<bad_line> bad_lines;  // They should have had bytes, but cannot be read.
   std::uint64_t other_lines = 0;    // They have no bytes, as is usual in logs.
   std::string form;                 // "hex log"
   std::string directions_from;      // "Tx/Rx"
   std::string framing;              // "cut at pauses"; empty if the log shows where messages end
+  std::string example;              // one line, with what was taken for what
+  std::vector<std::string> notes;
+  std::vector<bad_line> doubts;     // with the line 0 if they concern all
+  std::uint64_t repeats = 0;        // lines that were dropped because they log a message again
+  bool has_whole_messages = false;  // Its records must not be joined or split.
+
+  /// Makes this line the example if there is none yet. The record must not have headers.
+  void explain(std::string_view line, const log_record& record, const std::vector<line_part>& parts,
+               std::string_view data_role = "data");
+  /// Adds a doubt, once for each reason.
+  void warn(std::uint64_t line, std::string_view reason);
+  /// Notes it once if a message of so many bits does not fill its last byte.
+  void count_bits(std::size_t bits);
 };
 
 /// Reads one form of log, line by line.
@@ -66,15 +90,44 @@ using parser_ptr = std::unique_ptr<log_parser>;
 
 /// Returns a parser for the form that the sample has, or null. The parser must be given all lines, including
 /// those of the sample.
-[[nodiscard]] parser_ptr make_parser(sample_lines sample);
+[[nodiscard]] parser_ptr make_parser(sample_lines sample, const parser_options& options = {});
 
 /// The same for a single form. Each is defined in the file of its name.
-[[nodiscard]] parser_ptr make_tshark_json(sample_lines sample);
-[[nodiscard]] parser_ptr make_csv_table(sample_lines sample);
-[[nodiscard]] parser_ptr make_can_log(sample_lines sample);
-[[nodiscard]] parser_ptr make_sigrok_log(sample_lines sample);
-[[nodiscard]] parser_ptr make_offset_dump(sample_lines sample);
-[[nodiscard]] parser_ptr make_hex_log(sample_lines sample);
+[[nodiscard]] parser_ptr make_tshark_json(sample_lines sample, const parser_options& options = {});
+[[nodiscard]] parser_ptr make_usb_log(sample_lines sample, const parser_options& options = {});
+[[nodiscard]] parser_ptr make_csv_table(sample_lines sample, const parser_options& options = {});
+[[nodiscard]] parser_ptr make_can_log(sample_lines sample, const parser_options& options = {});
+[[nodiscard]] parser_ptr make_sigrok_log(sample_lines sample, const parser_options& options = {});
+[[nodiscard]] parser_ptr make_pulse_log(sample_lines sample, const parser_options& options = {});
+[[nodiscard]] parser_ptr make_bit_log(sample_lines sample, const parser_options& options = {});
+[[nodiscard]] parser_ptr make_base64_log(sample_lines sample, const parser_options& options = {});
+[[nodiscard]] parser_ptr make_offset_dump(sample_lines sample, const parser_options& options = {});
+[[nodiscard]] parser_ptr make_hex_log(sample_lines sample, const parser_options& options = {});
+/// Falls back on `make_hex_log` if the lines have no columns that it would misread.
+[[nodiscard]] parser_ptr make_column_log(sample_lines sample, const parser_options& options = {});
+
+/// Returns as many lines of a sample as are enough to decide between its readings.
+[[nodiscard]] sample_lines first_lines(sample_lines sample);
+
+[[nodiscard]] std::string repeats_note(std::uint64_t count);
+
+/// Whether a frame of CAN or CAN FD can have so many bytes.
+[[nodiscard]] bool is_can_size(std::size_t bytes);
+/// Whether `length` is this number of bytes, or its length code.
+[[nodiscard]] bool is_can_length(std::size_t length, std::size_t bytes);
+
+struct usb_event {
+  std::uint32_t bus = 0;
+  std::uint32_t device = 0;
+  std::uint32_t endpoint = 0;
+  bool is_from_device = false;
+  bool is_isochronous = false;
+  byte_string setup = {};  // eight bytes or none
+  std::uint32_t size = 0;  // of the data on the wire; the log may show less
+};
+
+/// Turns a record of data bytes into an event of usbmon.
+void wrap_as_usb_transfer(log_record& record, const usb_event& event);
 
 /// Turns a record of data bytes into a SocketCAN frame.
 void wrap_as_can_frame(log_record& record, std::uint32_t id, bool is_extended);
@@ -83,7 +136,7 @@ void wrap_as_can_frame(log_record& record, std::uint32_t id, bool is_extended);
 void append_number(byte_string& bytes, std::uint64_t number, unsigned width);
 
 /// Returns the line without the colours of a terminal, a byte order mark and a carriage return, and with plain
-/// spaces for those of web pages.
+/// spaces and dashes for those of web pages.
 [[nodiscard]] std::string plain_line(std::string_view line);
 
 }  // namespace troupe::logs

@@ -152,12 +152,16 @@ std::optional<byte_run> main_run(std::string_view text, notation form) {
   return std::move(longest_is_label && ends_line ? runs.back() : *longest);
 }
 
-std::optional<notation> choose_notation(sample_lines texts, std::size_t min_bytes) {
+std::optional<notation> choose_notation(sample_lines texts, std::size_t min_bytes,
+                                        const parser_options& options) {
+  if (options.encoding == encoding::decimal) return notation::decimal;
   std::optional<notation> best;
   std::size_t best_count = 0;
   for (auto index = 0; index <= static_cast<int>(notation::unpadded); ++index) {
     const auto form = static_cast<notation>(index);
-    if (!is_possible(form, texts)) continue;
+    const bool is_stated = options.encoding && form == notation::commas;
+    if ((options.encoding && form == notation::decimal) || !(is_stated || is_possible(form, texts)))
+      continue;
     std::set<byte_string> seen;
     std::size_t count = 0;
     for (const auto& text : texts)

@@ -33,7 +33,8 @@ struct byte_run {
 
 /// Returns the notation that finds most bytes in runs of at least `min_bytes`. Equal runs count once, so that
 /// an address on every line does not win.
-[[nodiscard]] std::optional<notation> choose_notation(sample_lines texts, std::size_t min_bytes);
+[[nodiscard]] std::optional<notation> choose_notation(sample_lines texts, std::size_t min_bytes,
+                                                      const parser_options& options = {});
 
 /// Parses the hex digits at the beginning of a row of a dump. The same bytes may follow as text, which can look
 /// like more digits.

@@ -159,7 +159,7 @@ class dump_parser final : public log_parser {
 
 }  // namespace
 
-parser_ptr make_offset_dump(sample_lines sample) {
+parser_ptr make_offset_dump(sample_lines sample, const parser_options& /*options*/) {
   std::vector<std::string> marks;
   std::map<std::string, std::uint64_t> next_offsets;
   std::size_t rows = 0;

@@ -1,4 +1,6 @@
 // Annotations of sigrok's decoders for UART, SPI and I2C, from sigrok-cli or PulseView.
+#include <troupe/support/text.hpp>
+
 #include <re2/re2.h>
 
 #include <algorithm>
@@ -7,6 +9,7 @@
 #include "actors/discovery/ingest/logs/line_marks.hpp"
 #include "actors/discovery/ingest/logs/notation.hpp"
 #include "actors/discovery/ingest/logs/re2_text.hpp"
+#include "messages/tables/saved_text.hpp"
 
 namespace troupe::logs {
 namespace {
@@ -27,11 +30,15 @@ class sigrok_parser final : public log_parser {
     }
     if (source.ends_with("Address write") || source.ends_with("Address read")) {
       ++transfer_;
-      address_ = digits;
+      address_ = concat({"0x", tables::lower_case(digits)});
       return;
     }
-    decoded_byte byte{
-        {.bytes = parse_dump_row(digits), .line = number, .flow = address_}, {}, transfer_};
+    decoded_byte byte{{.bytes = parse_dump_row(digits),
+                       .line = number,
+                       .flow = address_,
+                       .flow_is_address = true},
+                      {},
+                      transfer_};
     if (!sample_number.empty()) byte.position = std::stod(sample_number);
     if (byte.record.bytes.size() > 1) {  // a whole transfer or packet
       byte.transfer = transfer_ + 1;
@@ -64,7 +71,7 @@ class sigrok_parser final : public log_parser {
 
 }  // namespace
 
-parser_ptr make_sigrok_log(sample_lines sample) {
+parser_ptr make_sigrok_log(sample_lines sample, const parser_options& /*options*/) {
   static const RE2 annotation(
       R"(^(?:(?:\d+-\d+ )?(?:uart|spi|i2c)-\d+|\d+-\d+ (?:UART|SPI|I.{1,2}C)[^:]*): )",
       RE2::Latin1);

@@ -75,13 +75,44 @@ byte_string rebuild_packet(packet_fields& fields) {
   return packet;
 }
 
+// Returns no bytes if tshark shows the setup packet only by the meaning of its parts.
+byte_string usb_setup(packet_fields& fields) {
+  byte_string setup;
+  for (const std::string_view name : {"bmRequestType", "bRequest", "wValue", "wIndex", "wLength"}) {
+    const auto found = fields.find(std::string(name));
+    if (found == fields.end()) return {};
+    const auto value = std::strtoul(found->second.c_str(), nullptr, 0);
+    setup.push_back(static_cast<std::uint8_t>(value));
+    if (name[0] == 'w') setup.push_back(static_cast<std::uint8_t>(value >> 8U));
+  }
+  return setup;
+}
+
+// Leaves the record without bytes if tshark does not show them. Returns false if the transfer has none.
+bool rebuild_usb_transfer(packet_fields& fields, log_record& record) {
+  static const RE2 address(R"((\d{1,5})\.(\d{1,3})\.(\d{1,2}))", RE2::Latin1);
+  usb_event event{.is_from_device = fields["dst"] == "host", .setup = usb_setup(fields)};
+  for (const char* name :
+       {"capdata", "data", "data_fragment", "Response", "in_payload", "out_payload"})
+    if (record.bytes.empty()) record.bytes = bytes_of(fields[name]);
+  const bool has_setup = fields.contains("bmRequestType");
+  if (record.bytes.empty() && event.setup.empty())
+    return has_setup || std::strtoul(fields["data_len"].c_str(), nullptr, 10) > 0;
+  record.may_be_packet = false;
+  record.link_type.reset();
+  if (RE2::FullMatch(fields[event.is_from_device ? "src" : "dst"], address, &event.bus,
+                     &event.device, &event.endpoint))
+    wrap_as_usb_transfer(record, event);
+  return true;
+}
+
 class tshark_parser final : public log_parser {
  public:
   tshark_parser() { output_.form = "tshark JSON"; }
 
   void add(std::string_view line, std::uint64_t number) override {
     static const RE2 field(
-        R"re("(?:(layers)|(?:frame|ip|ipv6|tcp|udp)(?:\.|_frame_|_ip_|_ipv6_|_tcp_|_udp_)(time_epoch|encap_type|src|dst|srcport|dstport|seq|ack|flags|payload)|(frame_raw))": ?\[?(?:"([^"]*)")?)re",
+        R"re("(?:(layers)|(?:frame|ip|ipv6|tcp|udp)(?:\.|_frame_|_ip_|_ipv6_|_tcp_|_udp_)(time_epoch|encap_type|src|dst|srcport|dstport|seq|ack|flags|payload)|(frame_raw)|(?:usb(?:hid|com)?[._])+(?:setup[._]|control[._]|data[._])?(src|dst|capdata|data|data_fragment|data_len|Response|in_payload|out_payload|bmRequestType|bRequest|wValue|wIndex|wLength))": ?\[?(?:"([^"]*)")?)re",
         RE2::Latin1);
     static const RE2 first_element(R"re(^\s*"([^"]*)")re", RE2::Latin1);
     if (!open_list_.empty())
@@ -89,16 +120,19 @@ class tshark_parser final : public log_parser {
     std::string new_packet;
     std::string name;
     std::string raw_name;
+    std::string usb_name;
     std::string value;
     for (re2::StringPiece rest(re2_text(line));
-         RE2::FindAndConsume(&rest, field, &new_packet, &name, &raw_name, &value);) {
+         RE2::FindAndConsume(&rest, field, &new_packet, &name, &raw_name, &usb_name, &value);) {
       if (!new_packet.empty()) {
         finish();
         first_line_ = number;
         continue;
       }
-      fields_[name + raw_name] = value;  // In a tunnel, the innermost layer comes last.
-      if (rest.empty() && line.ends_with('[')) open_list_ = name + raw_name;
+      if (!usb_name.empty()) fields_.try_emplace("usb");
+      name += raw_name + usb_name;
+      fields_[name] = value;  // In a tunnel, the innermost layer comes last.
+      if (rest.empty() && line.ends_with('[')) open_list_ = name;
     }
   }
 
@@ -115,6 +149,8 @@ class tshark_parser final : public log_parser {
       record.bytes = rebuild_packet(fields);
       record.link_type = link_raw_ip;
     }
+    if (record.bytes.empty() && fields.contains("usb") && !rebuild_usb_transfer(fields, record))
+      return;
     if (record.bytes.empty())
       return output_.bad_lines.push_back(
           {first_line_, "a packet without its bytes; export it with tshark -x"});
@@ -129,7 +165,7 @@ class tshark_parser final : public log_parser {
 
 }  // namespace
 
-parser_ptr make_tshark_json(sample_lines sample) {
+parser_ptr make_tshark_json(sample_lines sample, const parser_options& /*options*/) {
   if (std::ranges::none_of(sample,
                            [](const auto& line) { return line.find("\"layers\":") != line.npos; }))
     return nullptr;

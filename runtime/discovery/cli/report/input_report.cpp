@@ -47,7 +47,8 @@ std::string input_header(const std::string& path, const ingest_report& input,
   if (!groups.empty())
     header += concat({input.bytes > 0 ? ", " : "  ", counted(groups.size(), "group")});
   header += concat({"\nread as: ", clean_text(input.read_as), "\n"});
-  for (const auto& note : input.notes) header += concat({"note: ", clean_text(note), "\n"});
+  for (const auto& note : input.notes)
+    header += concat({note.starts_with("warning: ") ? "" : "note: ", clean_text(note), "\n"});
   return header;
 }
 

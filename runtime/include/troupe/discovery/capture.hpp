@@ -17,6 +17,17 @@ namespace troupe {
 /// `bytes_total` is 0 if the size is unknown, as for pipes.
 using progress_callback = std::function<void(std::uint64_t bytes_done, std::uint64_t bytes_total)>;
 
+/// What the user knows of a log. The texts are the values of the options in docs/inputs.md. What is
+/// empty is learnt from the log. Captures are not affected.
+struct log_options {
+  std::string columns = {};     // "time,id,length,data"
+  std::string encoding = {};    // "hex", "decimal", "bits", "base64" or "pulses"
+  std::string time_unit = {};   // "ns", "us", "ms", "s", "min", "h" or "days"
+  std::string date_order = {};  // of a table: "dmy", "mdy" or "ymd"
+  /// If true, no lines are joined or split into frames, and none is dropped as a repetition.
+  bool keeps_lines = false;
+};
+
 /// Limits on the memory and the effort of reading one input.
 struct ingest_options {
   /// Messages kept per traffic group. If there are more, a random sample of them is kept.
@@ -44,6 +55,8 @@ struct ingest_options {
   /// If false, the groups of a capture have flows and openings but no messages. That is enough to name
   /// protocols, and faster.
   bool keeps_messages = true;
+  /// A wrong value is the error `bad_config`.
+  log_options log = {};
 };
 
 /// Describes what an input contained.
@@ -59,7 +72,10 @@ struct ingest_report {
   /// How the input was understood: "hex log, 50 lines, directions from Tx/Rx, no times".
   std::string read_as;
   /// What was mended or skipped without a loss of traffic, such as packets that were captured twice.
+  /// Of a log, also one line with what was taken for what, and each of `warnings`.
   std::vector<std::string> notes;
+  /// Why the messages may not be those that the log means, each with the option that settles it.
+  std::vector<std::string> warnings = {};
 };
 
 struct ingest_result {
@@ -67,7 +83,7 @@ struct ingest_result {
   ingest_report report;
 };
 
-/// Reads a capture or a log in any form of docs/inputs.md, each plain or gzip-compressed, on
+/// Reads a capture or a log in any form of docs/inputs.md, plain or in gzip, zstd or xz, on
 /// the calling thread. The format is recognised by the content, not by the file name. `path` "-" is
 /// the standard input. Memory stays within the options, whatever the size of the file.
 ///

@@ -1,4 +1,10 @@
 // JSONL and hex lines.
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
+#include <lzma.h>
+#include <zstd.h>
+
 #include "tests/actors/discovery/ingest/ingest_reading.hpp"
 
 namespace troupe::test {
@@ -86,6 +92,46 @@ TEST(jsonl, gzip_and_a_last_line_without_line_end_are_read) {
   const auto result = must_read(gzip(text(content)));
   EXPECT_EQ(result.report.format, "gzip, JSONL");
   EXPECT_EQ(result.groups[0]->messages.size(), 2U);
+}
+
+TEST(packed_input, zstd_and_xz_end_at_the_limit_of_what_they_unpack_to) {
+  std::string content;
+  for (int i = 0; i < 1000; ++i) content += "55aa0102\n";
+  const bytes plain = text(content);
+  bytes zstd(1024);
+  zstd.resize(ZSTD_compress(zstd.data(), zstd.size(), plain.data(), plain.size(), 3));
+  bytes xz(1024);
+  std::size_t xz_size = 0;
+  ASSERT_EQ(lzma_easy_buffer_encode(1, LZMA_CHECK_CRC32, nullptr, plain.data(), plain.size(),
+                                    xz.data(), &xz_size, xz.size()),
+            LZMA_OK);
+  xz.resize(xz_size);
+  for (const bytes& packed : {zstd, xz}) {
+    const auto whole = must_read(packed, {.input_limit_bytes = 9000});
+    EXPECT_EQ(whole.report.problem, "");
+    EXPECT_EQ(whole.report.packets, 1000U);
+    EXPECT_EQ(must_read(packed, {.input_limit_bytes = 8999}).report.problem,
+              "over the limit of 8999 bytes");
+  }
+}
+
+TEST(logs, pieces_are_joined_to_at_most_4096_bytes) {
+  const auto messages_with = [](std::size_t last_size) {
+    std::string log;
+    for (const std::size_t size :
+         {std::size_t{40}, std::size_t{50}, std::size_t{60}, std::size_t{70}, last_size}) {
+      bytes frame{0x55, 0xaa, static_cast<std::uint8_t>((size - 4) >> 8U),
+                  static_cast<std::uint8_t>(size - 4)};
+      while (frame.size() < size) frame.push_back(static_cast<std::uint8_t>(frame.size() + size));
+      log += concat(
+          {to_hex(std::span(frame).first(20)), "\n", to_hex(std::span(frame).subspan(20)), "\n"});
+      // The rule is learnt from the ordinary frames.
+      for (int i = 0; i < 6 && size == 70; ++i) log += log;
+    }
+    return must_read(text(log)).report.packets;
+  };
+  EXPECT_EQ(messages_with(4096), 257U);
+  EXPECT_EQ(messages_with(4097), 258U);
 }
 
 TEST(hex_lines, every_line_is_a_message_except_blank_lines_and_comments) {

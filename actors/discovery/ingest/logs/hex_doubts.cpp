@@ -1,0 +1,82 @@
+#include "actors/discovery/ingest/logs/hex_doubts.hpp"
+
+#include <troupe/support/hex.hpp>
+
+#include <algorithm>
+
+#include "actors/discovery/ingest/logs/column_facts.hpp"
+#include "actors/discovery/ingest/logs/re2_text.hpp"
+
+namespace troupe::logs {
+
+void doubt_notation(std::span<const byte_string> messages, notation form, log_output& output) {
+  static const RE2 whole_number(R"([1-9]\d{3,19})", RE2::Latin1);
+  static const RE2 unix_time(R"(1[3-9]\d{8}(?:\d{6})?)", RE2::Latin1);
+  if (form == notation::quoted || form == notation::prefixed || form == notation::decimal ||
+      messages.empty())
+    return;
+  byte_string bytes;
+  byte_string last_bytes;
+  for (const byte_string& message : messages) {
+    bytes.insert(bytes.end(), message.begin(), message.end());
+    if (message.back() >= 0x10) last_bytes.push_back(message.back());
+  }
+  const auto all_match = [&](const RE2& pattern) {
+    return form == notation::compact &&
+           std::ranges::all_of(messages, [&](const byte_string& message) {
+             return RE2::FullMatch(to_hex(message), pattern);
+           });
+  };
+  if (all_match(unix_time) || (all_match(whole_number) && are_decimal_digits(last_bytes, 8)))
+    output.warn(
+        0,
+        "the digits were taken for hex, but look like decimal numbers; if they are hex, give "
+        "--encoding hex, and otherwise name the data with --columns");
+  if (form != notation::compact && are_decimal_digits(bytes, 10))
+    output.warn(0,
+                "the bytes were taken for hex, but none has a letter or a zero in front; give "
+                "--encoding hex or --encoding decimal");
+  const auto is_bits = [](std::uint8_t byte) { return (byte & 0xeeU) == 0; };
+  if (form == notation::compact && bytes.size() >= 24 && messages[0].size() >= 6 &&
+      std::ranges::all_of(bytes, is_bits))
+    output.warn(0,
+                "the digits were taken for hex, but all are 0 or 1; give --encoding hex or "
+                "--encoding bits");
+}
+
+void doubt_hex_lines(sample_lines lines, log_output& output) {
+  std::vector<byte_string> messages;
+  bool has_spaces = false;
+  for (const std::string& line : lines) {
+    std::size_t error_offset = 0;
+    const auto bytes = from_hex(line, error_offset);
+    if (!bytes || bytes->empty()) continue;
+    messages.emplace_back(bytes->begin(), bytes->end());
+    has_spaces = has_spaces || line.size() > 2 * bytes->size() + 1;
+  }
+  doubt_notation(messages, has_spaces ? notation::spaced : notation::compact, output);
+}
+
+void other_run_check::check(const byte_run& message, notation form, std::uint64_t line,
+                            log_output& output) {
+  constexpr std::size_t max_checked_lines = 1024;
+  if (form == notation::quoted || ++checked_lines_ > max_checked_lines) return;
+  // Addresses have up to six bytes, and dates as many numbers.
+  const std::size_t min_bytes = form == notation::spaced || form == notation::prefixed ? 4 : 8;
+  for (const std::string_view text : {message.before, message.after}) {
+    if (text.size() < 2 * min_bytes) continue;
+    for (const byte_run& other : find_runs(text.substr(0, 4096), form)) {
+      if (other.bytes.size() < min_bytes ||
+          !std::ranges::search(message.bytes, other.bytes).empty())
+        continue;
+      if (first_run_.empty()) first_run_ = other.bytes;
+      if (other.bytes == first_run_) continue;
+      checked_lines_ = max_checked_lines;
+      return output.warn(
+          line,
+          "it has two runs of bytes, of which the longer was read; name the data with --columns");
+    }
+  }
+}
+
+}  // namespace troupe::logs
