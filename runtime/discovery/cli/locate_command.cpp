@@ -136,8 +136,8 @@ nlohmann::ordered_json locations_json(const std::vector<questions::location>& lo
   return out;
 }
 
-exit_code answer_locate(const locate_request& request, console& io) {
-  const auto group = read_group(request.file, request.group, io);
+exit_code answer_locate(locate_request& request, console& io) {
+  const auto group = read_group(request.file, request.group, request, io);
   if (!group) return reject_question(io, group.error());
   auto quantities = read_readings(request, **group, io);
   if (!quantities) return reject_question(io, quantities.error());
@@ -216,7 +216,7 @@ void add_locate_command(CLI::App& program, chosen_command& chosen) {
       ->type_name("ns|us|ms|s|min|h|days");
   add_question_options(command, *request, true);
   command.callback([request, &chosen] {
-    chosen = [request](console& io) { return answer_locate(*request, io); };
+    chosen = [request](console& io) { return request->with_doubts(answer_locate(*request, io)); };
   });
 }
 
