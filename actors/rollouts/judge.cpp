@@ -13,6 +13,8 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::size_t max_course_points = 120;
+// Each copy that hangs costs a thread, and 32 of those make a node report itself as dead.
+constexpr std::uint64_t max_unanswered_copies = 8;
 
 /// Calls `visit(node, report)` for each node that has the service.
 template <class Visit>
@@ -25,17 +27,14 @@ void for_each_report(const node_reports& nodes, const std::string& service, cons
 
 void add_readiness(readiness& out, const node_reports& nodes, const std::string& service,
                    const std::string& version, bool as_shadow) {
-  bool is_model = false;
   bool is_ready_somewhere = false;
-  std::string unaware;  // It has not read the registry since the version was added.
   for_each_report(nodes, service, [&](const node_report& node, const service_report& report) {
     const auto found = report.versions.find(version);
     if (found == report.versions.end()) {
-      if (report.loads_models) unaware = node.name;
+      out.missing = node.name;  // It has yet to read the registry, or to reach a node that has it.
       return;
     }
     const version_report& own = found->second;
-    is_model |= own.is_model;
     if (own.state == version_state::ready && (!as_shadow || own.has_shadow)) {
       is_ready_somewhere = true;
     } else if (own.state == version_state::failed) {
@@ -44,7 +43,6 @@ void add_readiness(readiness& out, const node_reports& nodes, const std::string&
       out.missing = node.name;
     }
   });
-  if (is_model && !unaware.empty()) out.missing = unaware;
   out.is_anywhere &= is_ready_somewhere;
 }
 
@@ -66,6 +64,12 @@ change enter(rollout& running, rollout_phase phase, std::string reason) {
   running.reason = std::move(reason);
   return {std::string(to_string(phase)),
           concat({join(running.versions, ", "), ": ", running.reason})};
+}
+
+change fail(plan& target, std::string reason, store_time now) {
+  return target.latest.options.holds
+             ? enter(target.latest, rollout_phase::held, std::move(reason))
+             : conclude(target, rollout_phase::rolled_back, std::move(reason), now);
 }
 
 change begin_step(rollout& running, store_time now) {
@@ -131,11 +135,7 @@ change advance_trial(plan& target, const assessment& current, const step_tally& 
                      store_time now) {
   rollout& running = target.latest;
   if (running.phase == rollout_phase::held) return {};
-  if (current.verdict == rollout_verdict::fail) {
-    return running.options.holds
-               ? enter(running, rollout_phase::held, current.reason)
-               : conclude(target, rollout_phase::rolled_back, current.reason, now);
-  }
+  if (current.verdict == rollout_verdict::fail) return fail(target, current.reason, now);
   if (running.phase == rollout_phase::waiting) return {};
   return running.options.kind == rollout_kind::canary
              ? advance_canary(target, current, now)
@@ -171,13 +171,14 @@ readiness readiness_of(const node_reports& nodes, const std::string& service,
 error fit_to_nodes(const node_reports& nodes, const std::string& service, rollout& started) {
   std::set<std::string> known;
   bool is_safe_to_shadow = true;
-  bool has_cache = false;
+  bool has_unequal_times = false;
   for_each_report(nodes, service, [&](const node_report&, const service_report& report) {
     for (const auto& [version, own] : report.versions) {
       if (own.state != version_state::remote) known.insert(version);
+      has_unequal_times |= own.state == version_state::remote && started.options.slow == 0s;
     }
     is_safe_to_shadow &= report.is_safe_to_shadow;
-    has_cache |= report.has_cache;
+    has_unequal_times |= report.has_cache;
   });
   for (const std::string& version : started.versions) {
     if (known.contains(version)) continue;
@@ -192,9 +193,9 @@ error fit_to_nodes(const node_reports& nodes, const std::string& service, rollou
   const readiness ready = readiness_of(nodes, service, started);
   if (!ready.failure.empty() && !(started.is_rollback && ready.is_anywhere))
     return {errc::bad_input, ready.failure};
-  started.options.criteria.latency.only_reports |= has_cache;
+  started.options.criteria.latency.only_reports |= has_unequal_times;
   for (rollout_step& step : started.options.steps) {
-    if (step.criteria) step.criteria->latency.only_reports |= has_cache;
+    if (step.criteria) step.criteria->latency.only_reports |= has_unequal_times;
   }
   return {};
 }
@@ -205,12 +206,14 @@ change advance(plan& target, const readiness& nodes, const step_tally& tally, st
   if (running.phase == rollout_phase::loading)
     return finish_loading(target, nodes, now, ready_time);
   if (!running.splits()) return {};
-  if (!nodes.failure.empty())
-    return conclude(target, rollout_phase::rolled_back, nodes.failure, now);
+  if (!nodes.failure.empty()) return fail(target, nodes.failure, now);
+  if (tally.shadow.unanswered >= max_unanswered_copies)
+    return conclude(target, rollout_phase::rolled_back, "it does not answer its copies in time",
+                    now);
   if (nodes.is_anywhere) running.missing_since = {};
   if (!nodes.is_anywhere && running.missing_since == 0ms) running.missing_since = now;
   if (!nodes.is_anywhere && now - running.missing_since >= ready_time)
-    return conclude(target, rollout_phase::rolled_back, "no node runs it any more", now);
+    return fail(target, "no node runs it any more", now);
   const assessment current = assess(running, target.primary, tally);
   if (running.options.kind == rollout_kind::shadow) {
     const bool is_over = running.options.lasts > 0s && now - running.since >= running.options.lasts;

@@ -34,7 +34,6 @@ struct version_report {
 
 struct service_report {
   std::string first_version;  // with which the program has added it
-  bool loads_models = false;
   bool is_safe_to_shadow = false;
   bool has_cache = false;
   std::map<std::string, version_report> versions = {};
@@ -69,7 +68,8 @@ struct readiness {
                                      const rollout& running);
 
 /// Returns `bad_input` if the nodes could never run the rollout. It makes latency a criterion that only
-/// reports if the service has a cache, since that of a new version is empty.
+/// reports if the service has a cache, since that of a new version is empty, or if one
+/// version is a network away and no limit is given.
 [[nodiscard]] error fit_to_nodes(const node_reports& nodes, const std::string& service,
                                  rollout& started);
 

@@ -146,6 +146,12 @@ bool widens(const rollout& next, const rollout& running) {
          running.splits() && next.total_percent() > running.total_percent();
 }
 
+void withdraw(plan& target, const std::string& version) {
+  std::erase(target.withdrawn, version);
+  if (target.withdrawn.size() >= 100) target.withdrawn.erase(target.withdrawn.begin());
+  target.withdrawn.push_back(version);
+}
+
 }  // namespace
 
 bool rollout::splits() const noexcept {
@@ -218,6 +224,11 @@ result<change> roll_back(plan& target, order_moment moment) {
     return abort(target, moment);
   if (target.previous.empty())
     return rejection("there is no previous version to go back to; activate one by its name");
+  // The order was probably meant for that rollout, and the judge or another operator was faster.
+  if (running.phase == rollout_phase::rolled_back && !running.is_rollback) {
+    return rejection(concat({"the ", description_of(running), " was taken back already; to leave ",
+                             target.primary, " as well, activate ", target.previous}));
+  }
   target.latest = new_rollout({target.previous}, {.steps = {{100}}}, moment);
   target.latest.is_rollback = true;
   return change{"rollback", concat({"from ", target.primary, " to ", target.previous})};
@@ -228,6 +239,9 @@ change conclude(plan& target, rollout_phase phase, std::string reason, store_tim
   ended.phase = phase;
   ended.since = now;
   ended.reason = std::move(reason);
+  for (const std::string& version : ended.versions) {
+    if (phase == rollout_phase::rolled_back) withdraw(target, version);
+  }
   return {std::string(to_string(phase)), concat({description_of(ended), ": ", ended.reason})};
 }
 
@@ -236,6 +250,8 @@ change commit(plan& target, std::string version, const std::string& reason, stor
   const std::string before = std::exchange(target.primary, std::move(version));
   target.previous = target.latest.is_rollback ? "" : before;
   target.primary_since = now;
+  std::erase(target.withdrawn, target.primary);
+  if (target.latest.is_rollback) withdraw(target, before);
   return conclude(target, rollout_phase::promoted,
                   concat({target.primary, " has replaced ", before, ", ", reason}), now);
 }

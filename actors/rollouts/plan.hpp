@@ -62,6 +62,7 @@ struct plan {
   std::string previous = {};
   store_time primary_since{0};
   rollout latest = {};
+  std::vector<std::string> withdrawn = {};  // the last 100 that were taken back; never "best"
 
   friend bool operator==(const plan&, const plan&) = default;
 };

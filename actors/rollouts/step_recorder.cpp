@@ -3,6 +3,7 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <utility>
 
 #include "actors/rollouts/buckets.hpp"
 
@@ -14,6 +15,9 @@ using namespace std::chrono_literals;
 constexpr std::uint8_t had_error = 1;
 constexpr std::uint8_t was_slow = 2;
 constexpr std::size_t calls_to_measure = 200;
+constexpr duration patience =
+    2s;  // with a call that holds back those behind it; at most twice this
+constexpr std::uint32_t max_failures_in_a_row = 30;
 // Each node may raise a false alarm once in 10,000 steps.
 constexpr double alarm_evidence = 9.22;
 
@@ -33,6 +37,7 @@ step_recorder::step_recorder(const rollout& running, std::uint64_t seed, duratio
       random_(seed),
       slow_(running.options.slow > 0s ? running.options.slow : slow),
       own_errors_(running.versions.size() + 1),
+      streaks_(running.versions.size() + 1),
       tally_(running.empty_tally()) {
   std::uint32_t end = 0;
   for (const double percent : percents_) bucket_ends_.push_back(end += buckets_in(percent));
@@ -49,6 +54,11 @@ bool step_recorder::owns(std::uint64_t unit) const noexcept {
   return unit == 0 || mix(unit, 2) % nodes_ == rank_;
 }
 
+bool step_recorder::is_new(std::uint64_t content) {
+  if (contents_.size() >= max_keys) contents_.clear();
+  return content == 0 || contents_.insert(content).second;
+}
+
 step_recorder::assignment step_recorder::assign(const call& incoming, time_point now) {
   if (!tally_.alarm.empty() && !options_.holds) return {};
   const std::uint64_t unit =
@@ -58,24 +68,44 @@ step_recorder::assignment step_recorder::assign(const call& incoming, time_point
       static_cast<std::uint32_t>(end == bucket_ends_.end() ? 0 : end - bucket_ends_.begin() + 1);
   ++tally_.arms[arm].requests;
   if (rewards_ && owns(unit)) rewards_->add_call(incoming.id, unit, arm, now);
-  if (options_.kind == rollout_kind::shadow || open_.size() >= max_open_calls) return {arm};
-  if (incoming.content != 0) {
-    if (contents_.size() >= max_keys) contents_.clear();
-    if (!contents_.insert(incoming.content).second) return {arm};
-  }
+  if (options_.kind == rollout_kind::shadow)
+    return {arm != 0 && is_new(incoming.content) ? arm : 0};
+  if (open_.size() >= max_open_calls) return {arm};
+  // Some repeats are evidence too, one at a time, or a few inputs in a loop would prove nothing.
+  if (!is_new(incoming.content) && (!open_.empty() || repeats_++ >= max_repeats)) return {arm};
   open_.push_back({.unit = unit, .arm = arm});
   return {arm, first_serial_ + open_.size() - 1};
 }
 
 void step_recorder::finish(std::uint64_t serial, const outcome& result) {
-  open_call& ended = open_.at(serial - first_serial_);
+  auto overdue = overdue_.extract(serial);
+  open_call& ended = overdue ? overdue.mapped() : open_.at(serial - first_serial_);
   ended.elapsed = std::max<duration>(result.elapsed, 0s);
   ended.has_failed = result.has_failed;
   if (result.confidence) tally_.arms[ended.arm].confidence.add(*result.confidence);
-  for (; !open_.empty() && open_.front().elapsed >= 0s; ++first_serial_) {
-    count(open_.front());
+  if (overdue) count(ended);
+  count_in_order();
+}
+
+void step_recorder::count_in_order() {
+  for (; !open_.empty(); ++first_serial_) {
+    if (open_.front().elapsed >= 0s) {
+      count(open_.front());
+    } else if (first_serial_ < overdue_before_) {
+      overdue_.emplace(first_serial_, open_.front());
+    } else {
+      return;
+    }
     open_.pop_front();
   }
+}
+
+void step_recorder::pass_time(time_point now) {
+  close_rewards(now);
+  if (now < next_mark_) return;
+  next_mark_ = now + patience;
+  overdue_before_ = std::exchange(marked_serial_, first_serial_ + open_.size());
+  count_in_order();
 }
 
 void step_recorder::count(const open_call& ended) {
@@ -83,13 +113,14 @@ void step_recorder::count(const open_call& ended) {
   auto losses = static_cast<std::uint8_t>((ended.has_failed ? had_error : 0) |
                                           (knows_slow && ended.elapsed > slow_ ? was_slow : 0));
   if (!knows_slow && ended.arm == 0 && !ended.has_failed) measure_slow(ended.elapsed);
+  count_streak(ended);
   bool is_first_call = true;
   if (ended.unit != 0) {
     const bool is_sampled = keys_.size() < max_keys;
     const bool has_room = is_sampled || (losses != 0 && keys_.size() < 2 * max_keys);
     if (!has_room && !keys_.contains(ended.unit)) return;
-    const auto [key, is_new] = keys_.try_emplace(ended.unit, 0);
-    is_first_call = is_new && is_sampled;
+    const auto [key, is_unseen] = keys_.try_emplace(ended.unit, 0);
+    is_first_call = is_unseen && is_sampled;
     losses &= static_cast<std::uint8_t>(~key->second);
     key->second |= losses;
   }
@@ -98,6 +129,22 @@ void step_recorder::count(const open_call& ended) {
   arm_tally& arm = tally_.arms[ended.arm];
   count_loss(arm.errors, is_first_call, (losses & had_error) != 0);
   if (knows_slow) count_loss(arm.slow, is_first_call, (losses & was_slow) != 0);
+}
+
+// A few keys prove nothing, but their users must not be left with a version that fails all their calls.
+void step_recorder::count_streak(const open_call& ended) {
+  if (ended.arm == 0 && ended.has_failed) std::ranges::fill(streaks_, streak{});
+  streak& own = streaks_[ended.arm];
+  if (ended.arm == 0) {
+    for (streak& each : streaks_) each.has_active_success |= !ended.has_failed && each.failures > 0;
+    return;
+  }
+  own = ended.has_failed ? streak{own.failures + 1, own.has_active_success} : streak{};
+  if (own.failures < max_failures_in_a_row || !own.has_active_success ||
+      criteria_.errors.only_reports || !tally_.alarm.empty())
+    return;
+  tally_.alarm = concat({versions_[ended.arm - 1],
+                         " has failed 30 calls in a row on one node, and the active version none"});
 }
 
 void step_recorder::count_own_error(std::uint32_t arm) {

@@ -23,6 +23,7 @@ class step_recorder {
  public:
   static constexpr std::size_t max_open_calls = 1'000'000;
   static constexpr std::size_t max_keys = 250'000;  // Beyond these, only a key's first loss counts.
+  static constexpr std::size_t max_repeats = 1000;  // of known contents that are evidence
 
   struct call {
     std::string_view routing_key = {};
@@ -50,8 +51,8 @@ class step_recorder {
   void finish(std::uint64_t serial, const outcome& result);
   /// `value` is within the range. Returns false if the call does not wait for a reward here.
   bool add_reward(request_id id, double value);
-  /// Counts the units whose time for rewards is over.
-  void close_rewards(time_point now);
+  /// Counts the units whose time for rewards is over, and the calls behind one that takes seconds.
+  void pass_time(time_point now);
 
   [[nodiscard]] step_tally& tally() noexcept { return tally_; }
   [[nodiscard]] duration slow() const noexcept { return slow_; }
@@ -64,8 +65,17 @@ class step_recorder {
     bool has_failed = false;
   };
 
+  struct streak {
+    std::uint32_t failures = 0;
+    bool has_active_success = false;
+  };
+
   [[nodiscard]] bool owns(std::uint64_t unit) const noexcept;
+  [[nodiscard]] bool is_new(std::uint64_t content);
   void count(const open_call& ended);
+  void count_in_order();
+  void count_streak(const open_call& ended);
+  void close_rewards(time_point now);
   void count_own_error(std::uint32_t arm);
   void measure_slow(duration elapsed);
 
@@ -82,9 +92,15 @@ class step_recorder {
   std::vector<duration> first_times_;  // of the active version, until `slow_` is known
   std::deque<open_call> open_;
   std::uint64_t first_serial_ = 1;
+  std::unordered_map<std::uint64_t, open_call> overdue_;  // by serial; they count when they end
+  std::uint64_t overdue_before_ = 0;
+  std::uint64_t marked_serial_ = 0;
+  time_point next_mark_;
   std::unordered_map<std::uint64_t, std::uint8_t> keys_;  // with the losses that each has had
   std::unordered_set<std::uint64_t> contents_;
+  std::size_t repeats_ = 0;
   std::vector<std::uint64_t> own_errors_;  // by arm: units with an error, whoever owns them
+  std::vector<streak> streaks_;
   std::optional<reward_window> rewards_;
   step_tally tally_;
 };

@@ -51,6 +51,7 @@ void step_tally::add(const step_tally& other) {
   shadow.same += other.shadow.same;
   shadow.different += other.shadow.different;
   shadow.failed += other.shadow.failed;
+  shadow.unanswered += other.shadow.unanswered;
   shadow.dropped += other.shadow.dropped;
   for (const shadow_example& example : other.shadow.examples) shadow.keep(example);
   if (alarm.empty()) alarm = other.alarm;

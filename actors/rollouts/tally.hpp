@@ -58,7 +58,8 @@ struct shadow_tally {
   std::uint64_t same = 0;
   std::uint64_t different = 0;
   std::uint64_t failed = 0;
-  std::uint64_t dropped = 0;  // The shadow was busy.
+  std::uint64_t unanswered = 0;  // Of the errors, these had no response in time.
+  std::uint64_t dropped = 0;     // The shadow was busy.
   std::vector<shadow_example> examples = {};
 
   /// Keeps it if there is room and no equal one.

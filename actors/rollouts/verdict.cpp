@@ -138,6 +138,12 @@ void decide_criteria(std::vector<criterion_result>& criteria, std::uint32_t step
   }
 }
 
+bool misses_rewards(const assessment& current, const step_tally& tally) {
+  const auto reward = std::ranges::find(current.criteria, "reward", &criterion_result::name);
+  return reward != current.criteria.end() && !reward->only_reports &&
+         std::ranges::none_of(tally.arms, &arm_tally::reported_rewards);
+}
+
 void decide(assessment& out, const std::string& primary, const step_tally& tally) {
   const criterion_result* worst = nullptr;
   const criterion_result* slowest = nullptr;
@@ -159,6 +165,8 @@ void decide(assessment& out, const std::string& primary, const step_tally& tally
     out.reason = comparison_of(*worst, primary);
   } else if (tally.arms.back().requests == 0) {
     out.reason = "the new version has had no call yet";
+  } else if (misses_rewards(out, tally)) {
+    out.reason = "no reward was reported yet";
   } else if (slowest != nullptr && out.pass < 1) {
     out.reason = concat({"more evidence is needed: ", comparison_of(*slowest, primary)});
   } else {

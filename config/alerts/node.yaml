@@ -62,3 +62,7 @@ groups:
         expr: troupe_cluster_certificate_expiry_seconds - time() < 7 * 86400
         labels: {severity: ticket}
         annotations: {summary: The certificate for the cluster ends within a week.}
+      - alert: TroupeRolloutFailed
+        expr: increase(troupe_rollout_changes_total{action=~"rolled_back|held"}[10m]) > 0
+        labels: {severity: ticket}
+        annotations: {summary: A new version was taken back or is held.}

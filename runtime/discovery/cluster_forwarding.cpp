@@ -134,10 +134,13 @@ void forward_discovery(const cluster_access& members, std::uint64_t message_limi
                            .priority = static_cast<call_priority>(body.priority),
                            .hedges_as_retries = true,
                            .cancels_if_local = true};
+  const bool is_pinned = !forwarded.version().empty();
   members.discovery(discovery_service, calls, affinity_key_of(body))
       .with_attributes(std::move(attributes))
       .call(std::move(forwarded), deadline, {request.id, request.trace},
-            [done = std::move(done)](result<ForwardedResponse> response) {
+            [done = std::move(done), is_pinned](result<ForwardedResponse> response) {
+              // The member has ignored the pin, or lacks that version.
+              if (is_pinned && response && response->version().empty()) return done(std::nullopt);
               done(http_response_of(std::move(response)));
             });
 }

@@ -46,6 +46,12 @@ trust trust_of(const model_settings& settings) {
   return out;
 }
 
+void tighten(trust& rules, trust configured) {
+  rules.requires_signatures |= configured.requires_signatures;
+  rules.revoked.merge(configured.revoked);
+  if (!configured.keys.empty()) rules.keys = std::move(configured.keys);
+}
+
 // `load` is a function of the program.
 result<detail::loaded_model> load(const detail::model_kind& kind, const model_files& verified) try {
   return kind.load(verified);
@@ -58,14 +64,21 @@ error check_history(const catalogue& stored, const manifest& added) {
   const auto is_live = [](const version_row& row) { return !row.is_removed; };
   if (static_cast<std::size_t>(std::ranges::count_if(stored.versions, is_live)) >= max_versions)
     return {errc::too_large, "the registry has 1,000 versions; remove some"};
+  const manifest::file& main_file = added.files.front();
+  const bool names_version =
+      main_file.signature.find("\ntrusted comment: troupe-model ") != std::string::npos;
   for (const version_row& row : stored.versions) {
     if (row.name != added.name || !row.described) continue;
+    const manifest::file& known = row.described->files.front();
     const bool has_same_bytes = std::ranges::equal(
         row.described->files, added.files, {}, &manifest::file::sha256, &manifest::file::sha256);
     if (row.version == added.version && !has_same_bytes)
       return rejection({added.name, " has or had a version ", added.version,
                         " with other files; choose another"});
-    if (has_same_bytes && stored.rules.is_too_low(*row.described))
+    if (row.version == added.version && main_file.signature.empty() && !known.signature.empty())
+      return rejection({added.version, " is signed, and only another signature can replace that"});
+    if (!names_version && known.sha256 == main_file.sha256 &&
+        stored.rules.is_too_low(*row.described))
       return rejection(
           {"these are the files of ", row.version, ", which is below the lowest allowed version"});
   }
@@ -163,24 +176,26 @@ result<catalogue> models_module::read() const {
   return out;
 }
 
-// If the store is down, the rollouts say so, and the next run tries again.
+// If the store is down, the rollouts say so, and the next run tries again. Meanwhile a stricter
+// configuration holds for the versions that are known.
 void models_module::announce_versions() {
   const std::lock_guard hold(announce_lock_);
   const std::int64_t revision = rollouts_.follower().revision();
   if (revision < 0 || announced_revision_.exchange(revision) == revision) return;
-  const result<catalogue> stored = read();
-  if (!stored) {
+  if (result<catalogue> stored = read()) {
+    announced_ = *std::move(stored);
+  } else {
     announced_revision_ = unknown_revision;
-    return;
+    tighten(announced_.rules, configured());
   }
   for (const kind_ptr& kind : kinds()) {
     std::map<std::string, rollouts::stored_model> models;
-    for (const version_row& row : stored->versions) {
+    for (const version_row& row : announced_.versions) {
       if (row.name != kind->name || row.is_removed || !is_version_name(row.version)) continue;
       const result<manifest>& described = row.described;
       models[row.version] =
           described ? rollouts::stored_model{described->fingerprint(), described->quality(),
-                                             stored->rules.admit(*described).text}
+                                             announced_.rules.admit(*described).text}
                     : rollouts::stored_model{.rejection = described.error().text};
     }
     with_service(kind->name,
@@ -196,7 +211,7 @@ void models_module::load_wanted(const detail::model_kind& kind) {
   });
   for (const std::string& version : wanted) {
     const result<model_version> verified = fetch(kind.name, version);
-    if (!verified && verified.error().code == errc::unavailable) return;  // The store is down.
+    if (!verified && verified.error().code == errc::unavailable) continue;  // The store is down.
     auto loaded = verified ? load(kind, verified->files) : verified.error();
     with_service(kind.name, [&](rollouts::versioned_service& service) {
       service.provide(version, std::move(loaded), clock_->now());
@@ -284,6 +299,10 @@ error models_module::remove(const std::string& name, const std::string& version,
           return rejection({"the registry has no version ", version, " of ", name});
         if (std::ranges::count(versions_in_use(connection, name), version) > 0)
           return rejection({version, " is active or in a rollout; roll it back first"});
+        const auto current = rollouts::read_plan(connection, name);
+        if (current && current->previous == version && row->described &&
+            !stored.rules.admit(*row->described))
+          return rejection({"a rollback leads to ", version, "; remove it after the next rollout"});
         remove_version(connection, name, version);
         return rollouts::change{"remove", version};
       });

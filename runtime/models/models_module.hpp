@@ -53,6 +53,7 @@ class models_module final : public node_module, public model_registry {
   rollouts::rollouts_module& rollouts_;
   const std::shared_ptr<const thread_clock> clock_;
   std::mutex announce_lock_;  // An older catalogue must not replace a newer one.
+  catalogue announced_;
   std::atomic<std::int64_t> announced_revision_ = -2;
   mutable std::mutex lock_;
   trust configured_;

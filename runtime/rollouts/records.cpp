@@ -33,14 +33,15 @@ void members(is<rollout> auto& r, auto visit) {
         "missing_since_ms", r.missing_since, "reason", r.reason, "course", r.course);
 }
 void members(is<plan> auto& r, auto visit) {
-  visit("primary", r.primary, "previous", r.previous, "primary_since_ms", r.primary_since, "latest", r.latest);
+  visit("primary", r.primary, "previous", r.previous, "primary_since_ms", r.primary_since, "latest", r.latest,
+        "withdrawn", r.withdrawn);
 }
 void members(is<version_report> auto& r, auto visit) {
   visit("state", r.state, "problem", r.problem, "is_model", r.is_model, "has_shadow", r.has_shadow,
         "requests", r.requests, "errors", r.errors);
 }
 void members(is<service_report> auto& r, auto visit) {
-  visit("first_version", r.first_version, "loads_models", r.loads_models, "is_safe_to_shadow", r.is_safe_to_shadow,
+  visit("first_version", r.first_version, "is_safe_to_shadow", r.is_safe_to_shadow,
         "has_cache", r.has_cache, "versions", r.versions);
 }
 void members(is<node_report> auto& r, auto visit) { visit("name", r.name, "started_ms", r.started, "services", r.services); }
@@ -53,7 +54,8 @@ void members(is<arm_tally> auto& r, auto visit) {
 void members(is<bets> auto& r, auto visit) { visit("fail", r.fail, "pass", r.pass); }
 void members(is<shadow_example> auto& r, auto visit) { visit("request", r.request, "primary", r.primary, "shadow", r.shadow); }
 void members(is<shadow_tally> auto& r, auto visit) {
-  visit("same", r.same, "different", r.different, "failed", r.failed, "dropped", r.dropped, "examples", r.examples);
+  visit("same", r.same, "different", r.different, "failed", r.failed, "unanswered", r.unanswered,
+        "dropped", r.dropped, "examples", r.examples);
 }
 void members(is<step_tally> auto& r, auto visit) {
   visit("rollout", r.rollout, "step", r.step, "arms", r.arms, "reward_bets", r.reward_bets, "shadow", r.shadow,

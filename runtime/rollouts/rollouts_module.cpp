@@ -26,6 +26,23 @@ error check_versions(const std::vector<std::string>& versions) {
   return {errc::bad_input, concat({"that is no name of a version: ", plain_name_rule})};
 }
 
+error check_start(const node_reports& nodes, const std::string& service, plan& target) {
+  const readiness active = readiness_of(nodes, service, {.versions = {target.primary}});
+  if (!target.latest.is_activation() && !active.is_anywhere && !active.failure.empty()) {
+    return {errc::bad_input, concat({"there is nothing to compare with, since ", active.failure,
+                                     "; activate a version instead"})};
+  }
+  return fit_to_nodes(nodes, service, target.latest);
+}
+
+// A mistyped kill switch must not succeed.
+error check_known(const std::string& name, const gate_order& order, const gate_table& gates) {
+  const auto rules = gates.rules();
+  if (order.kind != gate_order::action::off || rules->contains(name)) return {};
+  return {errc::bad_input, concat({"there is no gate '", name,
+                                   "'; see `gate list`, or create it with a share of 0"})};
+}
+
 prometheus::Counter& changes_of(metric_registry& metrics, const std::string& action) {
   return metrics.counter("troupe_rollout_changes_total",
                          "Changes of rollouts that this node has made, by order or as the judge",
@@ -72,8 +89,8 @@ void rollouts_module::add_services(group& services) {
                                    .on_change = std::bind_front(&rollouts_module::announce, this)});
   // Services that are added from now on begin with their active versions.
   if (follower_->is_awake()) follower_->catch_up();
-  changes_of(*parts_.node_metrics,
-             "rolled_back");  // An alert needs the series before its first step.
+  // An alert needs a series before its first step.
+  for (const char* action : {"rolled_back", "held"}) changes_of(*parts_.node_metrics, action);
   has_started_ = true;
   services.every(store_follower::period, "rollouts", [follower = follower_] { follower->tick(); });
 }
@@ -163,7 +180,7 @@ error rollouts_module::change_plan(const std::string& service, const order_note&
     if (ordered->action.empty()) return {};
     changes[0] = *ordered;
     if (target.latest.id != before) {
-      if (auto unfit = fit_to_nodes(nodes, service, target.latest)) return unfit;
+      if (auto unfit = check_start(nodes, service, target)) return unfit;
       changes[1] = advance(target, readiness_of(nodes, service, target.latest),
                            target.latest.empty_tally(), moment.now, settings().ready_time);
     }
@@ -226,7 +243,9 @@ error rollouts_module::change_gate(const std::string& name, const gate_order& or
       write_gate(connection, name, std::nullopt);
       happened = {"remove", "the default of the program holds"};
     } else {
-      gate_rule& rule = stored.try_emplace(name, gates_.default_of(name)).first->second;
+      const auto [entry, is_new] = stored.try_emplace(name, gates_.default_of(name));
+      if (error unknown = check_known(name, order, gates_); unknown && is_new) return unknown;
+      gate_rule& rule = entry->second;
       if (stored.size() > max_gates) return {errc::too_large, "there are 1,000 gates at most"};
       if (auto invalid = rule.apply(order)) return invalid;
       if (order.tenants.empty() || !rule.is_off) rule.reason = clean_text(note.reason);

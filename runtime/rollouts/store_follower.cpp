@@ -60,6 +60,7 @@ error store_follower::exchange() {
   if (auto problem = read(with_others)) return problem;
   if (with_others) next_reading_of_others_ = now + others_period;
   if (auto problem = report()) return problem;
+  if (auto problem = with_others ? settle_first_plans() : error{}) return problem;
   if (auto problem = hold_lease()) return problem;
   return lease_ && with_others ? advance_rollouts() : error{};
 }
@@ -150,6 +151,23 @@ error store_follower::report(bool is_last) {
   return {};
 }
 
+// Otherwise a new program would take over when the older nodes are restarted.
+error store_follower::settle_first_plans() {
+  const known_state state = deps_.versions.state();
+  node_reports nodes = *state.others;
+  nodes[deps_.versions.node().id] = reported_;
+  for (const auto& each : reported_.services) {
+    const std::string& name = each.first;
+    const plan first = first_plan(nodes, name);
+    if (state.plans->contains(name) || first.primary == each.second.first_version) continue;
+    auto problem = deps_.store.transaction([&](sql_connection& connection) {
+      if (!read_plan(connection, name)) write_plan(connection, name, first);
+    });
+    if (problem) return problem;
+  }
+  return {};
+}
+
 error store_follower::hold_lease() {
   const time_point now = deps_.now();
   if (!has_open_rollout(*deps_.versions.state().plans)) {
@@ -207,9 +225,9 @@ error store_follower::advance_rollouts() {
 
 // If that fails, the report and the lease run out by themselves.
 void store_follower::leave() {
-  const std::lock_guard hold(tick_lock_);
   has_left_ = true;
-  if (revision_ < 0 || !problem().empty() || report(true)) return;
+  const std::unique_lock hold(tick_lock_, 100ms);  // A store that hangs must not delay the stop.
+  if (!hold || revision_ < 0 || !problem().empty() || report(true)) return;
   if (lease_) static_cast<void>(lease_->release());
 }
 

@@ -52,6 +52,7 @@ class store_follower {
   void read_others(sql_connection& connection, known_state& state);
   void read_passed_rewards(sql_connection& connection, const plan_map& plans);
   [[nodiscard]] error report(bool is_last = false);
+  [[nodiscard]] error settle_first_plans();
   [[nodiscard]] error hold_lease();
   [[nodiscard]] error advance_rollouts();
 
@@ -62,8 +63,8 @@ class store_follower {
   std::mutex reading_lock_;  // An older reading must not replace a newer one.
   std::int64_t reward_sequence_ = 0;
 
-  std::mutex tick_lock_;
-  bool has_left_ = false;
+  std::timed_mutex tick_lock_;
+  std::atomic<bool> has_left_ = false;
   time_point next_reading_of_others_;
   time_point next_report_;
   time_point next_heartbeat_;

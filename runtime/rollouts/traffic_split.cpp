@@ -128,7 +128,7 @@ void traffic_split::update(version_routes routes, const rollout& latest,
     is_shadow_ = latest.options.kind == rollout_kind::shadow;
   }
   recorder_->set_rank(rank_of_nodes.first, rank_of_nodes.second);
-  recorder_->close_rewards(now);
+  recorder_->pass_time(now);
 }
 
 std::vector<slot_ptr> traffic_split::ready_slots() const {

@@ -190,6 +190,7 @@ void version_table::apply_locked() {
 
 void version_table::release() {
   const std::lock_guard hold(lock_);
+  for (auto& [name, each] : services_) each.versions.release();
   services_.clear();
   retired_.clear();
 }

@@ -17,6 +17,7 @@ using namespace std::chrono_literals;
 using detail::service_definition;
 
 constexpr duration warm_up_time = 10s;
+constexpr duration offer_echo = 2s;    // Other nodes may still call what was offered to them.
 constexpr duration retry_pause = 10s;  // after a failed start
 
 std::optional<error> outcome_of(const std::shared_ptr<detail::start_outcome>& outcome) {
@@ -89,6 +90,12 @@ service_definition versioned_service::completed(service_definition definition) c
     options.quality.reset();
   }
   options.objective = first.objective;
+  // Any caller can pin a version, so none may lack what guards the service.
+  options.rate_limit = first.rate_limit;
+  for (const interceptor_definition& guard : first.interceptors) {
+    if (std::ranges::count(options.interceptors, guard.name, &interceptor_definition::name) == 0)
+      options.interceptors.push_back(guard);
+  }
   if (options.warm_up.requests.empty()) options.warm_up = first.warm_up;
   return definition;
 }
@@ -121,13 +128,17 @@ void versioned_service::retire() {
   for (auto& [version, each] : versions_) each.is_removed = true;
 }
 
+// The hub of a cluster holds the router, so a route to other nodes would keep both alive.
+void versioned_service::release() {
+  if (router_) router_->split().update({versions_.at(first_).main.slot}, {}, {0, 1}, {});
+}
+
 bool versioned_service::has_branches() const {
   return versions_.size() > 1 || (is_in_use_ && !versions_.at(first_).shadow.is_down());
 }
 
 void versioned_service::set_models(const std::map<std::string, stored_model>& models) {
   begin_use();
-  loads_models_ = true;
   for (auto& [version, each] : versions_) {
     if (each.model) each.is_removed = !models.contains(version);
   }
@@ -234,28 +245,34 @@ void versioned_service::raise(const std::string& version, entry& target, bool is
 }
 
 // A branch that has failed has had no call of a caller.
-void versioned_service::lower(const std::string& version, entry& target, bool is_shadow) {
+void versioned_service::lower(const std::string& version, entry& target, bool is_shadow,
+                              time_point now) {
   branch& own = is_shadow ? target.shadow : target.main;
+  if (!is_shadow && now < target.called_until) return;
   const bool is_drained =
       !own.slot || is_shadow ||
       (own.slot.use_count() == 1 && own.actors.client && own.actors.client->open_requests() == 0);
   if (own.actors.client && (!own.is_wanted || !own.failure.empty()) && is_drained) {
     own = {.is_wanted = own.is_wanted,
            .is_stopping = true,
+           .stopped = own.actors.client,
            .failure = own.failure,
            .failed = own.failed};
   }
-  if (own.is_stopping) own.is_stopping = !deps_.root->end_branch(member_of(version, is_shadow));
+  if (own.is_stopping)
+    own.is_stopping =
+        !deps_.root->end_branch(member_of(version, is_shadow), own.stopped.lock().get());
 }
 
 // Other nodes reach a version of the program as the service "pricing@2.0".
-void versioned_service::offer(const std::string& version, entry& target) const {
+void versioned_service::offer(const std::string& version, entry& target, time_point now) const {
   const detail::group_observer& cluster = *deps_.root->environment().observer;
   const bool is_offered = target.main.serves() && !target.model && !target.is_removed &&
                           deps_.client && cluster.service_added &&
                           deps_.definition.codecs.is_serializable();
   if (std::exchange(target.is_offered, is_offered) == is_offered) return;
   const std::string path = concat({"services/", deps_.name, "@", version});
+  target.called_until = is_offered ? time_point() : now + offer_echo;
   if (!is_offered) return cluster.member_removed(path);
   cluster.service_added(path, *target.definition, target.main.actors.client);
 }
@@ -280,6 +297,7 @@ void versioned_service::add_remote_versions(version_routes& routes) {
       routes.ready.emplace(version, slot);
     }
   }
+  std::erase_if(remote_, [&](const auto& each) { return !routes.ready.contains(each.first); });
 }
 
 version_routes versioned_service::routes_for(const plan& current) {
@@ -307,7 +325,8 @@ version_routes versioned_service::routes_for(const plan& current) {
   routes.choices = {routes.primary};
   for (const auto& [version, slot] : routes.ready) {
     const bool is_doubted =
-        latest.phase != rollout_phase::promoted && std::ranges::count(latest.versions, version) > 0;
+        (latest.is_open() && std::ranges::count(latest.versions, version) > 0) ||
+        std::ranges::count(current.withdrawn, version) > 0;
     if (slot->quality && slot != routes.primary && !is_doubted) routes.choices.push_back(slot);
   }
   std::ranges::stable_sort(routes.choices, std::greater(),
@@ -320,14 +339,14 @@ void versioned_service::apply(const plan& current, const surroundings& node) {
   for (auto& [version, each] : versions_) {
     choose_wanted(version, each, current, node);
     for (const bool is_shadow : {false, true}) raise(version, each, is_shadow, node.now);
-    offer(version, each);
+    offer(version, each, node.now);
   }
   version_routes routes = routes_for(current);
   const std::string serving = routes.primary->version;
   router_->split().update(std::move(routes), current.latest, node.rank_of_nodes, node.now);
   for (auto each = versions_.begin(); each != versions_.end();) {
     auto& [version, target] = *each;
-    for (const bool is_shadow : {false, true}) lower(version, target, is_shadow);
+    for (const bool is_shadow : {false, true}) lower(version, target, is_shadow, node.now);
     const bool is_idle = !target.main.is_wanted && target.main.is_down() && target.shadow.is_down();
     if (is_idle) target = {.model = target.model, .is_removed = target.is_removed};
     each = is_idle && target.is_removed ? versions_.erase(each) : std::next(each);
@@ -355,7 +374,6 @@ std::shared_ptr<detail::start_outcome> versioned_service::awaited() const {
 service_report versioned_service::report() const {
   const service_options& options = deps_.definition.options;
   service_report out{.first_version = first_,
-                     .loads_models = loads_models_,
                      .is_safe_to_shadow = static_cast<bool>(options.shadow.same),
                      .has_cache = options.cache.time_to_live > 0s};
   for (const auto& [version, slot] : remote_) out.versions[version].state = version_state::remote;
@@ -366,6 +384,8 @@ service_report versioned_service::report() const {
         .is_model = each.model.has_value(),
         .has_shadow = each.shadow.serves()};
     if (each.model && !each.model->rejection.empty()) own.problem = each.model->rejection;
+    if (version == first_ && each.size && each.size->memory_bytes == 0)
+      own.problem = "its file is missing or broken";
     if (each.main.is_wanted)
       own.state = each.main.slot ? version_state::ready : version_state::loading;
     if (!own.problem.empty()) own.state = version_state::failed;

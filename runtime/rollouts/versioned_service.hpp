@@ -57,6 +57,7 @@ class versioned_service {
   }
   /// Unloads all versions, because the service is gone.
   void retire();
+  void release();
   [[nodiscard]] bool has_branches() const;
 
   void set_models(const std::map<std::string, stored_model>& models);
@@ -83,6 +84,7 @@ class versioned_service {
     slot_ptr slot = {};  // once it is ready
     bool is_wanted = false;
     bool is_stopping = false;
+    std::weak_ptr<detail::service_client> stopped = {};  // The name may be another's by now.
     std::string failure = {};
     time_point failed = {};
 
@@ -98,6 +100,7 @@ class versioned_service {
     branch shadow = {};
     bool is_removed = false;
     bool is_offered = false;  // to the other nodes of a cluster
+    time_point called_until = {};
   };
 
   [[nodiscard]] detail::service_definition completed(detail::service_definition definition) const;
@@ -109,10 +112,10 @@ class versioned_service {
                      const surroundings& node) const;
   void begin(const std::string& version, entry& target, bool is_shadow, time_point now);
   void raise(const std::string& version, entry& target, bool is_shadow, time_point now);
-  void lower(const std::string& version, entry& target, bool is_shadow);
+  void lower(const std::string& version, entry& target, bool is_shadow, time_point now);
   void fail(const std::string& version, branch& failed, const std::string& reason,
             time_point now) const;
-  void offer(const std::string& version, entry& target) const;
+  void offer(const std::string& version, entry& target, time_point now) const;
   void add_remote_versions(version_routes& routes);
   [[nodiscard]] version_routes routes_for(const plan& current);
 
@@ -122,7 +125,6 @@ class versioned_service {
   std::map<std::string, entry> versions_;
   std::map<std::string, slot_ptr> remote_;
   bool is_in_use_ = false;
-  bool loads_models_ = false;
   std::string problem_;
 };
 

@@ -30,8 +30,7 @@ void check_types_of_options(const service_definition& definition) {
   }
 }
 
-// Whatever the version is, its shadow gets threads of its own, and no state that callers depend on. A thread
-// that hangs is not replaced, since many of them would make the node report itself as dead.
+// Whatever the version is, its shadow gets threads of its own, and no state that callers depend on.
 service_options shadow_options(const service_options& of_version) {
   return {.workers = 1,
           .blocking = true,
@@ -39,7 +38,6 @@ service_options shadow_options(const service_options& of_version) {
           .breaker = {.enabled = false},
           .retries = {.attempts = 1},
           .interceptors = of_version.interceptors,
-          .hang_time = {},
           .version = of_version.version};
 }
 
@@ -154,15 +152,18 @@ result<version_branch> supervised_group::begin_branch(const std::string& name,
   return error{errc::bad_config, defect.what()};
 }
 
-bool supervised_group::end_branch(const std::string& name) {
+bool supervised_group::end_branch(const std::string& name, const service_client* client) {
+  const auto permit = environment_.host->enter();
+  const auto order = std::make_shared<bool>();
   {
     const std::lock_guard hold(lock_);
-    if (!members_.contains(name)) return true;
+    const auto found = members_.find(name);
+    if (found == members_.end() || found->second.client.get() != client) return true;
+    if (!permit || !found->second.stop_order.expired()) return false;
+    found->second.stop_order = order;
   }
-  const auto permit = environment_.host->enter();
-  if (!permit) return false;
   // The supervisor does not know actors that have ended for good.
-  const auto forget_it = [self = weak_from_this(), name](const error& problem) {
+  const auto forget_it = [self = weak_from_this(), name, order](const error& problem) {
     const auto group = self.lock();
     if (group && (!problem || problem.code == errc::bad_input)) group->forget(name);
   };

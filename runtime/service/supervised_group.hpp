@@ -90,7 +90,7 @@ class supervised_group : public interface, public std::enable_shared_from_this<s
                                                     const supervised_group& owner,
                                                     service_definition definition, bool is_shadow);
   /// Orders such a member to stop, unless it is gone. Returns whether it is. Does not block.
-  [[nodiscard]] bool end_branch(const std::string& name);
+  [[nodiscard]] bool end_branch(const std::string& name, const service_client* client);
 
   /// Calls `visit` for the breaker of each service in this group and those below it. `visit` must
   /// not use a group.
@@ -111,6 +111,7 @@ class supervised_group : public interface, public std::enable_shared_from_this<s
     std::string objective = {};                   // the name of its objective; empty if it has none
     std::shared_ptr<service_client> client = {};  // of a service, like `codecs`
     service_codecs codecs = {};
+    std::weak_ptr<void> stop_order = {};  // lives while that of `end_branch` has no response
 
     void release(objective_registry* objectives) const;  // as that of the group
   };

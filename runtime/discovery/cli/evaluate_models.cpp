@@ -1,6 +1,5 @@
 #include "runtime/discovery/cli/evaluate_models.hpp"
 
-#include <troupe/discovery/capture.hpp>
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/output_file.hpp>
@@ -8,65 +7,28 @@
 
 #include <nlohmann/json.hpp>
 
-#include <filesystem>
 #include <ostream>
-#include <set>
 
-#include "actors/discovery/pipeline/classifier/labelled_folder.hpp"
 #include "actors/discovery/pipeline/grammar_training/training_evaluation.hpp"
 #include "runtime/cli/table.hpp"
+#include "runtime/discovery/cli/labelled_captures.hpp"
 #include "runtime/discovery/models.hpp"
 
 namespace troupe::cli {
 namespace {
 
-namespace fs = std::filesystem;
 using classifier::confusion_matrix;
 
-result<std::vector<traffic_group_ptr>> groups_in(const std::string& path) {
-  auto read = read_capture(path, ingest_options{});
-  if (!read) return read.error();
-  return std::move(read->groups);
-}
-
-std::set<fs::path> entries_of(const fs::path& folder) {
-  std::error_code unreadable;
-  return {fs::directory_iterator(folder, unreadable), fs::directory_iterator()};
-}
-
-void add_flows(const fs::path& capture, classifier::labelled_folder& out) {
-  const auto groups = groups_in(capture);
-  if (!groups) return out.problems.push_back(groups.error().text);
-  for (const traffic_group_ptr& group : *groups) {
-    for (const flow& each : group->flows) {
-      if (each.opening.empty()) continue;
-      classifier::labelled_flow& added = out.flows.emplace_back();
-      added.label = capture.parent_path().filename();
-      added.append(classifier::opening_of(*group, each));
-    }
-  }
-}
-
-result<classifier::labelled_folder> read_labelled(const fs::path& folder) {
-  if (std::error_code unknown; fs::exists(folder / "flows.tsv", unknown))
-    return classifier::read_labelled_folder(folder, groups_in);
-  classifier::labelled_folder out;
-  for (const fs::path& label : entries_of(folder)) {
-    for (const fs::path& capture : entries_of(label)) add_flows(capture, out);
-  }
-  if (!out.flows.empty()) return out;
-  return error{errc::bad_input, concat({folder.string(),
-                                        " has no labelled flow: it needs a folder of captures "
-                                        "for each label, or flows.tsv as for `train classifier`"})};
-}
-
 result<evaluated_version> run_classifier(const model_version& version, std::string title,
-                                         const std::vector<classifier::labelled_flow>& flows) {
+                                         const std::vector<classifier::labelled_flow>& flows,
+                                         console& io) {
   const auto model = detail::classifier_in(version.files);
   if (!model) return model.error();
   evaluated_version out{std::move(title)};
   classifier::flow_classifier namer(*model);
   for (const classifier::labelled_flow& each : flows) {
+    if (const auto signal = io.poll_signal())
+      return error{errc::cancelled, concat({"stopped by ", *signal})};
     const std::string label(classifier::format_label(each.label));
     const std::string name(
         classifier::format_label(namer.classify(each.view()).label.value_or("")));
@@ -147,11 +109,15 @@ result<exit_code> evaluate_classifier(const model_evaluation& request, console& 
   const auto folder = read_labelled(request.folder);
   if (!folder) return folder.error();
   for (const std::string& problem : folder->problems) print_error(io, problem);
-  auto candidate = run_classifier(
-      request.candidate, concat({"classifier ", request.candidate.version}), folder->flows);
+  model_version as_served = request.candidate;  // Without own names it gets the configured ones.
+  if (as_served.files.size() == 1 && request.active.version == "configured" &&
+      request.active.files.size() == 2)
+    as_served.files.push_back(request.active.files.back());
+  auto candidate =
+      run_classifier(as_served, concat({"classifier ", as_served.version}), folder->flows, io);
   if (!candidate) return candidate.error();
   auto active = run_classifier(
-      request.active, concat({"the active version ", request.active.version}), folder->flows);
+      request.active, concat({"the active version ", request.active.version}), folder->flows, io);
   if (!active) return active.error();
   const evaluated_pair versions{*std::move(candidate), *std::move(active)};
   if (request.as_json) {

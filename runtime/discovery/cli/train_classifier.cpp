@@ -1,6 +1,5 @@
 #include "runtime/discovery/cli/train_classifier.hpp"
 
-#include <troupe/discovery/capture.hpp>
 #include <troupe/result.hpp>
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
@@ -13,22 +12,16 @@
 
 #include "actors/discovery/pipeline/classifier/evaluation.hpp"
 #include "actors/discovery/pipeline/classifier/generic_text.hpp"
-#include "actors/discovery/pipeline/classifier/labelled_folder.hpp"
 #include "actors/discovery/pipeline/classifier/model_file.hpp"
 #include "actors/discovery/pipeline/classifier/training.hpp"
 #include "actors/discovery/pipeline/classifier_members/members.hpp"
 #include "runtime/cli/table.hpp"
+#include "runtime/discovery/cli/labelled_captures.hpp"
 
 namespace troupe::cli {
 namespace {
 
 using classifier::port_view;
-
-result<std::vector<traffic_group_ptr>> read_groups(const std::string& path) {
-  auto read = read_capture(path, ingest_options{});
-  if (!read) return read.error();
-  return std::move(read->groups);
-}
 
 cell figure(double fraction) { return {fixed_number(100 * fraction, 1) + " %"}; }
 
@@ -109,7 +102,7 @@ exit_code train_classifier_command(const train_classifier_request& request, cons
   std::vector<classifier::labelled_flow> flows;
   bool all_read = true;
   for (const auto& path : request.folders) {
-    auto folder = classifier::read_labelled_folder(path, read_groups);
+    auto folder = read_labelled(path);
     if (!folder) return reject(folder.error(), exit_code::bad_input);
     for (const std::string& problem : folder->problems) print_error(io, problem);
     all_read = all_read && folder->problems.empty();

@@ -21,9 +21,10 @@ void add_classifier(CLI::App& train, chosen_command& chosen) {
       "  troupe train classifier --add my_protocol=captures/\n"
       "  troupe train classifier --add heat_pump=home.pcap --group UDP/9999\n"
       "  troupe train classifier --model classifier.model --evaluate labelled/");
-  auto* folders =
-      classifier.add_option("folder", request->folders, "With pcap/, captures.tsv and flows.tsv")
-          ->type_name("FOLDER");
+  auto* folders = classifier
+                      .add_option("folder", request->folders,
+                                  "With LABEL/CAPTURE, or with pcap/, captures.tsv and flows.tsv")
+                      ->type_name("FOLDER");
   classifier.add_option("--add", teaching->additions, "Teach a name; may be repeated")
       ->type_name("NAME=FILE|FOLDER")
       ->allow_extra_args(false)

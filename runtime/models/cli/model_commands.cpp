@@ -128,8 +128,8 @@ result<exit_code> evaluate(const command_table& commands, remote_command& comman
   if (!overview) return overview.error();
   const result<model_version> candidate = download(command, command.value("version"));
   if (!candidate) return candidate.error();
-  const result<model_version> active =
-      download(command, overview->at("services").at(0).at("active"));
+  result<model_version> active = download(command, overview->at("services").at(0).at("active"));
+  if (!active) active = download(command, "configured");  // It serves in place of a revoked one.
   if (!active) return active.error();
   return evaluator->second(
       {*candidate, *active, command.value("folder"), command.value("picture"), command.as_json()},

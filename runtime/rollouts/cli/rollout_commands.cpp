@@ -24,6 +24,9 @@ std::string phase_of(const json& rollout) {
   return rollout.is_null() ? "none" : rollout.at("phase");
 }
 
+// Why the node is behind the store; empty if it is not.
+std::string problem_in(const json& overview) { return clean_text(overview.value("problem", "")); }
+
 bool has_failed(const json& rollout) {
   return phase_of(rollout) == "rolled_back" || phase_of(rollout) == "held";
 }
@@ -76,10 +79,13 @@ result<exit_code> watch(remote_command& command, console& io) {
     const result<json> overview = read_again(command, *service, pause_ms, io);
     if (!overview) return overview.error();
     const json& rollout = rollout_in(*overview);
-    const std::string line =
-        command.as_json() ? overview->dump(-1, ' ', true) : headline_of(rollout);
+    std::string line = headline_of(rollout);
+    if (const std::string problem = problem_in(*overview); !problem.empty()) line += "; " + problem;
+    if (command.as_json()) line = overview->dump(-1, ' ', true);
     if (std::exchange(printed, line) != line) io.out << line << '\n' << std::flush;
-    if (is_over(rollout)) return has_failed(rollout) ? exit_code::some_rejected : exit_code::done;
+    if (!is_over(rollout)) continue;
+    const bool is_promoted = phase_of(rollout) == "promoted" && rollout.at("kind") != "rollback";
+    return is_promoted ? exit_code::done : exit_code::some_rejected;
   }
 }
 
@@ -175,6 +181,8 @@ result<exit_code> order_rollout(remote_command& command, const std::string& orde
   const std::string service = overview->at("services").at(0).at("name");
   const bool has_waited = phase_of(rollout_in(*overview)) == "loading";
   for (int round = 1; overview && phase_of(rollout_in(*overview)) == "loading"; ++round) {
+    if (const std::string problem = problem_in(*overview); !problem.empty())
+      return error{errc::unavailable, concat({"the order is stored, but ", problem})};
     if (round % 30 == 0) io.err << "the nodes are loading it\n";
     overview = read_again(command, service, 100, io);
   }

@@ -106,6 +106,19 @@ TEST(a_rollback, goes_back_once) {
   EXPECT_FALSE(roll_back(current, {}));
 }
 
+TEST(a_rollback, that_comes_after_the_end_of_a_canary_leaves_the_active_version) {
+  plan current{"2.0", "1.0"};
+  ASSERT_TRUE(start(current, {"3.0"}, {}, {}));
+  ASSERT_TRUE(roll_back(current, {}));
+  EXPECT_FALSE(roll_back(current, {}));
+  EXPECT_EQ(current.withdrawn, std::vector<std::string>{"3.0"});
+}
+
+TEST(a_canary, that_holds_does_so_also_if_a_node_cannot_load_it) {
+  played_rollout played({.holds = true});
+  EXPECT_EQ(advance(played.current, {true, "", "no memory"}, {}, {}, 1min).action, "held");
+}
+
 TEST(an_order, that_is_rejected_changes_nothing) {
   const plan before = played_rollout({.steps = {{25}}}).current;
   for (const rollout_options& options :

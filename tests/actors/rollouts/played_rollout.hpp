@@ -38,7 +38,7 @@ struct played_rollout {
 
   change judge(store_time after = 0ms) {
     now += after;
-    if (recorder) recorder->close_rewards(time_point(now));
+    if (recorder) recorder->pass_time(time_point(now));
     const rollout& latest = current.latest;
     change happened = advance(current, {.is_anywhere = true},
                               recorder ? recorder->tally() : latest.empty_tally(), now, 1min);

@@ -58,11 +58,53 @@ TEST(a_recorder, leaves_each_key_to_one_of_the_nodes) {
   EXPECT_EQ(sum.arms[0].errors.units + sum.arms[1].errors.units, 300U);
 }
 
-TEST(a_recorder, takes_only_the_first_call_with_a_content_as_evidence) {
+TEST(a_recorder, takes_no_repeated_content_as_evidence_while_other_evidence_is_open) {
   played_rollout played({.steps = {{50}}});
   EXPECT_NE(played.recorder->assign({.content = 7}, {}).serial, 0U);
   EXPECT_EQ(played.recorder->assign({.content = 7}, {}).serial, 0U);
   EXPECT_NE(played.recorder->assign({.content = 8}, {}).serial, 0U);
+}
+
+TEST(a_recorder, takes_a_thousand_repeats_as_evidence) {
+  played_rollout played({.steps = {{50}}});
+  int evidence = 0;
+  for (int call = 0; call < 2000; ++call) {
+    const std::uint64_t serial = played.recorder->assign({.content = 7}, {}).serial;
+    if (serial != 0) played.recorder->finish(serial, {});
+    evidence += serial != 0 ? 1 : 0;
+  }
+  EXPECT_EQ(evidence, 1001);
+}
+
+TEST(a_recorder, does_not_wait_long_for_one_call_and_counts_it_later) {
+  played_rollout played({.steps = {{50}}});
+  const std::uint64_t serial = played.recorder->assign({}, {}).serial;
+  const auto units = [&arms = played.recorder->tally().arms] {
+    return arms[0].errors.units + arms[1].errors.units;
+  };
+  played.succeed(10);
+  played.judge(2s);
+  EXPECT_EQ(units(), 0U);
+  played.judge(2s);
+  EXPECT_EQ(units(), 10U);
+  played.recorder->finish(serial, {});
+  EXPECT_EQ(units(), 11U);
+}
+
+TEST(a_recorder, gives_up_a_version_that_fails_all_calls_of_its_few_keys) {
+  played_rollout played({.steps = {{50}}});
+  for (int round = 0; round < 100; ++round) {
+    for (const char* key : {"a", "b", "c", "d", "e", "f"}) played.call(key, new_version_fails);
+  }
+  EXPECT_EQ(played.new_calls, 30U);
+  EXPECT_EQ(played.judge().action, "rolled_back");
+}
+
+TEST(a_canary, with_rewards_does_not_pass_while_none_is_reported) {
+  played_rollout played({.steps = {{50}}, .rewards = rollout_rewards{.wait = 1s}});
+  played.succeed(30'000);
+  played.judge(2s);
+  EXPECT_EQ(played.verdict().reason, "no reward was reported yet");
 }
 
 TEST(a_recorder, calls_slow_what_is_clearly_above_the_95th_percentile_of_the_active_version) {

@@ -35,6 +35,8 @@ tests:
       - {series: 'troupe_database_up{instance="cut off"}', values: 0x20}
       - {series: 'troupe_cluster_certificate_expiry_seconds{instance="healthy"}', values: 700000x20}
       - {series: 'troupe_cluster_certificate_expiry_seconds{instance="forgotten"}', values: 600000x20}
+      - {series: 'troupe_rollout_changes_total{instance="healthy", action="promoted"}', values: 0+1x20}
+      - {series: 'troupe_rollout_changes_total{instance="judge", action="rolled_back"}', values: 0 0 0 1x17}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 10m
@@ -51,6 +53,7 @@ tests:
           - {labels: '{alertname="TroupePartitioned", instance="cut off"}', value: 1}
           - {labels: '{alertname="TroupeStoreDown", instance="cut off"}', value: 1}
           - {labels: '{alertname="TroupeCertificateExpires", instance="forgotten"}', value: 1}
+          - {labels: '{alertname="TroupeRolloutFailed", instance="judge"}', value: 1}
       # Later all series have ended, as if the nodes had been removed from the targets.
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 30m

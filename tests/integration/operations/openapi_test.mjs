@@ -14,6 +14,13 @@ const bodies = {
   'application/x-protobuf': Buffer.from('12060a0430316666', 'hex'), // It has one message, with the hex text "01ff".
 };
 
+const batch = `{"inputs": [${bodies['application/json']}]}`;
+
+// These need a model, a rollout or a gate, so here they reject their input. models_test.mjs has their successes.
+const needsState = ({ tags, parameters, target }) => target === '/v1/models/add' || tags[0] === 'ofrep' && target.endsWith('}') ||
+  parameters.some(({ required, example }) => required && example === undefined);
+const servedStatus = operation => !needsState(operation) ? 200 : operation.tags[0] === 'ofrep' ? 404 : 400;
+
 async function describedNode(context, yaml = '') {
   const keyFile = path.join(temporaryFolder(), 'key');
   fs.writeFileSync(keyFile, chaosKey);
@@ -25,13 +32,13 @@ async function describedNode(context, yaml = '') {
 
   /** Calls an operation, checks that the response is as described, and returns its status. */
   async function call(operation, { token, query = {}, type = Object.keys(operation.requestBody?.content ?? {})[0], accept = '*/*' }) {
-    const required = operation.parameters.filter(parameter => parameter.required).map(({ name, example }) => [name, example]);
+    const required = operation.parameters.filter(parameter => parameter.required).map(({ name, example }) => [name, example ?? '?']);
     const response = await node.call(`${operation.target}?${new URLSearchParams({ ...Object.fromEntries(required), ...query })}`,
-      { method: operation.method, token, body: bodies[type], headers: { 'X-Chaos-Key': chaosKey, Accept: accept, 'Content-Type': type ?? '' } });
+      { method: operation.method, token, body: operation.target.endsWith('batch') ? batch : bodies[type], headers: { 'X-Chaos-Key': chaosKey, Accept: accept, 'Content-Type': type ?? '' } });
     const content = (operation.responses[response.status] ?? operation.responses.default).content[response.headers.get('Content-Type')];
     assert.ok(content, `${operation.target} responds with a content type that is not described`);
     if (accept !== '*/*') assert.equal(response.headers.get('Content-Type'), accept);
-    if (content.schema) assert.ok(ajv.validate(`api${content.schema.$ref}`, JSON.parse(response.text)), `${operation.target}: ${ajv.errorsText()}`);
+    if (content.schema && response.status !== 404) assert.ok(ajv.validate(`api${content.schema.$ref}`, JSON.parse(response.text)), `${operation.target}: ${ajv.errorsText()}`);
     return response.status;
   }
   return { node, document, operations, call };
@@ -47,7 +54,7 @@ test('the document is valid OpenAPI 3.1', async context => {
 
 test('every path answers as described, with each example, choice and content type', async context => {
   const { node, operations, call } = await describedNode(context);
-  for (const operation of operations) {
+  for (const operation of operations.filter(each => !needsState(each))) {
     const variants = [
       ...Object.keys(operation.responses[200].content).map(accept => ({ accept })),
       ...Object.keys(operation.requestBody?.content ?? {}).map(type => ({ type })),
@@ -68,10 +75,10 @@ for (const trustsLoopback of [true, false]) {
     await node.reload();
     for (const operation of operations) {
       const isOpen = operation.security.length === 0 || (trustsLoopback && operation.security.length === 2);
-      assert.equal(await call(operation, {}), isOpen ? 200 : 401, operation.target);
+      assert.equal(await call(operation, {}), isOpen ? servedStatus(operation) : 401, operation.target);
       const needed = roles.indexOf(operation.security[0]?.token[0]);
       for (const [rank, token] of tokens.entries()) {
-        assert.equal(await call(operation, { token }), rank >= needed ? 200 : 403, `${operation.target} for ${roles[rank]}`);
+        assert.equal(await call(operation, { token }), rank >= needed ? servedStatus(operation) : 403, `${operation.target} for ${roles[rank]}`);
       }
     }
   });

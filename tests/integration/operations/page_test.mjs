@@ -71,6 +71,27 @@ test('`troupe open` leads to the live status, where a keyboard can switch a brea
   await page.getByText('The status is not up to date: the node does not answer.').waitFor();
 });
 
+test('the tab of rollouts shows shares, the course of the verdict, and texts as texts', async context => {
+  const node = await startNode(context);
+  const order = (...args) => node.troupe(...args, '--node', node.url);
+  order('models', 'add', 'classifier', source('config/models/classifier.model'), '--version', '2.0');
+  order('rollout', 'start', 'classifier', '2.0', '--steps', '25,50,100', '--step-time', '0s', '--approve',
+    '--criteria', 'errors=10%,latency=report');
+  order('gate', 'share', 'new-checkout', '25', '--reason', '<b>first</b> customers');
+  const page = await newPage(context);
+  await page.goto(`${node.url}/#rollouts`);
+  await eventually(async () => await node.discover('&use_cache=false&mode=fast') &&
+    JSON.parse((await node.call('/v1/rollouts?service=classifier')).text).services[0].rollout.phase === 'waiting');
+  await page.getByText('it needs approval').waitFor();
+  await page.getByRole('img', { name: '2.0: 50 %, configured: 50 %' }).waitFor();
+  await page.getByRole('img', { name: 'The evidence for a pass is at 100.00 %' }).waitFor();
+  await page.getByText('<b>first</b> customers').waitFor();
+  await page.screenshot({ path: 'rollouts.png', fullPage: true });
+  await assertAccessible(page);
+  await page.setViewportSize({ width: 375, height: 760 });
+  await assertAccessible(page);
+});
+
 test('the status shows the members of a cluster with their links and services', async context => {
   const alpha = await startMember(context, 'alpha');
   const [beta, gamma] = await Promise.all(['beta', 'gamma'].map(name => startMember(context, name, { join: alpha.address })));

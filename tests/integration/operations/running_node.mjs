@@ -44,12 +44,12 @@ export function startProcess(context, command, args, options) {
 }
 
 /** Starts `troupe node` for a new user, with `yaml` as its configuration file. */
-export async function startNode(context, yaml = '{}') {
+export async function startNode(context, yaml = '{}', executable = program) {
   const home = temporaryFolder();
   const [configFile, logFile, tokenFile] = ['troupe.yaml', 'troupe.log', '.local/state/troupe/token'].map(name => path.join(home, name));
   fs.writeFileSync(configFile, yaml);
   const env = { PATH: process.env.PATH, HOME: home };
-  const child = startProcess(context, program, ['node', '--config', configFile, '--set', 'http.port=0', '--set', `log.file=${logFile}`], { env });
+  const child = startProcess(context, executable, ['node', '--config', configFile, '--set', 'http.port=0', '--set', `log.file=${logFile}`], { env });
   const [, url] = await eventually(() => {
     if (child.exitCode !== null) throw new Error(child.output);
     return child.output.match(/listens on (\S+)\n/);
@@ -59,7 +59,7 @@ export async function startNode(context, yaml = '{}') {
     port: Number(new URL(url).port),
     token: () => readText(tokenFile).trim(),
     log: () => fs.existsSync(logFile) ? readText(logFile) : '',
-    troupe: (...args) => run(program, args, { env }).trim(),
+    troupe: (...args) => run(executable, args, { env }).trim(),
     async call(target, { token, headers = {}, ...options } = {}) {
       const response = await fetch(url + target, { ...options, headers: token ? { ...headers, Authorization: `Bearer ${token}` } : headers });
       return { status: response.status, headers: response.headers, text: await response.text() };
@@ -78,8 +78,8 @@ export async function startNode(context, yaml = '{}') {
 }
 
 /** Starts a node with this section `cluster`, on any free port unless that says otherwise. */
-export async function startMember(context, name, cluster = {}, more = {}) {
-  const node = await startNode(context, JSON.stringify({ node: { name }, cluster: { listen: '127.0.0.1:0', ...cluster }, ...more }));
+export async function startMember(context, name, cluster = {}, more = {}, executable = program) {
+  const node = await startNode(context, JSON.stringify({ node: { name }, cluster: { listen: '127.0.0.1:0', ...cluster }, ...more }), executable);
   const view = async () => JSON.parse((await node.call('/v1/cluster')).text);
   return Object.assign(node, {
     view,

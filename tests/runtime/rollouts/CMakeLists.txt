@@ -1,4 +1,4 @@
-troupe_test(rollouts_test SOURCES versions_test.cpp registry_test.cpp cluster_rollouts_test.cpp
+troupe_test(rollouts_test SOURCES versions_test.cpp registry_test.cpp cluster_rollouts_test.cpp postgresql_test.cpp
   LIBRARIES troupe_models troupe_simulation troupe_cluster LABELS chaos TIMEOUT 600)
 
 # The program of tests/integration/operations/canary_test.mjs.

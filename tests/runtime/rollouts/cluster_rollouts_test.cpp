@@ -113,6 +113,18 @@ TEST_F(a_cluster_with_rollouts, sends_a_new_program_on_one_node_only_its_share) 
   EXPECT_EQ(new_calls_on("n1"), 200);
 }
 
+TEST_F(a_cluster_with_rollouts, does_not_switch_to_a_new_program_when_the_old_nodes_restart) {
+  add_node("n1", [](group& node, cluster_handle&) { node.add_function("pricing", constant{1}); });
+  wait(1s);
+  add_node("n2", [](group& node, cluster_handle&) {
+    node.add_function("pricing", constant{2}, {.version = "2.0"});
+  });
+  world_.inject("node_crash", "target: n1, from: 5s, lasts: 10s");
+  world_.require("1.0 stays", [&] { return on("n2").status("pricing")->active == "1.0"; });
+  const simulation_report report = world_.run(25s);
+  EXPECT_TRUE(report.passed()) << report;
+}
+
 TEST_F(a_cluster_with_rollouts, rolls_back_errors_on_one_node_while_its_judges_die) {
   add_nodes_with_both(3, 0.05);
   ASSERT_FALSE(on("n1").start("pricing", {"2.0"}));

@@ -162,6 +162,8 @@ TEST_F(a_service_with_versions, drops_the_copies_for_a_shadow_that_hangs) {
   EXPECT_EQ(call_often(prices_, 100), (counts{{"1", 100}}));
   EXPECT_EQ(prices_.client()->now(), before);
   EXPECT_TRUE(contains(status().reason, "68 copies were dropped"));
+  pass(11s);
+  EXPECT_EQ(status().reason, "it does not answer its copies in time");
 }
 
 TEST_F(a_service_with_versions, must_say_that_it_is_safe_to_shadow) {

@@ -1,0 +1,61 @@
+// Three processes of a program with one service. The third has a new version that fails 5 % of its calls.
+import assert from 'node:assert/strict';
+import path from 'node:path';
+import test from 'node:test';
+import { eventually, startMember, temporaryFolder } from './running_node.mjs';
+
+const overview = async node => JSON.parse((await node.call('/v1/rollouts')).text);
+const phaseOn = async node => (await overview(node)).services[0].rollout.phase;
+
+async function price(node) {
+  const response = await node.call('/v1/services/pricing',
+    { method: 'POST', body: '""', token: node.token(), headers: { 'Content-Type': 'application/json' } });
+  const version = response.headers.get('Troupe-Version');
+  assert.ok(response.status === 200 ? response.text === `"${version}"` : version === '2.0', response.text);
+  return version;
+}
+
+/** Sends so many calls to each node, and returns how many the new version has got. */
+async function load(nodes, calls) {
+  const versions = await Promise.all(nodes.flatMap(node => Array.from({ length: calls }, () => price(node))));
+  return versions.filter(version => version === '2.0').length;
+}
+
+for (const killsJudge of [false, true]) {
+  test(`a canary with 5 % errors is rolled back without an operator${killsJudge ? ', although its judge is killed' : ''}`, async context => {
+    const store = { file: path.join(temporaryFolder(), 'store.sqlite'), timeout: '30s' };
+    const start = (name, shop, join) => startMember(context, name, join ? { join } : {}, { store, shop }, process.env.TROUPE_SHOP);
+    const alpha = await start('alpha', {});
+    const beta = await start('beta', {}, alpha.address);
+    const gamma = await start('gamma', { version: '2.0', errors: 0.05 }, alpha.address);
+    let nodes = [alpha, beta, gamma];
+    for (const node of nodes) {
+      await eventually(async () => (await node.view()).members.every(({ services }) => services.length === 2) &&
+        (await overview(node)).services[0]?.versions.map(version => version.nodes.length).join() === '2,1');
+    }
+    await eventually(async () => await price(gamma) === '1.0');
+    assert.equal(await load(nodes, 10), 0, 'the new program gets no call before its rollout');
+
+    const order = (...args) => alpha.troupe('rollout', ...args, '--node', alpha.url);
+    // The node of the new version must not be the one that dies.
+    const judge = await eventually(async () => {
+      order('start', 'pricing', '2.0');
+      const name = await eventually(async () => (await overview(alpha)).judge);
+      if (name !== 'gamma') return { alpha, beta }[name];
+      order('abort', 'pricing');
+      await eventually(async () => (await overview(alpha)).judge === '');
+      return false;
+    });
+    await eventually(() => load(nodes, 5));
+    if (killsJudge) {
+      judge.child.kill('SIGKILL');
+      nodes = nodes.filter(node => node !== judge);
+      await eventually(async () => (await gamma.view()).members.filter(({ state }) => state === 'up').length === 2);
+      assert.equal(await phaseOn(gamma), 'running');
+    }
+    await eventually(async () => await load(nodes, 20) >= 0 && await phaseOn(gamma) === 'rolled_back');
+    await eventually(async () => await phaseOn(nodes[0]) === 'rolled_back');
+    assert.equal(await load(nodes, 30), 0);
+    assert.match(gamma.troupe('rollout', 'history', '--node', gamma.url), / judge {2}rollout rolled_back {2}pricing: canary of 2.0: 2.0 ha. .*errors/);
+  });
+}
