@@ -156,9 +156,8 @@ class role_finder {
     if (best_evidence == 0) return;
     has_id_ = layout_.is_can = true;
     const column_facts& column = columns_[best];
-    layout_.has_wide_ids = column.label().empty() && column.mostly([](const line_cell& cell) {
-      return cell.text.size() >= 3;
-    });
+    layout_.has_wide_ids =
+        column.mostly([](const line_cell& cell) { return cell.text.size() >= 3; });
     const id_notation notation =
         find_id_notation(column.cells(), column.label()).value_or(id_notation());
     const bool is_decimal =

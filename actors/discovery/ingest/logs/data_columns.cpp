@@ -1,5 +1,7 @@
 #include "actors/discovery/ingest/logs/data_columns.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <set>
 
 namespace troupe::logs {
@@ -118,7 +120,7 @@ column_facts data_columns::last_column() const {
 bool data_columns::is_length(const column_facts& candidate, std::size_t index) const {
   std::size_t fitting = 0;
   std::size_t exact = 0;
-  std::set<byte_string> surpluses;
+  std::set<std::string> surpluses;
   for (std::size_t i = 0; i < rows.size(); ++i) {
     const cell_span cells = cells_from(*rows[i], index);
     const cell_run run = read_run(cells, form);
@@ -133,11 +135,11 @@ bool data_columns::is_length(const column_facts& candidate, std::size_t index) c
 }
 
 std::size_t data_columns::distinct_bytes() const {
-  std::set<byte_string> messages;
+  std::set<std::string> messages;
   std::size_t count = 0;
   for (const number_row* row : rows)
     if (const auto [message, is_new] =
-            messages.insert(read_run(cells_from(*row, first), form).bytes);
+            messages.emplace(as_text(read_run(cells_from(*row, first), form).bytes));
         is_new)
       count += message->size();
   return count;

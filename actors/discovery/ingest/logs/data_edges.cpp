@@ -39,11 +39,16 @@ struct first_edge {
     has_own_field = mostly([](cell_span cells) {
       return is_set_apart(cells, 1, 2) && cells[1].gap.find_first_not_of(' ') != std::string::npos;
     });
+    const auto has_wider = [](cell_span cells) {
+      return cells.size() <= 4 && std::ranges::any_of(cells, [&](const line_cell& cell) {
+               return cell.text.size() > cells[0].text.size();
+             });
+    };
     const bool is_narrow =
-        data.form == cell_form::compact && mostly([](cell_span cells) {
-          return cells.size() <= 4 && std::ranges::any_of(cells, [&](const line_cell& cell) {
-                   return cell.text.size() > cells[0].text.size();
-                 });
+        data.form == cell_form::compact &&
+        mostly([&](cell_span cells) { return cells.size() == 2 || has_wider(cells); }) &&
+        std::ranges::any_of(data.rows, [&](const number_row* row) {
+          return has_wider(data.cells_from(*row, data.first));
         });
     is_apart = has_own_style || is_narrow ||
                mostly([](cell_span cells) { return is_set_apart(cells, 1, 2); });

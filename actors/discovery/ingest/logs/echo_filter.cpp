@@ -1,5 +1,7 @@
 #include "actors/discovery/ingest/logs/echo_filter.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <cmath>
 #include <map>
 
@@ -24,7 +26,7 @@ echo_filter::echo_filter(const record_queue& sample) {
   struct wording_use {
     std::size_t lines = 0;
     std::size_t echoes = 0;
-    std::set<byte_string> messages;
+    std::set<std::string_view> messages;
   };
   std::map<std::size_t, wording_use> uses;
   std::size_t pairs = 0;
@@ -39,7 +41,7 @@ echo_filter::echo_filter(const record_queue& sample) {
     if (i == 0 || !repeats(sample[i - 1], record)) continue;
     if (record.wording != sample[i - 1].wording) {
       ++use.echoes;
-      use.messages.insert(record.bytes);
+      use.messages.insert(as_text(record.bytes));
     } else if (i > paired_until && record.seconds == sample[i - 1].seconds) {
       ++pairs;
       paired_until = i + 1;

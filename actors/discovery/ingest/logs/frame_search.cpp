@@ -155,7 +155,9 @@ struct frame_trial {
   }
 
   [[nodiscard]] std::size_t distinct_frames() const {
-    return std::set(frames.begin(), frames.end()).size();
+    std::set<std::string_view> distinct;
+    for (const byte_string& frame : frames) distinct.insert(as_text(frame));
+    return distinct.size();
   }
 
   // Whether the second pieces are frames themselves.
@@ -178,14 +180,14 @@ struct frame_trial {
 
   // Whether frames are cut as Bluetooth cuts them: into full pieces and a shorter rest.
   [[nodiscard]] bool has_even_pieces() const {
-    constexpr std::size_t min_piece_bytes = 16;
+    constexpr std::size_t min_piece_bytes = 20;
     const std::size_t full = joined.empty() ? 0 : joined[0].piece_sizes[0];
     const auto is_even = [&](const stream_part& part) {
       return part.piece_sizes.back() < full &&
              std::ranges::count(part.piece_sizes, full) + 1 == std::ssize(part.piece_sizes);
     };
     return full >= min_piece_bytes && joined.size() >= min_frames &&
-           std::ranges::all_of(joined, is_even);
+           (misfits <= 1 || misfits * 4 <= joined.size()) && std::ranges::all_of(joined, is_even);
   }
 
   std::vector<byte_string> frames;
@@ -227,10 +229,9 @@ bool place_checksum(frame_checksum& checksum, std::span<const byte_string> frame
 std::optional<frame_checksum> find_checksum(const frame_trial& trial,
                                             std::span<const byte_string> evidence) {
   constexpr std::size_t max_frames = 8;
-  std::set<byte_string> distinct;
-  for (std::size_t i = 0; i < evidence.size() && distinct.size() < max_frames; ++i)
-    distinct.insert(evidence[i]);
-  const std::vector<byte_string> frames(distinct.begin(), distinct.end());
+  std::vector<byte_string> frames;
+  for (std::size_t i = 0; i < evidence.size() && frames.size() < max_frames; ++i)
+    if (std::ranges::find(frames, evidence[i]) == frames.end()) frames.push_back(evidence[i]);
   for (const parser::named_checksum& known : parser::checksum_catalogue()) {
     frame_checksum checksum{parser::checksum_function(known.rule), known.name, known.rule.bits / 8};
     if (frames.size() < min_frames || !place_checksum(checksum, frames)) continue;

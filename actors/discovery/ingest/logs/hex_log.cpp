@@ -40,7 +40,8 @@ std::string without_remarks(std::string line) {
       R"((?i)\b(?:len|length|size) ?[=: ] ?\d+\b|\b\w{8}(?:-\w{4}){3}-\w{12}\b|\b\d+ ?bytes?\b|/\*.{0,80}?\*/|\s//.*|\s# .*)",
       RE2::Latin1);
   static const RE2 reading(
-      concat({R"((^|[\s(,;|])(?:-?[1-9]\d{0,5}|-?\d+[.,]\d+)()", unit_pattern, ")"}), RE2::Latin1);
+      concat({R"((^|[\s(,;|])(?:-?[1-9]\d{0,5}|-?\d+\.\d+|-?[1-9]\d?,\d)()", unit_pattern, ")"}),
+      RE2::Latin1);
   RE2::GlobalReplace(&line, remark, "    ");
   RE2::GlobalReplace(&line, reading, R"(\1    \2)");
   std::erase(line, '*');  // the emphasis of forums
@@ -68,8 +69,9 @@ bool is_mere_number(const byte_run& run, notation form) {
 // In "55 aa 23.5" the run has gone on into a fraction.
 bool ends_in_fraction(const byte_run& run) {
   static const RE2 fraction(R"(^[.,]\d+(?:$|[^\w.,]))", RE2::Latin1);
+  const bool has_fields = run.after.starts_with(',') && run.before.find(',') != run.before.npos;
   return run.bytes.size() > 1 && run.bytes.back() < 0xa0 && run.bytes.back() % 16 < 10 &&
-         RE2::PartialMatch(re2_text(run.after), fraction);
+         !has_fields && RE2::PartialMatch(re2_text(run.after), fraction);
 }
 
 std::string marks_around(const byte_run& run, std::string_view text, notation form) {

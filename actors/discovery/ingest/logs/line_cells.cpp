@@ -65,6 +65,13 @@ line_cell::kind kind_of(const line_cell& cell, std::string_view after) {
   return has_neighbour ? number : word;
 }
 
+// Behind a time in seconds, 10:20:30 are three bytes.
+bool is_mistaken_clock(std::string_view line, std::string_view stamp) {
+  if (stamp.size() != 8 || joined_bytes_size(stamp) != 8) return false;
+  std::string before(text_before(line, stamp));
+  return time_reader().take(before).has_value();
+}
+
 bool append_bytes(const line_cell& cell, cell_form form, byte_string& bytes) {
   const std::string_view digits = cell.digits();
   const bool has_prefix = digits.size() < cell.text.size();
@@ -152,6 +159,8 @@ std::optional<std::uint32_t> line_cell::whole_number(int base) const {
 cell_row split_cells(std::string_view line, time_reader& times, char separator) {
   std::string without_stamp(line);
   cell_row row{.cells = {}, .seconds = times.take(without_stamp)};
+  if (row.seconds && is_mistaken_clock(line, removed_part(line, without_stamp)))
+    row.seconds.reset();
   const std::string_view stamp =
       row.seconds ? removed_part(line, without_stamp) : line.substr(line.size());
   const std::size_t stamp_offset = text_before(line, stamp).size();

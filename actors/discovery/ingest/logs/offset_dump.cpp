@@ -31,6 +31,10 @@ std::optional<dump_row> parse_row(std::string_view line) {
   if (!RE2::FullMatch(re2_text(line), pattern, &row.prefix, &offset, &separator, &rest,
                       &first_group))
     return std::nullopt;
+  // These are two bytes in bits.
+  if (separator == " " && offset.size() == 8 && first_group.size() == 8 &&
+      concat({offset, first_group}).find_first_not_of("01") == std::string::npos)
+    return std::nullopt;
   row.bytes = parse_dump_row(rest);
   row.has_text_column = rest.ends_with('|');
   row.sets_offset_apart =
