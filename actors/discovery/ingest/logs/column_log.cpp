@@ -80,10 +80,13 @@ std::optional<assigned_row> assign_roles(std::string_view line, const cell_row& 
         row.cells.emplace_back(roles[0], arrow ? *arrow : cells[index++]).second;
     row.rest.remove_prefix(text_before(row.rest, cell.text).size() + cell.text.size());
   }
-  index = cell_for(column_role::data, cells, index);
+  // Three bytes at the end of the line may look like a clock.
+  const bool ends_in_clock = index + 1 == cells.size() && cells[index].type == cell_kind::stamp;
+  if (!ends_in_clock) index = cell_for(column_role::data, cells, index);
   row.data = line.substr(line.size());
   if (index == cells.size()) return row;
   assign_data(roles.subspan(1), cells.subspan(index), row);
+  if (ends_in_clock) row.block[0].type = cell_kind::number;
   row.data = {row.block.front().text.begin(), row.block.back().text.end()};
   return row;
 }
