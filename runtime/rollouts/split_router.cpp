@@ -125,7 +125,7 @@ void split_router::compare(const traffic_split::ticket& chosen, const any_value&
   }
   split_.count_copy(chosen, [&](shadow_tally& copies) {
     ++(copies.*counter);
-    copies.unanswered += code_in(shadow) == errc::deadline_exceeded ? 1 : 0;
+    if (code_in(shadow) == errc::deadline_exceeded) ++copies.unanswered;
     copies.keep(std::move(example));
   });
 }
