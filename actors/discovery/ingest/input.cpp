@@ -57,6 +57,35 @@ std::string log_name(const std::string& path) {
   return file_name.substr(0, file_name.find('.'));
 }
 
+// A kilobyte of zstd can stand for gigabytes. Traffic with times or counters packs far less than that.
+class expansion_guard final : public byte_source {
+ public:
+  /// `source` reads from `packed`, and owns it.
+  expansion_guard(std::unique_ptr<byte_source> source, const byte_reader& packed)
+      : source_(std::move(source)), packed_(packed) {}
+
+  std::size_t read(std::span<std::uint8_t> buffer) override {
+    constexpr std::uint64_t free_bytes = std::uint64_t{8} << 20U;
+    constexpr std::uint64_t max_ratio = 1000;
+    if (!problem_.empty()) return 0;
+    const std::size_t size = source_->read(buffer);
+    unpacked_bytes_ += size;
+    if (size == 0) problem_ = source_->problem();
+    if (unpacked_bytes_ <= std::max(free_bytes, max_ratio * packed_.position())) return size;
+    problem_ =
+        "it unpacks to more than 8 MiB and 1,000 times its size, the limit of expansion; unpack it "
+        "beforehand";
+    return 0;
+  }
+
+  bool is_idle() override { return source_->is_idle(); }
+
+ private:
+  std::unique_ptr<byte_source> source_;
+  const byte_reader& packed_;
+  std::uint64_t unpacked_bytes_ = 0;
+};
+
 struct packing {
   std::string_view magic;
   std::string_view name;
@@ -91,6 +120,16 @@ std::unique_ptr<capture_file> open_text(packet_input& input, const logs::parser_
         std::move(reader), unit_bytes, encoding == utf16_le || encoding == utf32_le));
   }
   return open_log(*reader, options);
+}
+
+std::unique_ptr<capture_file> open_packets(packet_input& input,
+                                           const logs::parser_options& options) {
+  byte_reader& reader = *input.reader;
+  const byte_view head = reader.peek(8);
+  if (looks_like_pcap(head)) return open_pcap(reader);
+  if (looks_like_pcapng(head)) return open_pcapng(reader);
+  if (looks_like_btsnoop(head)) return open_btsnoop(reader);
+  return packing_of(reader) == nullptr ? open_text(input, options) : nullptr;
 }
 
 error not_recognised(const std::string& name, byte_reader& reader, const log_options& log) {
@@ -130,7 +169,10 @@ result<packet_input> open_input(std::unique_ptr<byte_source> source, const std::
   reader = std::make_unique<byte_reader>(std::move(source), limit_bytes);
   if (const packing* packed = packing_of(*reader); packed != nullptr && packed->unpack != nullptr) {
     input.encodings = concat({packed->name, ", "});
-    reader = std::make_unique<byte_reader>(packed->unpack(std::move(reader)), limit_bytes);
+    const byte_reader& packed_reader = *reader;
+    reader = std::make_unique<byte_reader>(
+        std::make_unique<expansion_guard>(packed->unpack(std::move(reader)), packed_reader),
+        limit_bytes);
   }
   if (is_late)
     reader =
@@ -139,11 +181,7 @@ result<packet_input> open_input(std::unique_ptr<byte_source> source, const std::
   if (head.empty())
     return reject(name, reader->problem().empty() ? "it is empty" : reader->problem(),
                   readable_forms);
-  input.packets = looks_like_pcap(head)            ? open_pcap(*reader)
-                  : looks_like_pcapng(head)        ? open_pcapng(*reader)
-                  : looks_like_btsnoop(head)       ? open_btsnoop(*reader)
-                  : packing_of(*reader) == nullptr ? open_text(input, *options)
-                                                   : nullptr;
+  input.packets = open_packets(input, *options);
   if (!input.packets) return not_recognised(name, *reader, log);
   return input;
 }

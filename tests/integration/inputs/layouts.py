@@ -109,7 +109,8 @@ class Layout:
         last = [("Data", lambda row: NOTATIONS[self.notation](row.data))]
         if rng.random() < 0.35:
             # Nothing can tell a bare number from the decimal bytes before it, unless they are counted.
-            is_hidden = self.notation == "decimal" and self.separator == " " and not any(heading == "Len" for heading, _ in middle)
+            is_hidden = self.notation == "decimal" and self.separator == " " and not any(heading == "Len" for heading,
+                                                                                         _ in middle)
             remark = rng.choice(REMARKS[:-1] if is_hidden else REMARKS)
             last.append(("Comment", lambda _: remark(rng)))
         return first + middle + last
@@ -128,7 +129,8 @@ class Layout:
         if [message["hex"] for message in messages] != [row.data.hex() for row in self.rows]:
             return "bytes"
         for message, row in zip(messages, self.rows):
-            if message["group"].startswith("CAN/") != self.is_can or (self.is_can and int(message["group"][4:], 16) != row.id):
+            if message["group"].startswith("CAN/") != self.is_can or (self.is_can and int(message["group"][4:],
+                                                                                          16) != row.id):
                 return "identifier"
             if self.has_directions and (message["direction"] == "s2c") != row.is_response:
                 return "direction"
@@ -145,11 +147,13 @@ class Layouts(InFolder):
             text = layout.text()
             done = troupe("messages", self.keep(f"layout {seed}", text))
             self.assertIn(done.returncode, [0, 1, 3], f"seed {seed}")
-            mistake = layout.mistake(sorted(map(json.loads, done.stdout.splitlines()), key=lambda message: message["source"]))
+            mistake = layout.mistake(sorted(map(json.loads, done.stdout.splitlines()),
+                                            key=lambda message: message["source"]))
             outcomes["wrong" if mistake else "right", "with a warning" if done.returncode else "in silence"] += 1
             if mistake and done.returncode == 0:
                 silent.append(f"seed {seed}, {mistake}:\n{text[:300]}\n{done.stderr}")
-        print(f"\nseeds {SEED} to {SEED + COUNT - 1}:", ", ".join(f"{count} {' '.join(key)}" for key, count in sorted(outcomes.items())), file=sys.stderr)
+        print(f"\nseeds {SEED} to {SEED + COUNT - 1}:",
+              ", ".join(f"{count} {' '.join(key)}" for key, count in sorted(outcomes.items())), file=sys.stderr)
         self.assertFalse(silent, "\n".join(silent))
         self.assertGreaterEqual(outcomes["right", "in silence"] + outcomes["right", "with a warning"], 0.95 * COUNT)
         self.assertGreaterEqual(outcomes["right", "in silence"], 0.85 * COUNT)

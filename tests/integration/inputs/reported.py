@@ -29,9 +29,11 @@ class Reported(InFolder):
                 self.assertEqual({len(digits) for digits in column(found, "hex")}, {len(first)})
 
     def test_vector_logs_in_decimal_and_with_both_kinds_of_frames(self):
-        self.assertEqual([(message["group"], message["hex"]) for message in read(REPORTS / "files/asc-base-dec/bus.asc").messages],
+        self.assertEqual([(message["group"], message["hex"])
+                          for message in read(REPORTS / "files/asc-base-dec/bus.asc").messages],
                          [("CAN/0x100", digits) for digits in ["11223344", "11c83344", "11053344", "12233445"]])
-        self.assertEqual([(message["group"], len(message["hex"])) for message in read(REPORTS / "files/asc-can-fd/bus.asc").messages],
+        self.assertEqual([(message["group"], len(message["hex"]))
+                          for message in read(REPORTS / "files/asc-can-fd/bus.asc").messages],
                          [("CAN/0x100", 4), ("CAN/0x123", 24)] * 2)
 
     def test_devices_on_i2c_are_apart(self):
@@ -41,7 +43,8 @@ class Reported(InFolder):
                              [(0, "0x48", "0160"), (1, "0x76", "f428"), (0, "0x48", "0162"), (1, "0x76", "f42a")])
 
     def test_times_directions_and_remarks(self):
-        self.assertEqual(column(read(REPORTS / "files/csv-serial-date/messages.csv").messages, "t")[:2], [1709640000, 1709640001])
+        self.assertEqual(column(read(REPORTS / "files/csv-serial-date/messages.csv").messages, "t")[:2],
+                         [1709640000, 1709640001])
         first, second = column(read(REPORTS / "logs/can-pcan-trace/input.trc").messages, "t")[:2]
         self.assertAlmostEqual(second - first, 0.0047, places=5)
         self.assertTrue(read(REPORTS / "files/log-trailing-number/serial.log").messages[2]["hex"].endswith("6f33"))
@@ -49,14 +52,17 @@ class Reported(InFolder):
             self.assertEqual(set(column(read(REPORTS / "logs" / name / "input.txt").messages, "direction")), {"s2c"})
 
     def test_the_checksum_is_found_in_bits_and_in_joined_pieces(self):
-        self.assertEqual([len(digits) for digits in column(read(REPORTS / "logs/frames-over-lines/input.txt").messages, "hex")], [94] * 10)
+        self.assertEqual([len(digits)
+                          for digits in column(read(REPORTS / "logs/frames-over-lines/input.txt").messages, "hex")],
+                         [94] * 10)
         for name in ["bits-plain", "frames-over-lines"]:
             found = json.loads(troupe("checksum", "--format", "json", REPORTS / "logs" / name / "input.txt").stdout)
             self.assertEqual([(checksum["name"], checksum["right"]) for checksum in found], [("SUM-8", 10)], name)
 
     def test_lines_that_are_whole_messages_stay_as_they_are(self):
         for path in [*REPORTS.glob("logs/*/*.hex"), *REPORTS.parent.glob("field/*/input.hex")]:
-            self.assertEqual(column(read(path).messages, "hex"), [bytes.fromhex(line).hex() for line in path.read_text().splitlines()], path)
+            self.assertEqual(column(read(path).messages, "hex"),
+                             [bytes.fromhex(line).hex() for line in path.read_text().splitlines()], path)
 
 
 if __name__ == "__main__":

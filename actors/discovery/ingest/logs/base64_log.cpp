@@ -118,6 +118,16 @@ class base64_parser final : public marked_parser {
   bool needs_padding_;
 };
 
+bool may_have_base64(const std::string& line) {
+  static const RE2 pattern(R"([\w+/]{3}=|\w==|[\w+/][G-Zg-wyz+/][\w+/]{5})", RE2::Latin1);
+  return RE2::PartialMatch(line, pattern) && line.find("\\x") == line.npos;
+}
+
+// Logs of hex have tokens and names of sessions, too.
+bool outweighs_hex(std::size_t messages, std::size_t named, std::size_t hex_lines) {
+  return messages > hex_lines && (named > 0 || messages >= 2 * hex_lines);
+}
+
 // Returns the keys whose values vary and are base64.
 key_set base64_keys(sample_lines lines, bool is_stated) {
   std::map<std::string, key_set> texts_by_key;
@@ -139,10 +149,6 @@ key_set base64_keys(sample_lines lines, bool is_stated) {
 
 parser_ptr make_base64_log(sample_lines sample, const parser_options& options) {
   if (!options.allows(encoding::base64)) return nullptr;
-  const auto may_have_base64 = [](const std::string& line) {
-    static const RE2 pattern(R"([\w+/]{3}=|\w==|[\w+/][G-Zg-wyz+/][\w+/]{5})", RE2::Latin1);
-    return RE2::PartialMatch(line, pattern) && line.find("\\x") == line.npos;
-  };
   if (!options.encoding && std::ranges::none_of(sample, may_have_base64)) return nullptr;
   const sample_lines lines = first_lines(sample);
   key_set keys = base64_keys(lines, options.encoding.has_value());
@@ -160,10 +166,7 @@ parser_ptr make_base64_log(sample_lines sample, const parser_options& options) {
       ++hex_lines;
     }
   }
-  // Logs of hex have tokens and names of sessions, too.
-  if (!options.encoding &&
-      (marks.size() <= hex_lines || (named == 0 && marks.size() < 2 * hex_lines)))
-    return nullptr;
+  if (!options.encoding && !outweighs_hex(marks.size(), named, hex_lines)) return nullptr;
   return std::make_unique<base64_parser>(marks, std::move(keys), !options.encoding);
 }
 

@@ -121,7 +121,11 @@ class role_finder {
     const auto is_long = [](const line_cell& cell) { return cell.digits().size() >= 3; };
     const bool is_wide = std::ranges::any_of(column.cells(), is_long);
     if (!is_wide || column.is_counter() || column.rises()) return 0;
-    const bool is_hex = notation->is_certain && notation->base == 16;
+    return unnamed_id_evidence(index, notation->is_certain && notation->base == 16);
+  }
+
+  [[nodiscard]] int unnamed_id_evidence(std::size_t index, bool is_hex) const {
+    const column_facts& column = columns_[index];
     const bool repeats = column.distinct() > 1 && column.distinct() * 5 <= data_.rows.size() * 4;
     if (has(column_role::length) && column.label().empty())
       return is_hex ? 2
@@ -189,18 +193,26 @@ class role_finder {
       if (!is_free(index)) continue;
       layout_.has_columns |= index >= data_.block;
       if (column.is_counter() || column.rises()) continue;
-      const bool adjoins =
-          index + 1 == data_.first && index >= data_.block && !has(column_role::length);
-      if (adjoins && may_be_bytes(column, data_)) {
-        is_unsure = column.distinct() == 1 || !column.mostly(&line_cell::is_plain);
-        if (!is_mark(column)) doubt_edge(column, index, false);
-      } else if (is_left_over(column) && is_near(index) && !is_caption(index)) {
-        doubt(column,
-              concat({"is left over; give ", columns_option(layout_.roles), " to ignore it, or ",
-                      option_with(index, column_role::id), " if it tells senders apart"}));
-      }
+      is_unsure |= check_unexplained(index);
     }
     if (is_unsure && !has_id_) layout_.has_columns = false;
+  }
+
+  // Returns whether the column may as well be the beginning of the bytes.
+  bool check_unexplained(std::size_t index) {
+    const column_facts& column = columns_[index];
+    bool is_unsure = false;
+    const bool adjoins =
+        index + 1 == data_.first && index >= data_.block && !has(column_role::length);
+    if (adjoins && may_be_bytes(column, data_)) {
+      is_unsure = column.distinct() == 1 || !column.mostly(&line_cell::is_plain);
+      if (!is_mark(column)) doubt_edge(column, index, false);
+    } else if (is_left_over(column) && is_near(index) && !is_caption(index)) {
+      doubt(column,
+            concat({"is left over; give ", columns_option(layout_.roles), " to ignore it, or ",
+                    option_with(index, column_role::id), " if it tells senders apart"}));
+    }
+    return is_unsure;
   }
 
   // A constant such as 55AA before single bytes belongs to them.

@@ -155,6 +155,33 @@ std::vector<byte_string> learn_notation(csv_layout& layout, sample_lines cells,
   return best;
 }
 
+bool looks_like_can(const column_facts& column, std::span<const byte_string> messages) {
+  const auto is_wide = [](const line_cell& cell) { return cell.digits().size() >= 3; };
+  const auto fits = [](const byte_string& message) { return is_can_size(message.size()); };
+  return (column.label().starts_with("can") || std::ranges::any_of(column.cells(), is_wide)) &&
+         !column.is_counter() && !column.rises() && std::ranges::all_of(messages, fits);
+}
+
+byte_string parse_character(std::string_view cell) {
+  static const RE2 code(R"('(\d{1,3})')", RE2::Latin1);
+  if (int value = 0; RE2::FullMatch(re2_text(cell), code, &value) && value < 256)
+    return {static_cast<std::uint8_t>(value)};
+  const byte_string bytes = unescape(cell == "COMMA" ? "," : cell == "' '" ? " " : cell);
+  return bytes.size() == 1 ? bytes : byte_string();
+}
+
+// Returns false if the bytes themselves are separated like cells.
+bool read_rows(sample_lines lines, csv_layout& layout, std::vector<std::string>& cells) {
+  for (const std::string& line : lines) {
+    tables::table_row row = csv_row(line, layout.table.separator);
+    if (row.cells == layout.table.headings) continue;
+    if (!row[layout.table.headings.size()].empty() && !row.is_blank()) return false;
+    if (std::string cell = layout.data_of(row); !cell.empty()) cells.push_back(std::move(cell));
+    layout.rows.push_back(std::move(row));
+  }
+  return true;
+}
+
 // A column "id" may also number the rows or the devices.
 void check_can_id(csv_layout& layout, std::span<const byte_string> messages) {
   const std::vector<std::string> texts = layout.cells_of(layout.can_id);
@@ -168,12 +195,7 @@ void check_can_id(csv_layout& layout, std::span<const byte_string> messages) {
   if (cells.empty()) return;
   const column_facts column(cells, layout.heading(id_column));
   const auto id = find_id_notation(cells, column.label());
-  const auto is_wide = [](const line_cell& cell) { return cell.digits().size() >= 3; };
-  const auto fits = [](const byte_string& message) { return is_can_size(message.size()); };
-  const bool looks_like_can =
-      id && (column.label().starts_with("can") || std::ranges::any_of(cells, is_wide)) &&
-      !column.is_counter() && !column.rises() && std::ranges::all_of(messages, fits);
-  if (!id || (!names_can && !looks_like_can)) return;
+  if (!id || (!names_can && !looks_like_can(column, messages))) return;
   layout.can_id = id_column;
   const bool is_decimal =
       layout.bytes.form == notation::decimal && layout.bytes.type == csv_notation::kind::numbers;
@@ -212,16 +234,10 @@ tables::table_row csv_row(std::string_view line, char separator) {
 
 byte_string csv_notation::parse(std::string_view cell) const {
   static const RE2 punctuation(R"(\W*)", RE2::Latin1);
-  static const RE2 code(R"('(\d{1,3})')", RE2::Latin1);
   if (type == kind::base64) return decode_base64(cell);
   if (type == kind::bits)
     return cell.find_first_not_of("01b _-,|") == cell.npos ? pack_bits(cell) : byte_string();
-  if (type == kind::characters) {
-    if (int value = 0; RE2::FullMatch(re2_text(cell), code, &value) && value < 256)
-      return {static_cast<std::uint8_t>(value)};
-    const byte_string bytes = unescape(cell == "COMMA" ? "," : cell == "' '" ? " " : cell);
-    return bytes.size() == 1 ? bytes : byte_string();
-  }
+  if (type == kind::characters) return parse_character(cell);
   if (const auto start = cell.rfind("(0x"); start != cell.npos)
     cell.remove_prefix(start);  // Saleae's "U (0x55)"
   auto run = main_run(cell, form);
@@ -247,20 +263,13 @@ std::vector<std::string> csv_layout::cells_of(std::size_t column) const {
 
 std::optional<csv_layout> find_csv_layout(sample_lines sample, const parser_options& options) {
   csv_layout layout{.table = table_of(sample)};
-  const std::vector<std::string> headings = layout.table.headings;
-  layout.data = data_columns_of(headings);
+  layout.data = data_columns_of(layout.table.headings);
   if (layout.data.empty() || layout.table.first_line > sample.size()) return std::nullopt;
   name_columns(layout);
   if (!options.columns.empty()) apply_roles(options.columns, layout);
   std::vector<std::string> cells;
-  for (const std::string& line : first_lines(sample.subspan(layout.table.first_line - 1))) {
-    tables::table_row row = csv_row(line, layout.table.separator);
-    if (row.cells == headings) continue;
-    // The bytes themselves are separated by commas.
-    if (!row[headings.size()].empty() && !row.is_blank()) return std::nullopt;
-    if (std::string cell = layout.data_of(row); !cell.empty()) cells.push_back(std::move(cell));
-    layout.rows.push_back(std::move(row));
-  }
+  if (!read_rows(first_lines(sample.subspan(layout.table.first_line - 1)), layout, cells))
+    return std::nullopt;
   const std::vector<byte_string> messages = learn_notation(layout, cells, options);
   if (messages.size() * 2 <= cells.size()) return std::nullopt;
   if (options.columns.empty()) check_can_id(layout, messages);

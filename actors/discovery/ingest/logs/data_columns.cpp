@@ -10,16 +10,19 @@ namespace {
 constexpr std::size_t min_data_rows = 3;
 constexpr std::size_t max_leading_columns = 12;
 
+std::size_t weight_of(const line_cell& cell) {
+  if (cell.type != line_cell::kind::number) return 0;
+  if (cell.is_plain()) return cell.text.size() >= 6 ? 3 : 1;
+  const bool is_fraction = cell.decimal() && cell.text.find_first_of(".,") != cell.text.npos;
+  return cell.text.size() >= 4 && !is_fraction ? 3 : 2;
+}
+
 // Prose has numbers too, but seldom several in a row, or long ones with letters.
 bool may_have_bytes(const number_row& row, std::size_t block) {
   if (block >= row.cells.size() || (block > 0 && row.cells[block].is_adjacent())) return false;
   std::size_t weight = 0;
   for (std::size_t i = block, end = block_end(row.cells, block); i < end; ++i) {
-    const line_cell& cell = row.cells[i];
-    if (cell.type != line_cell::kind::number) continue;
-    const bool is_long = cell.text.size() >= 4 &&
-                         (!cell.decimal() || cell.text.find_first_of(".,") == cell.text.npos);
-    weight += cell.is_plain() ? (cell.text.size() >= 6 ? 3U : 1U) : is_long ? 3U : 2U;
+    weight += weight_of(row.cells[i]);
   }
   return weight >= 3;
 }

@@ -119,18 +119,8 @@ edge_verdict verdict_on_counter(const data_columns& data, const column_facts& co
   return is_possible ? edge_verdict::doubtful : edge_verdict::byte;
 }
 
-edge_verdict verdict_on_first(const data_columns& data) {
-  if (!data.mostly(
-          [&](const number_row& row) { return data.cells_from(row, data.first).size() > 1; }))
-    return edge_verdict::byte;
-  // Some programs put 0x before the first byte only.
-  if (data.first > 0 && data.is_length(data.column(data.first - 1), data.first) &&
-      (follows_id(data, data.first - 1) || names_length(data.column(data.first - 1))))
-    return edge_verdict::byte;
-  const column_facts column = data.column(data.first);
-  const first_edge edge(data);
-  if (data.is_length(column, data.first + 1)) return verdict_on_length(data, column, edge);
-  if (column.is_counter()) return verdict_on_counter(data, column, edge);
+edge_verdict verdict_on_other(const data_columns& data, const column_facts& column,
+                              const first_edge& edge) {
   const bool is_plain = column.mostly(&line_cell::is_plain);
   const bool is_loose = data.form >= cell_form::decimal;
   const bool is_time = is_plain && edge.is_apart && column.rises();
@@ -150,6 +140,21 @@ edge_verdict verdict_on_first(const data_columns& data) {
       (is_plain && (edge.has_own_field || (edge.is_apart && column.distinct() > 3))) ||
       (data.form != cell_form::decimal && column.looks_decimal());
   return is_possible ? edge_verdict::doubtful : edge_verdict::byte;
+}
+
+edge_verdict verdict_on_first(const data_columns& data) {
+  if (!data.mostly(
+          [&](const number_row& row) { return data.cells_from(row, data.first).size() > 1; }))
+    return edge_verdict::byte;
+  // Some programs put 0x before the first byte only.
+  if (data.first > 0 && data.is_length(data.column(data.first - 1), data.first) &&
+      (follows_id(data, data.first - 1) || names_length(data.column(data.first - 1))))
+    return edge_verdict::byte;
+  const column_facts column = data.column(data.first);
+  const first_edge edge(data);
+  if (data.is_length(column, data.first + 1)) return verdict_on_length(data, column, edge);
+  if (column.is_counter()) return verdict_on_counter(data, column, edge);
+  return verdict_on_other(data, column, edge);
 }
 
 edge_verdict verdict_on_last(const data_columns& data) {
@@ -199,7 +204,9 @@ bool is_own_field(const line_cell& cell, const data_columns& data) {
 }
 
 // Returns the word behind the last number of a row, if a single space stands between them.
-std::string word_behind(const number_row& row, const line_cell& last) {
+std::string word_behind(const number_row& row, cell_span run, std::size_t trailing) {
+  if (run.size() < 2 || trailing > 0) return "";
+  const line_cell& last = run.back();
   static const RE2 pattern(R"(^ ([A-Za-z\x80-\xff]+))", RE2::Latin1);
   std::string word;
   const std::size_t end = text_before(row.text, last.text).size() + last.text.size();
@@ -253,8 +260,7 @@ std::optional<std::uint64_t> line_with_doubtful_remark(const data_columns& data)
   for (const number_row* row : data.rows) {
     const cell_span cells = data.cells_from(*row, data.first);
     const cell_run run = read_run(cells, data.form);
-    const std::string word =
-        run.cells > 1 && data.trailing == 0 ? word_behind(*row, cells[run.cells - 1]) : "";
+    const std::string word = word_behind(*row, cells.first(run.cells), data.trailing);
     if (word.empty() || !cells[run.cells - 1].is_plain()) ++other_sizes[run.cells];
     if (word.empty()) continue;
     word_use& use = uses.try_emplace(word, word_use{row->line, {}, {}}).first->second;

@@ -6,8 +6,6 @@
 #include <map>
 #include <set>
 
-#include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
-
 namespace troupe::logs {
 namespace {
 
@@ -86,7 +84,7 @@ bool find_bias(std::string_view stream, std::span<const std::size_t> marks, fram
     if (mark + rule.offset + rule.width > stream.size()) break;
     const std::size_t end =
         mark +
-        parser::read_number(as_bytes(stream.substr(mark + rule.offset, rule.width)), rule.order);
+        read_unsigned(as_bytes(stream.substr(mark + rule.offset, rule.width)), rule.little_endian);
     for (std::size_t bias = 0; bias <= max_bias && end + bias <= stream.size(); ++bias)
       if (end + bias >= mark + rule.offset + rule.width &&
           (end + bias == stream.size() || stream.substr(end + bias).starts_with(rule.mark)))
@@ -106,9 +104,11 @@ std::vector<frame_rule> possible_rules(std::string_view stream, std::string_view
   std::vector<frame_rule> rules{{.mark = std::string(mark), .begins_within_lines = false}};
   if (mark.size() > 1) rules.push_back({.mark = std::string(mark)});
   for (std::size_t offset = mark.size(); offset <= max_length_offset; ++offset) {
-    for (const auto& [width, order] :
-         {std::pair(1U, byte_order::big), {2U, byte_order::big}, {2U, byte_order::little}}) {
-      frame_rule rule{.mark = std::string(mark), .offset = offset, .width = width, .order = order};
+    for (const auto& [width, little_endian] : {std::pair(1U, false), {2U, false}, {2U, true}}) {
+      frame_rule rule{.mark = std::string(mark),
+                      .offset = offset,
+                      .width = width,
+                      .little_endian = little_endian};
       if (find_bias(stream, marks, rule)) rules.push_back(std::move(rule));
     }
   }
@@ -125,15 +125,22 @@ struct frame_trial {
     while (auto part = stream.take(true)) {
       if (std::exchange(follows_gap, !part->is_frame) && part->is_frame && !frames.empty()) ++gaps;
       if (!part->is_frame && part->record.bytes.size() > 2) ++misfits;
-      if (!part->is_frame) continue;
-      bytes += part->record.bytes.size();
-      sizes.insert(part->record.bytes.size());
-      if (part->begins_line) ++aligned;
-      if (part->piece_sizes.size() > 1) joined.push_back(*part);
-      if (part->begins_line && part->piece_sizes.size() == 1) ++within_a_line;
-      if (!part->begins_line || part->piece_sizes.size() > 1) changed.push_back(part->record.bytes);
-      frames.push_back(std::move(part->record.bytes));
+      if (part->is_frame) add_frame(*std::move(part));
     }
+  }
+
+  void add_frame(stream_part frame) {
+    const bool is_joined = frame.piece_sizes.size() > 1;
+    bytes += frame.record.bytes.size();
+    sizes.insert(frame.record.bytes.size());
+    if (frame.begins_line) ++aligned;
+    if (is_joined) joined.push_back(frame);
+    if (frame.begins_line && !is_joined) {
+      ++within_a_line;
+    } else {
+      changed.push_back(frame.record.bytes);
+    }
+    frames.push_back(std::move(frame.record.bytes));
   }
 
   [[nodiscard]] bool explains(const sender_sample& sample, const frame_rule& rule) const {
@@ -217,23 +224,23 @@ bool mostly_holds(const frame_checksum& checksum, std::span<const byte_string> f
 bool place_checksum(frame_checksum& checksum, std::span<const byte_string> frames) {
   for (checksum.end_mark_bytes = 0; checksum.end_mark_bytes <= 2; ++checksum.end_mark_bytes) {
     for (checksum.from = 0; checksum.from <= 4; ++checksum.from) {
-      checksum.order = byte_order::big;
+      checksum.little_endian = false;
       if (mostly_holds(checksum, frames)) return true;
-      checksum.order = byte_order::little;
+      checksum.little_endian = true;
       if (checksum.width > 1 && mostly_holds(checksum, frames)) return true;
     }
   }
   return false;
 }
 
-std::optional<frame_checksum> find_checksum(const frame_trial& trial,
-                                            std::span<const byte_string> evidence) {
+std::optional<frame_checksum> find_checksum(const frame_trial& trial, const frame_rule& rule) {
+  const std::vector<byte_string>& evidence = rule.width > 0 ? trial.frames : trial.changed;
   constexpr std::size_t max_frames = 8;
   std::vector<byte_string> frames;
   for (std::size_t i = 0; i < evidence.size() && frames.size() < max_frames; ++i)
     if (std::ranges::find(frames, evidence[i]) == frames.end()) frames.push_back(evidence[i]);
-  for (const parser::named_checksum& known : parser::checksum_catalogue()) {
-    frame_checksum checksum{parser::checksum_function(known.rule), known.name, known.rule.bits / 8};
+  for (const common_checksum& known : common_checksums()) {
+    frame_checksum checksum{known};
     if (frames.size() < min_frames || !place_checksum(checksum, frames)) continue;
     // Two messages that each have an XOR have one together, too.
     const auto whole_pieces = std::ranges::count_if(trial.joined, [&](const stream_part& part) {
@@ -279,12 +286,12 @@ std::optional<rule_rank> evaluate(const sender_sample& sample, frame_rule& rule,
   if (!rule.ignores_lines && trial.misfits > 0) trial = frame_trial(sample, rule);
   if (!trial.explains(sample, rule)) return std::nullopt;
   // Without a length, only the checksum shows that the changes are right, and it rejects the wrong ones.
-  if (trial.changes_lines() && checksum_searches-- > 0)
-    rule.checksum = find_checksum(trial, rule.width > 0 ? trial.frames : trial.changed);
+  if (trial.changes_lines() && checksum_searches-- > 0) rule.checksum = find_checksum(trial, rule);
   if (rule.checksum && rule.width == 0) {
     trial = frame_trial(sample, rule);
-    if (!trial.explains(sample, rule) || trial.misfits * 4 > trial.changed.size() + 4)
-      return std::nullopt;
+    const bool is_confirmed =
+        trial.misfits * 4 <= trial.changed.size() + 4 && trial.explains(sample, rule);
+    if (!is_confirmed) return std::nullopt;
   }
   if (!is_evident(rule, trial)) return std::nullopt;
   rule.begins_within_lines = trial.aligned < trial.frames.size();

@@ -7,13 +7,6 @@
 
 namespace troupe::logs {
 
-bool frame_checksum::holds(std::span<const std::uint8_t> frame) const {
-  if (frame.size() < from + 2 + width + end_mark_bytes) return false;
-  const std::size_t offset = frame.size() - end_mark_bytes - width;
-  return function(frame.subspan(from, offset - from)) ==
-         parser::read_number(frame.subspan(offset, width), order);
-}
-
 std::string frame_rule::description() const {
   std::string text = concat({"the start mark ", to_hex(mark, " ")});
   if (width > 0)
@@ -38,7 +31,7 @@ std::optional<std::size_t> frame_stream::size_by_length() const {
   if (text.size() < rule_.offset + rule_.width) return std::nullopt;
   const std::size_t size =
       rule_.bias +
-      parser::read_number(as_bytes(text.substr(rule_.offset, rule_.width)), rule_.order);
+      read_unsigned(as_bytes(text.substr(rule_.offset, rule_.width)), rule_.little_endian);
   if (size < rule_.offset + rule_.width || size > max_frame_bytes) return 0;
   if (size > text.size()) return std::nullopt;
   std::size_t end = 0;

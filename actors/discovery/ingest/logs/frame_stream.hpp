@@ -1,24 +1,12 @@
 #pragma once
 
+#include "actors/discovery/ingest/logs/frame_checksum.hpp"
 #include "actors/discovery/ingest/logs/log_parser.hpp"
-#include "actors/discovery/pipeline/parser/checksums.hpp"
 
 namespace troupe::logs {
 
 /// Pieces are not joined to more than this.
 inline constexpr std::size_t max_frame_bytes = 4096;
-
-/// A checksum at the end of a frame, or before its end mark.
-struct frame_checksum {
-  parser::checksum_function function;
-  std::string_view name;
-  std::size_t width = 1;
-  std::size_t from = 0;
-  std::size_t end_mark_bytes = 0;
-  byte_order order = byte_order::big;
-
-  [[nodiscard]] bool holds(std::span<const std::uint8_t> frame) const;
-};
 
 /// How frames begin and end.
 struct frame_rule {
@@ -27,7 +15,7 @@ struct frame_rule {
   // ends before the next mark, and must have its checksum if there is one.
   std::size_t offset = 0;
   std::size_t width = 0;
-  byte_order order = byte_order::big;
+  bool little_endian = false;
   std::size_t bias = 0;
   bool begins_within_lines = true;
   bool ignores_lines =

@@ -1,6 +1,7 @@
 #include "actors/discovery/ingest/logs/hex_doubts.hpp"
 
 #include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
 
 #include <algorithm>
 
@@ -62,20 +63,21 @@ void other_run_check::check(const byte_run& message, notation form, std::uint64_
   constexpr std::size_t max_checked_lines = 1024;
   if (form == notation::quoted || ++checked_lines_ > max_checked_lines) return;
   // Addresses have up to six bytes, and dates as many numbers.
-  const std::size_t min_bytes = form == notation::spaced || form == notation::prefixed ? 4 : 8;
-  for (const std::string_view text : {message.before, message.after}) {
-    if (text.size() < 2 * min_bytes) continue;
-    for (const byte_run& other : find_runs(text.substr(0, 4096), form)) {
-      if (other.bytes.size() < min_bytes ||
-          !std::ranges::search(message.bytes, other.bytes).empty())
-        continue;
-      if (first_run_.empty()) first_run_ = other.bytes;
-      if (other.bytes == first_run_) continue;
-      checked_lines_ = max_checked_lines;
-      return output.warn(
-          line,
-          "it has two runs of bytes, of which the longer was read; name the data with --columns");
-    }
+  const std::size_t min_bytes = form <= notation::spaced ? 4 : 8;
+  std::vector<byte_run> others;
+  for (const std::string_view text : {message.before, message.after})
+    if (text.size() >= 2 * min_bytes)
+      std::ranges::move(find_runs(text.substr(0, 4096), form), std::back_inserter(others));
+  for (const byte_run& other : others) {
+    if (other.bytes.size() < min_bytes ||
+        as_text(message.bytes).find(as_text(other.bytes)) != std::string::npos)
+      continue;
+    if (first_run_.empty()) first_run_ = other.bytes;
+    if (other.bytes == first_run_) continue;
+    checked_lines_ = max_checked_lines;
+    return output.warn(
+        line,
+        "it has two runs of bytes, of which the longer was read; name the data with --columns");
   }
 }
 

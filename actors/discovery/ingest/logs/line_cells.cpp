@@ -47,22 +47,23 @@ std::size_t decimal_comma_size(std::string_view line, std::size_t offset) {
              : 0;
 }
 
+bool has_unit(const line_cell& cell, std::string_view after) {
+  return cell.text.ends_with('s') || (!cell.text.starts_with('0') && begins_with_unit(after));
+}
+
 line_cell::kind kind_of(const line_cell& cell, std::string_view after) {
   using enum line_cell::kind;
   const std::string_view digits = cell.digits();
-  if (cell.decimal())
-    return cell.text.ends_with('s') || (!cell.text.starts_with('0') && begins_with_unit(after))
-               ? reading
-               : number;
+  if (cell.decimal()) return has_unit(cell, after) ? reading : number;
   if (!is_hex_text(digits)) return joined_bytes_size(cell.text) > 0 ? number : word;
   if (cell.text.find_first_of(decimal_digits) != cell.text.npos || digits.size() % 2 == 0)
     return number;
-  if (digits.size() > 1) return consists_of(digits, "ABCDEF") ? number : word;
+  if (digits.size() > 1 && consists_of(digits, "ABCDEF")) return number;
   // A letter alone is a byte only beside others.
   const std::string_view next = trimmed(after.substr(0, 4)).substr(after.starts_with(',') ? 1 : 0);
   const bool has_neighbour =
       cell.is_adjacent() || is_hex_text(trimmed(next).substr(0, trimmed(next).find_first_of(" ,")));
-  return has_neighbour ? number : word;
+  return digits.size() == 1 && has_neighbour ? number : word;
 }
 
 // Behind a time in seconds, 10:20:30 are three bytes.
@@ -72,18 +73,35 @@ bool is_mistaken_clock(std::string_view line, std::string_view stamp) {
   return time_reader().take(before).has_value();
 }
 
+bool append_compact(std::string_view digits, byte_string& bytes) {
+  const std::size_t step = joined_bytes_size(digits) > 0 ? 3 : 2;
+  if (step == 2 && (digits.size() % 2 != 0 || !is_hex_text(digits))) return false;
+  for (std::size_t i = 0; i + 1 < digits.size(); i += step)
+    bytes.push_back(static_cast<std::uint8_t>(16 * hex_digit_value(digits[i]) +
+                                              hex_digit_value(digits[i + 1])));
+  return true;
+}
+
+// Returns the count if the bytes behind it are a remark, or zeros that fill a CAN frame.
+std::optional<std::size_t> without_surplus(std::size_t count, cell_span block,
+                                           const cell_run& run) {
+  const std::size_t size = run.bytes.size();
+  const auto surplus = std::span(run.bytes).subspan(count);
+  if (size == 8 && std::ranges::count(surplus, 0) == std::ssize(surplus)) return count;
+  const std::size_t counted_cells = run.cells == size ? count : run.cells - 1;
+  if (counted_cells == 0 ||
+      (run.cells != size && block[counted_cells].text.size() != 2 * surplus.size()))
+    return std::nullopt;
+  const bool is_number = counted_cells + 1 == run.cells && block[counted_cells].is_plain();
+  if (is_number || is_set_apart(block, counted_cells, 1)) return count;
+  return std::nullopt;
+}
+
 bool append_bytes(const line_cell& cell, cell_form form, byte_string& bytes) {
   const std::string_view digits = cell.digits();
   const bool has_prefix = digits.size() < cell.text.size();
   if (cell.type != line_cell::kind::number) return false;
-  if (form == cell_form::compact) {
-    const std::size_t step = joined_bytes_size(digits) > 0 ? 3 : 2;
-    if (step == 2 && (digits.size() % 2 != 0 || !is_hex_text(digits))) return false;
-    for (std::size_t i = 0; i < digits.size(); i += step)
-      bytes.push_back(static_cast<std::uint8_t>(16 * hex_digit_value(digits[i]) +
-                                                hex_digit_value(digits[i + 1])));
-    return true;
-  }
+  if (form == cell_form::compact) return append_compact(digits, bytes);
   const bool is_zero_led = digits.size() == 2 && digits[0] == '0';
   const bool fits = form == cell_form::decimal ? !has_prefix && !is_zero_led && digits.size() <= 3
                     : form == cell_form::padded
@@ -236,15 +254,7 @@ std::optional<std::size_t> counted_bytes(const line_cell& length, cell_span bloc
   // Modems count the digits.
   if (run.cells == 1 && size > 1 && count == 2 * size) return size;
   if (!count || *count > size) return std::nullopt;
-  const auto surplus = std::span(run.bytes).subspan(*count);
-  if (size == 8 && std::ranges::count(surplus, 0) == std::ssize(surplus)) return *count;
-  const std::size_t counted_cells = run.cells == size ? *count : run.cells - 1;
-  if (counted_cells == 0 ||
-      (run.cells != size && block[counted_cells].text.size() != 2 * surplus.size()))
-    return std::nullopt;
-  const bool is_number = counted_cells + 1 == run.cells && block[counted_cells].is_plain();
-  if (is_number || is_set_apart(block, counted_cells, 1)) return *count;
-  return std::nullopt;
+  return without_surplus(*count, block, run);
 }
 
 }  // namespace troupe::logs

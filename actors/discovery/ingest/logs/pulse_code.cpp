@@ -5,11 +5,19 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <tuple>
+#include <utility>
 
 namespace troupe::logs {
 namespace {
 
 constexpr std::size_t min_frame_bits = 8;
+
+void end_frame(std::string& bits, bool is_damaged, pulse_frames& frames) {
+  if (bits.size() >= min_frame_bits && is_damaged) ++frames.damaged;
+  if (bits.size() >= min_frame_bits && !is_damaged) frames.bits.push_back(bits);
+  bits.clear();
+}
 
 std::size_t bits_in(const pulse_frames& frames) {
   std::size_t count = 0;
@@ -70,29 +78,24 @@ bool pulse_code::is_glitch(double pulse, std::optional<double> pause) const {
          pulses_.is_high(pulse) == pauses_.is_high(*pause);
 }
 
+char pulse_code::bit_of(double pulse, double pause) const {
+  return (pulses_.varies() ? pulses_.is_high(pulse) : pauses_.is_high(pause)) ? '1' : '0';
+}
+
 pulse_frames pulse_code::decode_pairs(std::span<const double> train) const {
   pulse_frames frames;
   std::string bits;
   bool is_damaged = false;
-  const auto end_frame = [&] {
-    if (bits.size() >= min_frame_bits && is_damaged) ++frames.damaged;
-    if (bits.size() >= min_frame_bits && !is_damaged) frames.bits.push_back(bits);
-    bits.clear();
-    is_damaged = false;
-  };
   for (std::size_t i = 0; i < train.size(); i += 2) {
     const auto pause = i + 1 < train.size() ? std::optional(train[i + 1]) : std::nullopt;
     const bool is_leader = pulses_.is_too_long(train[i]);
     const bool is_last = !pause || pauses_.is_too_long(*pause);
     is_damaged = is_damaged || (!is_leader && is_glitch(train[i], pause));
     // Where pauses are the bits, the last pulse only ends the last pause.
-    if (!is_leader && (pulses_.varies() || !is_last)) {
-      const bool is_one = pulses_.varies() ? pulses_.is_high(train[i]) : pauses_.is_high(*pause);
-      bits += static_cast<char>('0' + static_cast<int>(is_one));
-    }
-    if (is_leader || is_last) end_frame();
+    if (!is_leader && (pulses_.varies() || !is_last)) bits += bit_of(train[i], pause.value_or(0));
+    if (is_leader || is_last) end_frame(bits, std::exchange(is_damaged, false), frames);
   }
-  end_frame();
+  end_frame(bits, is_damaged, frames);
   return frames;
 }
 

@@ -41,6 +41,7 @@ class pulse_code {
 
   [[nodiscard]] static std::pair<lengths, double> lengths_of(std::vector<double> values);
   [[nodiscard]] pulse_frames decode_pairs(std::span<const double> train) const;
+  [[nodiscard]] char bit_of(double pulse, double pause) const;
   [[nodiscard]] bool is_glitch(double pulse, std::optional<double> pause) const;
 
   lengths pulses_;

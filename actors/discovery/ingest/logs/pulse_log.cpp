@@ -133,6 +133,21 @@ class pulse_parser final : public marked_parser {
   std::string first_line_;
 };
 
+// Also counts the other lines that have bytes.
+std::vector<pulse_train> trains_of(sample_lines sample, std::size_t& hex_lines) {
+  std::vector<pulse_train> trains;
+  train_joiner joiner;
+  for (const std::string& line : sample) {
+    const length_list list(line);
+    const bool is_part = joiner.takes(list);
+    if (is_part) joiner.add(list);
+    if (!is_part && evident_hex_bytes(line) > 4) ++hex_lines;
+    if (!is_part || !joiner.is_open) trains.push_back(joiner.take());
+  }
+  trains.push_back(joiner.take());
+  return trains;
+}
+
 // Bytes in decimal are less than 256, and the shortest pulses of remotes are about as long.
 bool looks_like_pulses(const pulse_train& train) {
   const auto long_ones = std::ranges::count_if(train, [](double length) { return length > 255; });
@@ -149,17 +164,8 @@ parser_ptr make_pulse_log(sample_lines sample, const parser_options& options) {
   if (!options.allows(encoding::pulses) ||
       (!options.encoding && std::ranges::none_of(sample, is_candidate)))
     return nullptr;
-  std::vector<pulse_train> trains;
   std::size_t hex_lines = 0;
-  train_joiner joiner;
-  for (const std::string& line : sample) {
-    const length_list list(line);
-    const bool is_part = joiner.takes(list);
-    if (is_part) joiner.add(list);
-    if (!is_part && evident_hex_bytes(line) > 4) ++hex_lines;
-    if (!is_part || !joiner.is_open) trains.push_back(joiner.take());
-  }
-  trains.push_back(joiner.take());
+  std::vector<pulse_train> trains = trains_of(sample, hex_lines);
   std::erase_if(trains, [&](const pulse_train& train) {
     return options.encoding ? train.size() < min_train_size : !looks_like_pulses(train);
   });

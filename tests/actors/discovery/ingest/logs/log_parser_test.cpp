@@ -5,8 +5,12 @@
 #include <gtest/gtest.h>
 
 #include "actors/discovery/ingest/logs/byte_joiner.hpp"
+#include "actors/discovery/ingest/logs/column_layout.hpp"
+#include "actors/discovery/ingest/logs/csv_layout.hpp"
 #include "actors/discovery/ingest/logs/line_marks.hpp"
+#include "actors/discovery/ingest/logs/message_mender.hpp"
 #include "actors/discovery/ingest/logs/notation.hpp"
+#include "actors/discovery/ingest/logs/pulse_code.hpp"
 
 namespace troupe::logs {
 namespace {
@@ -96,6 +100,56 @@ TEST(time_reader, clocks_go_on_after_midnight_and_zones_count) {
   EXPECT_EQ(seconds("00:00:01 x"), 86'401);
   EXPECT_EQ(seconds("1970-01-02T01:00:00+01:00 x"), 86'400);
   EXPECT_EQ(seconds("10:20:30:40"), std::nullopt);
+}
+
+TEST(column_layout, three_lines_are_enough_to_show_the_columns) {
+  std::vector<std::string> lines{"0.5 1A4 2 55 0a", "0.6 2B0 3 55 0b 01"};
+  EXPECT_FALSE(find_columns(lines, {}));
+  lines.emplace_back("0.7 1A4 2 55 0c");
+  EXPECT_EQ(columns_option(find_columns(lines, {}).value().roles), "--columns time,id,length,data");
+}
+
+TEST(csv_layout, a_heading_of_identifiers_in_hex_names_no_bytes) {
+  const std::vector<std::string> lines{"ID (hex);Data", "1A4;55 0a", "2B0;55 0b"};
+  const csv_layout layout = find_csv_layout(lines, {}).value();
+  EXPECT_EQ(layout.can_id, 0U);
+  EXPECT_EQ(layout.data, std::vector<std::size_t>{1});
+}
+
+TEST(pulse_code, a_glitch_spoils_its_frame) {
+  pulse_train train{9000, 4500};
+  for (const char bit : std::string("1001011100"))
+    train.insert(train.end(), {560, bit == '1' ? 1690.0 : 560.0});
+  train.push_back(560);
+  const pulse_code code = pulse_code::learn({&train, 1}).value();
+  EXPECT_EQ(code.decode(train).bits, std::vector<std::string>{"1001011100"});
+  train[6] = 279;
+  EXPECT_EQ(code.decode(train).damaged, 1U);
+}
+
+TEST(frame_checksum, each_gives_its_published_check_value) {
+  const auto check = [](const common_checksum& checksum) {
+    return hex_number(checksum.of(as_bytes("123456789")));
+  };
+  EXPECT_EQ(join(common_checksums(), " ", check),
+            "31 dd 23 22 1dd fe23 fe22 f4 a1 4b37 bb3d 29b1 31c3 2189 906e cbf43926");
+}
+
+TEST(message_mender, a_piece_waits_for_the_rest_of_its_frame) {
+  record_queue records;
+  for (std::uint8_t size = 1; size <= 4; ++size) {
+    records.push_back({.bytes = {0x55, 0xaa, size}});
+    records.push_back({.bytes = byte_string(size, size)});
+  }
+  message_mender mender;
+  mender.process(records, false);
+  EXPECT_EQ(records.size(), 4U);
+  records = {{.bytes = {0x55, 0xaa, 2, 7}}};
+  mender.process(records, false);
+  EXPECT_TRUE(records.empty());
+  records = {{.bytes = {8}}};
+  mender.process(records, false);
+  EXPECT_EQ(to_hex(records.at(0).bytes), "55aa020708");
 }
 
 TEST(cut_stream, a_start_mark_must_recur_five_times) {
