@@ -301,7 +301,7 @@ class Encodings(Log):
         self.assertIn("128 MiB, the limit", self.remarks)
 
     def test_a_file_may_unpack_to_8_mib_or_to_1000_times_its_size(self):
-        line = b"55aa0102 # " + b"-" * (2 ** 16 - 12) + b"\n"
+        line = b"55aa0102\n# " + b"-" * (2 ** 16 - 12) + b"\n"
         for tool in ["zstd", "xz -1"]:
             self.assertEqual(len(self.messages(shell(tool, line * 128))), 128)
             self.messages(shell(tool, line * 128 + b"55\n"), code=1)

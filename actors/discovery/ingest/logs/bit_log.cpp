@@ -50,6 +50,10 @@ struct bit_line {
     has_number = {RE2::PartialMatch(re2_text(before), number_before),
                   RE2::PartialMatch(re2_text(after), number_after)};
     if (begins_with_unit(after)) drop_group(1);
+    // The 10 before ten bytes is their length.
+    const bool has_length = (bits.starts_with("10 ") && count_bits(bits) == 2 + 80) ||
+                            (bits.starts_with("11 ") && count_bits(bits) == 2 + 88);
+    if (has_length) has_number[0] = drop_group(0);
   }
 
   // A counter or a reading beside the bits is 0, 1, 10 or 11 now and then. Side 0 is the left one.

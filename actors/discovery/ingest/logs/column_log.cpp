@@ -81,6 +81,7 @@ std::optional<assigned_row> assign_roles(std::string_view line, const cell_row& 
     row.rest.remove_prefix(text_before(row.rest, cell.text).size() + cell.text.size());
   }
   // Three bytes at the end of the line may look like a clock.
+  index = cell_for(column_role::number, cells, index);
   const bool ends_in_clock = index + 1 == cells.size() && cells[index].type == cell_kind::stamp;
   if (!ends_in_clock) index = cell_for(column_role::data, cells, index);
   row.data = line.substr(line.size());
