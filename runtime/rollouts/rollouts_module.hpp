@@ -2,6 +2,7 @@
 
 #include <troupe/module.hpp>
 #include <troupe/rollouts.hpp>
+#include <troupe/support/mix.hpp>
 
 #include <atomic>
 #include <mutex>

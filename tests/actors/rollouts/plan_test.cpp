@@ -77,7 +77,7 @@ TEST(a_canary, keeps_a_bounded_course_from_its_beginning) {
 TEST(a_rollout, waits_for_all_nodes_and_gives_up_after_the_ready_time) {
   const auto node_with = [](const char* name, version_state state) {
     return node_report{
-        name, {}, {{"s", {"1.0", true, false, false, {{"2.0", {state, "broken", true}}}}}}};
+        name, {}, {{"s", {"1.0", false, false, {{"2.0", {state, "broken", true}}}}}}};
   };
   node_reports nodes{{"a", node_with("alpha", version_state::ready)},
                      {"b", node_with("beta", version_state::loading)}};
