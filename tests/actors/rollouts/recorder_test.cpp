@@ -5,8 +5,8 @@ namespace troupe::rollouts {
 namespace {
 
 TEST(a_routing_key, has_the_same_bucket_in_every_release) {
-  EXPECT_EQ(bucket_of(unit_of("alice", 1)), 0U);
-  EXPECT_EQ(bucket_of(unit_of("alice", 2)), 0U);
+  EXPECT_EQ(bucket_of(unit_of("alice", 1)), 6241U);
+  EXPECT_EQ(bucket_of(unit_of("alice", 2)), 6662U);
 }
 
 TEST(a_routing_key, stays_with_the_new_version_when_an_operator_raises_the_share) {

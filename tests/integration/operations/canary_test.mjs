@@ -11,7 +11,7 @@ async function price(node) {
   const response = await node.call('/v1/services/pricing',
     { method: 'POST', body: '""', token: node.token(), headers: { 'Content-Type': 'application/json' } });
   const version = response.headers.get('Troupe-Version');
-  assert.ok(response.status === 200 ? response.text === `"${version}"` : version === '2.0', response.text);
+  assert.ok(response.status === 200 ? response.text === { '1.0': '""', '2.0': '"2.0"' }[version] : version === '2.0', response.text);
   return version;
 }
 
@@ -27,7 +27,8 @@ for (const killsJudge of [false, true]) {
     const start = (name, shop, join) => startMember(context, name, join ? { join } : {}, { store, shop }, process.env.TROUPE_SHOP);
     const alpha = await start('alpha', {});
     const beta = await start('beta', {}, alpha.address);
-    const gamma = await start('gamma', { version: '2.0', errors: 0.05 }, alpha.address);
+    const faulty = { version: '2.0', errors: 0.05 };
+    let gamma = await start('gamma', faulty, alpha.address);
     let nodes = [alpha, beta, gamma];
     for (const node of nodes) {
       await eventually(async () => (await node.view()).members.every(({ services }) => services.length === 2) &&
@@ -36,25 +37,19 @@ for (const killsJudge of [false, true]) {
     await eventually(async () => await price(gamma) === '1.0');
     assert.equal(await load(nodes, 10), 0, 'the new program gets no call before its rollout');
 
-    const order = (...args) => alpha.troupe('rollout', ...args, '--node', alpha.url);
-    // The node of the new version must not be the one that dies.
-    const judge = await eventually(async () => {
-      order('start', 'pricing', '2.0');
-      const name = await eventually(async () => (await overview(alpha)).judge);
-      if (name !== 'gamma') return { alpha, beta }[name];
-      order('abort', 'pricing');
-      await eventually(async () => (await overview(alpha)).judge === '');
-      return false;
-    });
+    alpha.troupe('rollout', 'start', 'pricing', '2.0', '--node', alpha.url);
+    const judge = { alpha, beta, gamma }[await eventually(async () => (await overview(alpha)).judge)];
     await eventually(() => load(nodes, 5));
     if (killsJudge) {
       judge.child.kill('SIGKILL');
       nodes = nodes.filter(node => node !== judge);
-      await eventually(async () => (await gamma.view()).members.filter(({ state }) => state === 'up').length === 2);
-      assert.equal(await phaseOn(gamma), 'running');
+      for (const node of nodes) await eventually(async () => (await node.view()).members.filter(({ state }) => state === 'up').length === 2);
+      assert.equal(await phaseOn(nodes[0]), 'running');
+      if (judge === gamma) nodes.push(gamma = await start('delta', faulty, alpha.address));  // The canary needs a node.
     }
     await eventually(async () => await load(nodes, 20) >= 0 && await phaseOn(gamma) === 'rolled_back');
-    await eventually(async () => await phaseOn(nodes[0]) === 'rolled_back');
+    for (const node of nodes) await eventually(async () => await phaseOn(node) === 'rolled_back');
+    await eventually(async () => await price(gamma) === '1.0');
     assert.equal(await load(nodes, 30), 0);
     assert.match(gamma.troupe('rollout', 'history', '--node', gamma.url), / judge {2}rollout rolled_back {2}pricing: canary of 2.0: 2.0 ha. .*errors/);
   });

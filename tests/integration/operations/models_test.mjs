@@ -116,6 +116,7 @@ test('a batch has a result or an error for each input', async context => {
   assert.equal(JSON.parse(late.text).results.at(-1).error.code, 'deadline_exceeded');
   assert.equal((await batch(Array(1001).fill({}))).status, 413);
   assert.equal((await batch([])).status, 400);
+  assert.equal(run('find', [node.home, '-name', '*.sqlite']), '', 'without an order, a node creates no store');
 });
 
 test('a gate closes a route, and answers the provider of OpenFeature', async context => {

@@ -32,8 +32,8 @@ async function describedNode(context, yaml = '') {
 
   /** Calls an operation, checks that the response is as described, and returns its status. */
   async function call(operation, { token, query = {}, type = Object.keys(operation.requestBody?.content ?? {})[0], accept = '*/*' }) {
-    const required = operation.parameters.filter(parameter => parameter.required).map(({ name, example }) => [name, example ?? '?']);
-    const response = await node.call(`${operation.target}?${new URLSearchParams({ ...Object.fromEntries(required), ...query })}`,
+    const required = operation.parameters.filter(parameter => parameter.required && parameter.in === 'query').map(({ name, example }) => [name, example ?? '?']);
+    const response = await node.call(`${operation.target.replace('{key}', 'nothing')}?${new URLSearchParams({ ...Object.fromEntries(required), ...query })}`,
       { method: operation.method, token, body: operation.target.endsWith('batch') ? batch : bodies[type], headers: { 'X-Chaos-Key': chaosKey, Accept: accept, 'Content-Type': type ?? '' } });
     const content = (operation.responses[response.status] ?? operation.responses.default).content[response.headers.get('Content-Type')];
     assert.ok(content, `${operation.target} responds with a content type that is not described`);

@@ -86,7 +86,7 @@ test('the tab of rollouts shows shares, the course of the verdict, and texts as 
   await page.getByRole('img', { name: '2.0: 50 %, configured: 50 %' }).waitFor();
   await page.getByRole('img', { name: 'The evidence for a pass is at 100.00 %' }).waitFor();
   await page.getByText('<b>first</b> customers').waitFor();
-  await page.screenshot({ path: 'rollouts.png', fullPage: true });
+  await page.screenshot({ path: 'rollouts.png', clip: { x: 0, y: 0, width: 1200, height: 628 } });
   await assertAccessible(page);
   await page.setViewportSize({ width: 375, height: 760 });
   await assertAccessible(page);

@@ -76,6 +76,8 @@ TEST_F(a_cluster_with_rollouts, gives_a_key_the_same_version_on_each_node) {
 TEST_F(a_cluster_with_rollouts, follows_a_rollback_and_a_kill_switch_within_one_period) {
   add_nodes_with_both(5);
   const auto gate = on("n5").gate("checkout", true);
+  EXPECT_TRUE(on("n2").change_gate("checkout", {gate_order::action::off}));  // It may be mistyped.
+  ASSERT_FALSE(on("n2").change_gate("checkout", {gate_order::action::on}));
   ASSERT_FALSE(on("n1").activate("pricing", "2.0"));
   wait(1s);
   ASSERT_FALSE(on("n2").roll_back("pricing"));

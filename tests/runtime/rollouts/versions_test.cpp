@@ -268,11 +268,6 @@ class a_real_node : public testing::Test {
   service<int, int> prices_ = node_.add<times<1>>("pricing", {.workers = 2});
 };
 
-TEST_F(a_real_node, creates_no_store_while_nothing_has_versions) {
-  node_.stop();
-  EXPECT_FALSE(std::filesystem::exists(folder_ / "store.sqlite"));
-}
-
 TEST_F(a_real_node, lets_only_one_of_two_operators_start_a_rollout) {
   node_.add_version<times<2>>("pricing", "2.0");
   node_.add_version<times<3>>("pricing", "3.0");
