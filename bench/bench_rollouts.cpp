@@ -3,6 +3,7 @@
 // that were loaded, activated and unloaded, the heap is as it was.
 
 #include <troupe/caf.hpp>
+#include <troupe/module.hpp>
 #include <troupe/rollouts.hpp>
 #include <troupe/store.hpp>
 

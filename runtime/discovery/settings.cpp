@@ -145,7 +145,7 @@ std::vector<config_key> discovery_keys() {
       text("models.names", slot_of<&o::models, &models_section::names>,
            "file of own protocol names, from `troupe train classifier --add`; empty means none"),
       text("models.grammar", slot_of<&o::models, &models_section::grammar>,
-           "model file with the weights for field boundaries; a node does not start without it"),
+           "model file with the weights for field boundaries"),
   };
   for (auto& key : all) {
     const bool shapes_actors = key.member() == "coordinators" || key.member() == "waiting_limit";

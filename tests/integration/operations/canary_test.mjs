@@ -28,8 +28,8 @@ for (const killsJudge of [false, true]) {
     const alpha = await start('alpha', {});
     const beta = await start('beta', {}, alpha.address);
     const faulty = { version: '2.0', errors: 0.05 };
-    let gamma = await start('gamma', faulty, alpha.address);
-    let nodes = [alpha, beta, gamma];
+    const gamma = await start('gamma', faulty, alpha.address);
+    const nodes = [alpha, beta, gamma];
     for (const node of nodes) {
       await eventually(async () => (await node.view()).members.every(({ services }) => services.length === 2) &&
         (await overview(node)).services[0]?.versions.map(version => version.nodes.length).join() === '2,1');
@@ -42,15 +42,16 @@ for (const killsJudge of [false, true]) {
     await eventually(() => load(nodes, 5));
     if (killsJudge) {
       judge.child.kill('SIGKILL');
-      nodes = nodes.filter(node => node !== judge);
+      nodes.splice(nodes.indexOf(judge), 1);
       for (const node of nodes) await eventually(async () => (await node.view()).members.filter(({ state }) => state === 'up').length === 2);
       assert.equal(await phaseOn(nodes[0]), 'running');
-      if (judge === gamma) nodes.push(gamma = await start('delta', faulty, alpha.address));  // The canary needs a node.
+      if (judge === gamma) nodes.push(await start('delta', faulty, alpha.address));  // The canary needs a node.
     }
-    await eventually(async () => await load(nodes, 20) >= 0 && await phaseOn(gamma) === 'rolled_back');
+    const last = nodes.at(-1);
+    await eventually(async () => await load(nodes, 20) >= 0 && await phaseOn(last) === 'rolled_back');
     for (const node of nodes) await eventually(async () => await phaseOn(node) === 'rolled_back');
-    await eventually(async () => await price(gamma) === '1.0');
+    await eventually(async () => await price(last) === '1.0');
     assert.equal(await load(nodes, 30), 0);
-    assert.match(gamma.troupe('rollout', 'history', '--node', gamma.url), / judge {2}rollout rolled_back {2}pricing: canary of 2.0: 2.0 ha. .*errors/);
+    assert.match(last.troupe('rollout', 'history', '--node', last.url), / judge {2}rollout rolled_back {2}pricing: canary of 2.0: 2.0 ha. .*errors/);
   });
 }
