@@ -244,8 +244,22 @@ models:
   classifier: classifier.model
   # file of own protocol names, from `troupe train classifier --add`; empty means none
   names: ""
-  # model file with the weights for field boundaries; a node does not start without it
+  # model file with the weights for field boundaries
   grammar: grammar.model
+  # whether each file in the registry needs the signature of a trusted key
+  require_signatures: false
+  # public keys of minisign (RW...); if there are any, those of `models trust` do not count
+  trusted_keys: []
+  # ids of keys that no longer count, besides those of `models revoke`
+  revoked_keys: []
+  # all files of one version in the registry; http.body_limit_bytes must be larger
+  max_bytes: 48MiB
+
+rollouts:
+  # how long a new version may load, or run on no node, before it is rolled back
+  ready_time: 1m
+  # how long a replaced model stays loaded, so that a rollback acts at once
+  keep_previous: 1h
 
 cluster:
   # address and port for other nodes, such as 127.0.0.1:7000; beyond loopback it needs TLS
