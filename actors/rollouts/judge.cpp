@@ -66,6 +66,13 @@ change enter(rollout& running, rollout_phase phase, std::string reason) {
           concat({join(running.versions, ", "), ": ", running.reason})};
 }
 
+void only_report_latency(rollout_options& options) {
+  options.criteria.latency.only_reports = true;
+  for (rollout_step& step : options.steps) {
+    if (step.criteria) step.criteria->latency.only_reports = true;
+  }
+}
+
 change fail(plan& target, std::string reason, store_time now) {
   return target.latest.options.holds
              ? enter(target.latest, rollout_phase::held, std::move(reason))
@@ -193,10 +200,7 @@ error fit_to_nodes(const node_reports& nodes, const std::string& service, rollou
   const readiness ready = readiness_of(nodes, service, started);
   if (!ready.failure.empty() && !(started.is_rollback && ready.is_anywhere))
     return {errc::bad_input, ready.failure};
-  started.options.criteria.latency.only_reports |= has_unequal_times;
-  for (rollout_step& step : started.options.steps) {
-    if (step.criteria) step.criteria->latency.only_reports |= has_unequal_times;
-  }
+  if (has_unequal_times) only_report_latency(started.options);
   return {};
 }
 

@@ -144,14 +144,20 @@ bool misses_rewards(const assessment& current, const step_tally& tally) {
          std::ranges::none_of(tally.arms, &arm_tally::reported_rewards);
 }
 
-void decide(assessment& out, const std::string& primary, const step_tally& tally) {
+// Of those that decide: the nearest to a failure, and the farthest from a pass.
+std::pair<const criterion_result*, const criterion_result*> extremes_of(const assessment& current) {
   const criterion_result* worst = nullptr;
   const criterion_result* slowest = nullptr;
-  for (const criterion_result& result : out.criteria) {
+  for (const criterion_result& result : current.criteria) {
     if (result.only_reports) continue;
     if (worst == nullptr || result.fail > worst->fail) worst = &result;
     if (slowest == nullptr || result.pass < slowest->pass) slowest = &result;
   }
+  return {worst, slowest};
+}
+
+void decide(assessment& out, const std::string& primary, const step_tally& tally) {
+  const auto [worst, slowest] = extremes_of(out);
   out.fail = worst != nullptr ? worst->fail : 0;
   out.pass = slowest != nullptr ? slowest->pass : 1;
   if (!tally.alarm.empty()) {

@@ -103,6 +103,9 @@ bool is_customary(date_order order, char separator) {
   return separator != '/' || order != date_order::year_first;
 }
 
+// 1990 to 2059.
+bool are_usual_day_numbers(double min, double max) { return min >= 32'874 && max < 58'440; }
+
 }  // namespace
 
 result<notation_options> notation_options::parse(std::string_view mark, std::string_view order,
@@ -198,7 +201,7 @@ void time_reader::decide_unit(std::span<const std::string> cells) {
   }
   if (numbers.empty()) return;
   const auto [min, max] = std::ranges::minmax(numbers, {}, &cell_number::value);
-  const bool are_days = min.value >= 32'874 && max.value < 58'440;  // 1990 to 2059
+  const bool are_days = are_usual_day_numbers(min.value, max.value);
   const bool are_fractions = min.value >= 0 && max.value < 1 && context_.expected;
   const auto is_expected_day = [&](const cell_number& number) {
     return is_expected((number.value - day_number_of_1970) * day_seconds);

@@ -191,8 +191,9 @@ result<rollout_options> options_in(const http_request& request) {
     const auto text =
         row.example == nullptr ? value_of(request, row.name) : request.parameter(row.name);
     if (!text || row.read(*text, out)) continue;
-    return error{errc::bad_input, concat({row.name, ": '", clean_text(text->substr(0, 100)),
-                                          "' is not written like ", row.example})};
+    return error{errc::bad_input,
+                 concat({row.name, ": '", clean_text(text->substr(0, 100)),
+                         "' is not written like ", row.example != nullptr ? row.example : "true"})};
   }
   return out.options;
 }

@@ -117,6 +117,13 @@ Enum enum_of(const std::string& name) {
 }
 
 template <class T>
+void from_tree(const json_tree& tree, T& value);
+
+void read_member(const json_tree& tree, const char* name, auto& member) {
+  if (tree.contains(name)) from_tree(tree[name], member);
+}
+
+template <class T>
 void from_tree(const json_tree& tree, T& value) {
   if constexpr (plain<T>) {
     tree.get_to(value);
@@ -132,9 +139,7 @@ void from_tree(const json_tree& tree, T& value) {
     value.clear();
     for (const json_tree& item : tree) from_tree(item, value.emplace_back());
   } else {
-    const auto read = [&](const char* name, auto& member) {
-      if (tree.contains(name)) from_tree(tree[name], member);
-    };
+    const auto read = [&](const char* name, auto& member) { read_member(tree, name, member); };
     members(value, [&](auto&&... all) { in_pairs(read, all...); });
   }
 }

@@ -35,12 +35,28 @@ error check_start(const node_reports& nodes, const std::string& service, plan& t
   return fit_to_nodes(nodes, service, target.latest);
 }
 
-// A mistyped kill switch must not succeed.
-error check_known(const std::string& name, const gate_order& order, const gate_table& gates) {
-  const auto rules = gates.rules();
-  if (order.kind != gate_order::action::off || rules->contains(name)) return {};
-  return {errc::bad_input, concat({"there is no gate '", name,
-                                   "'; see `gate list`, or create it with a share of 0"})};
+result<change> apply_to_gate(sql_connection& connection, const gate_table& gates,
+                             const std::string& name, const gate_order& order,
+                             const std::string& reason) {
+  auto stored = read_gates(connection);
+  if (order.kind == gate_order::action::remove) {
+    if (!stored.contains(name))
+      return error{errc::bad_input, concat({"no gate '", name, "' is stored"})};
+    write_gate(connection, name, std::nullopt);
+    return change{"remove", "the default of the program holds"};
+  }
+  // A mistyped kill switch must not succeed.
+  if (order.kind == gate_order::action::off && !stored.contains(name) &&
+      !gates.rules()->contains(name)) {
+    return error{errc::bad_input, concat({"there is no gate '", name,
+                                          "'; see `gate list`, or create it with a share of 0"})};
+  }
+  gate_rule& rule = stored.try_emplace(name, gates.default_of(name)).first->second;
+  if (stored.size() > max_gates) return error{errc::too_large, "there are 1,000 gates at most"};
+  if (auto invalid = rule.apply(order)) return invalid;
+  if (order.tenants.empty() || !rule.is_off) rule.reason = clean_text(reason);
+  write_gate(connection, name, rule);
+  return change{"change", rule.summary()};
 }
 
 prometheus::Counter& changes_of(metric_registry& metrics, const std::string& action) {
@@ -168,8 +184,7 @@ error rollouts_module::change_plan(const std::string& service, const order_note&
   error problem = give_order(note, [&](sql_connection& connection) -> error {
     node_reports nodes = read_other_nodes(connection, id);
     nodes[id] = versions_->report();
-    plan target = first_plan(nodes, service);
-    if (auto stored = read_plan(connection, clean_text(service))) target = *std::move(stored);
+    plan target = read_plan(connection, clean_text(service)).value_or(first_plan(nodes, service));
     if (target.primary.empty()) return unknown_service(service, nodes);
     step_tally tally = read_other_tallies(connection, service, target.latest, id);
     tally.add(versions_->own_tallies()[service]);
@@ -185,8 +200,8 @@ error rollouts_module::change_plan(const std::string& service, const order_note&
                            target.latest.empty_tally(), moment.now, settings().ready_time);
     }
     write_plan(connection, service, target);
-    for (const change& each : changes)
-      record_change(connection, "rollout", service, each, &note, random());
+    record_change(connection, "rollout", service, changes[0], &note, random());
+    record_change(connection, "rollout", service, changes[1], &note, random());
     return {};
   });
   if (problem) return problem;
@@ -236,22 +251,9 @@ error rollouts_module::change_gate(const std::string& name, const gate_order& or
     return {errc::bad_input, concat({"that is no name of a gate: ", plain_name_rule})};
   change happened;
   error problem = give_order(note, [&](sql_connection& connection) -> error {
-    auto stored = read_gates(connection);
-    if (order.kind == gate_order::action::remove) {
-      if (!stored.contains(name))
-        return {errc::bad_input, concat({"no gate '", name, "' is stored"})};
-      write_gate(connection, name, std::nullopt);
-      happened = {"remove", "the default of the program holds"};
-    } else {
-      const auto [entry, is_new] = stored.try_emplace(name, gates_.default_of(name));
-      if (error unknown = check_known(name, order, gates_); unknown && is_new) return unknown;
-      gate_rule& rule = entry->second;
-      if (stored.size() > max_gates) return {errc::too_large, "there are 1,000 gates at most"};
-      if (auto invalid = rule.apply(order)) return invalid;
-      if (order.tenants.empty() || !rule.is_off) rule.reason = clean_text(note.reason);
-      write_gate(connection, name, rule);
-      happened = {"change", rule.summary()};
-    }
+    const result<change> applied = apply_to_gate(connection, gates_, name, order, note.reason);
+    if (!applied) return applied.error();
+    happened = *applied;
     record_change(connection, "gate", name, happened, &note, random());
     return {};
   });

@@ -23,6 +23,10 @@ bool is_worth_a_copy(errc code) {
   return code == errc::none || code == errc::crashed || code == errc::poisoned;
 }
 
+auto permit_of(detail::service_host& host, bool is_nested) {
+  return is_nested ? host.enter_nested() : host.enter();
+}
+
 std::string shortened(const std::string& text) {
   return clean_text(std::string_view(text).substr(0, max_example_bytes));
 }
@@ -58,7 +62,7 @@ error split_router::send(detail::outgoing_request& request, std::function<void(a
   error problem;
   if (slot->local != nullptr) {
     problem = slot->local->send_to_router(request, done, is_nested);
-  } else if (const auto permit = is_nested ? host_->enter_nested() : host_->enter()) {
+  } else if (const auto permit = permit_of(*host_, is_nested)) {
     slot->client->send(std::move(request), std::exchange(done, {}));
   } else {
     problem = permit.error();

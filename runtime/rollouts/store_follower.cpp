@@ -25,6 +25,11 @@ bool has_open_rollout(const plan_map& plans) {
   return std::ranges::any_of(plans, [](const auto& each) { return each.second.latest.is_open(); });
 }
 
+// Another node has the lease, which is no problem.
+error unless_fenced(const error& problem) {
+  return problem.code == errc::fenced ? error{} : problem;
+}
+
 node_report without_counts(node_report report) {
   for (auto& [name, service] : report.services) {
     for (auto& [version, own] : service.versions) own.requests = own.errors = 0;
@@ -173,7 +178,7 @@ error store_follower::hold_lease() {
   if (!has_open_rollout(*deps_.versions.state().plans)) {
     const error problem = lease_ ? std::exchange(lease_, std::nullopt)->release() : error{};
     next_lease_call_ = now;
-    return problem.code == errc::fenced ? error{} : problem;
+    return unless_fenced(problem);
   }
   if (now < next_lease_call_) return {};
   const version_table::identity& node = deps_.versions.node();
@@ -186,12 +191,15 @@ error store_follower::hold_lease() {
     problem = lease_->renew(lease_time);
   } else if (is_free) {
     auto acquired = deps_.store.acquire(lease_name, owner, lease_time);
-    if (acquired) lease_ = *std::move(acquired);
-    if (!acquired) problem = acquired.error();
+    if (acquired) {
+      lease_ = *std::move(acquired);
+    } else {
+      problem = acquired.error();
+    }
   }
   if (problem) lease_.reset();
   if (lease_ || problem) next_lease_call_ = now + lease_period;
-  return problem.code == errc::fenced ? error{} : problem;
+  return unless_fenced(problem);
 }
 
 // A decision counts only if the plan is still the one that was judged, and the lease still this node's.

@@ -19,6 +19,18 @@ constexpr duration start_time =
 // "services/shop/pricing" is known as "shop/pricing".
 std::string name_of(const std::string& path) { return path.substr(path.find('/') + 1); }
 
+std::pair<std::uint32_t, std::uint32_t> rank_among(const node_reports& nodes,
+                                                   const std::string& own,
+                                                   const std::string& service) {
+  std::uint32_t rank = 0;
+  std::uint32_t count = 0;
+  for (const auto& [id, node] : nodes) {
+    if (id == own) rank = count;
+    if (node.services.contains(service)) ++count;
+  }
+  return {rank, count};
+}
+
 }  // namespace
 
 version_table::version_table(std::shared_ptr<detail::supervised_group> root, identity node,
@@ -175,13 +187,8 @@ void version_table::apply_locked() {
   for (auto& [name, each] : services_) {
     if (!each.versions.is_in_use()) continue;
     const plan current = plan_of(name, nodes);
-    versioned_service::surroundings node{
-        host_->now(), state_.now - current.primary_since < keep_previous, {0, 0}};
-    for (const auto& [id, other] : nodes) {
-      if (id == node_.id) node.rank_of_nodes.first = node.rank_of_nodes.second;
-      if (other.services.contains(name)) ++node.rank_of_nodes.second;
-    }
-    each.versions.apply(current, node);
+    each.versions.apply(current, {host_->now(), state_.now - current.primary_since < keep_previous,
+                                  rank_among(nodes, node_.id, name)});
     each.metrics.publish(each.versions, current);
   }
   for (versioned_service& each : retired_) each.apply({}, {host_->now()});

@@ -50,6 +50,52 @@ service_definition at_low_priority(service_definition definition) {
   return definition;
 }
 
+std::vector<std::string> offered_versions(const cluster_view& view, const std::string& prefix) {
+  std::vector<std::string> out;
+  for (const cluster_member& member : view.members) {
+    if (member.name == view.self || member.state != member_state::up) continue;
+    for (const std::string& service : member.services) {
+      if (service.starts_with(prefix) && is_version_name(service.substr(prefix.size())))
+        out.push_back(service.substr(prefix.size()));
+    }
+  }
+  return out;
+}
+
+std::vector<slot_ptr> choices_for_best(const version_routes& routes, const plan& current) {
+  std::vector<slot_ptr> out{routes.primary};
+  for (const auto& [version, slot] : routes.ready) {
+    const bool is_doubted =
+        (current.latest.is_open() && std::ranges::count(current.latest.versions, version) > 0) ||
+        std::ranges::count(current.withdrawn, version) > 0;
+    if (slot->quality && slot != routes.primary && !is_doubted) out.push_back(slot);
+  }
+  std::ranges::stable_sort(out, std::greater(),
+                           [](const slot_ptr& slot) { return slot->quality.value_or(0); });
+  return out;
+}
+
+version_report report_of(const auto& entry, bool is_first) {
+  version_report out{
+      .problem = entry.main.failure.empty() ? entry.shadow.failure : entry.main.failure,
+      .is_model = entry.model.has_value(),
+      .has_shadow = entry.shadow.serves()};
+  if (entry.model && !entry.model->rejection.empty()) out.problem = entry.model->rejection;
+  if (is_first && entry.size && entry.size->memory_bytes == 0)
+    out.problem = "its file is missing or broken";
+  if (entry.main.is_wanted)
+    out.state = entry.main.slot ? version_state::ready : version_state::loading;
+  if (!out.problem.empty()) out.state = version_state::failed;
+  return out;
+}
+
+std::string reason_for_absence(const service_report& own, const std::string& version) {
+  const auto found = own.versions.find(version);
+  if (found == own.versions.end() || found->second.state == version_state::remote)
+    return "no node that this one reaches has it";
+  return found->second.problem.empty() ? "it is loading" : found->second.problem;
+}
+
 }  // namespace
 
 versioned_service::versioned_service(dependencies deps)
@@ -224,9 +270,12 @@ void versioned_service::begin(const std::string& version, entry& target, bool is
       member_of(version, is_shadow), *deps_.owner,
       is_shadow && has_threads ? at_low_priority(*target.definition) : *target.definition,
       is_shadow);
-  if (begun) own.actors = *std::move(begun);
-  // After other errors the node stops, or the next attempt may succeed.
-  if (!begun && begun.error().code == errc::bad_config) fail(version, own, begun.error().text, now);
+  if (begun) {
+    own.actors = *std::move(begun);
+  } else if (begun.error().code == errc::bad_config) {
+    // After other errors the node stops, or the next attempt may succeed.
+    fail(version, own, begun.error().text, now);
+  }
 }
 
 void versioned_service::raise(const std::string& version, entry& target, bool is_shadow,
@@ -281,21 +330,16 @@ void versioned_service::add_remote_versions(version_routes& routes) {
   const detail::group_observer& cluster = *deps_.root->environment().observer;
   if (!cluster.view || !deps_.client || !deps_.definition.codecs.is_serializable()) return;
   const std::string prefix = deps_.name + '@';
-  const cluster_view view = cluster.view();
-  for (const cluster_member& member : view.members) {
-    if (member.name == view.self || member.state != member_state::up) continue;
-    for (const std::string& service : member.services) {
-      const std::string version = service.starts_with(prefix) ? service.substr(prefix.size()) : "";
-      if (!is_version_name(version) || routes.ready.contains(version)) continue;
-      slot_ptr& slot = remote_[version];
-      if (!slot) {
-        slot = std::make_shared<const version_slot>(
-            version_slot{.version = version,
-                         .client = cluster.remote_client(service, deps_.definition.codecs),
-                         .figures = router_->split().figures_of(version)});
-      }
-      routes.ready.emplace(version, slot);
+  for (const std::string& version : offered_versions(cluster.view(), prefix)) {
+    if (routes.ready.contains(version)) continue;
+    slot_ptr& slot = remote_[version];
+    if (!slot) {
+      slot = std::make_shared<const version_slot>(
+          version_slot{.version = version,
+                       .client = cluster.remote_client(prefix + version, deps_.definition.codecs),
+                       .figures = router_->split().figures_of(version)});
     }
+    routes.ready.emplace(version, slot);
   }
   std::erase_if(remote_, [&](const auto& each) { return !routes.ready.contains(each.first); });
 }
@@ -322,15 +366,7 @@ version_routes versioned_service::routes_for(const plan& current) {
   if (routes.primary->version != current.primary ||
       std::ranges::count(routes.candidates, nullptr) > 0)
     routes.candidates.clear();
-  routes.choices = {routes.primary};
-  for (const auto& [version, slot] : routes.ready) {
-    const bool is_doubted =
-        (latest.is_open() && std::ranges::count(latest.versions, version) > 0) ||
-        std::ranges::count(current.withdrawn, version) > 0;
-    if (slot->quality && slot != routes.primary && !is_doubted) routes.choices.push_back(slot);
-  }
-  std::ranges::stable_sort(routes.choices, std::greater(),
-                           [](const slot_ptr& slot) { return slot->quality.value_or(0); });
+  routes.choices = choices_for_best(routes, current);
   return routes;
 }
 
@@ -353,13 +389,8 @@ void versioned_service::apply(const plan& current, const surroundings& node) {
   }
   problem_.clear();
   if (serving == current.primary) return;
-  const service_report own = report();
-  const auto active = own.versions.find(current.primary);
-  std::string reason = "no node that this one reaches has it";
-  if (active != own.versions.end() && active->second.state != version_state::remote)
-    reason = active->second.problem.empty() ? "it is loading" : active->second.problem;
-  problem_ =
-      concat({deps_.name, " runs ", serving, " in place of ", current.primary, ": ", reason});
+  problem_ = concat({deps_.name, " runs ", serving, " in place of ", current.primary, ": ",
+                     reason_for_absence(report(), current.primary)});
 }
 
 std::shared_ptr<detail::start_outcome> versioned_service::awaited() const {
@@ -378,18 +409,7 @@ service_report versioned_service::report() const {
                      .has_cache = options.cache.time_to_live > 0s};
   for (const auto& [version, slot] : remote_) out.versions[version].state = version_state::remote;
   for (const auto& [version, each] : versions_) {
-    if (each.is_removed) continue;
-    version_report own{
-        .problem = each.main.failure.empty() ? each.shadow.failure : each.main.failure,
-        .is_model = each.model.has_value(),
-        .has_shadow = each.shadow.serves()};
-    if (each.model && !each.model->rejection.empty()) own.problem = each.model->rejection;
-    if (version == first_ && each.size && each.size->memory_bytes == 0)
-      own.problem = "its file is missing or broken";
-    if (each.main.is_wanted)
-      own.state = each.main.slot ? version_state::ready : version_state::loading;
-    if (!own.problem.empty()) own.state = version_state::failed;
-    out.versions[version] = std::move(own);
+    if (!each.is_removed) out.versions[version] = report_of(each, version == first_);
   }
   router_->split().visit_figures([&](const std::string& version, const version_figures& figures) {
     const auto found = out.versions.find(version);

@@ -11,7 +11,8 @@ from typing import IO
 
 FINDING = re.compile(r"^(/.+?):\d+:\d+: (?:fatal )?(?:error|warning): .*\[([\w.,+-]+)\]$", re.MULTILINE)
 ERROR = re.compile(r"^(/.+?):\d+:\d+: (?:fatal )?error: ", re.MULTILINE)
-SHALLOW_ANALYSIS = ["-Xclang", "-analyzer-config", "-Xclang", "mode=shallow"]  # `./dev check tidy` has the deep one.
+# Functions that use JSON or maps spend any budget of nodes. `./dev check tidy` has the deep analysis.
+SHALLOW_ANALYSIS = ["-Xclang", "-analyzer-config", "-Xclang", "mode=shallow,max-nodes=5000"]
 
 
 def flags_of(database: Path) -> list[str]:

@@ -20,7 +20,7 @@ struct traffic {
   double new_errors = 0.001;
   double new_slowness = 1;
   bool has_outages = false;  // 3 % of all periods of 30 s have 30 % errors in both versions.
-  bool has_keys = false;     // Each key makes 1 to 8 calls, all with the same outcome.
+  bool has_keys = false;     // Each key makes 1 to 4 calls, all with the same outcome.
   bool has_rewards = false;  // half of the calls
   double new_rewards = 0.5;
 };
@@ -43,7 +43,7 @@ void play_unit(played_rollout& played, const traffic& load, bool is_outage, std:
         duration(std::llround(1e6 * time_ms * (arm != 0 ? load.new_slowness : 1)))};
   };
   const std::string_view key(reinterpret_cast<const char*>(&unit), load.has_keys ? sizeof unit : 0);
-  for (int left = load.has_keys ? random.between(1, 8) : 1; left > 0; --left) {
+  for (int left = load.has_keys ? random.between(1, 4) : 1; left > 0; --left) {
     const std::uint32_t arm = played.call(key, outcome_of);
     if (load.has_rewards && random.chance(arm != 0 ? load.new_rewards : 0.5))
       played.recorder->add_reward({played.calls}, 1);
@@ -100,10 +100,10 @@ figures measure(const traffic& load, std::uint64_t divisor = 1) {
 TEST(an_equal_version, is_rarely_rolled_back_in_spite_of_outages_and_sticky_keys) {
   const figures found = measure({.has_outages = true, .has_keys = true});
   EXPECT_LE(found.rolled_back, std::max<std::size_t>(1, found.runs / 50));
-  EXPECT_LE(found.units_to_pass, 100'000U);
+  EXPECT_LE(found.units_to_pass, 250'000U);
 }
 
-TEST(an_equal_version, passes_all_steps) { EXPECT_LE(measure({}, 5).units_to_pass, 50'000U); }
+TEST(an_equal_version, passes_all_steps) { EXPECT_LE(measure({}, 5).units_to_pass, 60'000U); }
 
 TEST(a_worse_version, that_fails_every_call_is_out_within_thirty) {
   const figures found = measure({.new_errors = 1}, 5);

@@ -41,7 +41,8 @@ TEST_F(routes_of_discovery, name_their_method_their_role_and_their_threads) {
   EXPECT_EQ(rows, (std::vector<row>{
                       {"POST /v1/discover", http_access::local, http_executor::work},
                       {"POST /v1/cache/invalidate", http_access::operator_, http_executor::control},
-                      {"GET /v1/cache/entries", http_access::admin, http_executor::control}}));
+                      {"GET /v1/cache/entries", http_access::admin, http_executor::control},
+                      {"POST /v1/discover/batch", http_access::local, http_executor::work}}));
   EXPECT_TRUE(routes[0].schemas.contains(routes[0].request_body.at(1).schema));
   EXPECT_TRUE(routes[0].schemas.contains(routes[0].response_body.at(0).schema));
   routes[0].on_overload();

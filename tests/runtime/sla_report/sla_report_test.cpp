@@ -78,7 +78,8 @@ TEST(sla_json, an_invalid_report_is_rejected_and_named) {
 TEST(sla_json, rejects_a_text_that_is_too_deep_before_it_is_parsed) {
   const auto read = read_sla_json(std::string(201, '['), "a.json");
   ASSERT_FALSE(read);
-  EXPECT_TRUE(read.error().text.starts_with("a.json: the JSON has a depth of more than 200"));
+  EXPECT_TRUE(read.error().text.starts_with("a.json: "));
+  EXPECT_NE(read.error().text.find("the JSON has a depth of more than 200"), std::string::npos);
 }
 
 TEST(sla_json, reads_a_report_without_a_version_and_rejects_a_newer_one) {
