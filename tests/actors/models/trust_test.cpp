@@ -52,12 +52,13 @@ TEST_F(a_signed_model, is_rejected_with_any_bit_of_a_file_flipped) {
   const std::string package = *pack(model_);
   for (std::size_t bit = 0; bit < 40; ++bit) {
     const char mask = static_cast<char>(1 << (bit % 8));
+    const auto flip = [mask](char& byte) { byte = static_cast<char>(byte ^ mask); };
     std::string in_transit = package;
-    in_transit[package.size() - 1 - bit / 8] ^= mask;
+    flip(in_transit[package.size() - 1 - bit / 8]);
     EXPECT_EQ(problem_of(in_transit), "names is damaged: its SHA-256 is not that of the manifest");
-    model_.files[0].bytes[bit / 8] ^= mask;
+    flip(model_.files[0].bytes[bit / 8]);
     EXPECT_EQ(problem(), "weights is not the file that was signed: it was changed or damaged");
-    model_.files[0].bytes[bit / 8] ^= mask;
+    flip(model_.files[0].bytes[bit / 8]);
   }
 }
 

@@ -1,3 +1,5 @@
+#include <cmath>
+
 #include "actors/rollouts/gate_rule.hpp"
 #include "tests/actors/rollouts/played_rollout.hpp"
 
