@@ -78,7 +78,7 @@ void lasting_group::remove(const std::string& name) {
 }
 
 void lasting_group::add_version(detail::service_definition definition) {
-  add(concat({definition.name, "@", definition.options.version}),
+  add(concat({definition.name, "@", definition.options.version.value_or("")}),
       [definition](supervised_group& target) { target.add_version(definition); });
 }
 

@@ -65,7 +65,8 @@ void version_table::service_added(const std::shared_ptr<detail::supervised_group
   const std::lock_guard hold(lock_);
   const std::string name = name_of(path);
   add_row({name, root_, owner, definition, client});
-  if (!definition.options.version.empty() && definition.codecs.request.type != nullptr) {
+  if (!definition.options.version.value_or("").empty() &&
+      definition.codecs.request.type != nullptr) {
     has_versions_of_program_ = true;
     row_of(name).versions.begin_use();
   }
@@ -89,7 +90,7 @@ void version_table::member_removed(const std::string& path) {
 
 void version_table::add_version(const std::string& path, detail::service_definition definition) {
   const std::string name = name_of(path);
-  const std::string version = definition.options.version;
+  const std::string version = definition.options.version.value_or("");
   wait_for_removal(name, version);
   with_service(name, [&](versioned_service& versions) {
     versions.add(std::move(definition));

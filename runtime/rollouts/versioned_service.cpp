@@ -73,15 +73,16 @@ std::string reason_for_absence(const service_report& own, const std::string& ver
 }  // namespace
 
 versioned_service::versioned_service(dependencies deps)
-    : deps_(std::move(deps)),
-      first_(deps_.definition.options.version.empty() ? default_version
-                                                      : deps_.definition.options.version) {}
+    : deps_(std::move(deps)), first_(deps_.definition.options.version.value_or("")) {
+  if (first_.empty()) first_ = default_version;
+}
 
 void versioned_service::begin_use() {
   if (std::exchange(is_in_use_, true)) return;
   const auto& host = deps_.root->environment().host;
-  router_ = std::make_shared<split_router>(deps_.name, host, deps_.definition.options.shadow,
-                                           deps_.seed, host->parts().log);
+  router_ = std::make_shared<split_router>(
+      deps_.name, host, deps_.definition.options.shadow.value_or(service_shadow{}), deps_.seed,
+      host->parts().log);
   entry& first = versions_[first_] = {.definition = deps_.definition};
   first.main.is_wanted = true;
   if (deps_.client) first.main.actors.client = deps_.client->twin();
@@ -121,7 +122,7 @@ service_definition versioned_service::completed(service_definition definition) c
 }
 
 void versioned_service::add(service_definition definition) {
-  const std::string version = definition.options.version;
+  const std::string version = definition.options.version.value_or("");
   if (!is_version_name(version))
     throw std::invalid_argument(concat({"'", version, "' cannot be a version: ", plain_name_rule}));
   if (const error problem = check_types(definition)) throw std::invalid_argument(problem.text);
@@ -229,7 +230,7 @@ void versioned_service::choose_wanted(const std::string& version, entry& target,
   target.main.is_wanted = version == first_ || (is_allowed && is_needed);
   target.shadow.is_wanted = is_allowed && is_on_trial &&
                             latest.options.kind == rollout_kind::shadow &&
-                            deps_.definition.options.shadow.same;
+                            deps_.definition.options.shadow.has_value();
   for (branch* each : {&target.main, &target.shadow}) {
     if (each->is_down() && (!each->is_wanted || node.now - each->failed > retry_pause))
       each->failure.clear();
@@ -322,7 +323,7 @@ std::shared_ptr<detail::start_outcome> versioned_service::awaited() const {
 service_report versioned_service::report() const {
   const service_options& options = deps_.definition.options;
   service_report out{.first_version = first_,
-                     .is_safe_to_shadow = static_cast<bool>(options.shadow.same),
+                     .is_safe_to_shadow = options.shadow.has_value(),
                      .has_cache = options.cache.time_to_live > 0s};
   for (const auto& [version, slot] : remote_) out.versions[version].state = version_state::remote;
   for (const auto& [version, each] : versions_) {

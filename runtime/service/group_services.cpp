@@ -23,8 +23,8 @@ void check_types_of_options(const service_definition& definition) {
   };
   const service_options& options = definition.options;
   const auto& [request, response] = definition.codecs;
-  if (differs(options.shadow.request_type, request) ||
-      differs(options.shadow.response_type, response) ||
+  const service_shadow shadow = options.shadow.value_or(service_shadow{});
+  if (differs(shadow.request_type, request) || differs(shadow.response_type, response) ||
       differs(options.warm_up.request_type, request)) {
     throw bad_option(definition, "shadow and warm_up must have the types of the service");
   }
@@ -96,6 +96,7 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
   auto child = service_child(parts, in_tree, connections);
   if (!options.direct) child.spec.restart_backoff = member_backoff();
   const std::uint64_t running = options.blocking ? 1 : options.concurrent;
+  const std::string version = options.version.value_or("");
   auto client = std::make_shared<routed_service_client>(routed_service_client::dependencies{
       .name = place.branch,
       .deadline = options.deadline,
@@ -110,7 +111,7 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
       .metrics = policies.metrics,
       .cache = policies.cache,
       .fallback = policies.fallback,
-      .version = options.version.empty() ? std::string(default_version) : options.version});
+      .version = version.empty() ? std::string(default_version) : version});
   const bool has_objective = in_tree.options.objective.latency > duration{0};
   return {{.child = std::move(child),
            .actor = connections.router,

@@ -179,7 +179,7 @@ error check(const service_options& options) {
   if (options.restarts.period <= duration{0} || options.restarts.pause < duration{0}) {
     return reject("restarts: period is above 0, pause is not negative");
   }
-  if (!options.version.empty() && !is_version_name(options.version)) {
+  if (!options.version.value_or("").empty() && !is_version_name(*options.version)) {
     return {errc::bad_config, concat({"version: ", plain_name_rule})};
   }
   return check_policies(options);

@@ -73,8 +73,8 @@ std::shared_ptr<response_cache> make_cache(const interceptor_context& context,
           "modules of the node, and the library troupe::redis");
     }
     connection = parts.interceptors->connect_cache(
-        concat({redis_prefix, context.target.name, options.version.empty() ? "" : "@",
-                options.version, ":"}));
+        concat({redis_prefix, context.target.name, options.version.value_or("").empty() ? "" : "@",
+                options.version.value_or(""), ":"}));
   }
   return std::make_shared<response_cache>(
       response_cache::dependencies{.context = context,

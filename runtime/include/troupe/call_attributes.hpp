@@ -81,7 +81,8 @@ struct linked_attributes : call_attributes {
 /// Returns `own`, with the members of `inherited` for those that have their defaults. Both can cancel.
 [[nodiscard]] inline shared_attributes merged(const shared_attributes& own,
                                               const shared_attributes& inherited) {
-  if (!own || !inherited) return own ? own : inherited;
+  if (!own) return inherited;
+  if (!inherited) return own;
   const bool takes_caller = own->caller.empty() && !inherited->caller.empty();
   const bool takes_key = own->routing_key.empty() && !inherited->routing_key.empty();
   const bool takes_priority =

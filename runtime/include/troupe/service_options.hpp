@@ -107,7 +107,7 @@ struct service_fallback {
 
 /// How the responses of a shadow are compared. `safe_to_shadow` of <troupe/rollouts.hpp> makes it.
 struct service_shadow {
-  const std::type_info* request_type = nullptr;  // null: the service must not be shadowed
+  const std::type_info* request_type = nullptr;
   const std::type_info* response_type = nullptr;
   std::function<bool(const void* primary, const void* shadow)> same = {};
   std::function<std::string(const void*)> request_text = {};
@@ -150,11 +150,11 @@ struct service_options {
   // replaced. After half of this time it is told to stop. 0: never.
   duration hang_time = std::chrono::seconds(4);
   // The rest is for versions (docs/rollouts.md), and has no keys in the configuration.
-  std::string version = {};  // empty stands for "1.0"
+  std::optional<std::string> version = {};  // `nullopt` and an empty text stand for "1.0"
   // Calls that ask for the version "best" get the one with the highest quality that is fast enough. They
   // choose among the active version, for which the default is 0, and those that have a quality.
   std::optional<double> quality = {};
-  service_shadow shadow = {};
+  std::optional<service_shadow> shadow = {};  // Without it, the service must not be shadowed.
   service_warm_up warm_up = {};
 };
 
