@@ -87,7 +87,7 @@ void measure_gate(rollouts_handle& rollouts) {
 }
 
 std::size_t heap_kib() {
-  ::poll(nullptr, 0, 1000);  // The last version ends meanwhile.
+  ::poll(nullptr, 0, 7000);  // The timers of a stop hold the memory of its supervisors for 5 s.
   std::size_t bytes = 0;
   MallocExtension::instance()->GetNumericProperty("generic.current_allocated_bytes", &bytes);
   return bytes / 1024;
