@@ -27,6 +27,11 @@ auto permit_of(detail::service_host& host, bool is_nested) {
   return is_nested ? host.enter_nested() : host.enter();
 }
 
+std::shared_ptr<detail::outgoing_request> copy_for(const slot_ptr& shadow,
+                                                   const detail::outgoing_request& request) {
+  return shadow ? std::make_shared<detail::outgoing_request>(request) : nullptr;
+}
+
 std::string shortened(const std::string& text) {
   return clean_text(std::string_view(text).substr(0, max_example_bytes));
 }
@@ -44,7 +49,7 @@ error split_router::send(detail::outgoing_request& request, std::function<void(a
   const slot_ptr slot = chosen->slot;
   if (attributes.receipt) *attributes.receipt = {slot->version, request.id};
   request.attributes = detail::passed_on(request.attributes);
-  const auto copy = chosen->shadow ? std::make_shared<detail::outgoing_request>(request) : nullptr;
+  const auto copy = copy_for(chosen->shadow, request);
   if (slot->local != nullptr) {
     ++open_requests_;
     slot->local->cover_by_fallback(request, done);
