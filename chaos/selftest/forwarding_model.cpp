@@ -59,7 +59,8 @@ class discovery_prediction {
     if (budget > settings_.discovery.deadline_limit) return failure(errc::bad_input);
     const auto waited = now_ - plan_.request.received;
     if (waited <= budget / 2 || waited <= settings_.admission.target) return std::nullopt;
-    events_.add(now_, "a counts a rejection");
+    // A client that allows less than half of the usual time does not spend the error budget.
+    if (budget >= settings_.discovery.deadline / 2) events_.add(now_, "a counts a rejection");
     return failure(errc::overloaded);
   }
 

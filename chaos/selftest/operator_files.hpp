@@ -132,7 +132,13 @@ using values_by_key = std::map<std::string_view, std::vector<std::string>>;
           {"ingest.group_budget_bytes", {"1MiB", "64MiB"}},
           {"ingest.group_budget_messages", {"16", "100000"}},
           {"ingest.stream_budget_bytes", {"4KiB", "1MiB"}},
-          {"ingest.message_limit_bytes", {"64B", "64KiB"}}};
+          {"ingest.message_limit_bytes", {"64B", "64KiB"}},
+          {"rollouts.ready_time", {"1s", "1m"}},
+          {"rollouts.keep_previous", {"1m", "1h"}},
+          {"models.require_signatures", {"true", "false"}},
+          {"models.trusted_keys", {"[]", "[a]"}},
+          {"models.revoked_keys", {"[]", "[a, b]"}},
+          {"models.max_bytes", {"1MiB", "64MiB"}}};
 }
 
 }  // namespace troupe::chaos

@@ -10,6 +10,6 @@ set_tests_properties(inputs.labelled inputs.reported PROPERTIES LABELS data)
 foreach(script limits saved_files reported_files)
   add_test(NAME inputs.${script} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}.py -v)
   set_tests_properties(inputs.${script} PROPERTIES LABELS integration SKIP_RETURN_CODE 77 TIMEOUT 600 ENVIRONMENT
-    "TROUPE=$<TARGET_FILE:troupe>;TROUPE_CHAOS=$<TARGET_FILE:troupe-chaos>;TROUPE_SANITIZE=$<$<BOOL:${TROUPE_SANITIZE}>:1>")
+    "TROUPE=$<TARGET_FILE:troupe>;TROUPE_CHAOS=$<TARGET_FILE:troupe-chaos>;TROUPE_SANITIZE=${TROUPE_SANITIZE}")
 endforeach()
 set_tests_properties(inputs.reported_files PROPERTIES LABELS data)

@@ -1,3 +1,5 @@
+#include <troupe/module.hpp>
+
 #include <atomic>
 #include <thread>
 
