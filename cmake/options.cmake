@@ -35,6 +35,13 @@ if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release)
 endif()
 
+# GCC collects its garbage from 128 MB on, which nearly every source that sees CAF exceeds.
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT CMAKE_CXX_CLANG_TIDY)
+  add_compile_options(--param=ggc-min-heapsize=786432)
+endif()
+# __FILE__ is the same in every checkout, so that they can share ccache's objects.
+add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
+
 # ccache makes every build after the first one cheap; it is used where it is found.
 find_program(TROUPE_CCACHE ccache)
 if(TROUPE_CCACHE)

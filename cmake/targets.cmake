@@ -10,7 +10,8 @@ endfunction()
 
 function(troupe_optimize_by_folder target)
   file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
-  if(folder MATCHES "^(runtime|chaos)/(.*/)?(app|cli|config|models|page|report|sla_report|selftest)(/|$)")
+  if(folder MATCHES "^(runtime|chaos)/(.*/)?(app|cli|config|models|page|report|sla_report|selftest)(/|$)"
+     OR folder MATCHES "^chaos/(live|discovery|services)$")
     troupe_optimize_less(${target})
   endif()
 endfunction()

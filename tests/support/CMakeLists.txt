@@ -14,5 +14,6 @@ target_compile_options(troupe_test_packets PRIVATE -fPIE)
 if(TROUPE_SANITIZE)
   target_compile_options(troupe_test_packets PRIVATE -fno-sanitize=null)
 endif()
-target_precompile_headers(troupe_test_packets PRIVATE <gtest/gtest.h> <caf/all.hpp>
+target_precompile_headers(troupe_test_packets PRIVATE <gtest/gtest.h> <caf/all.hpp> <nlohmann/json.hpp>
+  <filesystem> <fstream> <future> <ranges> <stop_token> <thread>
   <algorithm> <array> <chrono> <functional> <map> <memory> <optional> <random> <set> <span> <string> <variant> <vector>)
