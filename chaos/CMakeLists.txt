@@ -3,9 +3,9 @@ add_subdirectory(engine)
 # The simulation kit for programs (runtime/include/troupe/simulation.hpp). Only it and the engine are installed.
 troupe_actor_library(troupe_simulation
   SOURCES kit/defined_workload.cpp kit/exploration.cpp kit/lasting_group.cpp kit/program_node.cpp kit/random_faults.cpp
-          kit/service_world.cpp kit/simulated_client.cpp kit/simulation_api.cpp kit/cluster_surroundings.cpp
+          kit/service_world.cpp kit/simulated_client.cpp kit/simulation_api.cpp kit/cluster_surroundings.cpp kit/recent_spans.cpp
           cli/explain.cpp cli/chaos_main.cpp
-  LIBRARIES troupe_chaos_engine)
+  LIBRARIES troupe_chaos_engine troupe_core_tracing)
 target_link_libraries(troupe_simulation PRIVATE $<BUILD_INTERFACE:CLI11::CLI11>)
 
 if(TARGET troupe_cluster_state)

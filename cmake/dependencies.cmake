@@ -51,6 +51,8 @@ troupe_package(xxhash DEBIAN libxxhash-dev TARGETS troupe_xxhash LIBRARY xxhash 
 troupe_package(sodium DEBIAN libsodium-dev TARGETS troupe_sodium LIBRARY sodium HEADER sodium.h)
 # The cache that nodes share, in Redis
 troupe_package(hiredis DEBIAN libhiredis-dev TARGETS troupe_hiredis LIBRARY hiredis HEADER hiredis/hiredis.h)
+# Topics of Kafka
+troupe_package(rdkafka DEBIAN librdkafka-dev TARGETS troupe_rdkafka LIBRARY rdkafka HEADER librdkafka/rdkafka.h)
 # The allocator of our programs: an eighth to a fifth less processor time than malloc of glibc
 troupe_package(tcmalloc DEBIAN libgoogle-perftools-dev TARGETS troupe_tcmalloc LIBRARY tcmalloc_minimal
   HEADER gperftools/tcmalloc.h)

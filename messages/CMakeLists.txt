@@ -4,6 +4,8 @@ troupe_library(troupe_messages
   SOURCES ids.cpp error.cpp objective.cpp breaker_state.cpp hex.cpp number_text.cpp rng.cpp text.cpp
           json_limits.cpp clean_text.cpp output_file.cpp)
 
+troupe_library(troupe_spans SOURCES span.cpp LIBRARIES troupe_messages)
+
 # The reader of the tables and small files that people save.
 troupe_library(troupe_tables
   SOURCES tables/saved_text.cpp tables/numbers.cpp tables/written_time.cpp tables/times.cpp tables/table.cpp
@@ -22,3 +24,4 @@ troupe_library(troupe_protobuf_limits SOURCES protobuf_limits.cpp LIBRARIES trou
 troupe_proto_library(troupe_proto messages/discovery)
 troupe_proto_library(troupe_forwarding_proto messages/discovery/forwarding)
 troupe_proto_library(troupe_cluster_proto messages/cluster)
+troupe_proto_library(troupe_otlp_proto messages/tracing/otlp)

@@ -65,6 +65,9 @@ class local_services : public interface {
                          time_point valid_until) = 0;
   /// The number of open requests, also of those that never left the node.
   [[nodiscard]] virtual std::uint32_t load() const = 0;
+  /// Writes and reads the `kept_traces` of heartbeats.
+  virtual void add_kept_traces(wire::Heartbeat& /*sent*/) {}
+  virtual void keep_traces(const wire::Heartbeat& /*received*/) {}
 };
 
 struct store_request {

@@ -63,6 +63,7 @@ void membership::link_down(const std::string& name) {
 void membership::receive(const std::string& name, wire::Heartbeat heartbeat) {
   auto* peer = table_.find(name);
   if (peer == nullptr || !peer->link) return;
+  context_.services.keep_traces(heartbeat);
   if (heartbeat.wants_view()) {
     wire::Frame frame;
     frame.mutable_view()->set_complete(has_view_);
@@ -264,6 +265,7 @@ void membership::send_heartbeats() {
   const auto* source =
       differing.empty() ? nullptr : differing[context_.random.below(differing.size())];
   auto frame = make_heartbeat();
+  context_.services.add_kept_traces(*frame.mutable_heartbeat());
   for (const auto& [name, peer] : table_.all()) {
     frame.mutable_heartbeat()->set_wants_view(&peer == source);
     if (peer.link) send_(name, frame);

@@ -96,11 +96,17 @@ error outgoing_calls::send(open_call& open, const route& chosen) {
   auto& call = *open.frame.mutable_call();
   call.set_target(chosen.target.node->name());
   call.set_remaining_ns((open.request.deadline - context_.now).count());
-  if (auto problem = send_(chosen.hop->name(), open.frame)) return problem;
+  const auto& observer = open.request.observer;
+  const std::uint64_t span = observer ? observer->begin(call.target(), context_.now) : 0;
+  if (observer) call.mutable_position()->set_span(span);
+  if (auto problem = send_(chosen.hop->name(), open.frame)) {
+    if (observer) observer->end(span, problem.code, false, context_.now);
+    return problem;
+  }
   if (!chosen.hop->is_self) context_.count(event::call_sent);
   open.is_repeatable = chosen.target.offer->repeatable() && !is_keyed(*chosen.target.offer) &&
                        !open.request.has_one_attempt;
-  open.attempts.push_back({chosen.hop->name(), call.target()});
+  open.attempts.push_back({chosen.hop->name(), call.target(), span});
   calls_by_hop_[chosen.hop->name()].insert(call.id());
   return {};
 }
@@ -228,6 +234,8 @@ void outgoing_calls::receive(const std::string& name, wire::Reply reply) {
   const auto ended = end_attempt(open, name);
   if (!ended) return;
   const auto code = error_in(reply).code;
+  if (const auto& observer = open.request.observer)
+    observer->end(ended->span, reply.misrouted() ? errc::cancelled : code, true, context_.now);
   if (code != errc::unavailable && code != errc::overloaded && code != errc::stopping)
     return finish(open, std::move(reply));
   if (!reply.misrouted()) open.rejected_by.push_back(ended->target);
@@ -241,7 +249,9 @@ void outgoing_calls::link_down(const std::string& name) {
       concat({"the link to ", name, " was lost, and the request may have been executed"});
   while (calls_by_hop_.contains(name)) {
     auto& open = calls_.at(*calls_by_hop_.at(name).begin());
-    end_attempt(open, name);
+    const std::uint64_t span = end_attempt(open, name).value().span;
+    if (const auto& observer = open.request.observer)
+      observer->end(span, errc::unavailable, false, context_.now);
     if (!open.attempts.empty()) continue;
     if (open.is_repeatable && budget_.try_take(extra::retry, context_.now)) {
       context_.count(event::retry);

@@ -10,6 +10,15 @@
 
 namespace troupe::cluster {
 
+/// Learns of the attempts of a call whose trace is recorded.
+class attempt_observer : public interface {
+ public:
+  /// Returns the span of the attempt.
+  [[nodiscard]] virtual std::uint64_t begin(const std::string& target, time_point now) = 0;
+  /// Is not called for attempts that are under way when the call ends.
+  virtual void end(std::uint64_t span, errc code, bool has_reply, time_point now) = 0;
+};
+
 struct call_request {
   wire::Call call;  // If it has a target, no other member is chosen.
   time_point deadline;
@@ -25,6 +34,7 @@ struct call_request {
   // The service on this node has rejected it. That is the reply if no other member can take it.
   error local_rejection = {};
   std::stop_token cancel = {};  // It may be stopped only within `cluster_state::run`.
+  std::shared_ptr<attempt_observer> observer = {};
 };
 
 /// Brings each call to a member that runs its service, and gives it exactly one reply by its deadline.
@@ -62,6 +72,7 @@ class outgoing_calls {
   struct attempt {
     std::string hop;  // the target, or the member that relays
     std::string target;
+    std::uint64_t span = 0;
   };
   struct open_call {
     call_request request;  // Its call has moved into the frame.

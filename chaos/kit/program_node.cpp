@@ -9,9 +9,11 @@ namespace troupe::chaos {
 
 program_node::program_node(std::uint32_t number, const simulated_environment& environment,
                            options settings, std::vector<module_definition> modules,
-                           const std::string& name, cluster_surroundings& surroundings)
+                           const std::string& name, cluster_surroundings& surroundings,
+                           std::function<void(detail::tracer&)> prepare_tracer)
     : simulated_node(number, environment, {.settings = settings}),
       modules_(std::move(modules)),
+      prepare_tracer_(std::move(prepare_tracer)),
       host_(std::make_shared<lasting_host>(number, environment.sim.system())),
       members_(std::make_shared<lasting_group>(host_)),
       services_(members_) {
@@ -49,6 +51,7 @@ options program_node::confined(options wanted) const {
 std::unique_ptr<detail::node_core> program_node::make_core(detail::tree_hooks hooks) {
   ended_core_.reset();
   if (hooks.simulated) hooks.simulated->surroundings = surroundings_;
+  if (hooks.simulated) hooks.simulated->prepare_tracer = prepare_tracer_;
   return std::make_unique<detail::node_core>(
       settings(), detail::module_factories(modules_, {detail::make_service_module}),
       std::move(hooks));

@@ -17,7 +17,8 @@ class program_node final : public simulated_node {
  public:
   program_node(std::uint32_t number, const simulated_environment& environment, options settings,
                std::vector<module_definition> modules, const std::string& name,
-               cluster_surroundings& surroundings);
+               cluster_surroundings& surroundings,
+               std::function<void(detail::tracer&)> prepare_tracer);
 
   [[nodiscard]] group& services() noexcept { return services_; }
   [[nodiscard]] const std::shared_ptr<lasting_host>& host() const noexcept { return host_; }
@@ -33,6 +34,7 @@ class program_node final : public simulated_node {
   [[nodiscard]] options confined(options wanted) const;
 
   const std::vector<module_definition> modules_;
+  const std::function<void(detail::tracer&)> prepare_tracer_;
   std::optional<temporary_folder> folder_;  // for the store; only modules can have one
   detail::simulated_services surroundings_;
   std::string store_file_;

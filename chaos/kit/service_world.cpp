@@ -1,5 +1,7 @@
 #include "chaos/kit/service_world.hpp"
 
+#include <troupe/support/mix.hpp>
+
 #include <algorithm>
 #include <optional>
 #include <stdexcept>
@@ -7,6 +9,8 @@
 
 #include "chaos/engine/scenario/scenario_reader.hpp"
 #include "chaos/kit/simulated_client.hpp"
+#include "runtime/http/http_rules.hpp"
+#include "runtime/telemetry/tracer.hpp"
 
 namespace troupe::detail {
 
@@ -39,7 +43,12 @@ chaos::program_node& service_world::start_node(const std::string& name,
   if (has_node(name)) {
     throw std::logic_error("the node '" + name + "' runs already: name its modules the first time");
   }
-  auto& added = add_node<chaos::program_node>(options_.settings, modules, name, surroundings_);
+  const auto prepare_tracer = [this, name](tracer& traces) {
+    traces.describe({.program = "simulation", .node = name});
+    if (options_.records_traces) spans_.watch(traces);
+  };
+  auto& added = add_node<chaos::program_node>(options_.settings, modules, name, surroundings_,
+                                              prepare_tracer);
   const auto& observed = added.observed();
   added.start();
   const auto has_started = [&] { return added.is_up() || !observed.start_problem.empty(); };
@@ -77,7 +86,11 @@ void service_world::request(const std::string& name, const http_request& sent,
   chaos::send_http(port, sent, [this, done = std::move(done)](result<http_response> response) {
     --open_http_requests_;
     log().add_to_hash(response ? static_cast<std::uint64_t>(response->status) : 0);
+    const http_request head{.headers = response ? response->headers : http_fields{}};
+    const trace_id outer = std::exchange(
+        answered_trace_, http::parse_traceparent(head.header("traceparent").value_or("")));
     done(std::move(response));
+    answered_trace_ = outer;
   });
 }
 
@@ -124,6 +137,12 @@ void service_world::violate(const std::string& rule) {
   auto& violations = history().violations;
   const bool is_known = std::ranges::count(violations, rule, &chaos::violation::text) > 0;
   if (!is_known && violations.size() < max_violations) violations.push_back({invariant_, rule});
+  if (options_.records_traces && report_.trace.empty() && answered_trace_ != trace_id{})
+    report_.trace = spans_.waterfall_of(answered_trace_);
+}
+
+trace_id service_world::trace_of(std::uint64_t request_number) const {
+  return {mix(options_.seed, request_number), mix(~options_.seed, request_number)};
 }
 
 void service_world::send_next(const any_load& load, rng& random) {
@@ -157,14 +176,17 @@ void service_world::send(const any_load& load, any_value request) {
       ++report_.errors[std::string(to_string(record.code))];
     }
     if (!load.on_response) return;
+    const trace_id outer = std::exchange(answered_trace_, trace_of(index + 1));
     try {
       load.on_response(request, response);
     } catch (const std::exception& thrown) {
       violate(std::string("on_response threw: ") + thrown.what());
     }
+    answered_trace_ = outer;
   };
   load.client->send({.content = request,
                      .deadline = load.client->now() + load.deadline,
+                     .trace = trace_of(index + 1),
                      .attributes = load.attributes},
                     on_response);
 }
@@ -229,6 +251,8 @@ void service_world::count_events() {
     ++report_.requests;
     report_.unanswered += record.answer_count == 0 ? 1U : 0U;
     report_.answered_twice += record.answer_count > 1 ? 1U : 0U;
+    if (record.answer_count != 1 && answered_trace_ == trace_id{})
+      answered_trace_ = trace_of(record.number);
   }
   if (report_.unanswered + report_.answered_twice > 0)
     violate("each request has exactly one response");

@@ -13,6 +13,7 @@
 #include "chaos/engine/runner/schedule.hpp"
 #include "chaos/engine/simulator/simulated_world.hpp"
 #include "chaos/kit/program_node.hpp"
+#include "chaos/kit/recent_spans.hpp"
 
 namespace troupe::detail {
 
@@ -72,6 +73,7 @@ class service_world final : public chaos::simulated_world {
   [[nodiscard]] result<Value> await(
       const std::function<void(std::function<void(result<Value>)>)>& begin);
   void count_events();
+  [[nodiscard]] trace_id trace_of(std::uint64_t request_number) const;
 
   const simulation_options options_;
   const std::size_t actors_before_;
@@ -87,6 +89,8 @@ class service_world final : public chaos::simulated_world {
   std::uint64_t open_http_requests_ = 0;
   std::string invariant_ = "rules_hold";
   std::unique_ptr<chaos::schedule> planned_faults_;  // while `run` plays and after that
+  chaos::recent_spans spans_;
+  trace_id answered_trace_;  // while the program looks at a response
   simulation_report report_;
 };
 

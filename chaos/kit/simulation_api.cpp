@@ -84,6 +84,8 @@ std::ostream& operator<<(std::ostream& out, const simulation_report& report) {
   for (const auto& [code, count] : report.errors) {
     out << "  error " << code << ": " << count << " responses\n";
   }
+  if (!report.trace.empty())
+    out << "  the first request that broke a rule has the " << report.trace;
   return out;
 }
 

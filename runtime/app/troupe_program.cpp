@@ -2,6 +2,7 @@
 
 #include <troupe/discovery.hpp>
 #include <troupe/models.hpp>
+#include <troupe/tracing.hpp>
 
 namespace troupe::app {
 
@@ -14,6 +15,7 @@ program troupe_program() {
           .modules = {{discovery_module(), discovery_commands},
                       {models_module(), models_commands},
                       {rollouts_module(), rollouts_commands},
+                      {tracing_module(), tracing_commands},
                       {cluster_module(when_unconfigured::alone), cluster_commands},
                       {store_module(), store_commands}},
           .examples = "  troupe discover capture.pcap",

@@ -2,6 +2,8 @@
 
 #include <troupe/support/text.hpp>
 
+#include "runtime/cluster/hop_spans.hpp"
+
 namespace troupe::cluster {
 namespace {
 
@@ -21,6 +23,7 @@ wire::Call make_call(const std::string& service, const detail::service_codecs& c
   call.set_caller(attributes.caller);
   call.set_routing_key(attributes.routing_key);
   call.set_version(attributes.version);
+  call.set_trace_state(attributes.trace_state);
   call.set_wants_version(attributes.receipt != nullptr);
   if (priority == call_priority::background) call.set_priority(wire::Call::BACKGROUND);
   if (priority == call_priority::urgent) call.set_priority(wire::Call::URGENT);
@@ -36,12 +39,14 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
   call.set_key(key);
   call.set_target(target->calls.member);
   call.set_payload(*std::move(payload));
+  auto spans = hop_spans::start(target->hub->traces, request.trace, call);
   // The attributes may hold what forwards a cancellation.
-  auto respond = [target, attributes = request.attributes, id = request.id,
+  auto respond = [target, spans, attributes = request.attributes, id = request.id,
                   caller =
                       detail::watched_callback(target->hub->watch.get(), request.deadline,
                                                std::move(done))](const wire::Reply& reply) mutable {
     auto problem = error_in(reply);
+    if (spans) spans->finish(problem.code);
     auto callback = caller.take();
     // Without a callback, the caller has had its response, and may use the receipt again.
     if (callback && attributes && attributes->receipt) *attributes->receipt = {reply.version(), id};
@@ -59,7 +64,8 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
                      .cancels_if_local = target->calls.cancels_if_local,
                      .prefers_local = prefers_local,
                      .local_rejection = std::move(local_rejection),
-                     .cancel = detail::or_defaults(request.attributes).cancel});
+                     .cancel = detail::or_defaults(request.attributes).cancel,
+                     .observer = std::move(spans)});
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 
 #include <utility>
 
+#include "runtime/cluster/hop_spans.hpp"
 #include "runtime/cluster/store_requests.hpp"
 #include "runtime/node/scheduler.hpp"
 #include "runtime/store/shared_state.hpp"
@@ -31,6 +32,14 @@ cluster_driver::~cluster_driver() {
   for (const auto& [name, service] : desired_->services) service->set_lease(0, {});
   hub_->view->update(
       [](cluster_view& view) { view.problem = "the links of this node do not run"; });
+}
+
+void cluster_driver::add_kept_traces(wire::Heartbeat& sent) {
+  if (hub_->traces) write_kept_traces(*hub_->traces, sent);
+}
+
+void cluster_driver::keep_traces(const wire::Heartbeat& received) {
+  if (hub_->traces) read_kept_traces(*hub_->traces, received);
 }
 
 void cluster_driver::apply_desired_state() {

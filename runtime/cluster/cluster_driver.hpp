@@ -50,6 +50,8 @@ class cluster_driver final : private local_services, private lease_store {
                local_services::callback done) override;
   void set_lease(const std::string& name, std::uint64_t fencing, time_point valid_until) override;
   [[nodiscard]] std::uint32_t load() const override;
+  void add_kept_traces(wire::Heartbeat& sent) override;
+  void keep_traces(const wire::Heartbeat& received) override;
   void execute(store_request request, lease_store::callback done) override;
 
   const caf::actor_addr actor_;

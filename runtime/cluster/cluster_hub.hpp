@@ -58,6 +58,7 @@ struct cluster_hub {
   const cluster_section settings;
   const std::shared_ptr<detail::service_host> host;
   const logger log;
+  const std::shared_ptr<detail::tracer> traces = host->parts().traces;
   const durable_store store;
   std::shared_ptr<detail::simulated_links> simulated;  // null in a real node
   const std::shared_ptr<detail::watchdog> watch = host->watch();

@@ -62,9 +62,11 @@ void withdraw_services(const std::shared_ptr<cluster_hub>& hub, const std::strin
 
 std::shared_ptr<detail::service_client> client_of(const std::shared_ptr<cluster_hub>& hub,
                                                   const std::string& name,
-                                                  const detail::service_codecs& codecs) {
-  return std::make_shared<cluster_client>(std::make_shared<cluster_client::target>(
-      cluster_client::target{.hub = hub, .service = name, .codecs = codecs, .calls = {}}));
+                                                  const detail::service_codecs& codecs,
+                                                  const std::string& member) {
+  return std::make_shared<cluster_client>(
+      std::make_shared<cluster_client::target>(cluster_client::target{
+          .hub = hub, .service = name, .codecs = codecs, .calls = {.member = member}}));
 }
 
 }  // namespace
@@ -149,8 +151,12 @@ void cluster_module::add_services(group& root) {
   *root.implementation()->environment().observer = {
       .service_added = std::bind_front(add_service, hub),
       .member_removed = std::bind_front(withdraw_services, hub),
-      .remote_client = std::bind_front(client_of, hub),
-      .view = [hub] { return *hub->view->get(); }};
+      .remote_client =
+          [hub](const std::string& name, const detail::service_codecs& codecs) {
+            return client_of(hub, name, codecs, {});
+          },
+      .view = [hub] { return *hub->view->get(); },
+      .member_client = std::bind_front(client_of, hub)};
   if (socket_)
     hub->log.info("cluster_listening",
                   {{"name", hub->identity.name},

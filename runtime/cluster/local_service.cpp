@@ -3,6 +3,7 @@
 #include <troupe/module/actor_base.hpp>
 #include <troupe/support/text.hpp>
 
+#include "runtime/cluster/hop_spans.hpp"
 #include "runtime/cluster/key_runner.hpp"
 
 namespace troupe::cluster {
@@ -15,7 +16,8 @@ detail::shared_attributes attributes_of(const wire::Call& call, const std::stop_
   call_attributes out{.caller = call.caller(),
                       .routing_key = call.routing_key(),
                       .cancel = cancel,
-                      .version = call.version()};
+                      .version = call.version(),
+                      .trace_state = call.trace_state()};
   if (call.wants_version()) out.receipt = std::make_shared<call_receipt>();
   if (call.priority() == wire::Call::BACKGROUND) out.priority = call_priority::background;
   if (call.priority() == wire::Call::URGENT) out.priority = call_priority::urgent;
@@ -116,7 +118,7 @@ void local_service::execute(wire::Call call, time_point deadline, key_state stat
   client->send({.content = *std::move(content),
                 .deadline = deadline,
                 .id = {call.request_id()},
-                .trace = {call.trace_high(), call.trace_low()},
+                .trace = trace_in(call),
                 .attributes = std::move(attributes)},
                respond);
 }
@@ -127,6 +129,7 @@ void local_service::set_lease(std::uint64_t fencing, time_point valid_until) con
   detail::outgoing_request notice{.content = {}, .deadline = client->now() + std::chrono::hours(1)};
   // With them it is accepted while the node stops.
   client->host().assign_ids(notice.id, notice.trace);
+  notice.trace.position = trace_position::untraced();
   client->send(std::move(notice), [](const any_result&) {});
 }
 

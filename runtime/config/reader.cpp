@@ -1,5 +1,6 @@
 #include "runtime/config/reader.hpp"
 
+#include <troupe/support/text.hpp>
 #include <troupe/tables/saved_text.hpp>
 #include "runtime/config/in_quotes.hpp"
 #include "runtime/config/objectives.hpp"
@@ -14,6 +15,7 @@
 #include <map>
 #include <optional>
 #include <sstream>
+#include <utility>
 
 namespace troupe {
 namespace {
@@ -48,12 +50,18 @@ class collector final : public YAML::EventHandler {
   }
   void OnDocumentEnd() override {}
   void OnMapEnd() override {
+    if (record_) return end_record();
     if (in_collection_) return end_collection();
     field_.reset();
     if (--depth_ < 2) section_.reset();
     key_.reset();
   }
-  void OnSequenceEnd() override { end_collection(); }
+  void OnSequenceEnd() override {
+    if (!field_list_) return end_collection();
+    const std::string joined = join(*field_list_, ", ");
+    field_list_.reset();
+    take_element(collection_mark_, joined);
+  }
 
   void OnNull(const YAML::Mark& mark, YAML::anchor_t /*anchor*/) override {
     if (in_collection_) throw rejection{line_of(mark), key_prefix() + "a value is missing"};
@@ -94,8 +102,7 @@ class collector final : public YAML::EventHandler {
 
  private:
   bool begin_collection(const YAML::Mark& mark, bool is_map) {
-    if (in_collection_)
-      throw rejection{line_of(mark), key_prefix() + "a list or a map holds only single values"};
+    if (in_collection_) return begin_nested(mark, is_map);
     if (depth_ != 2 || !key_ || has_fields() || !takes_collection || !takes_collection(name()))
       return false;
     collection = {.is_map = is_map};
@@ -103,8 +110,31 @@ class collector final : public YAML::EventHandler {
     return in_collection_ = true;
   }
 
+  // An entry of a map may have fields, which become the entries "name.field". The value of a field may be a
+  // list, which becomes one text with commas.
+  bool begin_nested(const YAML::Mark& mark, bool is_map) {
+    if (!field_ || field_list_ || is_map == record_.has_value())
+      throw rejection{line_of(mark), key_prefix() + "a list or a map holds only single values"};
+    if (is_map) {
+      record_ = std::exchange(field_, std::nullopt);
+      values_before_record_ = collection.values.size();
+    } else {
+      field_list_.emplace();
+    }
+    return true;
+  }
+
+  void end_record() {
+    field_ = std::exchange(record_, std::nullopt);
+    if (collection.values.size() == values_before_record_)
+      throw rejection{key_line_, key_prefix() + "it has no fields"};
+    field_.reset();
+  }
+
   void take_element(const YAML::Mark& mark, const std::string& value) {
-    if (collection.is_map && !field_) return begin(field_, mark, value);
+    if (field_list_) return field_list_->push_back(value);
+    if (collection.is_map && !field_)
+      return begin(field_, mark, record_ ? concat({*record_, ".", value}) : value);
     if (collection.values.size() >= config_text_limit::settings)
       throw rejection{line_of(mark), key_prefix() + "more than 4096 values"};
     collection.values.emplace_back(field_.value_or(""), value);
@@ -183,6 +213,9 @@ class collector final : public YAML::EventHandler {
   std::optional<std::string> key_;
   std::optional<std::string> field_;  // in the sections `objectives` and `services`, and in a map
   bool in_collection_ = false;
+  std::optional<std::string> record_;  // the entry of a map whose fields are being read
+  std::size_t values_before_record_ = 0;
+  std::optional<std::vector<std::string>> field_list_;
   YAML::Mark collection_mark_;
   std::size_t key_line_ = 0;
   std::map<std::string, std::size_t> seen_;

@@ -1,11 +1,15 @@
 #include "runtime/http/connection.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <new>
 #include <utility>
 
 #include "runtime/http/http_rules.hpp"
 #include "runtime/http/responses.hpp"
+#include "runtime/telemetry/trace_state.hpp"
+#include "runtime/telemetry/tracer.hpp"
 
 namespace troupe::http {
 namespace {
@@ -28,6 +32,23 @@ bool try_append(std::string& bytes, const std::string& more) try {
   return true;
 } catch (const std::bad_alloc&) {
   return false;
+}
+
+std::string trace_state_of(const http_request& head) {
+  std::string members;
+  for (const auto& [name, value] : head.headers) {
+    if (equal_ignoring_case(name, "tracestate")) members.append(value).append(",");
+  }
+  return tracing::clean_state(members);
+}
+
+// The path of the route stands for that of the request, which may have ids in it.
+tracing::operation operation_of(const http_route& route, const std::string& name) {
+  return {.name = name,
+          .kind = tracing::span_kind::server,
+          .attributes = {{"http.request.method", route.method}, {"http.route", route.path}},
+          .histogram = "troupe_http_request_seconds",
+          .label = {"endpoint", route.name}};
 }
 
 }  // namespace
@@ -105,8 +126,41 @@ std::optional<http_response> connection::check_head() {
   auto attributes = parse_attributes(head, is_user ? summary().user : summary().client);
   if (!attributes) return error_response(attributes.error());
   request_->attributes = *std::move(attributes);
+  begin_span();
   request_->expects_continue = head.header("Expect").has_value();
   return std::nullopt;
+}
+
+void connection::begin_span() {
+  trace_id& trace = summary().ids.trace;
+  std::string& state = request_->trace_state;
+  if (trace.position.is_decided) {  // The state counts only with a valid parent.
+    request_->attributes.trace_state = state = trace_state_of(reader_.request());
+    trace.position.probability = tracing::probability_in(state).value_or(1.0F);
+  }
+  const http_route& route = *request_->route;
+  if (!server_.traces || !server_.traces->is_on()) return;
+  if (!route.is_traced || route.executor == http_executor::status ||
+      route.executor == http_executor::metrics)
+    return;
+  const std::string name = concat({route.method, " ", route.path});
+  const auto& source =
+      server_.traces->operation_of(name, [&] { return operation_of(route, name); });
+  request_->span = server_.traces->begin(source, trace, request_->began);
+}
+
+// A status below 500 is no failure of a server, by the semantic conventions.
+void connection::end_span(int status, time_point now) {
+  tracing::span& span = request_->span.value();
+  span.end = now.time_since_epoch();
+  span.status = static_cast<std::uint16_t>(status);
+  if (status >= 500) span.code = status == 504 ? errc::deadline_exceeded : errc::internal;
+  if (status >= 500 || !request_->trace_state.empty()) {
+    span.details = std::make_shared<const tracing::span_details>(
+        tracing::span_details{.error = status >= 500 ? std::to_string(status) : "",
+                              .trace_state = request_->trace_state});
+  }
+  server_.traces->record(std::move(span));
 }
 
 request_summary& connection::summary() {
@@ -190,7 +244,10 @@ void connection::responded(const http_response& response, time_point now) {
 void connection::respond(const http_response& response, time_point now) {
   keeps_alive_ = keeps_alive_ && server_.phase == server_phase::serving;
   const auto head_of = [this](const http_response& sent) {
-    return response_head(sent, {summary().ids.request, summary().ids.trace, keeps_alive_});
+    return response_head(sent, {.id = summary().ids.request,
+                                .trace = summary().ids.trace,
+                                .keep_alive = keeps_alive_,
+                                .trace_state = request_->trace_state});
   };
   auto bytes = head_of(response);
   int status = response.status;
@@ -213,6 +270,7 @@ void connection::record(int status, time_point now) {
   const auto elapsed = now - request_->began;
   server_.metrics.count_response(request_->route.get(), status, elapsed);
   server_.log.write(summary(), status, elapsed, server_.settings.access_log_rate, now);
+  if (request_->span) end_span(status, now);
   request_.reset();
 }
 

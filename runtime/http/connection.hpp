@@ -5,6 +5,7 @@
 #include <stop_token>
 #include <string>
 
+#include "messages/span.hpp"
 #include "runtime/http/request_reader.hpp"
 #include "runtime/http/server_context.hpp"
 
@@ -64,12 +65,16 @@ class connection {
     time_point deadline = {};  // of its handler
     bool expects_continue = false;
     std::stop_source stop{std::nostopstate};
+    std::string trace_state = {};
+    std::optional<tracing::span> span = {};
   };
 
   void read(time_point now);
   void receive_more(time_point now);
   [[nodiscard]] std::optional<http_response> check_head();
   request_summary& summary();
+  void begin_span();
+  void end_span(int status, time_point now);
   void dispatch(time_point now);
   void respond(const http_response& response, time_point now);
   void record(int status, time_point now);

@@ -11,6 +11,8 @@
 #include <fstream>
 #include <system_error>
 
+#include "runtime/telemetry/trace_state.hpp"
+
 namespace troupe::http {
 namespace {
 
@@ -69,10 +71,19 @@ trace_id parse_traceparent(std::string_view header) {
   if (!version || !high || !low || !parent || !flags) return {};
   const bool ends_well = header.size() == size || (*version > 0 && header[size] == '-');
   if (*version == 0xff || *parent == 0 || !ends_well) return {};
-  return {*high, *low};
+  if (*high == 0 && *low == 0) return {};
+  return {*high,
+          *low,
+          {.span = *parent,
+           .origin = trace_position::source::foreign,
+           .is_decided = true,
+           .is_sampled = (*flags & 1U) != 0}};
 }
 
 std::string traceparent_of(const trace_id& trace, request_id request) {
+  const trace_position& position = trace.position;
+  if (position.is_decided && position.origin == trace_position::source::node)
+    return tracing::traceparent_of(trace);
   const auto span = std::max<std::uint64_t>(request.value, 1);  // a span of all zeros is invalid
   return "00-" + to_string(trace) + "-" + hex_number(span, 16) + "-01";
 }

@@ -21,8 +21,8 @@ namespace troupe::http {
 /// empty id for an invalid header, as the specification requires.
 [[nodiscard]] trace_id parse_traceparent(std::string_view header);
 
-/// Returns the `traceparent` header `00-<trace>-<request>-01`: the id of the request names this
-/// node's span of the trace.
+/// Returns the `traceparent` header of a response. If the request has no span on this node, its id
+/// stands for one: `00-<trace>-<request>-01`.
 [[nodiscard]] std::string traceparent_of(const trace_id& trace, request_id request);
 
 /// Parses a decimal number without a sign. Anything else gives an empty id, and the node then

@@ -37,7 +37,8 @@ class event_loop final : public server_io {
                 .log = access_log(deps.log),
                 .assign_ids = deps.assign_ids,
                 .settings = config.settings,
-                .access = {config.settings, config.tokens}}),
+                .access = {config.settings, config.tokens},
+                .traces = deps.traces}),
         handlers_(
             config.settings.threads, [this](auto task) { asio::post(context_, std::move(task)); },
             deps.log) {}

@@ -26,6 +26,7 @@ class http_server : public interface {
     http_metrics& metrics;
     logger log;
     std::function<void(request_id&, trace_id&)> assign_ids;  // generates those that are missing
+    std::shared_ptr<detail::tracer> traces = {};
   };
 
   /// Starts to listen. The error names the address and the port.

@@ -84,6 +84,7 @@ std::string response_head(const http_response& response, const response_context&
   add("Connection", context.keep_alive ? "keep-alive" : "close");
   add("X-Request-Id", std::to_string(context.id.value));
   add("traceparent", traceparent_of(context.trace, context.id));
+  if (!context.trace_state.empty()) add("tracestate", context.trace_state);
   if (response.status == 429 || response.status == 503) {
     const auto seconds = std::chrono::ceil<std::chrono::seconds>(response.retry_after).count();
     add("Retry-After", std::to_string(std::max<std::int64_t>(1, seconds)));

@@ -19,6 +19,7 @@ struct response_context {
   trace_id trace;
   bool keep_alive = false;
   std::chrono::system_clock::time_point date = std::chrono::system_clock::now();
+  std::string_view trace_state = {};
 };
 
 /// Returns the status line and the headers, with the empty line after them.

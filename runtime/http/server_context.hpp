@@ -50,6 +50,7 @@ struct server_context {
   access_policy access;
   std::map<http_executor, request_slots> slots = {};
   server_phase phase = server_phase::serving;
+  std::shared_ptr<detail::tracer> traces = {};
 };
 
 }  // namespace troupe::http

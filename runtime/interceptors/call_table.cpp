@@ -129,6 +129,15 @@ error call_table::report(const chain::link& link, const std::string& problem,
           concat({"the interceptor '", link.name, "' of ", context.target.name, " ", problem})};
 }
 
+void call_table::note_visit(call_record& record, const chain::link& link, action outcome,
+                            time_point now) {
+  if (!record.call.ids_.trace.position.is_recorded()) return;
+  if (record.visits.empty() || record.visits.back().interceptor != &link.name)
+    record.visits.push_back({.interceptor = &link.name, .start = now, .end = now});
+  record.visits.back().end = now;
+  record.visits.back().outcome = outcome;
+}
+
 call_table::step call_table::end(call_record& record, error failure, time_point now) {
   record.response.failure_ = std::move(failure);
   static_cast<void>(run_after(record, now));
@@ -141,6 +150,7 @@ call_table::step call_table::end_early(call_record& record, const chain::link& l
   if (decision.kind == action::respond && now >= record.call.deadline_) {
     return end(record, deadline_error(link), now);
   }
+  note_visit(record, link, decision.kind, now);
   apply(record, link, std::move(decision));
   static_cast<void>(run_after(record, now));
   return {record.call.key_.index, phase::ended};
@@ -155,6 +165,7 @@ call_table::step call_table::hold(call_record& record, duration time, time_point
                now);
   }
   chain_->links[position].delayed.Increment();
+  note_visit(record, chain_->links[position], action::delay, now);
   record.due = std::min(resilience::later(now, std::max(time, duration{0})), record.call.deadline_);
   held_.emplace(record.due, record.call.key_.index);
   link_state& state = links_[position];
@@ -179,6 +190,7 @@ std::optional<call_table::step> call_table::resume(detail::held_call_key key, in
   }
   release(record);
   const chain::link& link = chain_->links[key.interceptor_index];
+  note_visit(record, link, action::delay, now);
   if (now >= record.call.deadline_) return end(record, deadline_error(link), now);
   if (decision.kind == action::pass) return run_before(record, now);
   if (decision.kind == action::delay) return hold(record, decision.time, now);
@@ -209,6 +221,7 @@ bool call_table::finish(std::uint32_t index, error failure, detail::any_value va
 void call_table::close(std::uint32_t index) {
   call_record& record = calls_[index];
   record.reached = phase::free;
+  record.visits.clear();
   record.call.request_ = nullptr;
   record.call.attributes_ = nullptr;
   record.response.value_ = nullptr;

@@ -35,6 +35,14 @@ class call_table {
     phase reached = phase::free;
   };
 
+  /// An interceptor has done something else than to pass a call whose trace is recorded.
+  struct visit {
+    const std::string* interceptor = nullptr;
+    time_point start;
+    time_point end;
+    interception::action outcome = interception::action::delay;  // stays if the call has passed on
+  };
+
   /// `interceptors` may be null. `resume` must lead to a later call of the function of that name.
   call_table(std::shared_ptr<const chain> interceptors, detail::resume_function resume);
 
@@ -59,6 +67,9 @@ class call_table {
   [[nodiscard]] const call_response& response(std::uint32_t index) const {
     return calls_[index].response;
   }
+  [[nodiscard]] const std::vector<visit>& visits(std::uint32_t index) const {
+    return calls_[index].visits;
+  }
   void close(std::uint32_t index);
 
   /// Continues or ends the held calls whose time has come, and ticks their interceptors.
@@ -77,6 +88,7 @@ class call_table {
     phase reached = phase::free;
     std::uint32_t entered = 0;  // the interceptors whose `after` is due; the last may hold the call
     time_point due;             // the end of its wait
+    std::vector<visit> visits;
   };
   struct link_state {
     std::uint32_t held = 0;
@@ -91,6 +103,8 @@ class call_table {
   void apply(call_record& record, const chain::link& link, interception decision) const;
   [[nodiscard]] step hold(call_record& record, duration time, time_point now);
   void release(call_record& record);
+  static void note_visit(call_record& record, const chain::link& link, interception::action outcome,
+                         time_point now);
   void tick_interceptor(std::uint32_t position, time_point now, std::vector<step>& steps);
   [[nodiscard]] error report(const chain::link& link, const std::string& problem,
                              const log_context& ids) const;

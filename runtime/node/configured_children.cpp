@@ -40,6 +40,7 @@ routing::router_setup observed_router(const module_parts& parts, const std::stri
                                       const routing::routing_options& rules) {
   routing::router_setup out;
   out.rules = rules;
+  out.spans = {parts.traces, name};
   out.metrics = std::make_shared<routing::router_metrics>();
   detail::define_router_metrics(*parts.node_metrics, name, out.metrics);
   out.on_poisoned = [log = parts.log](const dead_letter& letter) {

@@ -21,6 +21,21 @@ namespace {
 
 std::string_view component_of(std::string_view path) { return path.substr(0, path.find('/')); }
 
+constexpr std::string_view objective_prefix = "objective ";
+
+double score_of(const component_health& component,
+                const std::vector<objective_status_ptr>& objectives) {
+  if (component.state == health::unhealthy) return 0;
+  const double base = component.state == health::healthy ? 1 : 0.5;
+  if (!component.name.starts_with(objective_prefix)) return base;
+  const std::string_view name = std::string_view(component.name).substr(objective_prefix.size());
+  for (const auto& status : objectives) {
+    if (status->definition.name == name && status->budget_spent > 0)
+      return base * (1 - std::min(status->budget_spent, 1.0) / 2);
+  }
+  return base;
+}
+
 }  // namespace
 
 std::vector<component_health> evaluate_health(const tree_snapshot& tree, bool ready) {
@@ -44,7 +59,7 @@ std::vector<component_health> evaluate_health(const tree_snapshot& tree, bool re
 }
 
 component_health evaluate_objective(const objective_status& status) {
-  component_health out{"objective ", health::healthy, {}};
+  component_health out{std::string(objective_prefix), health::healthy, {}};
   out.name += status.definition.name;
   if (status.state == objective_state::violated) {
     out.state = health::unhealthy;
@@ -88,6 +103,18 @@ health overall(const std::vector<component_health>& components) noexcept {
   auto worst = health::healthy;
   for (const auto& component : components) worst = std::max(worst, component.state);
   return worst;
+}
+
+// The mean alone would let many healthy components hide one that is down.
+health_scores score_health(const std::vector<component_health>& components,
+                           const std::vector<objective_status_ptr>& objectives) {
+  health_scores out;
+  if (components.empty()) return out;
+  double sum = 0;
+  for (const auto& component : components)
+    sum += out.components.emplace_back(score_of(component, objectives));
+  out.node = (std::ranges::min(out.components) + sum / static_cast<double>(components.size())) / 2;
+  return out;
 }
 
 }  // namespace detail

@@ -37,4 +37,13 @@ struct node_condition {
 /// The worst health of all components.
 [[nodiscard]] health overall(const std::vector<component_health>& components) noexcept;
 
+/// From 0 to 1, by the formula in docs/anomalies-in-a-node.md.
+struct health_scores {
+  double node = 1;
+  std::vector<double> components = {};  // in the order of the report
+};
+
+[[nodiscard]] health_scores score_health(const std::vector<component_health>& components,
+                                         const std::vector<objective_status_ptr>& objectives);
+
 }  // namespace troupe::detail

@@ -19,6 +19,9 @@ struct node_context {
   running_tree& tree;
   const module_list* modules = nullptr;  // Those that are not constructed yet are null.
   std::span<const module_declaration* const> declarations = {};
+  // As in `node`. They ask the tree and block, and may be called once all modules are constructed.
+  std::function<std::vector<component_health>()> health_report = {};
+  std::function<std::vector<breaker_report>()> breakers = {};
 };
 
 /// A module as `node_core` takes it.

@@ -14,6 +14,7 @@
 #include "runtime/node/sla_branch.hpp"
 #include "runtime/node/watchdog.hpp"
 #include "runtime/page/page_routes.hpp"
+#include "runtime/telemetry/tracer.hpp"
 
 namespace troupe::detail {
 
@@ -91,6 +92,11 @@ node_core::node_core(options settings, const std::vector<module_factory>& module
   // Actors refer to their metrics without owning the registry.
   tree_.keep_for_actors(telemetry_.metrics);
   if (!hooks.simulated) parts_.watch = std::make_shared<watchdog>(telemetry_.log);
+  parts_.traces = std::make_shared<tracer>(
+      tree_.clock(), hooks.simulated ? hooks.simulated->boot : tree_.new_seed(),
+      tracing::resource{.program = "troupe", .node = parts_.settings.node.name});
+  if (hooks.simulated && hooks.simulated->prepare_tracer)
+    hooks.simulated->prepare_tracer(*parts_.traces);
   try {
     construct_modules();
     start(std::move(hooks));
@@ -142,7 +148,17 @@ void node_core::start_tree(tree_hooks hooks) {
   supervision::tree_environment environment;
   environment.seed = parts_.settings.node.seed;
   environment.decorate = std::move(hooks.decorate);
-  environment.log = std::move(hooks.on_lifecycle_event);
+  environment.log =
+      [changes = parts_.changes, clock = tree_.clock(),
+       observe = std::move(hooks.on_lifecycle_event)](const supervision::lifecycle_event& event) {
+        if (event.reason && event.reason.code != errc::stopping) {
+          changes->add({.type = node_change::kind::restart,
+                        .subject = event.path,
+                        .text = concat({"restart of ", event.path, ": ", event.reason.text}),
+                        .time = clock->now()});
+        }
+        if (observe) observe(event);
+      };
   if (hooks.simulated) environment.time = hooks.simulated->actor_time;
   environment.single_threaded = hooks.simulated.has_value();
   std::vector<module_children> children;
@@ -165,7 +181,7 @@ void node_core::start_http() {
       }
     }
   }
-  http_.start(parts_.settings.http);
+  http_.start(parts_.settings.http, parts_.traces);
 }
 
 http_handler node_core::once_started(http_handler handler) const {
@@ -191,9 +207,9 @@ error node_core::check_readiness() const {
 }
 
 // The tree is asked first, so that no lock of the metrics is held while it takes its time.
-std::string node_core::metrics_text() const {
+std::string node_core::metrics_text(bool with_exemplars) const {
   static_cast<void>(supervision_.read());
-  return telemetry_.metrics->text();
+  return with_exemplars ? telemetry_.metrics->text_with_exemplars() : telemetry_.metrics->text();
 }
 
 std::uint64_t node_core::open_requests() const {
@@ -212,6 +228,12 @@ result<reload_report> node_core::reload(const result<options>& wanted) {
     for (const auto& setting : report->changed) log.warn("setting_changed", {{"setting", setting}});
     for (const auto& setting : report->needs_restart)
       log.warn("restart_needed", {{"setting", setting}});
+    parts_.changes->add(
+        {.type = node_change::kind::reload,
+         .subject = {},
+         .text = concat({"reload of the configuration", report->changed.empty() ? "" : ": ",
+                         join(report->changed, ", ")}),
+         .time = tree_.clock()->now()});
     log.info("reloaded", {{"changes", std::to_string(report->changed.size())}});
     return report;
   }

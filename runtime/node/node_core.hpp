@@ -50,7 +50,7 @@ class node_core {
   [[nodiscard]] std::vector<objective_status_ptr> objectives() const {
     return parts_.objectives->statuses();
   }
-  [[nodiscard]] std::string metrics_text() const;
+  [[nodiscard]] std::string metrics_text(bool with_exemplars = false) const;
   [[nodiscard]] std::uint16_t http_port() const noexcept {
     return http_.server() != nullptr ? http_.server()->port() : 0;
   }
@@ -65,6 +65,9 @@ class node_core {
     return *telemetry_.metrics;
   }
   [[nodiscard]] telemetry::custom_metrics& own_metrics() noexcept { return telemetry_.own_metrics; }
+  [[nodiscard]] telemetry::recorded_requests& own_requests() noexcept {
+    return telemetry_.own_requests;
+  }
 
   void stop();
   /// Whether a stop left actors behind because they did not end in time.
@@ -94,7 +97,12 @@ class node_core {
   mutable supervision_counters supervision_;
   module_list modules_;                 // in the order of their stop
   std::vector<node_module*> by_start_;  // the same in the order of their start
-  const node_context context_{parts_, tree_, &modules_, plan_.declarations};
+  const node_context context_{.parts = parts_,
+                              .tree = tree_,
+                              .modules = &modules_,
+                              .declarations = plan_.declarations,
+                              .health_report = [this] { return health_report(); },
+                              .breakers = [this] { return breakers(); }};
   node_http http_;
   std::mutex reload_lock_;                      // a stop takes it as well
   options current_settings_ = parts_.settings;  // those of `parts_` stay as they were at the start

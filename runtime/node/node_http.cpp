@@ -42,14 +42,14 @@ result<http::server_config> node_http::load(const http_section& settings) const 
   return http::load_server_config(settings);
 }
 
-void node_http::start(const http_section& settings) {
+void node_http::start(const http_section& settings, std::shared_ptr<tracer> traces) {
   config_ = value_or_throw(load(settings));
   server_ = value_or_throw(start_server_(
-      config_,
-      {.routes = routes_,
-       .metrics = metrics_,
-       .log = log_,
-       .assign_ids = [this](request_id& id, trace_id& trace) { ids_.assign(id, trace); }}));
+      config_, {.routes = routes_,
+                .metrics = metrics_,
+                .log = log_,
+                .assign_ids = [this](request_id& id, trace_id& trace) { ids_.assign(id, trace); },
+                .traces = std::move(traces)}));
   log_.info("http_listening",
             {{"address", http::format_address(settings.address, server_->port())},
              {"tls", config_.tls ? "yes" : "no"},

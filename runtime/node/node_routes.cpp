@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <cmath>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -12,6 +13,8 @@
 #include "runtime/node/node_core.hpp"
 #include "runtime/node/process_identity.hpp"
 #include "runtime/sla_report/status_json.hpp"
+#include "runtime/telemetry/open_metrics.hpp"
+#include "runtime/telemetry/tracer.hpp"
 
 namespace troupe::detail {
 
@@ -40,8 +43,13 @@ http_response readiness(node_core& node, const http_request&) {
   return {.body = "{\"status\":\"ready\"}\n"};
 }
 
-http_response metrics_page(node_core& node, const http_request&) {
-  return {.content_type = metrics_type, .body = node.metrics_text()};
+// Only exemplars are worth the other format.
+http_response metrics_page(node_core& node, const http_request& request) {
+  const bool is_asked =
+      request.header("Accept").value_or("").starts_with("application/openmetrics-text");
+  if (!is_asked || !node.parts().traces->is_on())
+    return {.content_type = metrics_type, .body = node.metrics_text()};
+  return {.content_type = telemetry::open_metrics_type, .body = node.metrics_text(true)};
 }
 
 json held_json(const held_by_path& actors) {
@@ -63,11 +71,18 @@ json held_json(const held_by_path& actors) {
 
 http_response health_page(node_core& node, const http_request& request) {
   const auto components = node.health_report();
+  const health_scores scores = score_health(components, node.objectives());
+  const auto rounded = [](double score) { return std::round(score * 1000) / 1000; };
   json body{{"node", node.parts().settings.node.name},
             {"status", to_string(overall(components))},
+            {"score", rounded(scores.node)},
             {"components", json::array()}};
-  for (const auto& [name, state, reason] : components) {
-    body["components"].push_back({{"name", name}, {"status", to_string(state)}, {"why", reason}});
+  for (std::size_t index = 0; index < components.size(); ++index) {
+    const auto& [name, state, reason] = components[index];
+    body["components"].push_back({{"name", name},
+                                  {"status", to_string(state)},
+                                  {"score", rounded(scores.components[index])},
+                                  {"why", reason}});
   }
   if (request.parameter("deep").value_or("false") != "false") {
     const auto held = node.tree().held();
@@ -262,6 +277,7 @@ std::vector<http_route> node_routes(node_core& node, const http::route_table& ta
            }},
   };
   add_schemas(routes);
+  for (auto& route : routes) route.is_traced = false;
   add_alias(routes, "/healthz", "/health/live");
   add_alias(routes, "/livez", "/health/live");
   add_alias(routes, "/ready", "/health/ready");

@@ -6,6 +6,7 @@
 #include "runtime/telemetry/custom_metrics.hpp"
 #include "runtime/telemetry/log.hpp"
 #include "runtime/telemetry/metrics.hpp"
+#include "runtime/telemetry/recorded_requests.hpp"
 
 namespace troupe::detail {
 
@@ -24,6 +25,7 @@ struct node_telemetry {
   logger log;
   std::shared_ptr<telemetry::metrics> metrics;  // shared with the tree
   telemetry::custom_metrics own_metrics;        // of the embedding program
+  telemetry::recorded_requests own_requests{*metrics};
 };
 
 }  // namespace troupe::detail

@@ -20,6 +20,8 @@ class simulated_work : public interface {
   virtual void begin_request() = 0;
   virtual void simulate_cost(duration cost) = 0;
   [[nodiscard]] virtual error check_blocking() const = 0;
+  /// What workers have leaked since the node started. A simulation knows no other memory.
+  [[nodiscard]] virtual std::uint64_t memory_bytes() const { return 0; }
 };
 
 /// The sockets by which a simulated node reaches the others. No function calls back before it has returned.
@@ -70,6 +72,8 @@ struct simulated_process {
   http::server_factory start_server;
   std::shared_ptr<simulated_work> work = {};  // may be null
   simulated_services surroundings = {};
+  std::function<void(tracer&)> prepare_tracer =
+      {};  // before the modules are constructed; may be empty
 };
 
 }  // namespace troupe::detail

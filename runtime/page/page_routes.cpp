@@ -65,7 +65,8 @@ std::vector<http_route> page_routes(std::span<const module_declaration* const> m
          .access = http_access::anybody,
          .executor = http_executor::event_loop,
          .response_body = {{file.content_type}},
-         .handler = [file](const http_request&, const http_responder& respond) { respond(file); }});
+         .handler = [file](const http_request&, const http_responder& respond) { respond(file); },
+         .is_traced = false});
   }
   return routes;
 }

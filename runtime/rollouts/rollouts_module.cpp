@@ -315,7 +315,23 @@ troupe::module_definition troupe::rollouts_module() {
                     .settings(detail::rollouts_keys())
                     .uses("cluster")
                     .tables(rollouts::table_names(), rollouts::migrations())
-                    .tab({"rollouts", "Rollouts", rollouts::page_files()});
+                    .tab({"rollouts", "Rollouts", rollouts::page_files()})
+                    .alert({"rollback",
+                            "A version was rolled back; see `rollout history`",
+                            {{"metric", R"(troupe_rollout_changes_total{action="rolled_back"})"},
+                             {"aggregation", "increase"},
+                             {"window", "15m"},
+                             {"threshold", "0"}}})
+                    .alert({"low_confidence",
+                            "A model is unsure of its results",
+                            {{"metric", "troupe_version_confidence"},
+                             {"aggregation", "mean"},
+                             {"by", "service, version"},
+                             {"window", "15m"},
+                             {"min_events", "100"},
+                             {"operator", "<"},
+                             {"threshold", "0.5"},
+                             {"for", "15m"}}});
   module.declaration().is_foundation = true;
   module.declaration().uses_store_on_demand = true;
   return module;

@@ -95,6 +95,7 @@ void split_router::send_copy(const traffic_split::ticket& chosen, detail::outgoi
                                 .start = host_->now(),
                                 .generation = chosen.generation,
                                 .mode = chosen.mode};
+  copy.trace.position = trace_position::untraced();  // No caller sees or feels it.
   copy.deadline = of_copy.start + copy_time;
   auto done = [self = shared_from_this(), of_copy = std::move(of_copy), request = copy.content,
                primary](const any_result& response) {

@@ -191,9 +191,26 @@ void version_table::apply_locked() {
     each.versions.apply(current, {host_->now(), state_.now - current.primary_since < keep_previous,
                                   rank_among(nodes, node_.id, name)});
     each.metrics.publish(each.versions, current);
+    note_change(name, each, current.latest);
   }
   for (versioned_service& each : retired_) each.apply({}, {host_->now()});
   std::erase_if(retired_, std::not_fn(&versioned_service::has_branches));
+}
+
+// A node that starts learns of old rollouts, so the change gets the time at which it happened.
+void version_table::note_change(const std::string& name, row& service,
+                                const rollout& latest) const {
+  if (latest.phase == rollout_phase::none) return;
+  std::string state = concat({latest.is_rollback ? "rollback of " : "rollout of ", name, " to ",
+                              join(latest.versions, ", "), ": ", to_string(latest.phase)});
+  if (latest.splits()) state.append(", step ").append(std::to_string(latest.step + 1));
+  if (state == service.noted_state) return;
+  service.noted_state = state;
+  const store_time age = std::max(state_.now - std::max(latest.since, latest.started), 0ms);
+  host_->parts().changes->add({.type = detail::node_change::kind::rollout,
+                               .subject = name,
+                               .text = std::move(state),
+                               .time = host_->now() - age});
 }
 
 void version_table::release() {

@@ -84,6 +84,7 @@ class version_table final : public detail::version_keeper {
   struct row {
     versioned_service versions;
     version_metrics metrics;
+    std::string noted_state = {};  // of its rollout, as the journal of changes has it
   };
 
   void add_row(versioned_service::dependencies deps, std::vector<std::string> modes = {});
@@ -93,6 +94,7 @@ class version_table final : public detail::version_keeper {
   [[nodiscard]] plan plan_of(const std::string& name, const node_reports& nodes) const;
   void wait_for_removal(const std::string& name, const std::string& version);
   void apply_locked();
+  void note_change(const std::string& name, row& service, const rollout& latest) const;
 
   const std::shared_ptr<detail::supervised_group> root_;
   const std::shared_ptr<detail::service_host> host_;

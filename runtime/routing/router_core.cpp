@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "runtime/interceptors/call_table.hpp"
+#include "runtime/routing/call_spans.hpp"
 #include "runtime/routing/router_metrics.hpp"
 #include "runtime/routing/routing_table.hpp"
 
@@ -33,6 +34,7 @@ class table_router final : public detail::router_core {
         deps_(std::move(deps)),
         resume_(resume_at(self->address())),
         calls_(deps_.gate, resume_),
+        spans_(deps_.spans, sender, deps_.gate.get()),
         random_(deps_.seed) {}
 
   ~table_router() override {
@@ -49,10 +51,12 @@ class table_router final : public detail::router_core {
   void accept(const job_spec& job, time_point now) override {
     auto promise = self_->make_response_promise();
     auto message = self_->current_mailbox_element()->move_content_to_message();
+    auto span = spans_.begin(message, now);
     auto content = calls_.has_interceptors() ? sender_.content_of(message) : detail::call_content{};
     const std::stop_token cancel = detail::or_defaults(content.attributes).cancel;
     const auto step = calls_.open(job.id, job.deadline, std::move(content), now);
     if (step.index >= open_jobs_.size()) open_jobs_.resize(step.index + 1);
+    if (span) spans_.open(step.index, *std::move(span));
     auto& entry = open_jobs_[step.index];
     entry.job = std::move(message);
     entry.promise = std::move(promise);
@@ -89,6 +93,7 @@ class table_router final : public detail::router_core {
   }
 
   void answered(const dispatch& sent, caf::message answer, time_point now) override {
+    end_attempt(sent, errc::none, false, now);
     if (table_.answered(sent, routing_table::answer::result, now)) {
       const auto call = call_of_[sent.job.index];
       auto value = calls_.has_interceptors() ? sender_.value_of(answer) : nullptr;
@@ -104,8 +109,10 @@ class table_router final : public detail::router_core {
 
   void failed(const dispatch& sent, caf::error error) override {
     const auto now = deps_.time.now(self_);
+    const bool has_crashed = static_cast<bool>(crash_in(error));
+    end_attempt(sent, has_crashed ? errc::crashed : to_error(error).code, has_crashed, now);
     // A worker that only passes on the crash of another actor is alive.
-    if (crash_in(error)) return lost(sent, routing_table::loss::crashed, to_error(error).text, now);
+    if (has_crashed) return lost(sent, routing_table::loss::crashed, to_error(error).text, now);
     if (error == caf::sec::request_receiver_down)
       return lost(sent, routing_table::loss::dropped, to_error(error).text, now);
     if (table_.answered(sent, routing_table::answer::error, now)) {
@@ -142,7 +149,7 @@ class table_router final : public detail::router_core {
     reject_all(table_.sweep(now), errc::deadline_exceeded, "no answer before the deadline");
     for (const auto& step : calls_.tick(now)) execute(step, now);
     send_waiting(now);
-    while (const auto hedge = table_.next_hedge(now)) send(*hedge);
+    while (const auto hedge = table_.next_hedge(now)) send(*hedge, now);
     arm(now);
     publish_metrics();
   }
@@ -221,16 +228,23 @@ class table_router final : public detail::router_core {
   void send_waiting(time_point now) {
     while (const auto next = table_.next(now)) {
       if (next->attempt) {
-        send(*next);
+        send(*next, now);
       } else {
         reject(next->job, errc::deadline_exceeded, "no worker was free before the deadline");
       }
     }
   }
 
-  void send(const dispatch& sent) {
-    sender_.send(workers_[sent.attempt.worker].handle, open_jobs_[call_of_[sent.job.index]].job,
-                 sent);
+  void send(const dispatch& sent, time_point now) {
+    const auto call = call_of_[sent.job.index];
+    if (spans_.is_open(call)) spans_.begin_attempt(call, sent.attempt, open_jobs_[call].job, now);
+    sender_.send(workers_[sent.attempt.worker].handle, open_jobs_[call].job, sent);
+  }
+
+  void end_attempt(const dispatch& sent, errc code, bool has_crashed, time_point now) {
+    const auto call = call_of_[sent.job.index];
+    if (spans_.is_open(call) && table_.is_open(sent.job))
+      spans_.end_attempt(call, sent.attempt, code, has_crashed, now);
   }
 
   void lost(const dispatch& sent, routing_table::loss cause, const std::string& reason,
@@ -289,6 +303,7 @@ class table_router final : public detail::router_core {
     entry.job = caf::message{};
     auto promise = std::exchange(entry.promise, caf::response_promise{});
     entry.on_cancel.reset();
+    if (spans_.is_open(call)) spans_.end(call, calls_, deps_.time.now(self_));
     calls_.close(call);
     publish_metrics();  // The caller may read them as soon as it has its response.
     promise.deliver(std::forward<Response>(response));
@@ -323,6 +338,7 @@ class table_router final : public detail::router_core {
   std::uint64_t cached_answers_ = 0;
   const detail::resume_function resume_;
   call_table calls_;
+  call_spans spans_;
   std::vector<open_job> open_jobs_;     // by the index of their call
   std::vector<std::uint32_t> call_of_;  // that index, by `job_key::index`
   std::vector<child_up> workers_;       // by `worker_index`

@@ -84,19 +84,24 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
   const auto& parts = environment_.host->parts();
   const auto policies = make_policies(place.service, place.branch, definition, environment_.host,
                                       fallback_service_of(definition));
+  const std::string named = options.version.value_or("");
+  const std::string version = named.empty() ? std::string(default_version) : named;
+  // Spans call "services/shop/pricing" what a cluster calls it: "shop/pricing".
+  const routing::span_target spans{parts.traces, place.service.substr(place.service.find('/') + 1),
+                                   version};
   const service_connections connections{.path = place.branch,
                                         .host = environment_.host,
                                         .router = std::make_shared<actor_slot>(),
                                         .chain = policies.chain,
                                         .started = std::make_shared<start_outcome>(),
-                                        .caller = place.service};
+                                        .caller = place.service,
+                                        .spans = spans};
   service_definition in_tree = definition;
   in_tree.name = place.name;
   if (place.name != definition.name) in_tree.options.objective = {};  // The service watches it.
   auto child = service_child(parts, in_tree, connections);
   if (!options.direct) child.spec.restart_backoff = member_backoff();
   const std::uint64_t running = options.blocking ? 1 : options.concurrent;
-  const std::string version = options.version.value_or("");
   auto client = std::make_shared<routed_service_client>(routed_service_client::dependencies{
       .name = place.branch,
       .deadline = options.deadline,
@@ -111,7 +116,10 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
       .metrics = policies.metrics,
       .cache = policies.cache,
       .fallback = policies.fallback,
-      .version = version.empty() ? std::string(default_version) : version});
+      .version = version,
+      .traces = parts.traces,
+      .span_name = spans.service,
+      .is_direct = options.direct});
   const bool has_objective = in_tree.options.objective.latency > duration{0};
   return {{.child = std::move(child),
            .actor = connections.router,

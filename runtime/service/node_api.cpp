@@ -1,5 +1,6 @@
 // The functions of the public interface (runtime/include/troupe/node.hpp). They only call node_core.
 
+#include <troupe/anomalies.hpp>
 #include <troupe/node.hpp>
 
 #include <memory>
@@ -75,6 +76,21 @@ std::function<void(double)> node::summary(const std::string& name, const std::st
                                           const std::vector<double>& quantiles,
                                           const labels& metric_labels) {
   return core_->own_metrics().summary(name, help, quantiles, metric_labels);
+}
+
+void node::watch(const std::string& metric) {
+  auto* anomalies = detail::find_module_if_present<anomalies_handle>(modules());
+  if (anomalies == nullptr) {
+    throw std::logic_error(
+        "this node cannot watch a metric: pass anomalies_module() of <troupe/anomalies.hpp> to its "
+        "constructor");
+  }
+  anomalies->watch(metric);
+}
+
+void node::record_request(std::string_view method, std::string_view path, int status,
+                          duration elapsed) {
+  core_->own_requests().record(method, path, status, elapsed);
 }
 
 std::vector<objective_status_ptr> node::objectives() const { return core_->objectives(); }

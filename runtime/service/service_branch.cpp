@@ -92,7 +92,7 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
   const auto runs_on = blocks ? placement::detached : placement::pool;
   auto child = leaf_child(
       parts, id,
-      [factory, host = connections.host, log = parts.log, runs_on,
+      [factory, host = connections.host, log = parts.log, traces = parts.traces, runs_on,
        as_caller = std::make_shared<const call_attributes>(call_attributes{connections.caller}),
        timer_time = std::min<duration>(definition.options.deadline, std::chrono::years(1)),
        hang_time = definition.options.direct ? duration{0} : definition.options.hang_time,
@@ -119,7 +119,8 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
                 .timer_time = timer_time,
                 .hang_time = hang_time,
                 .on_hang = on_hang,
-                .supervisor = context.parent});
+                .supervisor = context.parent,
+                .traces = traces});
       },
       runs_on);
   auto& backoff = child.spec.restart_backoff;
@@ -133,6 +134,7 @@ supervised_child router_child(const tree_parts& parts, const service_definition&
                               const service_connections& connections) {
   auto setup = observed_router(parts, connections.path, routing_rules(definition.options));
   setup.gate = connections.chain;
+  setup.spans = connections.spans;
   // Only a simulation loses messages, and it has no watchdog.
   const auto& options = definition.options;
   setup.rules.reclaims_slots =

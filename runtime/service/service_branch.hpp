@@ -1,6 +1,7 @@
 #pragma once
 
 #include <troupe/group.hpp>
+#include <troupe/module/router.hpp>
 #include <troupe/module/supervision.hpp>
 
 #include <memory>
@@ -19,6 +20,7 @@ struct service_connections {
   std::shared_ptr<const interceptors::chain> chain;
   std::shared_ptr<start_outcome> started;
   std::string caller = path;  // of its nested calls; the same for all versions of a service
+  routing::span_target spans = {};
 };
 
 /// Returns `bad_config` with the reason if the options cannot hold.

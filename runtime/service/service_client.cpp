@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "messages/versions.hpp"
+#include "runtime/routing/call_spans.hpp"
 #include "runtime/service/service_job.hpp"
 
 namespace troupe::detail {
@@ -71,13 +72,17 @@ void deliver(Delivery delivery) {
 }  // namespace
 
 error check_attributes(const shared_attributes& attributes) {
-  const auto& [caller, routing_key, priority, cancel, version, receipt] = or_defaults(attributes);
+  const auto& [caller, routing_key, priority, cancel, version, receipt, trace_state] =
+      or_defaults(attributes);
   if (cancel.stop_requested()) return {errc::cancelled, "the call was cancelled"};
   if (caller.size() > max_caller_bytes) {
     return {errc::too_large, "the name of a caller has at most 256 bytes"};
   }
   if (routing_key.size() > max_routing_key_bytes) {
     return {errc::too_large, "a routing key has at most 512 bytes"};
+  }
+  if (trace_state.size() > max_trace_state_bytes) {
+    return {errc::too_large, "a trace state has at most 512 bytes"};
   }
   if (!version.empty() && !is_plain_file_name(version)) {
     return {errc::bad_input, concat({"that is no name of a version: ", plain_name_rule})};
@@ -91,6 +96,7 @@ shared_attributes passed_on(const shared_attributes& attributes) {
   auto out = std::make_shared<linked_attributes>();
   static_cast<call_attributes&>(*out) = {attributes->caller, attributes->routing_key,
                                          attributes->priority, attributes->cancel};
+  out->trace_state = attributes->trace_state;
   out->sources.first = attributes;  // It may forward a cancellation.
   return out;
 }
@@ -183,13 +189,12 @@ error routed_service_client::send_to_router(outgoing_request& request,
   if (!permit) return permit.error();
   const auto router = deps_.router->get();
   if (!router) {
-    count_failure();
-    return {errc::unavailable, "the service '" + deps_.name + "' does not run"};
+    return reject(request, {errc::unavailable, "the service '" + deps_.name + "' does not run"});
   }
   if (account_->in_service.value() >= deps_.max_open) {
-    count_failure();
-    return {errc::overloaded, "as many requests wait for a worker as may (waiting_limit)",
-            std::chrono::milliseconds(100)};
+    return reject(request,
+                  {errc::overloaded, "as many requests wait for a worker as may (waiting_limit)",
+                   std::chrono::milliseconds(100)});
   }
   std::uint64_t work_id = 0;
   try {
@@ -198,6 +203,8 @@ error routed_service_client::send_to_router(outgoing_request& request,
     return {errc::crashed, "work_id threw: " + text_of(std::current_exception())};
   }
   host.assign_ids(request.id, request.trace);
+  const bool is_traced = deps_.traces && deps_.traces->wants(request.trace);
+  if (is_traced && deps_.is_direct) trace_call(request, done);
   account_->in_node->add();
   account_->in_service.add();
   // It is called once, so it passes on what it holds.
@@ -219,8 +226,38 @@ error routed_service_client::send_to_router(outgoing_request& request,
                            .content = {work_id, work_id},
                            .hedge = deps_.hedges,
                            .request = std::move(request.content),
-                           .attributes = std::move(request.attributes)});
+                           .attributes = std::move(request.attributes),
+                           .sent = is_traced ? std::optional(now()) : std::nullopt});
   return {};
+}
+
+error routed_service_client::reject(const outgoing_request& request, error reason) const {
+  count_failure();
+  if (!deps_.traces || !deps_.traces->wants(request.trace)) return reason;
+  trace_id trace = request.trace;
+  if (trace == trace_id{}) trace = deps_.traces->new_trace_id();
+  const auto& source = routing::call_operation({deps_.traces, deps_.span_name, deps_.version});
+  if (auto span = deps_.traces->begin(source, trace, now())) {
+    span->code = reason.code;
+    span->details = std::make_shared<const tracing::span_details>(
+        tracing::span_details{.events = {{std::string(tracing::rejection_event)}}});
+    deps_.traces->record(*std::move(span));
+  }
+  return reason;
+}
+
+void routed_service_client::trace_call(outgoing_request& request,
+                                       std::function<void(any_result)>& done) const {
+  const auto& source = routing::call_operation({deps_.traces, deps_.span_name, deps_.version});
+  auto begun = deps_.traces->begin(source, request.trace, now());
+  if (!begun) return;
+  done = [traces = deps_.traces, span = *std::move(begun),
+          caller = std::move(done)](any_result response) mutable {
+    span.end = traces->now().time_since_epoch();
+    span.code = response ? errc::none : response.error().code;
+    traces->record(std::move(span));
+    if (caller) caller(std::move(response));
+  };
 }
 
 // The response is only stored, so it may arrive at any moment, also while this thread delivers others.

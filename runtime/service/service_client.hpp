@@ -120,6 +120,9 @@ class routed_service_client final : public hosted_client {
     std::weak_ptr<interceptors::response_cache> cache = {};
     std::shared_ptr<const fallback_path> fallback = {};
     std::string version = {};
+    std::shared_ptr<tracer> traces = {};
+    std::string span_name = {};
+    bool is_direct = false;
   };
 
   explicit routed_service_client(dependencies deps)
@@ -167,6 +170,10 @@ class routed_service_client final : public hosted_client {
   }
   [[nodiscard]] error try_send(outgoing_request& request,
                                std::function<void(any_result)>& done) override;
+  /// Counts and traces a call that does not reach the router.
+  [[nodiscard]] error reject(const outgoing_request& request, error reason) const;
+  /// For a service without a router.
+  void trace_call(outgoing_request& request, std::function<void(any_result)>& done) const;
   [[nodiscard]] error name_version(outgoing_request& request) const;
 
   const dependencies deps_;

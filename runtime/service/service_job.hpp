@@ -5,9 +5,25 @@
 #include <troupe/module/router.hpp>
 #include <troupe/worker.hpp>
 
+#include <atomic>
 #include <functional>
 
 namespace troupe::detail {
+
+/// When a worker has begun an attempt. The router reads it for the span, also if no response comes.
+class start_mark {
+ public:
+  start_mark() = default;
+  start_mark(const start_mark& /*of_other_attempt*/) noexcept {}
+  start_mark& operator=(const start_mark& /*of_other_attempt*/) noexcept { return *this; }
+  ~start_mark() = default;
+
+  void set(time_point now) const noexcept { time_.store(now, std::memory_order_relaxed); }
+  [[nodiscard]] time_point get() const noexcept { return time_.load(std::memory_order_relaxed); }
+
+ private:
+  mutable std::atomic<time_point> time_ = time_point::max();
+};
 
 /// A request to a service, on its way through the router to a worker.
 struct service_job {
@@ -19,6 +35,8 @@ struct service_job {
   bool hedge = false;         // may run on a second worker too if the first one is slow
   any_value request;
   shared_attributes attributes = {};
+  std::optional<time_point> sent = {};  // only if it may be traced
+  start_mark begun = {};
 };
 
 struct service_response {
@@ -68,6 +86,13 @@ struct routing_traits<detail::service_job> {
             .trace = job.trace,
             .attributes = job.attributes,
             .is_internal = job.request == nullptr};
+  }
+  [[nodiscard]] static trace_id& trace_of(detail::service_job& job) {
+    job.begun.set(time_point::max());  // The router changes the trace for each attempt.
+    return job.trace;
+  }
+  [[nodiscard]] static detail::job_trace times_of(const detail::service_job& job) {
+    return {job.trace, job.sent, job.begun.get()};
   }
   [[nodiscard]] static detail::any_value value_of(const detail::service_response& response) {
     return response.value;

@@ -121,6 +121,7 @@ service_worker_state::service_worker_state(handle::pointer self, dependencies de
       repeats_begun_requests_(deps.repeats_begun_requests),
       time_(std::move(deps.time)) {
   scope_->as_caller = std::move(deps.as_caller);
+  scope_->traces = std::move(deps.traces);
   deps.context.stop = stop_.get_token();
   deps.context.timers = worker_timers(scope_);
   watch(deps);
@@ -198,6 +199,9 @@ caf::result<service_response> service_worker_state::handle_request(const service
   }
   call_context context(job.id, job.trace, job.deadline, scope_, job.attributes);
   if (context.cancelled()) return make_error(errc::cancelled, "the call was cancelled");
+  job.begun.set(now);
+  running_call call{{job.id, job.trace}, scope_->traces.get()};
+  const call_scope in_call(call);
   host_->begin_request();
   std::uint64_t key = 0;
   caf::typed_response_promise<service_response> promise;
@@ -244,6 +248,8 @@ void service_worker_state::run_timers() {
     trace_id trace;
     host_->assign_ids(id, trace);
     call_context context(id, trace, host_->now() + timer_time_, scope_);
+    running_call call = context.as_running();
+    const call_scope in_call(call);
     run_later_work(order->open_request_key, [&] { order->call(context); });
   }
 }

@@ -39,6 +39,7 @@ class service_worker_state {
     duration hang_time{0};                          // see `service_options`
     std::function<void()> on_hang = {};
     caf::actor_addr supervisor = {};
+    std::shared_ptr<tracer> traces = {};
   };
 
   service_worker_state(handle::pointer self, dependencies deps);

@@ -25,6 +25,9 @@ struct group_observer {
   std::function<std::shared_ptr<service_client>(const std::string& name, const service_codecs&)>
       remote_client = {};
   std::function<cluster_view()> view = {};
+  std::function<std::shared_ptr<service_client>(const std::string& name, const service_codecs&,
+                                                const std::string& member)>
+      member_client = {};
 };
 
 /// Keeps the versions of a node's services. It is called like a `group_observer`, and its functions throw

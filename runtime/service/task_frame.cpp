@@ -51,13 +51,19 @@ bool task_frame::start(const call_context& inherited, std::function<void()> on_e
                     : derived_context(inherited, std::min(end, inherited.deadline()), attributes);
     context_ = own_context_.get();
   }
-  handle.resume();
+  call_ = inherited.as_running();
+  run();
   on_end_ = std::move(on_end);
   return handle.done();
 }
 
-void task_frame::resume() {
+void task_frame::run() {
+  const call_scope in_call(call_);
   handle.resume();
+}
+
+void task_frame::resume() {
+  run();
   if (handle.done()) std::exchange(on_end_, {})();
 }
 

@@ -2,9 +2,25 @@
 
 #include <utility>
 
+#include "runtime/telemetry/tracer.hpp"
+
 namespace troupe::store {
 
+// The span has no statement, because a program may have written values into it.
 error database::run(const std::function<void(sql_connection&)>& work) {
+  const std::string& system = settings_.system;
+  trace_span span = detail::span_in_running_call(system, [&system] {
+    return tracing::operation{.name = system,
+                              .kind = tracing::span_kind::client,
+                              .service = system,
+                              .attributes = {{"db.system.name", system}}};
+  });
+  error outcome = run_on_connection(work);
+  span.fail(outcome.code);
+  return outcome;
+}
+
+error database::run_on_connection(const std::function<void(sql_connection&)>& work) {
   const auto deadline = std::chrono::steady_clock::now() + settings_.timeout;
   std::unique_lock hold(lock_);
   const auto turn = waiters_.emplace(waiters_.end());

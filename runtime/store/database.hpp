@@ -24,6 +24,7 @@ class database {
     duration timeout = std::chrono::seconds(2);
     logger log = {};
     const interception* intercept = nullptr;  // may be null or empty
+    std::string system = "other_sql";         // `db.system.name` of its spans
   };
 
   explicit database(options settings) : settings_(std::move(settings)) {}
@@ -43,6 +44,7 @@ class database {
   [[nodiscard]] store_status status() const;
 
  private:
+  [[nodiscard]] error run_on_connection(const std::function<void(sql_connection&)>& work);
   void record(const error& outcome);
 
   const options settings_;

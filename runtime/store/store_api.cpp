@@ -149,7 +149,8 @@ store::shared_state::shared_state(const store_section& configured, logger log)
             .max_connections = settings.postgresql.empty() ? 1 : settings.connections,
             .timeout = settings.timeout,
             .log = std::move(log),
-            .intercept = &simulated.use}),
+            .intercept = &simulated.use,
+            .system = settings.postgresql.empty() ? "sqlite" : "postgresql"}),
       queued(settings.outbox_file, configured.outbox_file.empty() ? settings.postgresql : "",
              settings.timeout,
              [this] {

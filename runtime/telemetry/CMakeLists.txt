@@ -1,4 +1,8 @@
+# Where the runtime records spans. The module "tracing" collects them.
+troupe_library(troupe_tracer SOURCES tracer.cpp head_sampler.cpp trace_span.cpp trace_state.cpp LIBRARIES troupe_spans)
+
 # Logs and metrics.
 troupe_library(troupe_telemetry
   SOURCES custom_metrics.cpp json_text.cpp log_line.cpp log.cpp memory_log.cpp metric_reader.cpp metrics.cpp process_metrics.cpp
-  LIBRARIES troupe_messages spdlog::spdlog prometheus-cpp::core)
+          open_metrics.cpp recorded_requests.cpp
+  LIBRARIES troupe_tracer spdlog::spdlog prometheus-cpp::core)

@@ -1,5 +1,6 @@
 #include "runtime/telemetry/log_line.hpp"
 
+#include <troupe/support/hex.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
@@ -48,6 +49,8 @@ void append_all(std::string& line, std::span<const log_field> fields, const log_
   for (const auto& field : fields) append(line, field.key, field.value);
   if (context.request) append(line, "request", std::to_string(context.request.value));
   if (context.trace != trace_id{}) append(line, "trace", to_string(context.trace));
+  if (const trace_position& position = context.trace.position; position.is_recorded())
+    append(line, "span", hex_number(position.span, 16));
 }
 
 }  // namespace

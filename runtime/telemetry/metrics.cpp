@@ -5,12 +5,16 @@
 #include <algorithm>
 #include <sstream>
 
+#include "runtime/telemetry/open_metrics.hpp"
+
 namespace troupe::telemetry {
 namespace {
 
 double seconds(duration d) { return std::chrono::duration<double>(d).count(); }
 
 }  // namespace
+
+metrics::metrics() : exemplars_(std::make_shared<exemplar_table>()) {}
 
 prometheus::Counter& metrics::counter(const std::string& name, const std::string& help,
                                       const prometheus::Labels& labels) {
@@ -98,6 +102,10 @@ std::string metrics::text() const {
   std::ostringstream out;
   prometheus::TextSerializer().Serialize(out, collect());
   return std::move(out).str();
+}
+
+std::string metrics::text_with_exemplars() const {
+  return open_metrics_text(collect(), *exemplars_);
 }
 
 std::vector<double> latency_bounds() {

@@ -10,6 +10,7 @@
 #include <prometheus/registry.h>
 
 #include <functional>
+#include <memory>
 #include <mutex>
 #include <string>
 #include <string_view>
@@ -18,6 +19,8 @@
 #include "messages/latency_histogram.hpp"
 
 namespace troupe::telemetry {
+
+class exemplar_table;
 
 /// Owns all metrics of a node and writes them in the Prometheus text format 0.0.4.
 ///
@@ -30,6 +33,8 @@ namespace troupe::telemetry {
 /// caller.
 class metrics final : public metric_registry {
  public:
+  metrics();
+
   prometheus::Counter& counter(const std::string& name, const std::string& help,
                                const label_values& labels = {}) override;
   prometheus::Gauge& gauge(const std::string& name, const std::string& help,
@@ -57,6 +62,9 @@ class metrics final : public metric_registry {
   /// Returns all families with their current samples.
   [[nodiscard]] std::vector<prometheus::MetricFamily> collect() const;
   [[nodiscard]] std::string text() const;
+  /// The same in OpenMetrics, where histograms carry exemplars.
+  [[nodiscard]] std::string text_with_exemplars() const;
+  [[nodiscard]] exemplar_table& exemplars() const noexcept { return *exemplars_; }
 
   [[nodiscard]] prometheus::Registry& registry() noexcept override { return registry_; }
 
@@ -72,6 +80,7 @@ class metrics final : public metric_registry {
   prometheus::Registry registry_;
   mutable std::mutex mutex_;
   std::vector<callback_family> callback_families_;
+  std::shared_ptr<exemplar_table> exemplars_;
 };
 
 /// Returns the upper bounds of the buckets of `latency_histogram`, in seconds.

@@ -19,6 +19,9 @@ class service_gate final : public job_gate, public std::enable_shared_from_this<
 
   void accept(caf::mailbox_element_ptr job, bool must_crash) override;
   void hang(bool on) override;
+  void filter_costs(const cost_filter& filter) override { filter_ = filter; }
+  /// How long this work takes under the faults that are on.
+  [[nodiscard]] duration with_faults(duration cost) const { return filter_ ? filter_(cost) : cost; }
   /// The running handler has worked for this long.
   void simulate_cost(duration cost);
 
@@ -37,6 +40,7 @@ class service_gate final : public job_gate, public std::enable_shared_from_this<
 
   simulation& simulation_;
   caf::actor_addr worker_;
+  cost_filter filter_;
   std::deque<waiting_job> queue_;
   time_point busy_until_;
   bool handling_ = false;  // a handler runs, or its time has not passed yet

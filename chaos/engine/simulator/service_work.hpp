@@ -28,18 +28,23 @@ class service_work final : public detail::simulated_work {
   }
   void simulate_cost(duration cost) override {
     if (simulation_ == nullptr) return;
-    simulation_->compute(cost);
     const auto gate = gates_.find(simulation_->running_actor());
-    if (gate == gates_.end()) return;
-    if (const auto worker = gate->second.lock()) worker->simulate_cost(cost);
+    const auto worker = gate == gates_.end() ? nullptr : gate->second.lock();
+    if (worker) cost = worker->with_faults(cost);
+    simulation_->compute(cost);
+    if (worker) worker->simulate_cost(cost);
   }
   [[nodiscard]] error check_blocking() const override {
     if (simulation_ == nullptr || simulation_->running_actor() == 0) return {};
     return {errc::bad_input,
             "a handler cannot wait for a response in a simulation: pass a callback"};
   }
+  [[nodiscard]] std::uint64_t memory_bytes() const override { return leaked_bytes_; }
+  std::uint64_t leak(std::uint64_t bytes) noexcept { return leaked_bytes_ += bytes; }
+  void free_all() noexcept { leaked_bytes_ = 0; }
 
  private:
+  std::uint64_t leaked_bytes_ = 0;
   simulation* simulation_;
   std::map<caf::actor_id, std::weak_ptr<service_gate>> gates_;  // of the running workers
 };

@@ -45,7 +45,7 @@ void simulated_node::start_core() {
   observed_.warnings.clear();
   stopping_ = false;
   restart_delay_.reset();
-  leaked_bytes_ = 0;
+  work_->free_all();
   auto& sim = environment_.sim;
   const auto start_number = observed_.start_number;
   try {

@@ -72,7 +72,7 @@ class simulated_node : public node_controls {
   void restart() override;
   bool pause() override;
   void resume() override { environment_.sim.resume(number_); }
-  std::uint64_t leak(std::uint64_t bytes) override { return leaked_bytes_ += bytes; }
+  std::uint64_t leak(std::uint64_t bytes) override { return work_->leak(bytes); }
   [[nodiscard]] node_clock& clock() override { return *clock_; }
   [[nodiscard]] disk_controls& disk() override { return *disk_; }
 
@@ -126,7 +126,6 @@ class simulated_node : public node_controls {
   bool stopping_ = false;  // its end is expected
   // Time from an expected end to the next start. Empty if the node shall not be started again.
   std::optional<duration> restart_delay_;
-  std::uint64_t leaked_bytes_ = 0;
 };
 
 }  // namespace troupe::chaos

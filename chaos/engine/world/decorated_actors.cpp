@@ -40,6 +40,11 @@ caf::actor decorated_actors::decorate(fault_target target, const caf::actor& spa
   if (is_running(entry.address)) replaced_.push_back(entry.address);
   entry = {target, caf::actor_cast<caf::actor_addr>(spawned), gate};
   if (target.kind == actor_kind::supervisor) return spawned;
+  if (gate) {
+    gate->filter_costs([&faults = world_.faults(), target](duration cost) {
+      return faults.any_on() ? faults.stretched(target, faults.faults_at(target), cost) : cost;
+    });
+  }
   return interpose(spawned->home_system(), spawned,
                    std::make_shared<faulty_channel>(world_, std::move(target), std::move(gate)));
 }

@@ -1,7 +1,10 @@
 #pragma once
 
+#include <troupe/ids.hpp>
 #include <troupe/interface.hpp>
 #include <troupe/module/caf.hpp>
+
+#include <functional>
 
 namespace troupe::chaos {
 
@@ -14,6 +17,11 @@ class job_gate : public interface {
   virtual void accept(caf::mailbox_element_ptr job, bool must_crash) = 0;
   /// While the worker hangs, its responses are not delivered.
   virtual void hang(bool on) = 0;
+
+  /// Shows a computation to the faults, and returns how long it then takes.
+  using cost_filter = std::function<duration(duration cost)>;
+  /// For gates that do not know their faults themselves.
+  virtual void filter_costs(const cost_filter& /*filter*/) {}
 };
 
 }  // namespace troupe::chaos

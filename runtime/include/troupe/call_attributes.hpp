@@ -18,6 +18,7 @@ enum class call_priority : std::uint8_t { background, normal, urgent };
 
 inline constexpr std::size_t max_caller_bytes = 256;
 inline constexpr std::size_t max_routing_key_bytes = 512;
+inline constexpr std::size_t max_trace_state_bytes = 512;
 
 /// What a caller can learn about one call. It is filled before the response is delivered.
 struct call_receipt {
@@ -37,10 +38,11 @@ struct call_attributes {
   call_priority priority = call_priority::normal;
   // A stop request ends the call with `cancelled`, and reaches its worker and the calls of that.
   std::stop_token cancel = {};
-  // The last two are for this call alone, and do not pass on. See docs/rollouts.md.
+  // The next two are for this call alone, and do not pass on. See docs/rollouts.md.
   // The version that must get the call, or "best". If it is empty, the rollout of the service decides.
   std::string version = {};
   std::shared_ptr<call_receipt> receipt = {};  // for one call at a time
+  std::string trace_state = {};  // the header `tracestate`, for `call_context::trace_headers`
 
   friend bool operator==(const call_attributes&, const call_attributes&) = default;
 };
@@ -90,8 +92,9 @@ struct linked_attributes : call_attributes {
   const bool takes_cancel = inherited->cancel.stop_possible() && inherited->cancel != own->cancel;
   const bool takes_version = own->version.empty() && !inherited->version.empty();
   const bool takes_receipt = !own->receipt && inherited->receipt;
+  const bool takes_state = own->trace_state.empty() && !inherited->trace_state.empty();
   if (!takes_caller && !takes_key && !takes_priority && !takes_cancel && !takes_version &&
-      !takes_receipt) {
+      !takes_receipt && !takes_state) {
     return own;
   }
   auto out = std::make_shared<linked_attributes>();
@@ -100,6 +103,7 @@ struct linked_attributes : call_attributes {
   out->priority = (takes_priority ? inherited : own)->priority;
   out->version = (takes_version ? inherited : own)->version;
   out->receipt = (takes_receipt ? inherited : own)->receipt;
+  out->trace_state = (takes_state ? inherited : own)->trace_state;
   out->link(own, inherited);
   return out;
 }

@@ -46,7 +46,8 @@ struct http_request {
   std::stop_token stop = {};  // signals that nobody waits for the response any more
   std::string user = {};      // the name of its token; empty if it needed none
   // For `service::with_attributes`. The caller is what `http.client_header` names, or else `user`, or else the
-  // client's address. The others are from the headers X-Routing-Key, Troupe-Priority and Troupe-Version.
+  // client's address. The others are from the headers X-Routing-Key, Troupe-Priority, Troupe-Version and
+  // tracestate.
   call_attributes attributes = {};
 
   /// Return the first value with this name, which refers to the request. The case of a header's
@@ -165,6 +166,8 @@ struct http_route {
   // it can count against an objective. That includes requests that end while they wait for a
   // thread. It must be thread-safe, and must neither block nor throw. May be empty.
   std::function<void()> on_overload = {};
+  // Whether its requests are spans. Those of the executors `metrics` and `status` never are.
+  bool is_traced = true;
 };
 
 }  // namespace troupe

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <utility>
 
 namespace troupe {
 
@@ -38,12 +39,45 @@ using client_id = strong_id<struct client_id_tag>;
 /// running".
 using incarnation_id = strong_id<struct incarnation_tag>;
 
-/// 128-bit trace id of W3C Trace Context, section 3.2.2.3. All zero means "none".
+/// Where a request is within its trace, and what a sampler has decided. See docs/tracing.md.
+struct trace_position {
+  /// Who has begun the span: this node, a member of its cluster, or another system.
+  enum class source : std::uint8_t { node, member, foreign };
+
+  std::uint64_t span = 0;  // the parent of what follows; 0 means "none"
+  float probability = 1;   // with which a trace like this one is sampled
+  source origin = source::node;
+  bool is_decided = false;
+  bool is_sampled = false;
+  bool awaits_end = false;  // It is also kept if it fails or is slow.
+
+  [[nodiscard]] constexpr bool is_recorded() const noexcept { return is_sampled || awaits_end; }
+  /// For work that belongs to no trace.
+  [[nodiscard]] static constexpr trace_position untraced() noexcept { return {.is_decided = true}; }
+};
+
+/// 128-bit trace id of W3C Trace Context, section 3.2.2.3. All zero means "none". The position travels
+/// with it, so that whoever passes the id on continues the trace. It is no part of the id's value.
 struct trace_id {
   std::uint64_t high = 0;
   std::uint64_t low = 0;
+  trace_position position = {};
 
-  friend auto operator<=>(const trace_id&, const trace_id&) = default;
+  friend constexpr bool operator==(const trace_id& a, const trace_id& b) noexcept {
+    return a.high == b.high && a.low == b.low;
+  }
+  friend constexpr std::strong_ordering operator<=>(const trace_id& a, const trace_id& b) noexcept {
+    return a.high != b.high ? a.high <=> b.high : a.low <=> b.low;
+  }
+  /// For `auto [high, low] = id`.
+  template <std::size_t Index>
+  [[nodiscard]] constexpr std::uint64_t& get() noexcept {
+    return Index == 0 ? high : low;
+  }
+  template <std::size_t Index>
+  [[nodiscard]] constexpr const std::uint64_t& get() const noexcept {
+    return Index == 0 ? high : low;
+  }
 };
 
 /// Returns 32 lower-case hexadecimal digits, as in a `traceparent` header.
@@ -62,6 +96,11 @@ struct content_hash {
 [[nodiscard]] std::string to_string(const content_hash& hash);
 
 }  // namespace troupe
+
+template <>
+struct std::tuple_size<troupe::trace_id> : std::integral_constant<std::size_t, 2> {};
+template <std::size_t Index>
+struct std::tuple_element<Index, troupe::trace_id> : std::type_identity<std::uint64_t> {};
 
 template <class Tag>
 struct std::hash<troupe::strong_id<Tag>> {

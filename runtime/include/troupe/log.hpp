@@ -29,6 +29,33 @@ struct log_context {
   trace_id trace;
 };
 
+namespace detail {
+
+class tracer;
+
+/// The request for which a thread runs code of the program.
+struct running_call {
+  log_context ids = {};
+  tracer* traces = nullptr;
+};
+
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): each thread has its own
+inline constinit thread_local running_call* call_of_thread = nullptr;
+
+/// Makes a call that of this thread for as long as it exists.
+class call_scope {
+ public:
+  explicit call_scope(running_call& call) noexcept : outer_(std::exchange(call_of_thread, &call)) {}
+  call_scope(const call_scope&) = delete;
+  call_scope& operator=(const call_scope&) = delete;
+  ~call_scope() { call_of_thread = outer_; }
+
+ private:
+  running_call* outer_;
+};
+
+}  // namespace detail
+
 /// Accepts log lines and writes them. Implementations must be thread-safe, and must not block or
 /// throw.
 class log_sink : public interface {
@@ -43,6 +70,7 @@ class log_sink : public interface {
 ///
 ///   log.info("child_restarted", {{"child", path}, {"reason", reason}});
 ///
+/// A line without ids gets those of the request that a worker handles on this thread.
 /// Values are written unchanged, so never pass a secret.
 class logger {
  public:
@@ -72,7 +100,10 @@ class logger {
 
   void write(log_level level, std::string_view event, std::span<const log_field> fields,
              const log_context& context) const noexcept {
-    if (wants(level)) sink_->write(level, event, fields, context);
+    if (!wants(level)) return;
+    const detail::running_call* const call = detail::call_of_thread;
+    const bool has_ids = context.request || context.trace != trace_id{};
+    sink_->write(level, event, fields, has_ids || call == nullptr ? context : call->ids);
   }
 
  private:

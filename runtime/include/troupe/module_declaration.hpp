@@ -44,6 +44,14 @@ struct page_tab {
   std::map<std::string_view, std::string_view> files;
 };
 
+/// A rule for alerts with the fields that it has in a configuration file (docs/alerts.md), where users
+/// can change or disable it. Its texts must be literals.
+struct alert_declaration {
+  std::string_view name;
+  std::string_view meaning;
+  std::vector<std::pair<std::string_view, std::string_view>> values;
+};
+
 struct module_declaration {
   std::string name;
   std::vector<config_key> keys = {};
@@ -62,6 +70,7 @@ struct module_declaration {
   std::function<void(const options&, caf::actor_system_config&)> extend_system = {};
   // It leaves the store alone until it has something to keep, and reports the store's problems itself.
   bool uses_store_on_demand = false;
+  std::vector<alert_declaration> alerts = {};  // They act in a node with `alerts_module`.
 };
 
 /// The declarations of those modules that have one. They are valid while the definitions are.
@@ -111,6 +120,10 @@ class module_builder {
   }
   module_builder& objective(objective_declaration watched) {
     declaration_.objectives.push_back(std::move(watched));
+    return *this;
+  }
+  module_builder& alert(alert_declaration rule) {
+    declaration_.alerts.push_back(std::move(rule));
     return *this;
   }
   module_builder& tab(page_tab added) {

@@ -121,6 +121,13 @@ class node : public group {
                                                             const std::vector<double>& quantiles,
                                                             const labels& metric_labels = {});
 
+  /// Looks for anomalies in each series of this metric, see docs/anomalies.md. Throws std::logic_error
+  /// if the node has no `anomalies_module`.
+  void watch(const std::string& metric);
+  /// Counts a request that code outside of services has answered, for metrics, objectives and the
+  /// search for anomalies. `path` should be that of the route, without ids in it.
+  void record_request(std::string_view method, std::string_view path, int status, duration elapsed);
+
   /// The latest status of each objective. It is updated every 10 s, every 30 s while its metric
   /// is missing, and within a second of a bad event if the objective counts events.
   [[nodiscard]] std::vector<objective_status_ptr> objectives() const;

@@ -176,15 +176,16 @@ class service {
   /// worker's members. If the worker has ended, `done` is destroyed without a call.
   void call(Request request, const call_context& context,
             std::function<void(result<Response>)> done) const {
-    client_->send(part_of(std::move(request), context),
-                  [scope = context.scope(), key = context.open_request_key(), keyed = context.key(),
-                   done = std::move(done)](detail::any_result response) mutable {
-                    scope->post(key,
-                                [keyed, done = std::move(done), response = std::move(response)] {
-                                  if (!keyed || !keyed->is_over)
-                                    done(detail::typed<Response>(response));
-                                });
-                  });
+    client_->send(
+        part_of(std::move(request), context),
+        [scope = context.scope(), key = context.open_request_key(), keyed = context.key(),
+         call = context.as_running(), done = std::move(done)](detail::any_result response) mutable {
+          scope->post(
+              key, [keyed, call, done = std::move(done), response = std::move(response)]() mutable {
+                const detail::call_scope running(call);
+                if (!keyed || !keyed->is_over) done(detail::typed<Response>(response));
+              });
+        });
   }
 
   /// For coroutines: `co_await prices.call(order)` has the deadline, the ids and the attributes of the

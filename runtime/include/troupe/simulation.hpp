@@ -41,6 +41,8 @@ struct simulation_options {
   // `explore` sets these to find the smallest run that fails.
   std::set<std::string> without_faults = {};
   duration max_time = duration::max();
+  // Records spans for `simulation_report::trace`, also on nodes without `tracing_module`.
+  bool records_traces = true;
 };
 
 /// What happened in a simulation.
@@ -58,6 +60,9 @@ struct simulation_report {
   std::vector<std::string> violations;
   std::uint64_t events = 0;  // messages that actors have handled
   std::uint64_t hash = 0;    // of these events; equal hashes mean equal runs
+  // A waterfall of the first request that broke a rule: one without exactly one response, or for whose
+  // response `violate` was called. Empty if no violation belongs to a request.
+  std::string trace = {};
 
   [[nodiscard]] bool passed() const noexcept { return violations.empty(); }
 };

@@ -59,9 +59,12 @@ class task_frame {
   bool is_shielded = false;
 
  private:
+  void run();
+
   const call_context* context_ = nullptr;
   std::unique_ptr<const call_context> own_context_;
   std::function<void()> on_end_;
+  running_call call_;  // Each frame has its own, so that the spans of parallel tasks do not nest.
 };
 
 struct frame_deleter {

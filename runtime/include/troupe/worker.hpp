@@ -9,6 +9,7 @@
 #include <troupe/result.hpp>
 #include <troupe/rng.hpp>
 #include <troupe/time_limit.hpp>
+#include <troupe/trace_span.hpp>
 
 #include <functional>
 #include <memory>
@@ -124,6 +125,7 @@ class worker_scope : public interface {
   const std::stop_token stop;
   const logger log;
   shared_attributes as_caller = {};  // names its service, for nested calls that have no caller
+  std::shared_ptr<tracer> traces = {};
 };
 
 /// Delivers the response to one request, at any time and from any thread.
@@ -153,7 +155,17 @@ class call_context {
         attributes_(std::move(request_attributes)) {}
 
   [[nodiscard]] request_id id() const noexcept { return id_; }
-  [[nodiscard]] trace_id trace() const noexcept { return trace_; }
+  /// Its position is the innermost open span of the handler or the coroutine that asks.
+  [[nodiscard]] trace_id trace() const noexcept {
+    const detail::running_call* const call = detail::call_of_thread;
+    return call != nullptr && call->ids.trace == trace_ ? call->ids.trace : trace_;
+  }
+  /// Begins a span. Until it ends, the calls and spans of this handler or coroutine are its children.
+  [[nodiscard]] trace_span span(std::string_view name) const;
+  /// The headers that continue this trace in another system.
+  [[nodiscard]] std::vector<std::pair<std::string, std::string>> trace_headers() const {
+    return troupe::trace_headers(trace(), attributes().trace_state);
+  }
   /// The caller, the routing key and the priority.
   [[nodiscard]] const call_attributes& attributes() const {
     return detail::or_defaults(attributes_);
@@ -192,6 +204,9 @@ class call_context {
   }
   [[nodiscard]] detail::shared_attributes nested_attributes() const {
     return scope_ ? detail::merged(attributes_, scope_->as_caller) : attributes_;
+  }
+  [[nodiscard]] detail::running_call as_running() const noexcept {
+    return {{id_, trace()}, scope_ ? scope_->traces.get() : nullptr};
   }
   [[nodiscard]] std::uint64_t open_request_key() const noexcept { return open_request_key_; }
   void set_open_request_key(std::uint64_t key) noexcept { open_request_key_ = key; }

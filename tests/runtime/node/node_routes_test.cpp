@@ -106,8 +106,10 @@ TEST_F(node_pages, a_dead_node_fails_both_probes_and_the_deep_health_check) {
   kill_root();
   for (const auto* path : {"/health/live", "/health/ready", "/health"})
     EXPECT_EQ(summary(get(path, {{"deep", "true"}})), "503 the node's tree of actors has given up");
-  EXPECT_EQ(get_json("/health"), R"({"node": "corner", "status": "unhealthy", "components": [
-      {"name": "node", "status": "unhealthy", "why": "its tree of actors has given up"}]})"_json);
+  EXPECT_EQ(get_json("/health"), R"({"node": "corner", "status": "unhealthy", "score": 0,
+      "components": [
+      {"name": "node", "status": "unhealthy", "score": 0,
+       "why": "its tree of actors has given up"}]})"_json);
 }
 
 TEST_F(node_pages, health_lists_the_tree_objectives_breakers_and_what_modules_report) {
@@ -117,14 +119,15 @@ TEST_F(node_pages, health_lists_the_tree_objectives_breakers_and_what_modules_re
   stock_.breakers = {{"supplier", {}}};
   stock_.breakers[0].status.view.state = breaker_state::open;
   start();
-  const auto expected = R"({"node": "corner", "status": "degraded", "components": [
-      {"name": "sla", "status": "healthy", "why": ""},
-      {"name": "shop", "status": "healthy", "why": ""},
-      {"name": "stock", "status": "healthy", "why": ""},
-      {"name": "objective queue", "status": "healthy", "why": ""},
-      {"name": "breaker/supplier", "status": "degraded", "why": "it is open"},
-      {"name": "till", "status": "healthy", "why": ""},
-      {"name": "cellar", "status": "degraded", "why": "it is damp"}]})"_json;
+  const auto expected = R"({"node": "corner", "status": "degraded", "score": 0.679,
+      "components": [
+      {"name": "sla", "status": "healthy", "score": 1, "why": ""},
+      {"name": "shop", "status": "healthy", "score": 1, "why": ""},
+      {"name": "stock", "status": "healthy", "score": 1, "why": ""},
+      {"name": "objective queue", "status": "healthy", "score": 1, "why": ""},
+      {"name": "breaker/supplier", "status": "degraded", "score": 0.5, "why": "it is open"},
+      {"name": "till", "status": "healthy", "score": 1, "why": ""},
+      {"name": "cellar", "status": "degraded", "score": 0.5, "why": "it is damp"}]})"_json;
   EXPECT_EQ(get_json("/health"), expected);
   EXPECT_EQ(get_json("/health", {{"deep", "false"}}), expected);
 }

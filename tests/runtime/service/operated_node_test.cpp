@@ -102,8 +102,8 @@ TEST_F(operated_node, health_checks_of_the_program_are_components) {
   node_.add_health_check("database", [] { return error{errc::unavailable, "no connection"}; });
   node_.add_health_check("queue", []() -> error { throw std::runtime_error("oops"); });
   const auto body = get("/health").body;
-  EXPECT_TRUE(contains(body, R"({"name":"disk","status":"healthy")")) << body;
-  EXPECT_TRUE(contains(body, R"({"name":"database","status":"unhealthy","why":"no connection"})"));
+  EXPECT_TRUE(contains(body, R"({"name":"disk","score":1.0,"status":"healthy")")) << body;
+  EXPECT_TRUE(contains(body, R"({"name":"database","score":0.0,"status":"unhealthy","why":"no connection"})"));
   EXPECT_TRUE(contains(body, "its check threw: oops"));
 }
 

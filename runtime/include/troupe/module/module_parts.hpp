@@ -30,6 +30,7 @@ struct module_parts {
   std::shared_ptr<metric_registry> node_metrics;
   logger log;
   std::shared_ptr<node_interceptors> interceptors = std::make_shared<node_interceptors>();
+  std::shared_ptr<detail::tracer> traces = {};  // for `start_span`; null records nothing
 };
 
 namespace interceptors {

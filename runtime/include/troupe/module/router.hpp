@@ -69,10 +69,19 @@ using router =
 ///
 /// Interceptors see requests and responses if it also has `call_content content_of(const Job&)`,
 /// `any_value value_of(const Answer&)` and `Answer answer_of(const Job&, any_value)`.
+///
+/// Jobs and their attempts are spans if it has `auto& trace_of(auto& job)`, which returns the job's `trace_id`.
 template <class Job>
 struct routing_traits;
 
 class router_metrics;
+
+/// What the spans of a router's jobs are called, and where they go.
+struct span_target {
+  std::shared_ptr<detail::tracer> traces = {};  // null records nothing
+  std::string service = {};
+  std::string version = {};
+};
 
 /// `observed_router` makes one whose router appears in the metrics and in the log of its node.
 struct router_setup {
@@ -83,6 +92,7 @@ struct router_setup {
   std::shared_ptr<const interceptors::chain> gate = {};  // see `chain_for`; null accepts every job
   actor_clock time = {};
   std::uint64_t seed = 0;  // for the jitter between attempts
+  span_target spans = {};
 };
 
 /// A cache from which a router answers jobs without a worker. Only the router calls it, and waits
@@ -99,6 +109,13 @@ class router_cache : public interface {
 
 namespace troupe::detail {
 
+/// What a job tells about its way.
+struct job_trace {
+  trace_id trace;
+  std::optional<time_point> sent = {};   // to the router
+  std::optional<time_point> begun = {};  // by the worker; `time_point::max()` until it has
+};
+
 /// What a router does with the help of the types of its jobs.
 class router_sender : public interface {
  public:
@@ -108,6 +125,10 @@ class router_sender : public interface {
   [[nodiscard]] virtual call_content content_of(const caf::message& job) const = 0;
   [[nodiscard]] virtual any_value value_of(const caf::message& answer) const = 0;
   [[nodiscard]] virtual caf::message answer_of(const caf::message& job, any_value value) const = 0;
+  /// Returns `nullopt` if jobs of this type are not traced.
+  [[nodiscard]] virtual std::optional<job_trace> trace_of(const caf::message& job) const = 0;
+  /// Copies the job if a worker has it as well.
+  virtual void set_trace(caf::message& job, const trace_id& trace) const = 0;
 };
 
 /// All of a router that does not depend on the types of its jobs. It keeps the open jobs with their
@@ -172,6 +193,8 @@ class router_state final : private router_sender {
 
  private:
   static constexpr bool shows_content = requires(const Job& job) { traits::content_of(job); };
+  static constexpr bool has_trace = requires(Job & job) { traits::trace_of(job); };
+  static constexpr bool has_times = requires(const Job& job) { traits::times_of(job); };
 
   caf::result<Answer> accept(const Job& job) {
     const auto now = time_.now(self_);
@@ -206,6 +229,17 @@ class router_state final : private router_sender {
       return caf::make_message(traits::answer_of(job.get_as<Job>(0), std::move(value)));
     }
     return caf::make_message(make_error(errc::crashed, "interceptors cannot respond to this job"));
+  }
+
+  [[nodiscard]] std::optional<job_trace> trace_of(
+      [[maybe_unused]] const caf::message& job) const override {
+    if constexpr (has_times) return traits::times_of(job.get_as<Job>(0));
+    if constexpr (has_trace && !has_times) return job_trace{traits::trace_of(job.get_as<Job>(0))};
+    return std::nullopt;
+  }
+  void set_trace([[maybe_unused]] caf::message& job,
+                 [[maybe_unused]] const trace_id& trace) const override {
+    if constexpr (has_trace) traits::trace_of(job.get_mutable_as<Job>(0)) = trace;
   }
 
   void answered(const routing::dispatch& sent, Answer& answer) {

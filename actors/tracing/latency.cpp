@@ -1,0 +1,179 @@
+#include "actors/tracing/latency.hpp"
+
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <tuple>
+
+namespace troupe::tracing {
+namespace {
+
+using std::string_view;
+
+constexpr std::size_t max_roots = 5;
+constexpr std::size_t min_traces = 10;
+constexpr std::size_t max_findings = 4;
+constexpr double min_difference = 0.25;
+
+duration from_milliseconds(double ms) { return duration(static_cast<duration::rep>(ms * 1e6)); }
+
+struct operation_sums {
+  weighted_times times;
+  double count = 0;
+  double failed = 0;
+  double elapsed_ms = 0;
+  double own_ms = 0;  // with the queue
+  double queued_ms = 0;
+  double critical_ms = 0;
+};
+using operation_key = std::tuple<string_view, string_view, string_view>;  // service, name, suffix
+
+operation_key key_of(const tree_span& each) {
+  const operation& source = *each.data.source;
+  const bool is_remote = source.role == span_role::call && source.kind == span_kind::client;
+  const string_view suffix = is_remote ? " (cluster)" : "";
+  return {each.service, each.data.name(), source.role == span_role::hop ? " (network)" : suffix};
+}
+
+// The time of attempts is the own time of their call.
+void add_trace(const trace_tree& tree, std::map<operation_key, operation_sums>& operations) {
+  for (const tree_span& each : tree.spans) {
+    const bool is_attempt =
+        each.data.source->role == span_role::attempt && each.parent != tree_span::none;
+    operation_sums& sums = operations[key_of(is_attempt ? tree.spans[each.parent] : each)];
+    sums.own_ms += tree.weight * in_milliseconds(each.own);
+    sums.critical_ms += tree.weight * in_milliseconds(each.critical);
+    if (is_attempt) continue;
+    sums.times.emplace_back(each.data.elapsed(), tree.weight);
+    sums.count += tree.weight;
+    sums.failed += each.data.has_failed() ? tree.weight : 0;
+    sums.elapsed_ms += tree.weight * in_milliseconds(each.data.elapsed());
+    sums.queued_ms += tree.weight * in_milliseconds(std::min(each.data.queued, each.own));
+  }
+}
+
+std::vector<operation_latency> operations_of(std::span<const trace_tree> traces) {
+  std::map<operation_key, operation_sums> operations;
+  double total_ms = 0;
+  for (const trace_tree& tree : traces) {
+    add_trace(tree, operations);
+    total_ms += tree.weight * in_milliseconds(tree.root().elapsed());
+  }
+  std::vector<operation_latency> out;
+  for (auto& [key, sums] : operations) {
+    if (sums.times.empty()) continue;
+    std::ranges::sort(sums.times);
+    out.push_back(
+        {.service = std::string(std::get<0>(key)),
+         .name = concat({std::get<1>(key), std::get<2>(key)}),
+         .count = sums.count,
+         .failed = sums.failed,
+         .p50 = quantile_of(sums.times, 0.5),
+         .p90 = quantile_of(sums.times, 0.9),
+         .p99 = quantile_of(sums.times, 0.99),
+         .own = from_milliseconds((sums.own_ms - sums.queued_ms) / sums.count),
+         .queued = from_milliseconds(sums.queued_ms / sums.count),
+         .waiting = from_milliseconds(std::max(0.0, sums.elapsed_ms - sums.own_ms) / sums.count),
+         .critical_ratio = total_ms > 0 ? sums.critical_ms / total_ms : 0});
+  }
+  std::ranges::stable_sort(out, std::greater{}, &operation_latency::critical_ratio);
+  return out;
+}
+
+/// Compares the requests of one operation. Each sum has two parts: for the others, and for the slow ones.
+class slow_comparison {
+ public:
+  explicit slow_comparison(duration threshold) : threshold_(threshold) {}
+
+  void add(const trace_tree& tree) {
+    const std::size_t side = tree.root().elapsed() > threshold_ ? 1 : 0;
+    weights_.at(side) += tree.weight;
+    for (const tree_span& each : tree.spans) {
+      const span_role role = each.data.source->role;
+      const string_view waits_in = role == span_role::hop ? "the way to " : "the queue of ";
+      const bool is_wait = role == span_role::hop || role == span_role::call;
+      times_[{is_wait ? waits_in : "", each.service, "", ""}].sums.at(side) +=
+          tree.weight * in_milliseconds(each.critical);
+      add_traits(tree, each, side);
+    }
+  }
+
+  [[nodiscard]] slow_requests result(string_view name) const {
+    slow_requests out{std::string(name), threshold_, weights_[1] / (weights_[0] + weights_[1])};
+    if (weights_[1] == 0) return out;
+    for (const auto& [words, seen] : times_) {
+      const duration extra =
+          from_milliseconds(seen.sums[1] / weights_[1] - seen.sums[0] / weights_[0]);
+      if (extra * 20 > threshold_) out.times.push_back({join(words, ""), extra});
+    }
+    for (const auto& [words, seen] : traits_) {
+      const slow_requests::trait found{join(words, ""), seen.sums[1] / weights_[1],
+                                       seen.sums[0] / weights_[0]};
+      if (found.among_slow - found.among_others >= min_difference) out.traits.push_back(found);
+    }
+    std::ranges::stable_sort(out.times, std::greater{}, &slow_requests::extra_time::time);
+    std::ranges::stable_sort(out.traits, std::greater{},
+                             [](const auto& each) { return each.among_slow - each.among_others; });
+    out.times.resize(std::min(out.times.size(), max_findings));
+    out.traits.resize(std::min(out.traits.size(), max_findings));
+    return out;
+  }
+
+ private:
+  using phrase = std::array<string_view, 4>;
+  struct tally {
+    std::array<double, 2> sums = {};
+    const trace_tree* last = nullptr;  // A trait counts once in a trace.
+  };
+
+  void add_traits(const trace_tree& tree, const tree_span& each, std::size_t side) {
+    const auto count = [&](const phrase& words) {
+      tally& seen = traits_[words];
+      if (std::exchange(seen.last, &tree) != &tree) seen.sums.at(side) += tree.weight;
+    };
+    if (each.data.attempt > 1)
+      count({each.data.is_hedge ? "a hedge of " : "a retry of ", each.service});
+    if (each.data.source->role == span_role::attempt) return;
+    count({"a call of ", each.service});
+    if (!each.node.empty()) count({each.service, " on ", each.node});
+    if (!each.version.empty()) count({each.service, " in version ", each.version});
+    if (each.data.queued * 4 > threshold_) count({"a long wait in the queue of ", each.service});
+  }
+
+  duration threshold_;
+  std::array<double, 2> weights_ = {};
+  std::map<phrase, tally> times_;
+  std::map<phrase, tally> traits_;
+};
+
+slow_requests compare(const std::vector<const trace_tree*>& traces) {
+  weighted_times times;
+  for (const trace_tree* tree : traces) times.emplace_back(tree->root().elapsed(), tree->weight);
+  std::ranges::sort(times);
+  slow_comparison comparison(std::min(2 * quantile_of(times, 0.5), quantile_of(times, 0.95)));
+  for (const trace_tree* tree : traces) comparison.add(*tree);
+  return comparison.result(traces.front()->root().name());
+}
+
+}  // namespace
+
+latency_report analyse_latency(std::span<const trace_tree> traces) {
+  latency_report out{operations_of(traces), {}};
+  std::map<operation_key, std::vector<const trace_tree*>> by_root;
+  for (const trace_tree& tree : traces) {
+    if (!tree.spans.front().is_orphan) by_root[key_of(tree.spans.front())].push_back(&tree);
+  }
+  std::vector<const std::vector<const trace_tree*>*> groups;
+  for (const auto& [key, group] : by_root) {
+    if (group.size() >= min_traces) groups.push_back(&group);
+  }
+  std::ranges::stable_sort(groups, std::greater{}, [](const auto* group) { return group->size(); });
+  groups.resize(std::min(groups.size(), max_roots));
+  for (const auto* group : groups) out.slow.push_back(compare(*group));
+  std::erase_if(out.slow, [](const slow_requests& found) { return found.times.empty(); });
+  return out;
+}
+
+}  // namespace troupe::tracing

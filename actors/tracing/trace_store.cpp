@@ -1,0 +1,81 @@
+#include "actors/tracing/trace_store.hpp"
+
+#include <algorithm>
+#include <cmath>
+
+namespace troupe::tracing {
+namespace {
+
+constexpr std::size_t bytes_of_entry = 256;
+
+// Five minutes of age lower the probability by the factor e.
+double recency_of(duration time) { return std::chrono::duration<double>(time).count() / 300; }
+
+}  // namespace
+
+bool trace_store::add(span kept) {
+  const auto [found, is_new] = traces_.try_emplace(kept.trace);
+  entry& trace = found->second;
+  const bool is_important = kept.has_failed() || kept.parent_at != parent_place::node;
+  if (trace.spans.size() >= max_spans_of_trace * (is_important ? 2 : 1)) return false;
+  if (is_new) {
+    trace.time = kept.end;
+    latest_.push_back(kept.trace);
+  }
+  const std::size_t capacity = trace.spans.capacity();
+  if (trace.spans.size() == capacity) trace.spans.reserve(capacity + capacity / 4 + 2);
+  const std::size_t added = (is_new ? bytes_of_entry : 0) + kept.bytes() - sizeof(span) +
+                            (trace.spans.capacity() - capacity) * sizeof(span);
+  trace.spans.push_back(std::move(kept));
+  trace.bytes += added;
+  (trace.is_older ? older_bytes_ : latest_bytes_) += added;
+  make_room();
+  return true;
+}
+
+void trace_store::make_room() {
+  for (; latest_bytes_ > max_bytes_ / 2; latest_.pop_front()) {
+    entry& trace = traces_.at(latest_.front());
+    trace.is_older = true;
+    latest_bytes_ -= trace.bytes;
+    older_bytes_ += trace.bytes;
+    older_.emplace(recency_of(trace.time) - std::log(randomness_of(latest_.front())),
+                   latest_.front());
+  }
+  while (!older_.empty() && (older_bytes_ > max_bytes_ / 2 || older_.begin()->first <= cutoff_)) {
+    const auto [priority, id] = older_.extract(older_.begin()).value();
+    cutoff_ = std::max(cutoff_, priority);
+    older_bytes_ -= traces_.extract(id).mapped().bytes;
+  }
+}
+
+void trace_store::append(const entry& trace, std::vector<span>& out) const {
+  const double survival =
+      trace.is_older ? std::exp(std::min(0.0, recency_of(trace.time) - cutoff_)) : 1;
+  for (const span& each : trace.spans) {
+    float& probability = out.emplace_back(each).trace.position.probability;
+    probability = std::min(probability, static_cast<float>(survival));
+  }
+}
+
+std::vector<span> trace_store::spans_since(duration since, std::size_t max_spans) const {
+  std::vector<const entry*> chosen;
+  for (const auto& [id, trace] : traces_) {
+    if (trace.time >= since) chosen.push_back(&trace);
+  }
+  std::ranges::stable_sort(chosen, std::greater{}, &entry::time);
+  std::vector<span> out;
+  for (const entry* trace : chosen) {
+    if (out.size() + trace->spans.size() > max_spans) break;
+    append(*trace, out);
+  }
+  return out;
+}
+
+std::vector<span> trace_store::spans_of(const trace_id& id) const {
+  std::vector<span> out;
+  if (const auto found = traces_.find(id); found != traces_.end()) append(found->second, out);
+  return out;
+}
+
+}  // namespace troupe::tracing

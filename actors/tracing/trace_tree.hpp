@@ -1,0 +1,56 @@
+#pragma once
+
+#include <cstddef>
+#include <span>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "messages/span.hpp"
+
+namespace troupe::tracing {
+
+struct tree_span {
+  static constexpr std::size_t none = SIZE_MAX;
+
+  span data;
+  std::size_t parent = none;
+  std::size_t size = 1;  // of its subtree, which follows it
+  std::size_t depth = 0;
+  // Where its time is spent. The last two may be empty.
+  std::string_view service = {};
+  std::string_view node = {};
+  std::string_view version = {};
+  duration own{0};         // that no child covers; it includes the time in a queue
+  duration critical{0};    // the part of that on which the end of its root has waited
+  bool is_orphan = false;  // Its parent is missing.
+};
+
+/// The spans of one trace. It refers to their operations.
+struct trace_tree {
+  std::vector<tree_span>
+      spans;                // Parents come before their children, and the root first. Never empty.
+  double weight = 1;        // how many requests it stands for
+  duration clock_shift{0};  // the largest by which the spans of another node were moved
+
+  [[nodiscard]] const span& root() const { return spans.front().data; }
+  [[nodiscard]] std::size_t orphans() const;
+
+  template <class Visit>
+  void for_children(std::size_t parent, const Visit& visit) const {
+    const std::size_t end = parent + spans[parent].size;
+    for (std::size_t child = parent + 1; child < end; child += spans[child].size) visit(child);
+  }
+};
+
+/// Sorts spans into traces, in the order of their start. It takes any input: repeated spans count once, those
+/// without their parent or in a circle become further roots, and spans of another process that cannot have
+/// had their times are moved into their parent.
+[[nodiscard]] std::vector<trace_tree> assemble(std::vector<span> spans);
+
+/// Values with their weights.
+using weighted_times = std::vector<std::pair<duration, double>>;
+/// `sorted` must not be empty.
+[[nodiscard]] duration quantile_of(const weighted_times& sorted, double rank);
+
+}  // namespace troupe::tracing

@@ -1,0 +1,180 @@
+#include "runtime/routing/call_spans.hpp"
+
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+
+namespace troupe::routing {
+namespace {
+
+using interceptors::call_table;
+using tracing::span;
+using tracing::span_role;
+
+constexpr std::string_view cache_name = "cache";
+
+const tracing::operation& operation_of(const span_target& target, std::string_view variant,
+                                       tracing::operation described) {
+  described.service = target.service;
+  described.version = target.version;
+  return target.traces->operation_of(concat({variant, " ", target.service, " ", target.version}),
+                                     [&] { return described; });
+}
+
+tracing::operation describe_call(const span_target& target) {
+  return {.name = target.service,
+          .role = span_role::call,
+          .service = target.service,
+          .version = target.version,
+          .attributes = {{"rpc.system", "troupe"}, {"rpc.service", target.service}}};
+}
+
+void add_event(span& to, std::string_view name, tracing::attribute detail) {
+  to.details = std::make_shared<const tracing::span_details>(
+      tracing::span_details{.events = {{std::string(name), to.elapsed(), {std::move(detail)}}}});
+}
+
+/// Says why a call has failed that no worker got.
+void explain_rejection(span& call, const std::vector<call_table::visit>& visits) {
+  const bool by_interceptor =
+      !visits.empty() && visits.back().outcome == interception::action::reject;
+  if (!by_interceptor && call.code == errc::deadline_exceeded) return;
+  const std::string name = by_interceptor ? *visits.back().interceptor : "router";
+  add_event(call, name == "breaker" ? tracing::breaker_event : tracing::rejection_event,
+            {"troupe.rejected_by", name});
+}
+
+/// The time of the first span that no other covers. The others are in the order in which they were sent.
+duration uncovered_time(const std::vector<span>& spans) {
+  duration uncovered{0};
+  duration reached = spans.front().start;
+  for (const span& child : std::span(spans).subspan(1)) {
+    uncovered += std::max(duration{0}, child.start - reached);
+    reached = std::max(reached, child.end);
+  }
+  return uncovered + std::max(duration{0}, spans.front().end - reached);
+}
+
+}  // namespace
+
+const tracing::operation& call_operation(const span_target& target) {
+  return target.traces->operation_of(
+      concat({"unrouted ", target.service, " ", target.version}), [&] {
+        tracing::operation described = describe_call(target);
+        described.role = span_role::other;  // It has no attempts, so its time is no wait.
+        return described;
+      });
+}
+
+call_spans::call_spans(span_target target, const detail::router_sender& sender,
+                       const interceptors::chain* gate)
+    : target_(std::move(target)),
+      sender_(sender),
+      gate_(gate),
+      has_cache_(gate != nullptr && std::ranges::count(gate->links, cache_name,
+                                                       &interceptors::chain::link::name) > 0) {}
+
+call_spans::operations call_spans::describe() const {
+  tracing::operation call = describe_call(target_);
+  if (gate_ != nullptr && gate_->context.target.kind == call_target::category::service) {
+    call.histogram = "troupe_service_seconds";
+    call.label = {"service", gate_->context.target.name};
+  }
+  tracing::operation served = call;
+  served.kind = tracing::span_kind::server;
+  const auto cache = [](bool is_hit) {
+    return tracing::operation{.name = "cache", .attributes = {{"troupe.cache.hit", is_hit}}};
+  };
+  return {
+      .call = operation_of(target_, "call", call),
+      .served_call = operation_of(target_, "served", served),
+      .attempt = operation_of(target_, "attempt", {.name = "attempt", .role = span_role::attempt}),
+      .cache_hit = operation_of(target_, "hit", cache(true)),
+      .cache_miss = operation_of(target_, "miss", cache(false))};
+}
+
+std::optional<span> call_spans::begin_traced(caf::message& job, time_point now) {
+  auto way = sender_.trace_of(job);
+  if (!way || way->trace == trace_id{} || !target_.traces->wants(way->trace)) return std::nullopt;
+  if (!operations_) operations_.emplace(describe());
+  const bool is_served = way->trace.position.origin != trace_position::source::node;
+  auto begun = target_.traces->begin(is_served ? operations_->served_call : operations_->call,
+                                     way->trace, std::min(way->sent.value_or(now), now));
+  sender_.set_trace(job, way->trace);
+  return begun;
+}
+
+void call_spans::open(std::uint32_t call, span begun) {
+  if (call >= calls_.size()) calls_.resize(call + 1);
+  calls_[call].spans.push_back(std::move(begun));
+}
+
+void call_spans::begin_attempt(std::uint32_t call, const attempt& sent, caf::message& job,
+                               time_point now) {
+  auto& [spans, running] = calls_[call];
+  span begun =
+      target_.traces->child_of(spans.front(), operations_->attempt, now.time_since_epoch());
+  begun.attempt = static_cast<std::uint8_t>(std::min<std::size_t>(spans.size(), UINT8_MAX));
+  begun.is_hedge = !running.empty();
+  sender_.set_trace(job, begun.trace);
+  running.push_back({sent.sequence, spans.size(), job});
+  spans.push_back(std::move(begun));
+}
+
+// An attempt begins when its worker does. Until then the job has waited in a mailbox.
+void call_spans::stop(open_call& call, const running_attempt& stopped, errc code,
+                      time_point now) const {
+  span& ended = call.spans[stopped.span_index];
+  ended.end = std::max(ended.start, now.time_since_epoch());
+  ended.code = code;
+  if (const auto begun = sender_.trace_of(stopped.job).value().begun)
+    ended.start = std::clamp(begun->time_since_epoch(), ended.start, ended.end);
+}
+
+void call_spans::end_attempt(std::uint32_t call, const attempt& sent, errc code, bool has_crashed,
+                             time_point now) {
+  open_call& open = calls_[call];
+  const auto found = std::ranges::find(open.running, sent.sequence, &running_attempt::sequence);
+  if (found == open.running.end()) return;
+  stop(open, *found, code, now);
+  if (has_crashed)
+    add_event(open.spans[found->span_index], tracing::crash_event, {"exception.type", "crash"});
+  open.running.erase(found);
+}
+
+void call_spans::add_cache(open_call& call, const std::vector<call_table::visit>& visits,
+                           bool was_accepted) const {
+  const auto is_cache = [](const call_table::visit& each) {
+    return *each.interceptor == cache_name;
+  };
+  const auto found = std::ranges::find_if(visits, is_cache);
+  const bool has_visit = found != visits.end();
+  if (!has_visit && !was_accepted) return;
+  const span& parent = call.spans.front();
+  const bool is_hit = has_visit && found->outcome == interception::action::respond;
+  span lookup =
+      target_.traces->child_of(parent, is_hit ? operations_->cache_hit : operations_->cache_miss,
+                               has_visit ? found->start.time_since_epoch() : parent.start);
+  lookup.end = has_visit ? found->end.time_since_epoch() : parent.start;
+  call.spans.insert(call.spans.begin() + 1, std::move(lookup));
+}
+
+void call_spans::end(std::uint32_t call, const call_table& calls, time_point now) {
+  open_call& open = calls_[call];
+  const call_response& response = calls.response(call);
+  const errc code = response.failure().code;
+  for (const running_attempt& left : open.running)
+    stop(open, left, code == errc::none ? errc::cancelled : code, now);
+  open.running.clear();
+  const bool has_attempts = open.spans.size() > 1;
+  if (has_cache_) add_cache(open, calls.visits(call), response.was_accepted());
+  span& ended = open.spans.front();
+  ended.end = now.time_since_epoch();
+  ended.code = code;
+  ended.queued = uncovered_time(open.spans);
+  if (ended.has_failed() && !has_attempts) explain_rejection(ended, calls.visits(call));
+  target_.traces->record(open.spans);
+  open.spans.clear();
+}
+
+}  // namespace troupe::routing

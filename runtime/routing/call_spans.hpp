@@ -1,0 +1,74 @@
+#pragma once
+
+#include <troupe/module/router.hpp>
+
+#include <optional>
+#include <vector>
+
+#include "runtime/interceptors/call_table.hpp"
+#include "runtime/telemetry/tracer.hpp"
+
+namespace troupe::routing {
+
+/// Makes the spans of one router: one for each call, and below it one for each attempt and for the cache. They
+/// are recorded together when the call ends. Calls are known by their index in the `call_table`.
+class call_spans {
+ public:
+  /// `sender` must outlive it. `gate` may be null.
+  call_spans(span_target target, const detail::router_sender& sender,
+             const interceptors::chain* gate);
+
+  /// Moves the trace of the job to the span of its call, and returns that if it is recorded.
+  [[nodiscard]] std::optional<tracing::span> begin(caf::message& job, time_point now) {
+    return target_.traces && target_.traces->is_on() ? begin_traced(job, now) : std::nullopt;
+  }
+  void open(std::uint32_t call, tracing::span begun);
+  [[nodiscard]] bool is_open(std::uint32_t call) const noexcept {
+    return call < calls_.size() && !calls_[call].spans.empty();
+  }
+
+  // The rest is for calls that are open.
+
+  /// Moves the trace of the job to the span of this attempt.
+  void begin_attempt(std::uint32_t call, const attempt& sent, caf::message& job, time_point now);
+  /// A worker may also return `crashed` for a service that it has called.
+  void end_attempt(std::uint32_t call, const attempt& sent, errc code, bool has_crashed,
+                   time_point now);
+  void end(std::uint32_t call, const interceptors::call_table& calls, time_point now);
+
+ private:
+  struct running_attempt {
+    std::uint64_t sequence = 0;
+    std::size_t span_index = 0;
+    caf::message job;
+  };
+  struct open_call {
+    std::vector<tracing::span> spans;  // The first is that of the call.
+    std::vector<running_attempt> running;
+  };
+  struct operations {
+    const tracing::operation& call;
+    const tracing::operation& served_call;  // for another node
+    const tracing::operation& attempt;
+    const tracing::operation& cache_hit;
+    const tracing::operation& cache_miss;
+  };
+
+  [[nodiscard]] std::optional<tracing::span> begin_traced(caf::message& job, time_point now);
+  [[nodiscard]] operations describe() const;
+  void stop(open_call& call, const running_attempt& stopped, errc code, time_point now) const;
+  void add_cache(open_call& call, const std::vector<interceptors::call_table::visit>& visits,
+                 bool was_accepted) const;
+
+  const span_target target_;
+  const detail::router_sender& sender_;
+  const interceptors::chain* gate_;
+  const bool has_cache_;
+  std::optional<operations> operations_;  // from the first span on
+  std::vector<open_call> calls_;
+};
+
+/// The operation of the calls of a service that has no router, or whose router they do not reach.
+[[nodiscard]] const tracing::operation& call_operation(const span_target& target);
+
+}  // namespace troupe::routing

@@ -1,0 +1,103 @@
+#pragma once
+
+#include <troupe/module/thread_clock.hpp>
+
+#include <atomic>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "messages/span.hpp"
+#include "runtime/telemetry/head_sampler.hpp"
+
+namespace troupe::detail {
+
+/// Where the parts of a node record their spans. Every node has one, which is off until the module "tracing"
+/// configures it and takes the spans out. Recording never waits for that: what does not fit is dropped and
+/// counted. It may outlive the node. Thread-safe.
+class tracer : public std::enable_shared_from_this<tracer> {
+ public:
+  static constexpr std::size_t max_operations = 10'000;   // All further ones are called "other".
+  static constexpr std::size_t max_kept_traces = 10'000;  // that wait to be sent or taken
+
+  /// `seed` must differ between nodes, and between their starts.
+  tracer(std::shared_ptr<const thread_clock> clock, std::uint64_t seed, tracing::resource process);
+
+  [[nodiscard]] const tracing::resource& process() const noexcept { return *process_; }
+  /// To be called before anybody reads spans.
+  void describe(tracing::resource process) { *process_ = std::move(process); }
+  // The next two are for simulations, where a task that collects spans would change the order of events.
+  /// `observer` sees each span that is recorded.
+  void observe(std::function<void(const tracing::span&)> observer) {
+    observer_ = std::move(observer);
+  }
+  /// `collect` is called before spans are recorded, and before kept traces go to the members.
+  void collect_by(std::function<void()> collect) { collect_ = std::move(collect); }
+  /// With `max_bytes` 0, only the observer gets the spans.
+  void configure(const tracing::sampling_rules& rules, std::size_t max_bytes);
+
+  [[nodiscard]] bool is_on() const noexcept { return is_on_.load(std::memory_order_relaxed); }
+  /// False if `begin` would neither record nor decide anything.
+  [[nodiscard]] bool wants(const trace_id& trace) const noexcept {
+    const trace_position& position = trace.position;
+    return is_on() && (!position.is_decided || position.is_recorded() ||
+                       position.origin == trace_position::source::foreign);
+  }
+  [[nodiscard]] time_point now() const { return clock_->now(); }
+
+  /// Returns the operation with this key, which `make` describes the first time. It lives as long as this
+  /// object.
+  [[nodiscard]] const tracing::operation& operation_of(
+      std::string_view key, const std::function<tracing::operation()>& make);
+
+  /// For a request that is rejected before it has got its ids.
+  [[nodiscard]] trace_id new_trace_id() noexcept { return {new_span_id(), new_span_id()}; }
+  /// Asks the sampler if the trace enters here, and moves `trace` to the new span. Returns `nullopt` if that
+  /// is not recorded.
+  [[nodiscard]] std::optional<tracing::span> begin(const tracing::operation& source,
+                                                   trace_id& trace, time_point start);
+  /// A span below one that this node has begun.
+  [[nodiscard]] tracing::span child_of(const tracing::span& parent,
+                                       const tracing::operation& source, duration start);
+  /// Moves from the spans.
+  void record(std::span<tracing::span> ended);
+  void record(tracing::span ended) { record({&ended, 1}); }
+
+  /// Exchanges the spans since the last call for the memory of `spans`, which must be empty.
+  void take(std::vector<tracing::span>& spans);
+  [[nodiscard]] std::uint64_t dropped() const noexcept { return dropped_; }
+
+  /// The traces that this node keeps, on their way to the cluster, and those that come from it.
+  enum class direction : std::uint8_t { to_members, from_members };
+  void pass_kept(direction way, const std::vector<tracing::kept_trace>& traces);
+  [[nodiscard]] std::vector<tracing::kept_trace> take_kept(direction way, std::size_t max_count);
+
+ private:
+  [[nodiscard]] std::uint64_t new_span_id() noexcept;
+
+  const std::shared_ptr<const thread_clock> clock_;
+  const std::uint64_t seed_;
+  const std::shared_ptr<tracing::resource> process_;
+  std::function<void(const tracing::span&)> observer_;
+  std::function<void()> collect_;
+  std::atomic<bool> is_on_ = false;
+  std::atomic<std::uint64_t> span_count_ = 0;
+  std::atomic<std::uint64_t> dropped_ = 0;
+  std::mutex lock_;  // of all that follows
+  tracing::head_sampler sampler_;
+  std::map<std::string, tracing::operation, std::less<>> operations_;
+  std::vector<tracing::span> ended_;
+  std::size_t bytes_ = 0;
+  std::size_t max_bytes_ = 0;
+  std::map<direction, std::vector<tracing::kept_trace>> kept_;
+};
+
+/// Begins a span below the call that this thread handles, if that is recorded.
+[[nodiscard]] trace_span span_in_running_call(std::string_view key,
+                                              const std::function<tracing::operation()>& make);
+
+}  // namespace troupe::detail

@@ -1,0 +1,60 @@
+#pragma once
+
+#include <troupe/result.hpp>
+
+#include <array>
+#include <deque>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "messages/span.hpp"
+#include "messages/tracing/otlp.pb.h"
+
+// Spans as messages of the OpenTelemetry Protocol, and those as its JSON.
+
+namespace troupe::tracing {
+
+/// Spans, with the operations of those that were read.
+struct span_set {
+  std::vector<span> spans = {};
+  std::unique_ptr<std::deque<operation>> operations = std::make_unique<std::deque<operation>>();
+  std::vector<std::string> missing_members = {};  // that have not responded
+};
+
+[[nodiscard]] otlp::Traces to_otlp(std::span<const span> spans);
+
+/// Adds the spans to `out`, with the limits of `trace_span` for their attributes and events. A span that lacks an id
+/// or a time is an error.
+[[nodiscard]] error read_otlp(const otlp::Traces& traces, span_set& out);
+
+[[nodiscard]] std::string to_json(const otlp::Traces& traces);
+
+inline constexpr std::size_t max_trace_file_bytes = std::size_t{256} << 20U;
+
+/// Reads one object of OTLP's JSON, one in each line, or an array of them. Also takes ids in base64 and kinds by
+/// their names, as the JSON mapping of Protobuf writes them.
+[[nodiscard]] result<span_set> read_otlp_json(std::string_view text);
+
+/// 32 hexadecimal digits, or a whole `traceparent`.
+[[nodiscard]] result<trace_id> parse_trace_id(std::string_view text);
+
+/// The attributes for what the semantic conventions have no name for.
+namespace own_key {
+inline constexpr std::string_view service = "troupe.service";
+inline constexpr std::string_view version = "troupe.version";
+inline constexpr std::string_view role = "troupe.role";
+inline constexpr std::string_view peer = "troupe.peer";
+inline constexpr std::string_view queued = "troupe.queue.time_ns";
+inline constexpr std::string_view attempt = "troupe.attempt";
+inline constexpr std::string_view hedge = "troupe.hedge";
+inline constexpr std::string_view replied = "troupe.replied";
+inline constexpr std::string_view cancelled = "troupe.cancelled";
+inline constexpr std::string_view cache_hit = "troupe.cache.hit";
+}  // namespace own_key
+
+inline constexpr std::array<std::string_view, 4> role_names{"other", "call", "attempt", "hop"};
+inline constexpr std::uint32_t status_error = 2;
+inline constexpr std::uint32_t flag_remote_parent = 0x200;
+
+}  // namespace troupe::tracing

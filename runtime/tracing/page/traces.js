@@ -1,0 +1,114 @@
+// The tab "Traces": the root cause, a map of the services, the latest traces, and the waterfall of one.
+import { requestJson } from './api.js';
+import { badge, byId, element, muted, shape, table, update } from './dom.js';
+import { counted, duration, percent } from './numbers.js';
+
+const box = { width: 150, height: 40, stepX: 210, stepY: 54 };
+const ask = path => requestJson(`v1/traces${path}`, { timeoutMs: 15000 });
+const took = milliseconds => duration(milliseconds / 1000);
+
+const causeParts = ({ summary, suspects }) => [
+  element('p', {}, element('strong', {}, summary)),
+  element('ol', {}, suspects.map(({ evidence, path, cause }) => element('li', {},
+    evidence, ' ', badge(cause ? 'cause' : 'steady', cause ? 'bad' : 'warn'), ' ', muted(path.join(' → ')))))];
+
+/** Each service stands to the right of its callers, as far as circles allow. */
+function layOut(links) {
+  const services = new Map(links.flatMap(({ caller, callee }) => [caller, callee]).filter(name => name !== '')
+    .map(name => [name, { name, column: 0, calls: 0, failed: 0 }]));
+  const push = (name, column, callers) => {
+    const service = services.get(name);
+    if (callers.includes(name) || (service.isPlaced && service.column >= column)) return;
+    Object.assign(service, { column, isPlaced: true });
+    for (const link of links) if (link.caller === name) push(link.callee, column + 1, [...callers, name]);
+  };
+  for (const { caller, callee, calls, failed } of links) {
+    if (caller === '') push(callee, 0, []);
+    services.get(callee).calls += calls;
+    services.get(callee).failed += failed;
+  }
+  const rows = [];
+  for (const service of services.values()) {
+    rows[service.column] = (rows[service.column] ?? -1) + 1;
+    Object.assign(service, { x: 2 + service.column * box.stepX, y: 2 + rows[service.column] * box.stepY });
+  }
+  return services;
+}
+
+function serviceMap(links, causes) {
+  if (links.length === 0) return muted('No trace is kept yet.');
+  const services = layOut(links);
+  const calls = links.filter(({ caller }) => caller !== '');
+  const line = ({ caller, callee, calls: count, failed }) => {
+    const [from, to] = [services.get(caller), services.get(callee)];
+    const [x, y, endY] = [from.x + box.width, from.y + box.height / 2, to.y + box.height / 2];
+    return shape('path', { d: `M${x} ${y}C${x + 40} ${y} ${to.x - 40} ${endY} ${to.x} ${endY}`, class: failed > count / 50 ? 'failing' : '' });
+  };
+  const node = ({ name, x, y, calls: count, failed }) => shape('g', {},
+    shape('title', {}, name),
+    shape('rect', { x, y, width: box.width, height: box.height, rx: 6, class: causes.includes(name) ? 'cause' : '' }),
+    shape('text', { x: x + 8, y: y + 16 }, name.length > 21 ? `${name.slice(0, 20)}…` : name),
+    shape('text', { x: x + 8, y: y + 32, class: 'figures' }, `${Math.round(count)}, ${percent(failed / count)} failed`));
+  const all = [...services.values()];
+  const size = { width: Math.max(...all.map(({ x }) => x)) + box.width + 44, height: Math.max(...all.map(({ y }) => y)) + box.height + 2 };
+  const label = calls.map(({ caller, callee }) => `${caller} calls ${callee}`).join(', ') || all[0].name;
+  return shape('svg', { class: 'service-map', role: 'img', 'aria-label': label, ...size }, calls.map(line), all.map(node));
+}
+
+function waterfall(spans) {
+  const start = Math.min(...spans.map(span => span.start_ms));
+  const length = Math.max(1e-6, ...spans.map(span => span.start_ms + span.duration_ms - start));
+  const bar = span => shape('svg', { class: 'span-bar', role: 'img', 'aria-label': `from ${took(span.start_ms - start)}` },
+    shape('rect', {
+      x: `${Math.min(99.6, 100 * (span.start_ms - start) / length)}%`, width: `${Math.max(0.4, 100 * span.duration_ms / length)}%`,
+      height: '100%', rx: 2, class: span.error ? 'failed' : span.critical_ms > 0 ? 'critical' : '' }));
+  return table(['Span', 'Took', 'When (blue: critical path)', 'Notes'], spans.map(span => [
+    element('span', { title: Object.entries(span.attributes).map(entry => entry.join(' = ')).join('\n') },
+      '    '.repeat(Math.min(span.depth, 12)) + span.title),
+    took(span.duration_ms), bar(span), span.notes]));
+}
+
+async function reporting(work) {
+  try {
+    const missing = await work();
+    byId('traces-problem').textContent = missing.length > 0 ? `The spans of ${missing.join(', ')} are missing.` : '';
+  } catch (error) {
+    byId('traces-problem').textContent = error.message;
+  }
+}
+
+const showTrace = id => reporting(async () => {
+  const trace = await ask(`/show?id=${id}`);
+  byId('traces-chosen').hidden = false;
+  update(byId('traces-title'), `Trace ${id} `, muted(counted(trace.span_count, 'span')));
+  update(byId('traces-waterfall'), waterfall(trace.spans));
+  byId('traces-title').focus();
+  return trace.missing_members;
+});
+
+const outcome = ({ error, failed_spans: failed }) =>
+  error ? badge(error, 'bad') : failed > 0 ? badge('recovered', 'warn') : badge('ok', 'good');
+
+// The requests follow each other, since each takes one of the node's two threads for its status.
+const refresh = () => reporting(async () => {
+  const { traces } = await ask(`?failed=${byId('traces-failed').checked}`);
+  update(byId('traces-list'), table(['Request', 'Start', 'Took', 'Spans', 'Outcome'], traces.map(trace => [
+    element('button', { type: 'button', onclick: () => showTrace(trace.id) }, trace.name),
+    new Date(trace.start_ms).toLocaleTimeString(), took(trace.duration_ms), trace.spans, outcome(trace)])));
+  const cause = await ask('/why');
+  update(byId('traces-cause'), ...causeParts(cause));
+  const { links } = await ask('/map');
+  update(byId('traces-map'), serviceMap(links, cause.suspects.filter(suspect => suspect.cause).map(suspect => suspect.service)));
+  return cause.missing_members;
+});
+
+const isShown = () => location.hash === '#traces' && !document.hidden;
+
+async function keepRefreshing() {
+  if (isShown() && byId('live').checked) await refresh();
+  setTimeout(keepRefreshing, 10000);
+}
+
+byId('traces-failed').onchange = refresh;
+window.addEventListener('hashchange', () => isShown() && refresh());
+keepRefreshing();

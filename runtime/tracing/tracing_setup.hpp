@@ -1,0 +1,42 @@
+#pragma once
+
+#include <troupe/http.hpp>
+#include <troupe/tracing.hpp>
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "actors/tracing/export_queue.hpp"
+#include "runtime/telemetry/head_sampler.hpp"
+
+namespace troupe::tracing {
+
+struct exporter_setup {
+  std::string url = {};  // empty: nothing is exported
+  bool is_json = false;
+  bool is_gzip = false;
+  http_fields headers = {};  // They are secrets.
+  duration timeout = std::chrono::seconds(10);
+  std::string certificate_file = {};  // of the authorities that it trusts
+  std::string client_certificate_file = {};
+  std::string client_key_file = {};
+  export_queue::rules batches = {};
+};
+
+struct tracing_setup {
+  sampling_rules sampling;
+  resource process;  // Its members are empty unless they were set.
+  exporter_setup exporter;
+  // Variables that were not understood, without their values. Their defaults hold, or nothing is exported.
+  std::vector<std::string> problems;
+};
+
+/// Returns an empty text for a variable that is not set.
+using environment_reader = std::function<std::string(const std::string& name)>;
+
+/// Joins the keys `tracing.*` and the variables `OTEL_*`. The keys win.
+[[nodiscard]] tracing_setup make_setup(const tracing_settings& settings,
+                                       const environment_reader& variable);
+
+}  // namespace troupe::tracing
