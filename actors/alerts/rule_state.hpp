@@ -1,0 +1,37 @@
+#pragma once
+
+#include "actors/alerts/rule.hpp"
+
+namespace troupe::alerts {
+
+/// The sets of labels for which the condition of a rule holds now, each with what was measured.
+using finding_map = std::map<label_map, std::string>;
+
+/// The alerts of one rule on one node.
+///
+///            holds             has held for `pending_for`
+///   (none) --------> pending ------------------------------> firing
+///      ^                | does not hold                         | has not held for `keep_firing`
+///      +----------------+---------------------------------------+
+///
+/// So a flapping value either never fires, or fires once.
+class rule_state {
+ public:
+  /// Further findings are counted in one more alert, with the label `overflow`.
+  static constexpr std::size_t max_alerts = 50;
+
+  void update(const rule& definition, time_point now, const finding_map& findings);
+  [[nodiscard]] std::vector<alert> alerts(const rule& definition) const;
+
+ private:
+  struct instance {
+    time_point since;
+    time_point last_held;
+    std::string detail = {};
+    bool is_firing = false;
+  };
+
+  std::map<label_map, instance> instances_;
+};
+
+}  // namespace troupe::alerts

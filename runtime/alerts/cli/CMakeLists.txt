@@ -1,0 +1,1 @@
+troupe_commands(troupe_alerts_commands SOURCES alert_commands.cpp LIBRARIES troupe_alerts)

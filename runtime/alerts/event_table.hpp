@@ -1,0 +1,34 @@
+#pragma once
+
+#include <troupe/alerts.hpp>
+
+#include <mutex>
+
+#include "actors/alerts/rule_state.hpp"
+
+namespace troupe::alerts {
+
+/// The events that code has raised, for as long as they last. Each name and level has its own limit, so a
+/// flood of low events keeps no critical one out. Thread-safe.
+class event_table {
+ public:
+  static constexpr std::size_t max_kinds = 256;
+  static constexpr std::size_t max_of_kind = 1000;
+
+  [[nodiscard]] error raise(const alert_event& event);
+  /// Begins an evaluation. The time of new events starts now, so each is seen at least once.
+  void advance(time_point now);
+  [[nodiscard]] finding_map findings(const rule& definition) const;
+
+ private:
+  struct entry {
+    std::string detail = {};
+    std::optional<duration> lasts = {};  // is set if it was raised since the last evaluation began
+    std::optional<time_point> until = {};  // is not set before its first evaluation
+  };
+
+  mutable std::mutex lock_;
+  std::map<std::pair<std::string, event_level>, std::map<label_map, entry>> kinds_;
+};
+
+}  // namespace troupe::alerts

@@ -1,0 +1,157 @@
+#include "runtime/alerts/transport.hpp"
+
+#include <troupe/support/text.hpp>
+
+#include <curl/curl.h>
+
+#include <algorithm>
+#include <memory>
+
+#include "runtime/alerts/payloads.hpp"
+
+namespace troupe::alerts {
+namespace {
+
+constexpr std::size_t max_kept_bytes = 64;
+
+/// What the callbacks of libcurl work on.
+struct transfer_state {
+  std::string_view unsent = {};
+  std::string response = {};  // its beginning
+  std::stop_token stop = {};
+};
+
+using text_list = std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)>;
+
+text_list list_of(const std::vector<std::string>& texts) {
+  curl_slist* list = nullptr;
+  for (const std::string& text : texts) list = curl_slist_append(list, text.c_str());
+  return {list, &curl_slist_free_all};
+}
+
+std::size_t on_response(char* data, std::size_t size, std::size_t count, void* state) {
+  std::string& response = static_cast<transfer_state*>(state)->response;
+  response.append(data, std::min(size * count, max_kept_bytes - response.size()));
+  return size * count;
+}
+
+std::size_t on_upload(char* data, std::size_t size, std::size_t count, void* state) {
+  std::string_view& unsent = static_cast<transfer_state*>(state)->unsent;
+  const std::size_t copied = unsent.copy(data, size * count);
+  unsent.remove_prefix(copied);
+  return copied;
+}
+
+int on_progress(void* state, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
+  return static_cast<transfer_state*>(state)->stop.stop_requested() ? 1 : 0;
+}
+
+text_list prepare_mail(CURL* request, const channel& target, const channel_access& access,
+                       transfer_state& state) {
+  text_list recipients = list_of(target.to);
+  curl_easy_setopt(request, CURLOPT_PROTOCOLS_STR, "smtp,smtps");
+  if (target.requires_tls) curl_easy_setopt(request, CURLOPT_USE_SSL, long{CURLUSESSL_ALL});
+  if (!target.user.empty()) {
+    curl_easy_setopt(request, CURLOPT_USERNAME, target.user.c_str());
+    curl_easy_setopt(request, CURLOPT_PASSWORD, access.secret.c_str());
+  }
+  curl_easy_setopt(request, CURLOPT_MAIL_FROM, target.from.c_str());
+  curl_easy_setopt(request, CURLOPT_MAIL_RCPT, recipients.get());
+  curl_easy_setopt(request, CURLOPT_UPLOAD, 1L);
+  curl_easy_setopt(request, CURLOPT_READFUNCTION, &on_upload);
+  curl_easy_setopt(request, CURLOPT_READDATA, &state);
+  return recipients;
+}
+
+text_list prepare_post(CURL* request, const payload& content) {
+  std::vector<std::string> lines = content.headers;
+  lines.insert(lines.end(), {"Content-Type: application/json", "Expect:", "User-Agent: troupe"});
+  text_list headers = list_of(lines);
+  curl_easy_setopt(request, CURLOPT_PROTOCOLS_STR, "http,https");
+  curl_easy_setopt(request, CURLOPT_HTTPHEADER, headers.get());
+  curl_easy_setopt(request, CURLOPT_POSTFIELDS, content.body.data());
+  curl_easy_setopt(request, CURLOPT_POSTFIELDSIZE_LARGE,
+                   static_cast<curl_off_t>(content.body.size()));
+  return headers;
+}
+
+// A response may repeat the address or the key, so only a word like Slack's "no_service" is shown.
+std::string reason_in(const channel& target, const std::string& response) {
+  const auto fits = [](char c) { return (c >= 'a' && c <= 'z') || c == '_'; };
+  const bool is_word = target.kind == channel_kind::slack && !response.empty() &&
+                       response.size() < max_kept_bytes && std::ranges::all_of(response, fits);
+  return is_word ? concat({": ", response}) : "";
+}
+
+attempt outcome_of(CURL* request, CURLcode code, const channel& target,
+                   const transfer_state& state) {
+  long status = 0;
+  curl_off_t retry_after = 0;
+  curl_easy_getinfo(request, CURLINFO_RESPONSE_CODE, &status);
+  curl_easy_getinfo(request, CURLINFO_RETRY_AFTER, &retry_after);
+  if (code == CURLE_OK && status >= 200 && status < 300) return {};
+  if (code == CURLE_USE_SSL_FAILED) return {.problem = "the mail server offers no STARTTLS"};
+  if (code != CURLE_OK && status < 400) return {.problem = curl_easy_strerror(code)};
+  return {.problem = concat({"the receiver answered ", std::to_string(status),
+                             reason_in(target, state.response)}),
+          .status = static_cast<int>(status),
+          .retry_after = std::chrono::seconds(std::clamp<curl_off_t>(retry_after, 0, 86'400)),
+          .is_about_content = state.unsent.empty()};
+}
+
+attempt transfer_to(const channel& target, const channel_access& access, const payload& content,
+                    const std::stop_token& stop) {
+  transfer_state state{.unsent = content.body, .stop = stop};
+  const std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> handle(curl_easy_init(),
+                                                                   &curl_easy_cleanup);
+  CURL* const request = handle.get();
+  if (request == nullptr) return {.problem = "libcurl cannot start"};
+  std::string url = access.url;
+  if (target.kind == channel_kind::alertmanager && !url.ends_with("/api/v2/alerts"))
+    url = concat({url.substr(0, url.find_last_not_of('/') + 1), "/api/v2/alerts"});
+  const text_list lines = target.kind == channel_kind::mail
+                              ? prepare_mail(request, target, access, state)
+                              : prepare_post(request, content);
+  curl_easy_setopt(request, CURLOPT_URL, url.c_str());
+  curl_easy_setopt(request, CURLOPT_TIMEOUT_MS,
+                   static_cast<long>(std::chrono::ceil<store_time>(target.timeout).count()));
+  // Without it, the QUIT that ends a mail may wait for minutes.
+  curl_easy_setopt(
+      request, CURLOPT_SERVER_RESPONSE_TIMEOUT,
+      static_cast<long>(std::chrono::ceil<std::chrono::seconds>(target.timeout).count()));
+  curl_easy_setopt(request, CURLOPT_NOSIGNAL, 1L);
+  // A proxy from the environment would get the secret in plain text.
+  if (access.is_loopback) curl_easy_setopt(request, CURLOPT_PROXY, "");
+  if (!target.ca_file.empty()) curl_easy_setopt(request, CURLOPT_CAINFO, target.ca_file.c_str());
+  curl_easy_setopt(request, CURLOPT_WRITEFUNCTION, &on_response);
+  curl_easy_setopt(request, CURLOPT_WRITEDATA, &state);
+  curl_easy_setopt(request, CURLOPT_XFERINFOFUNCTION, &on_progress);
+  curl_easy_setopt(request, CURLOPT_XFERINFODATA, &state);
+  curl_easy_setopt(request, CURLOPT_NOPROGRESS, 0L);
+  const CURLcode code = curl_easy_perform(request);
+  return outcome_of(request, code, target, state);
+}
+
+}  // namespace
+
+store_time wall_time() {
+  return std::chrono::floor<store_time>(std::chrono::system_clock::now().time_since_epoch());
+}
+
+attempt send(const channel& target, const notification& message, const send_context& context) {
+  const result<channel_access> access = read_access(target);
+  if (!access) return {.problem = access.error().text};
+  const payload content = payload_of(target, *access, message, context.cluster, wall_time());
+  if (target.kind != channel_kind::log) return transfer_to(target, *access, content, context.stop);
+  const bool is_resolved = message.is_resolved();
+  const std::array<log_field, 4> fields{{{"group", message.group},
+                                         {"severity", std::string(to_string(message.severity()))},
+                                         {"notification", message.id},
+                                         {"alerts", content.body}}};
+  const bool is_grave = !is_resolved && message.severity() >= alert_severity::error;
+  context.log.write(is_grave ? log_level::error : log_level::warn,
+                    is_resolved ? "alert_resolved" : "alert_firing", fields, {});
+  return {};
+}
+
+}  // namespace troupe::alerts

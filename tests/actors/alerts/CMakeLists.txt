@@ -1,0 +1,1 @@
+troupe_test(alerts_core_test SOURCES decisions_test.cpp LIBRARIES troupe_core_alerts)

@@ -1,0 +1,219 @@
+"""Nodes of the program $TROUPE notify a real Alertmanager, a real mail server and the receivers of receivers.py."""
+
+import base64
+import csv
+import json
+import logging
+import os
+import re
+import signal
+import subprocess
+import tempfile
+import time
+import unittest
+import urllib.request
+from pathlib import Path
+
+from receivers import SECRET, MailServer, PagerDuty, Receiver, Slack, Webhook, free_port
+
+TROUPE = os.path.abspath(os.environ["TROUPE"])
+HOSTILE = "=1+1 <!channel> <b>ü&"
+
+
+def eventually(condition):
+    limit = time.monotonic() + 60
+    while not (outcome := condition()):
+        assert time.monotonic() < limit, "this never became true"
+        time.sleep(0.05)
+    return outcome
+
+
+class Node:
+    """Its rule `backlog` fires when the test says so."""
+
+    def __init__(self, test, name, channels, **sections):
+        self.test, self.name = test, name
+        self.rule = {"metric": "process_resident_memory_bytes", "threshold": 1e15, "keep_firing": "0s",
+                     "severity": "critical", "summary": HOSTILE, "group": HOSTILE}
+        alerts = {"interval": "200ms", "node_timeout": "5s", "group_wait": "0s", "group_interval": "0s",
+                  "rules": {"backlog": self.rule},
+                  "channels": {key: {"rules": "backlog", **fields} for key, fields in channels.items()}}
+        self.settings = {"node": {"name": name}, "http": {"port": 0}, "alerts": alerts,
+                         "store": {"file": "store.sqlite", "timeout": "30s"}, **sections}
+        self.start()
+
+    def save(self):
+        return self.test.write(f"{self.name}.yaml", json.dumps(self.settings))
+
+    def start(self):
+        self.process, self.log = self.test.spawn(self.name, TROUPE, "node", "--config", self.save())
+        eventually(lambda: self.process.poll() is not None or "listens on" in self.log())
+        assert self.process.poll() is None, self.log()
+        self.url = re.search(r"listens on (\S+)", self.log())[1]
+
+    def set_firing(self, is_firing):
+        self.rule["threshold"] = 0 if is_firing else 1e15
+        self.save()
+        self.process.send_signal(signal.SIGHUP)
+
+    def text(self, path):
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(self.url + path) as response:
+            return response.read().decode()
+
+    def get(self, path="/v1/alerts"):
+        return json.loads(self.text(path))
+
+    def firing(self):
+        return [each for each in self.get()["alerts"] if each["rule"] == "backlog"]
+
+    def is_done(self):
+        return not self.firing() and not any(each["waiting"] for each in self.get()["channels"])
+
+    def command(self, *arguments, fails=False):
+        done = subprocess.run([TROUPE, "alerts", *arguments, "--node", self.url], env=self.test.environment,
+                              capture_output=True, text=True)
+        assert (done.returncode != 0) == fails, done
+        return done.stdout + done.stderr
+
+    def has_port(self, port):
+        sockets = subprocess.check_output(["ss", "-Htnp", f"sport = :{port}"], text=True)
+        return f"pid={self.process.pid}," in sockets
+
+
+class Channels(unittest.TestCase):
+    def setUp(self):
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.environment = {"HOME": str(self.folder), "PATH": os.environ["PATH"]}
+
+    def write(self, name, text):
+        (self.folder / name).write_text(text, encoding="utf-8")
+        return str(self.folder / name)
+
+    def spawn(self, name, *command):
+        log = self.folder / f"{name}.log"
+        with log.open("w") as output:
+            process = subprocess.Popen(command, stdout=output, stderr=output, cwd=self.folder, env=self.environment)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        return process, log.read_text
+
+    def alertmanager(self):
+        """Returns its channel, and the receiver that it notifies in turn."""
+        receiver, address = Receiver(self), f"127.0.0.1:{free_port()}"
+        self.write("alertmanager.yml", json.dumps({
+            "route": {"receiver": "test", "group_wait": "0s", "group_interval": "1s"},
+            "receivers": [{"name": "test", "webhook_configs": [{"url": receiver.url}]}]}))
+        _, log = self.spawn("alertmanager", "prometheus-alertmanager", "--config.file=alertmanager.yml", "--storage.path=data",
+                            f"--web.listen-address={address}", "--cluster.listen-address=")
+        eventually(lambda: "Listening on" in log())
+        return {"type": "alertmanager", "url": f"http://{address}"}, receiver
+
+    def webhook(self, receiver, **fields):
+        key = self.write("key", "\ufeffwhsec_" + base64.b64encode(SECRET.encode()).decode() + "\r\n")
+        return {"type": "webhook", "url": receiver.url, "secret_file": key, **fields}
+
+    def mails_of_cluster(self, kills_sender):
+        mail, (manager, forwarded) = MailServer(self), self.alertmanager()
+        timeout = {"timeout": "3s" if kills_sender else "25s"}
+        channels, cluster = {"mail": mail.channel | timeout, "manager": manager | timeout}, {"listen": "127.0.0.1:0"}
+        nodes = [Node(self, "n1", channels, cluster=cluster)]
+        cluster = {**cluster, "join": nodes[0].get("/v1/cluster")["address"]}
+        nodes += [Node(self, name, channels, cluster=cluster) for name in ("n2", "n3")]
+        eventually(lambda: all([each["state"] for each in node.get("/v1/cluster")["members"]] == ["up"] * 3 for node in nodes))
+
+        def kill_sender(port):
+            if kills_sender and len(nodes) == 3:
+                [sender] = [node for node in nodes if node.has_port(port)]
+                nodes.remove(sender)
+                sender.process.kill()
+                sender.process.wait()
+
+        mail.before_reply = kill_sender
+        for node in list(nodes):
+            node.set_firing(True)
+        eventually(lambda: mail.mails and forwarded.accepted)
+        eventually(lambda: {node.name for node in nodes} <= set(nodes[0].firing()[0]["nodes"]))
+        for node in nodes:
+            node.set_firing(False)
+        eventually(lambda: nodes[0].is_done() and len(forwarded.accepted) > 1)
+        alerts = [alert for each in forwarded.accepted for alert in each["alerts"]]
+        self.assertEqual([each["status"] for each in alerts], ["firing", "resolved"])
+        self.assertEqual(alerts[0]["fingerprint"], alerts[1]["fingerprint"])
+        self.assertRegex(mail.mails[0]["Subject"], r"^\[FIRING:1\] critical: =1\+1 <!channel> <b>ü&")
+        self.assertRegex(mail.mails[-1]["Subject"], r"^\[RESOLVED\]")
+        self.assertEqual(mail.mails[-1]["In-Reply-To"], mail.mails[0]["Message-ID"])
+        return [each["Message-ID"] for each in mail.mails]
+
+    def test_three_nodes_send_one_firing_and_one_resolved(self):
+        self.assertEqual(len(self.mails_of_cluster(kills_sender=False)), 2)
+
+    def test_another_node_repeats_the_mail_of_a_killed_sender_with_its_identity(self):
+        ids = self.mails_of_cluster(kills_sender=True)
+        self.assertEqual(ids[0], ids[1])
+        self.assertEqual(len(set(ids)), 2)
+
+    def test_a_notification_outlasts_an_outage_of_its_channel_and_sigkill(self):
+        hook = Webhook(self, *[503] * 100)
+        node = Node(self, "n1", {"hook": self.webhook(hook, timeout="3s")})
+        node.set_firing(True)
+        eventually(lambda: "channel hook: the receiver answered 503" in node.text("/health"))
+        node.process.kill()
+        node.process.wait()
+        hook.script.clear()
+        node.start()
+        eventually(lambda: hook.accepted)
+        self.assertEqual(len({(each.headers["webhook-id"], each.raw) for each in hook.attempts}), 1)
+
+    def test_receivers_that_throttle_fail_or_hang_get_all_in_order_and_no_secret_is_shown(self):
+        pager, chat, hook = PagerDuty(self, 500), Slack(self, 429), Webhook(self, "hang")
+        strict, other = PagerDuty(self, 400), Webhook(self)
+        pagerduty = {"type": "pagerduty", "secret_file": self.write("routing", SECRET)}
+        node = Node(self, "n1", {
+            "on_call": {**pagerduty, "url": f"{pager.url}/v2/enqueue"}, "strict": {**pagerduty, "url": f"{strict.url}/v2/enqueue"},
+            "chat": {"type": "slack", "url_file": self.write("slack", f"{chat.url}/services/{SECRET}\n")},
+            "hook": self.webhook(hook, timeout="2s"), "x" * 64: self.webhook(other, severities=["info", "error"])})
+        node.set_firing(True)
+        eventually(lambda: chat.attempts)
+        node.set_firing(False)
+        eventually(node.is_done)
+        self.assertEqual([each["event_action"] for each in pager.accepted], ["trigger", "resolve"])
+        self.assertEqual(len({each.body["dedup_key"] for each in pager.attempts}), 1)
+        self.assertEqual([each["text"].split()[0] for each in chat.accepted], ["[FIRING:1]", "[RESOLVED]"])
+        self.assertEqual([each["type"] for each in hook.accepted], ["alerts.firing", "alerts.resolved"])
+        self.assertEqual((len(strict.attempts), len(other.attempts)), (2, 0))
+        self.assertIn("notification_rejected", node.command("list"))
+        for text in (node.log(), *map(node.text, ("/v1/alerts", "/v1/alerts/history", "/health", "/metrics"))):
+            self.assertNotIn(SECRET, text)
+
+    def test_mail_needs_trusted_tls_and_waits_while_its_recipient_is_rejected(self):
+        plain, secure = MailServer(self, None), MailServer(self, "implicit")
+        node = Node(self, "n1", {"plain": plain.channel, "secure": secure.channel,
+                                 "untrusted": {**secure.channel, "ca_file": plain.channel["ca_file"]}})
+        self.assertIn("no STARTTLS", node.command("test", "plain", fails=True))
+        self.assertIn("certificate", node.command("test", "untrusted", fails=True))
+        secure.recipient_reply = "554 no relay"
+        node.set_firing(True)
+        eventually(lambda: "answered 554" in node.text("/health"))
+        secure.recipient_reply = "250 OK"
+        node.command("test", "secure")
+        eventually(lambda: len(secure.mails) == 2)
+        self.assertEqual(plain.mails, [])
+
+    def test_a_silence_mutes_until_it_is_ended_and_the_history_has_no_formula(self):
+        node = Node(self, "n1", {"journal": {"type": "log"}})
+        self.assertIn("there is no rule", node.command("silence", "baklog", fails=True))
+        node.command("silence", "back*", "--reason", 'a"\r\n=1')
+        node.command("silence", "backlog", "--label", "@SUM(1)=2")
+        node.set_firing(True)
+        eventually(node.firing)
+        self.assertIn("muted by silence", node.command("list"))
+        node.command("unsilence", node.get()["silences"][0]["id"])
+        eventually(lambda: "alert_firing" in node.log() and '"sent"' in node.text("/v1/alerts/history"))
+        rows = [row for row in csv.DictReader(node.command("history", "--csv").splitlines()) if row["rule"].startswith("back")]
+        self.assertEqual([row["event"] for row in rows], ["silenced", "silenced", "firing", "unsilenced", "sent"])
+        self.assertEqual(rows[1]["labels"], "'@SUM(1)=2")
+
+
+if __name__ == "__main__":
+    logging.getLogger("mail.log").setLevel(logging.ERROR)
+    unittest.main()

@@ -1,0 +1,206 @@
+#include <troupe/cluster_simulation.hpp>
+#include <troupe/rollouts.hpp>
+
+#include <poll.h>
+#include <prometheus/gauge.h>
+#include <nlohmann/json.hpp>
+
+#include <cmath>
+
+#include "runtime/alerts/alerts_module.hpp"
+#include "runtime/alerts/rule_settings.hpp"
+#include "tests/runtime/store/store_fixture.hpp"
+
+namespace troupe::alerts {
+namespace {
+
+using namespace std::chrono_literals;
+
+std::string firing_rules(const evaluation& latest) {
+  std::set<std::string> names;
+  for (const alert& each : latest.alerts) {
+    if (each.is_firing) names.insert(each.rule);
+  }
+  return join(names, " ");
+}
+
+class alert_evaluator : public testing::Test, public anomalies_handle {
+ protected:
+  [[nodiscard]] std::vector<node_incident> incidents() const override { return incidents_; }
+  void watch(const std::string& /*metric*/) override {}
+  void use(const label_map& fields, const std::vector<module_definition>& modules = {}) {
+    evaluator_.set_rules(*rules_in({.rules = fields}, declarations_of(modules)), now_);
+  }
+  evaluation after(duration time) { return evaluator_.evaluate(now_ += time); }
+
+  time_point now_;
+  std::vector<node_incident> incidents_;
+  std::vector<component_health> health_;
+  std::vector<objective_status_ptr> objectives_;
+  std::shared_ptr<telemetry::metrics> metrics_ = std::make_shared<telemetry::metrics>();
+  evaluator evaluator_{
+      {metrics_, [this] { return objectives_; }, [this] { return health_; }, this}};
+};
+
+TEST_F(alert_evaluator, names_a_missing_metric_and_nan_and_compares_infinity) {
+  use({{"a.metric", "depth"}, {"a.threshold", "1"}});
+  EXPECT_EQ(after(1s).rules.at(0).problem, "there is no metric depth");
+  metrics_->gauge("depth", "").Set(std::nan(""));
+  EXPECT_EQ(after(1s).rules.at(0).problem, "a value is not a number");
+  metrics_->gauge("depth", "").Set(HUGE_VAL);
+  EXPECT_EQ(firing_rules(after(1s)), "a");
+  use({{"b.metric", "other"}, {"b.threshold", "1"}, {"b.when_missing", "fire"}});
+  EXPECT_EQ(firing_rules(after(1s)), "b");
+}
+
+TEST_F(alert_evaluator, any_number_of_label_values_gives_51_alerts) {
+  const char* const wanted = std::getenv("TROUPE_LABEL_VALUES");
+  for (int i = wanted == nullptr ? 5000 : std::stoi(wanted); i > 0; --i)
+    metrics_->gauge("depth", "", {{"user", std::to_string(i)}}).Set(2);
+  use({{"a.metric", "depth"}, {"a.threshold", "1"}, {"a.by", "user"}});
+  const evaluation latest = after(1s);
+  EXPECT_EQ(latest.alerts.size(), 51U);
+  EXPECT_PRED2(contains, latest.rules.at(0).problem, "first 1,000");
+}
+
+TEST_F(alert_evaluator, an_anomaly_fires_from_its_severity_on_and_carries_the_root_cause) {
+  use({{"a.anomaly", "latency"}, {"a.threshold", "high"}});
+  incidents_.push_back({.id = "1",
+                        .severity = "medium",
+                        .service = "pricing",
+                        .anomalies = {{"latency{}", "latency", "pricing"}},
+                        .root_cause = "stock"});
+  EXPECT_EQ(firing_rules(after(1s)), "");
+  incidents_[0].severity = "high";
+  EXPECT_PRED2(contains, after(1s).alerts.at(0).detail, "root cause: stock");
+}
+
+TEST_F(alert_evaluator, the_defaults_see_health_objectives_memory_and_rollbacks) {
+  use({}, {troupe::alerts_module(), rollouts_module()});
+  metrics_->gauge("process_memory_limit_bytes", "").Set(100);
+  metrics_->gauge("process_resident_memory_bytes", "").Set(80);
+  EXPECT_TRUE(after(1s).alerts.empty());
+  metrics_->gauge("process_resident_memory_bytes", "").Set(81);
+  metrics_->counter("troupe_rollout_changes_total", "", {{"action", "rolled_back"}}).Increment();
+  health_ = {{"disk", health::unhealthy, "full"}};
+  const auto objective = std::make_shared<objective_status>();
+  objective->state = objective_state::at_risk;
+  objectives_ = {objective};
+  EXPECT_EQ(firing_rules(after(1s)), "rollback");
+  EXPECT_EQ(firing_rules(after(2min)), "health_failing memory_high objective_at_risk rollback");
+}
+
+TEST(simulated_alerts, the_defaults_see_errors_latency_breakers_and_caches_of_real_services) {
+  simulation_options options;
+  options.settings.of<alerts_settings>().rules = {{"service_cache_misses.for", "0s"},
+                                                  {"service_cache_misses.min_events", "50"}};
+  simulation world(options);
+  group& shop = world.node("shop", {troupe::alerts_module(), store_module()});
+  const auto fail = [](const int&) -> result<int> { return error{errc::internal, "a defect"}; };
+  const auto linger = [](const int& number, call_context& context) {
+    context.simulated_cost(1500ms);
+    return number;
+  };
+  const service_load<int, int> load{.rate = 0.5, .deadline = 20s, .request = [](rng& random) {
+                                      return static_cast<int>(random.below(1'000'000));
+                                    }};
+  service_options cached{.workers = 4, .blocking = true};
+  cached.cache.time_to_live = 1min;
+  world.load(shop.add_function("failing", fail), load);
+  world.load(shop.add_function("slow", linger, cached), load);
+  std::string names;
+  world.at(399s,
+           [&] { names = firing_rules(world.find_module<alerts_module>("shop").view().latest); });
+  EXPECT_TRUE(world.run(400s).passed());
+  for (const char* name :
+       {"breaker_open", "service_errors", "service_latency", "service_cache_misses"})
+    EXPECT_PRED2(contains, names, name);
+}
+
+alerts_settings quick_alerts(duration interval) {
+  return {.interval = interval,
+          .node_timeout = 2s,
+          .group_wait = 0s,
+          .group_interval = 0s,
+          .rules = {{"fraud.event", "fraud"}, {"fraud.keep_firing", "0s"}},
+          .channels = {{"journal.type", "log"}}};
+}
+
+TEST(simulated_alerts, a_cluster_notifies_once_through_a_crash_and_a_stalled_store) {
+  simulation_options options;
+  options.settings.of<alerts_settings>() = quick_alerts(1s);
+  simulation world(options);
+  cluster_simulation nodes(world, 0, {});
+  for (const char* name : {"n1", "n2", "n3"}) {
+    nodes.add_node(name, [](group&, cluster_handle&) {}, {troupe::alerts_module()});
+    world.at(1s, [&world, name] {
+      EXPECT_FALSE(world.find_module<alerts_handle>(name).raise({.name = "fraud", .lasts = 30s}));
+    });
+  }
+  world.inject("node_crash", "target: n1, from: 2s, lasts: 5s");
+  world.inject("store_stall", "from: 12s, lasts: 8s");
+  std::string body;
+  world.at(58s, [&] {
+    world.request(
+        "n2", {.method = "GET", .path = "/v1/alerts/history", .parameters = {{"rule", "fraud"}}},
+        [&](const result<http_response>& response) { body = response->body; });
+  });
+  EXPECT_TRUE(world.run(60s).passed());
+  const auto events = nlohmann::json::parse(body).at("events");
+  EXPECT_EQ(join(events, " ", [](const nlohmann::json& each) { return each.value("event", ""); }),
+            "firing sent resolved sent");
+}
+
+void await_alerts(const std::function<bool()>& condition) {
+  while (!condition()) ::poll(nullptr, 0, 20);
+}
+
+TEST(node_alerts, without_configuration_a_firing_default_creates_no_store) {
+  const test::temporary_folder folder;
+  options settings;
+  settings.log.level = "off";
+  settings.store.file = folder / "store.sqlite";
+  settings.of<alerts_settings>().interval = 100ms;
+  struct fraud_module : node_module {
+    explicit fraud_module(const module_context& /*node*/) {}
+  };
+  node running(settings,
+               {define_module<fraud_module>("fraud").alert({"fraud", "", {{"event", "fraud"}}}),
+                troupe::alerts_module(), cluster_module(when_unconfigured::alone), store_module()});
+  auto& module = running.find_module<alerts_module>();
+  ASSERT_FALSE(module.raise({"fraud"}));
+  await_alerts([&] { return !module.view().unstored_history.empty(); });
+  EXPECT_TRUE(std::filesystem::is_empty(folder / ""));
+}
+
+TEST(node_alerts, a_crash_of_postgresql_is_notified_and_what_fired_meanwhile_follows) {
+  store::real_postgresql server;
+  const test::temporary_folder folder;
+  options settings;
+  settings.log.file = folder / "log";
+  settings.store = {.postgresql = server.address(),
+                    .password_file = server.password_file(),
+                    .outbox_file = folder / "outbox",
+                    .timeout = 30s};
+  settings.of<alerts_settings>() = quick_alerts(100ms);
+  node running(settings, {troupe::alerts_module(), store_module()});
+  auto& module = running.find_module<alerts_module>();
+  server.crash();
+  ASSERT_FALSE(module.raise(
+      {.name = "fraud", .labels = {{"card", std::string("'\0\xff", 3)}}, .lasts = 0s}));
+  await_alerts([&] {
+    std::string text;
+    std::getline(std::ifstream(settings.log.file), text, '\0');
+    return contains(text, "firing: store_unreachable");
+  });
+  server.start();
+  result<history> entries = history();
+  await_alerts([&] {
+    entries = read_history(module.store(), "fraud", 10);
+    return entries && entries->size() == 4;
+  });
+  EXPECT_EQ(std::ranges::count(*entries, "sent", &history_entry::event), 2);
+}
+
+}  // namespace
+}  // namespace troupe::alerts
