@@ -8,5 +8,5 @@ troupe_actor_library(troupe_alerts
   LIBRARIES troupe_alert_channels troupe_store troupe_runtime)
 troupe_optimize_less(troupe_alerts)
 set_target_properties(troupe_alert_channels troupe_alerts PROPERTIES UNITY_BUILD_BATCH_SIZE 7)
-troupe_embed(troupe_alerts troupe::alerts::page_files page/alerts.html page/alerts.js)
+troupe_embed(troupe_alerts troupe::alerts::page_files page/alerts.html page/alerts.css page/alerts.js)
 add_subdirectory(cli)

@@ -270,7 +270,7 @@ std::vector<http_route> alert_routes(alerts_module& module) {
            .name = "alerts",
            .description = "Ends a silence.",
            .executor = http_executor::control,
-           .parameters = {required("id", "The id of the silence.", "0123456789ab")},
+           .parameters = {required("id", "The id of the silence.", "")},
            .handler = handler(end_silence)},
           // It waits for the channel, which must not hold up other orders.
           {.method = "POST",
@@ -278,7 +278,7 @@ std::vector<http_route> alert_routes(alerts_module& module) {
            .name = "alerts",
            .description = "Sends a test notification through a channel.",
            .executor = http_executor::work,
-           .parameters = {required("channel", "Its name in alerts.channels.", "team")},
+           .parameters = {required("channel", "Its name in alerts.channels.", "")},
            .handler = handler(test_channel)}};
 }
 

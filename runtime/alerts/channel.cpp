@@ -108,6 +108,14 @@ result<std::string> signing_key_in(std::string text) {
   return error{errc::bad_config, "expected a key of 24 bytes or more, plain or as whsec_BASE64"};
 }
 
+std::string defect_without_tls(const channel& target) {
+  if (target.kind == channel_kind::mail)
+    return target.requires_tls ? "" : "only a server on loopback may have tls: false";
+  const bool sends_secret = !target.url_file.empty() ||
+                            (!target.secret_file.empty() && target.kind != channel_kind::webhook);
+  return sends_secret ? "a secret is sent only by https, or to loopback" : "";
+}
+
 std::string defect_of_address(const channel& target, const channel_access& access) {
   const bool is_mail = target.kind == channel_kind::mail;
   const bool is_plain = access.url.starts_with(is_mail ? "smtp://" : "http://");
@@ -119,10 +127,7 @@ std::string defect_of_address(const channel& target, const channel_access& acces
   if (http::has_credentials(access.url))
     return "the address has a user or a password in it; use secret_file";
   if (!is_plain || access.is_loopback) return {};
-  if (is_mail) return target.requires_tls ? "" : "only a server on loopback may have tls: false";
-  const bool sends_secret = !target.url_file.empty() ||
-                            (!target.secret_file.empty() && target.kind != channel_kind::webhook);
-  return sends_secret ? "a secret is sent only by https, or to loopback" : "";
+  return defect_without_tls(target);
 }
 
 }  // namespace

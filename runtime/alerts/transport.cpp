@@ -3,9 +3,15 @@
 #include <troupe/support/text.hpp>
 
 #include <curl/curl.h>
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <condition_variable>
+#include <functional>
 #include <memory>
+#include <thread>
 
 #include "runtime/alerts/payloads.hpp"
 
@@ -19,6 +25,42 @@ struct transfer_state {
   std::string_view unsent = {};
   std::string response = {};  // its beginning
   std::stop_token stop = {};
+};
+
+/// Cuts the connections of an attempt at its timeout or at the stop of the node. At the end of a mail, libcurl
+/// waits for the server without regard to either.
+class connection_cutter {
+ public:
+  connection_cutter(duration timeout, const std::stop_token& stop)
+      : thread_([this, timeout](const std::stop_token& ended) { cut_after(timeout, ended); }),
+        on_stop_(stop, [source = thread_.get_stop_source()]() mutable { source.request_stop(); }) {}
+
+  // It keeps a duplicate, because libcurl may close its descriptor at any time.
+  static int on_socket(void* cutter, curl_socket_t opened, curlsocktype /*purpose*/) {
+    auto& self = *static_cast<connection_cutter*>(cutter);
+    const std::lock_guard hold(self.lock_);
+    const int duplicate = self.has_cut_ ? -1 : ::fcntl(opened, F_DUPFD_CLOEXEC, 0);
+    if (duplicate < 0) return CURL_SOCKOPT_ERROR;
+    self.sockets_.push_back(duplicate);
+    return CURL_SOCKOPT_OK;
+  }
+
+ private:
+  void cut_after(duration timeout, const std::stop_token& ended) {
+    std::unique_lock hold(lock_);
+    std::condition_variable_any().wait_for(hold, ended, timeout, [] { return false; });
+    has_cut_ = true;
+    for (const int each : sockets_) {
+      ::shutdown(each, SHUT_RD);
+      ::close(each);
+    }
+  }
+
+  std::mutex lock_;
+  std::vector<int> sockets_;
+  bool has_cut_ = false;
+  std::jthread thread_;
+  std::stop_callback<std::function<void()>> on_stop_;
 };
 
 using text_list = std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)>;
@@ -102,6 +144,8 @@ attempt outcome_of(CURL* request, CURLcode code, const channel& target,
 attempt transfer_to(const channel& target, const channel_access& access, const payload& content,
                     const std::stop_token& stop) {
   transfer_state state{.unsent = content.body, .stop = stop};
+  // A little later than the timeout of libcurl, whose error says more.
+  connection_cutter cutter(target.timeout + std::chrono::milliseconds(500), stop);
   const std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> handle(curl_easy_init(),
                                                                    &curl_easy_cleanup);
   CURL* const request = handle.get();
@@ -115,10 +159,8 @@ attempt transfer_to(const channel& target, const channel_access& access, const p
   curl_easy_setopt(request, CURLOPT_URL, url.c_str());
   curl_easy_setopt(request, CURLOPT_TIMEOUT_MS,
                    static_cast<long>(std::chrono::ceil<store_time>(target.timeout).count()));
-  // Without it, the QUIT that ends a mail may wait for minutes.
-  curl_easy_setopt(
-      request, CURLOPT_SERVER_RESPONSE_TIMEOUT,
-      static_cast<long>(std::chrono::ceil<std::chrono::seconds>(target.timeout).count()));
+  curl_easy_setopt(request, CURLOPT_SOCKOPTFUNCTION, &connection_cutter::on_socket);
+  curl_easy_setopt(request, CURLOPT_SOCKOPTDATA, &cutter);
   curl_easy_setopt(request, CURLOPT_NOSIGNAL, 1L);
   // A proxy from the environment would get the secret in plain text.
   if (access.is_loopback) curl_easy_setopt(request, CURLOPT_PROXY, "");

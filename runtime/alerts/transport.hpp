@@ -14,7 +14,7 @@ struct send_context {
   std::stop_token stop = {};  // ends an attempt within about a second
 };
 
-/// Makes one attempt, and blocks for `target.timeout` at most. It follows no redirect, and verifies the
+/// Makes one attempt, and blocks for about `target.timeout` at most. It follows no redirect, and verifies the
 /// certificate of the receiver. Thread-safe.
 [[nodiscard]] attempt send(const channel& target, const notification& message,
                            const send_context& context);

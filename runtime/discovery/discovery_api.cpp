@@ -34,6 +34,31 @@ module_definition discovery_module() {
       .uses("cluster")
       .uses("rollouts")
       .uses("models")
+      .alert({"discovery_errors",
+              "Too many requests of discovery fail",
+              {{"metric", R"(troupe_requests_total{outcome="failed"})"},
+               {"of", "troupe_requests_total"},
+               {"min_events", "20"},
+               {"threshold", "0.01"},
+               {"for", "2m"},
+               {"severity", "error"}}})
+      .alert({"discovery_latency",
+              "Discovery responds slowly",
+              {{"metric", "troupe_request_seconds"},
+               {"quantile", "0.99"},
+               {"min_events", "20"},
+               {"threshold", "0.2"},
+               {"for", "5m"}}})
+      .alert({"discovery_cache_hits",
+              "The cache of discovery has few hits",
+              {{"metric", R"(troupe_cache_lookups_total{outcome="hit"})"},
+               {"of", "troupe_cache_lookups_total"},
+               {"window", "15m"},
+               {"min_events", "1000"},
+               {"operator", "<"},
+               {"threshold", "0.5"},
+               {"for", "15m"},
+               {"severity", "info"}}})
       .tab({"discover", "Discover", detail::discovery_page_files()});
 }
 

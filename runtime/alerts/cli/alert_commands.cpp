@@ -105,15 +105,16 @@ std::string csv_cell(const cell& content) {
 }
 
 void print_events(const json& response, console& io, bool as_csv) {
-  table rows(
-      {{"time (UTC)"}, {"event"}, {"severity"}, {"rule"}, {"labels"}, {"detail", false, true}});
+  table rows({{"time (UTC)"}, {"event"}, {"severity"}, {"rule"}, {"labels", false, true}});
   if (as_csv) io.out << "time,event,severity,rule,labels,detail\r\n";
   for (const json& each : response.at("events")) {
     std::vector<cell> row{
         {time_text(each.at("time_ms"))}, {text_in(each, "event")}, {text_in(each, "severity")},
         {text_in(each, "rule")},         {labels_in(each)},        {text_in(each, "detail")}};
     if (as_csv) io.out << join(row, ",", csv_cell) << "\r\n";
+    row.pop_back();
     rows.add(std::move(row));
+    if (each.at("detail") != "") rows.note(text_in(each, "detail"), 1);
   }
   if (as_csv) return;
   io.out << (response.at("events").empty() ? "Nothing has happened.\n"

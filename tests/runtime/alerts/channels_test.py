@@ -9,6 +9,7 @@ import re
 import signal
 import subprocess
 import tempfile
+import threading
 import time
 import unittest
 import urllib.request
@@ -103,8 +104,8 @@ class Channels(unittest.TestCase):
         self.write("alertmanager.yml", json.dumps({
             "route": {"receiver": "test", "group_wait": "0s", "group_interval": "1s"},
             "receivers": [{"name": "test", "webhook_configs": [{"url": receiver.url}]}]}))
-        _, log = self.spawn("alertmanager", "prometheus-alertmanager", "--config.file=alertmanager.yml", "--storage.path=data",
-                            f"--web.listen-address={address}", "--cluster.listen-address=")
+        _, log = self.spawn("alertmanager", "prometheus-alertmanager", "--config.file=alertmanager.yml",
+                            "--storage.path=data", f"--web.listen-address={address}", "--cluster.listen-address=")
         eventually(lambda: "Listening on" in log())
         return {"type": "alertmanager", "url": f"http://{address}"}, receiver
 
@@ -119,7 +120,8 @@ class Channels(unittest.TestCase):
         nodes = [Node(self, "n1", channels, cluster=cluster)]
         cluster = {**cluster, "join": nodes[0].get("/v1/cluster")["address"]}
         nodes += [Node(self, name, channels, cluster=cluster) for name in ("n2", "n3")]
-        eventually(lambda: all([each["state"] for each in node.get("/v1/cluster")["members"]] == ["up"] * 3 for node in nodes))
+        for node in nodes:
+            eventually(lambda: [each["state"] for each in node.get("/v1/cluster")["members"]] == ["up"] * 3)
 
         def kill_sender(port):
             if kills_sender and len(nodes) == 3:
@@ -169,7 +171,8 @@ class Channels(unittest.TestCase):
         strict, other = PagerDuty(self, 400), Webhook(self)
         pagerduty = {"type": "pagerduty", "secret_file": self.write("routing", SECRET)}
         node = Node(self, "n1", {
-            "on_call": {**pagerduty, "url": f"{pager.url}/v2/enqueue"}, "strict": {**pagerduty, "url": f"{strict.url}/v2/enqueue"},
+            "on_call": {**pagerduty, "url": f"{pager.url}/v2/enqueue"},
+            "strict": {**pagerduty, "url": f"{strict.url}/v2/enqueue"},
             "chat": {"type": "slack", "url_file": self.write("slack", f"{chat.url}/services/{SECRET}\n")},
             "hook": self.webhook(hook, timeout="2s"), "x" * 64: self.webhook(other, severities=["info", "error"])})
         node.set_firing(True)
@@ -199,6 +202,17 @@ class Channels(unittest.TestCase):
         eventually(lambda: len(secure.mails) == 2)
         self.assertEqual(plain.mails, [])
 
+    def test_a_mail_server_that_hangs_does_not_hold_up_the_stop(self):
+        mail, hangs, is_over = MailServer(self), threading.Event(), threading.Event()
+        mail.before_reply = lambda port: hangs.set() or is_over.wait()
+        self.addCleanup(is_over.set)
+        node = Node(self, "n1", {"mail": mail.channel})
+        node.set_firing(True)
+        eventually(hangs.is_set)
+        node.process.terminate()
+        self.assertEqual(node.process.wait(), 0)
+        self.assertNotIn("actors_left_behind", node.log())
+
     def test_a_silence_mutes_until_it_is_ended_and_the_history_has_no_formula(self):
         node = Node(self, "n1", {"journal": {"type": "log"}})
         self.assertIn("there is no rule", node.command("silence", "baklog", fails=True))
@@ -209,7 +223,7 @@ class Channels(unittest.TestCase):
         self.assertIn("muted by silence", node.command("list"))
         node.command("unsilence", node.get()["silences"][0]["id"])
         eventually(lambda: "alert_firing" in node.log() and '"sent"' in node.text("/v1/alerts/history"))
-        rows = [row for row in csv.DictReader(node.command("history", "--csv").splitlines()) if row["rule"].startswith("back")]
+        rows = [row for row in csv.DictReader(node.command("history", "--csv").splitlines()) if "back" in row["rule"]]
         self.assertEqual([row["event"] for row in rows], ["silenced", "silenced", "firing", "unsilenced", "sent"])
         self.assertEqual(rows[1]["labels"], "'@SUM(1)=2")
 

@@ -75,7 +75,7 @@ TEST_F(alert_evaluator, an_anomaly_fires_from_its_severity_on_and_carries_the_ro
   EXPECT_PRED2(contains, after(1s).alerts.at(0).detail, "root cause: stock");
 }
 
-TEST_F(alert_evaluator, the_defaults_see_health_objectives_memory_and_rollbacks) {
+TEST_F(alert_evaluator, the_defaults_see_health_objectives_memory_rollbacks_and_confidence) {
   use({}, {troupe::alerts_module(), rollouts_module()});
   metrics_->gauge("process_memory_limit_bytes", "").Set(100);
   metrics_->gauge("process_resident_memory_bytes", "").Set(80);
@@ -88,6 +88,11 @@ TEST_F(alert_evaluator, the_defaults_see_health_objectives_memory_and_rollbacks)
   objectives_ = {objective};
   EXPECT_EQ(firing_rules(after(1s)), "rollback");
   EXPECT_EQ(firing_rules(after(2min)), "health_failing memory_high objective_at_risk rollback");
+  for (int i = 0; i < 220; ++i) {
+    metrics_->latency("troupe_version_confidence", "").Observe(0.4);
+    after(8s);
+  }
+  EXPECT_PRED2(contains, firing_rules(after(1s)), "low_confidence");
 }
 
 TEST(simulated_alerts, the_defaults_see_errors_latency_breakers_and_caches_of_real_services) {
