@@ -11,7 +11,7 @@
 #include <utility>
 
 #include <troupe/tables/saved_text.hpp>
-#include "actors/discovery/ingest/input.hpp"
+#include "actors/discovery/ingest/input_steps.hpp"
 #include "actors/discovery/ingest/link_type.hpp"
 #include "actors/discovery/ingest/logs/parser_options.hpp"
 #include "actors/discovery/ingest/timed_reading.hpp"
@@ -111,15 +111,8 @@ const packing* packing_of(byte_reader& reader) {
 }
 
 std::unique_ptr<capture_file> open_text(packet_input& input, const logs::parser_options& options) {
-  using enum tables::text_encoding;
-  auto& reader = input.reader;
-  if (const auto encoding = tables::encoding_of(as_text(reader->buffered())); encoding != utf8) {
-    const std::size_t unit_bytes = encoding == utf16_le || encoding == utf16_be ? 2 : 4;
-    input.encodings += unit_bytes == 2 ? "UTF-16, " : "UTF-32, ";
-    reader = std::make_unique<byte_reader>(from_wide_text(
-        std::move(reader), unit_bytes, encoding == utf16_le || encoding == utf32_le));
-  }
-  return open_log(*reader, options);
+  decode_wide_text(input);
+  return open_log(*input.reader, options);
 }
 
 std::unique_ptr<capture_file> open_packets(packet_input& input,
@@ -159,11 +152,18 @@ result<ingest_result> read_source(std::unique_ptr<byte_source> source, const std
 
 }  // namespace
 
-result<packet_input> open_input(std::unique_ptr<byte_source> source, const std::string& name,
-                                std::uint64_t limit_bytes, const log_options& log,
-                                const std::function<bool()>& is_late) {
-  const auto options = logs::parser_options::parse(log);
-  if (!options) return options.error();
+void decode_wide_text(packet_input& input) {
+  using enum tables::text_encoding;
+  auto& reader = input.reader;
+  if (const auto encoding = tables::encoding_of(as_text(reader->buffered())); encoding != utf8) {
+    const std::size_t unit_bytes = encoding == utf16_le || encoding == utf16_be ? 2 : 4;
+    input.encodings += unit_bytes == 2 ? "UTF-16, " : "UTF-32, ";
+    reader = std::make_unique<byte_reader>(from_wide_text(
+        std::move(reader), unit_bytes, encoding == utf16_le || encoding == utf32_le));
+  }
+}
+
+packet_input unpack_input(std::unique_ptr<byte_source> source, std::uint64_t limit_bytes) {
   packet_input input;
   auto& reader = input.reader;
   reader = std::make_unique<byte_reader>(std::move(source), limit_bytes);
@@ -174,9 +174,25 @@ result<packet_input> open_input(std::unique_ptr<byte_source> source, const std::
         std::make_unique<expansion_guard>(packed->unpack(std::move(reader)), packed_reader),
         limit_bytes);
   }
+  return input;
+}
+
+result<packet_input> open_input(std::unique_ptr<byte_source> source, const std::string& name,
+                                std::uint64_t limit_bytes, const log_options& log,
+                                const std::function<bool()>& is_late) {
+  packet_input input = unpack_input(std::move(source), limit_bytes);
+  auto& reader = input.reader;
   if (is_late)
     reader =
         std::make_unique<byte_reader>(std::make_unique<timed_source>(std::move(reader), is_late));
+  return recognise_input(std::move(input), name, log);
+}
+
+result<packet_input> recognise_input(packet_input input, const std::string& name,
+                                     const log_options& log) {
+  const auto options = logs::parser_options::parse(log);
+  if (!options) return options.error();
+  auto& reader = input.reader;
   const auto head = reader->peek(8);
   if (head.empty())
     return reject(name, reader->problem().empty() ? "it is empty" : reader->problem(),

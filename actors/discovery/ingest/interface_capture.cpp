@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <array>
 
-#include "actors/discovery/ingest/capture_file.hpp"
+#include "actors/discovery/ingest/input_steps.hpp"
 #include "actors/discovery/ingest/link_type.hpp"
 
 namespace troupe::ingest {
@@ -20,8 +20,8 @@ using pcap_handle = std::unique_ptr<pcap_t, decltype(&::pcap_close)>;
 
 class interface_capture final : public capture_file {
  public:
-  interface_capture(pcap_handle handle, std::stop_token stop)
-      : handle_(std::move(handle)), stop_(std::move(stop)) {
+  interface_capture(pcap_handle handle, std::stop_token stop, std::function<void()> on_idle)
+      : handle_(std::move(handle)), stop_(std::move(stop)), on_idle_(std::move(on_idle)) {
     const int type = ::pcap_datalink(handle_.get());
     link_types_.insert(type == DLT_RAW ? std::uint32_t{link_raw}
                                        : static_cast<std::uint32_t>(type));
@@ -50,6 +50,7 @@ class interface_capture final : public capture_file {
                           .wire_bytes = std::max(header->len, header->caplen)};
       }
       if (status < 0) problem_ = concat({"capturing failed: ", ::pcap_geterr(handle_.get())});
+      if (on_idle_) on_idle_();
       pollfd descriptor{::pcap_get_selectable_fd(handle_.get()), POLLIN, 0};
       ::poll(&descriptor, 1, delivery_interval_ms);
     }
@@ -59,6 +60,7 @@ class interface_capture final : public capture_file {
  private:
   pcap_handle handle_;
   std::stop_token stop_;
+  std::function<void()> on_idle_;
   std::uint64_t number_ = 0;
 };
 
@@ -75,6 +77,13 @@ bool set_filter(pcap_t* handle, const std::string& filter) {
 result<std::unique_ptr<capture_file>> open_interface(const std::string& name,
                                                      const std::string& filter,
                                                      const std::stop_token& stop) {
+  return open_interface(name, filter, stop, {});
+}
+
+result<std::unique_ptr<capture_file>> open_interface(const std::string& name,
+                                                     const std::string& filter,
+                                                     const std::stop_token& stop,
+                                                     std::function<void()> on_idle) {
   const auto reject = [&](std::string_view reason, std::string_view advice) {
     return error{errc::bad_input, concat({"interface ", name, ": ", reason, "; ", advice})};
   };
@@ -93,7 +102,7 @@ result<std::unique_ptr<capture_file>> open_interface(const std::string& name,
     return reject(reason.data(), use_tcpdump);
   if (!filter.empty() && !set_filter(handle.get(), filter))
     return reject(::pcap_geterr(handle.get()), "`man pcap-filter` explains filters");
-  return std::make_unique<interface_capture>(std::move(handle), stop);
+  return std::make_unique<interface_capture>(std::move(handle), stop, std::move(on_idle));
 }
 
 }  // namespace troupe::ingest

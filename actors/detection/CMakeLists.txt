@@ -1,0 +1,15 @@
+# Threat detection. base/ has the values that all other folders share.
+troupe_core_library(detection_base SOURCES base/address.cpp base/incident.cpp)
+
+troupe_core_library(detection
+  SOURCES packets/payload_facts.cpp packets/open_flow.cpp packets/flow_table.cpp features/flow_features.cpp
+          features/domain_history.cpp features/pair_history.cpp features/traffic_history.cpp
+          statistics/statistics.cpp vote.cpp pipeline.cpp
+  LIBRARIES troupe_core_detection_base spdlog::spdlog)
+set_target_properties(troupe_core_detection PROPERTIES UNITY_BUILD_BATCH_SIZE 7)
+target_compile_options(troupe_core_detection PRIVATE -fno-semantic-interposition)
+
+add_subdirectory(records)
+add_subdirectory(rules)
+add_subdirectory(models)
+add_subdirectory(baseline)

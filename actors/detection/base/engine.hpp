@@ -1,0 +1,73 @@
+#pragma once
+
+#include <memory>
+
+#include <troupe/result.hpp>
+#include "actors/detection/base/feature.hpp"
+
+namespace troupe::detection {
+
+enum class threat : std::uint8_t { flood, scan, brute_force, beacon, tunnel, malware, anomaly };
+enum class severity : std::uint8_t { low, medium, high, critical };
+enum class engine_kind : std::uint8_t { rules, statistics, models, baseline };
+
+inline constexpr std::array<std::string_view, 7> threat_names{
+    "flood", "scan", "brute_force", "beacon", "tunnel", "malware", "anomaly"};
+inline constexpr std::array<std::string_view, 4> severity_names{"low", "medium", "high",
+                                                                "critical"};
+inline constexpr std::array<std::string_view, 4> engine_names{"rules", "statistics", "models",
+                                                              "baseline"};
+
+[[nodiscard]] constexpr std::string_view name_of(threat kind) {
+  return threat_names[static_cast<std::size_t>(kind)];
+}
+[[nodiscard]] constexpr std::string_view name_of(severity level) {
+  return severity_names[static_cast<std::size_t>(level)];
+}
+[[nodiscard]] constexpr std::string_view name_of(engine_kind kind) {
+  return engine_names[static_cast<std::size_t>(kind)];
+}
+
+/// For example `find_named<threat>(threat_names, "scan")`.
+template <class Enum>
+[[nodiscard]] constexpr std::optional<Enum> find_named(std::span<const std::string_view> names,
+                                                       std::string_view name) {
+  for (std::size_t i = 0; i < names.size(); ++i)
+    if (names[i] == name) return static_cast<Enum>(i);
+  return std::nullopt;
+}
+
+struct measurement {
+  std::string name = {};  // of a feature, or "probability"
+  float value = missing;
+  float threshold = missing;
+  float usual = missing;
+};
+
+/// One engine's reason to suspect a flow.
+struct evidence {
+  std::size_t flow = 0;  // index into the batch
+  engine_kind engine = engine_kind::rules;
+  threat kind = threat::anomaly;
+  severity level = severity::medium;
+  bool is_sure = false;       // It may alert alone. The vote ignores this for models.
+  std::string detector = {};  // the name of the rule, statistic or model, without spaces
+  std::string summary = {};   // for people; may have any bytes
+  std::vector<measurement> measurements = {};
+};
+
+struct findings {
+  std::vector<evidence> suspicions = {};  // in the order of their flows
+  std::uint64_t abstentions = 0;          // flows for which the engine lacked its inputs
+};
+
+using batch_ptr = std::shared_ptr<const flow_batch>;
+
+/// An engine as the pipeline calls it. An error is an abstention on the whole batch. Findings must not
+/// depend on where batches end.
+struct engine {
+  std::string name;  // "rules", "statistics", "ddos", "malware", "forest"
+  std::function<result<findings>(const batch_ptr&)> evaluate;
+};
+
+}  // namespace troupe::detection

@@ -1,0 +1,67 @@
+#pragma once
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/detection/base/flow_record.hpp"
+
+namespace troupe::detection {
+
+/// What a count was in the earlier windows in which its host was active.
+class usual_count {
+ public:
+  /// Once the mean is known, a window can raise it only a little, so that an attack stays unusual.
+  void learn(float count) {
+    if (windows_ >= min_windows) count = std::min(count, 2 * mean_ + 10);
+    windows_ = std::min(windows_ + 1, max_windows);
+    mean_ += (count - mean_) / windows_;
+  }
+  [[nodiscard]] float value() const { return windows_ >= min_windows ? mean_ : missing; }
+
+ private:
+  static constexpr float min_windows = 3;
+  static constexpr float max_windows = 60;
+  float mean_ = 0;
+  float windows_ = 0;
+};
+
+/// Counts that begin anew after `Seconds`. A window begins with its first record and not on the clock,
+/// so that shifted times change nothing.
+template <class Counts, int Seconds>
+struct count_window {
+  static constexpr traffic_time length = std::chrono::seconds(Seconds);
+  static constexpr traffic_time never = traffic_time::min();
+
+  /// Returns false for a record that is too old to count. Passes a window that ends to `learn`.
+  template <class Learner>
+  bool admit(traffic_time time, const Learner& learn) {
+    // Exporters hold flows back for a minute. If all records are older still, the clock was set back.
+    constexpr traffic_time max_delay = length + std::chrono::minutes(1);
+    constexpr int max_late_in_a_row = 16;
+    const bool is_late = time + max_delay < start;
+    if (is_late && ++late_in_a_row < max_late_in_a_row) return false;
+    late_in_a_row = 0;
+    if (!is_late && time < start + length) return true;
+    if (start != never) learn(counts);
+    counts = {};
+    start = time;
+    return true;
+  }
+  bool admit(traffic_time time) {
+    return admit(time, [](const Counts&) {});
+  }
+
+  traffic_time start = never;
+  Counts counts = {};
+  int late_in_a_row = 0;
+};
+
+/// Lets something count once in each window.
+struct window_mark {
+  bool is_new_in(traffic_time window_start) {
+    return std::exchange(start, window_start) != window_start;
+  }
+  traffic_time start = traffic_time::min();
+};
+
+}  // namespace troupe::detection

@@ -1,0 +1,82 @@
+#include "actors/detection/features/domain_history.hpp"
+
+#include <cmath>
+
+#include "actors/detection/base/direction.hpp"
+#include "actors/detection/features/flow_features.hpp"
+
+namespace troupe::detection {
+
+std::string_view registered_domain(std::string_view name) {
+  const auto last_labels = [&](int count) {
+    std::size_t begin = name.size();
+    while (begin > 0 && (name[begin - 1] != '.' || --count > 0)) --begin;
+    return name.substr(begin);
+  };
+  constexpr std::array<std::string_view, 10> registries{"co.",  "com.", "net.", "org.", "gov.",
+                                                        "edu.", "ac.",  "ne.",  "or.",  "go."};
+  const std::string_view domain = last_labels(2);
+  const bool is_registry =
+      last_labels(1).size() == 2 && std::ranges::any_of(registries, [&](std::string_view label) {
+        return domain.starts_with(label);
+      });
+  return is_registry ? last_labels(3) : domain;
+}
+
+const domain_history::counts* domain_history::add_question(const flow_record& record,
+                                                           const feature_row& row) {
+  std::string name = record.dns->name;  // Resolvers vary the case of letters.
+  for (char& letter : name)
+    if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
+  // A reverse name of IPv6 has 32 labels of one digit, and may have lost its ending.
+  const bool is_reverse = name.ends_with(".arpa") || row[feature::dns_max_label] <= 3;
+  if (is_reverse || record.key.target.is_group()) return nullptr;
+  const bool is_cut = record.dns->uncaptured_bytes > 0;
+  const std::string_view domain = is_cut ? std::string_view() : registered_domain(name);
+  const std::hash<std::string_view> hash;
+  const std::uint64_t key = is_cut ? table_key(record.key.source, record.key.target)
+                                   : table_key(record.key.source, hash(domain));
+  auto& window = domains_.touch(key);
+  if (!window.admit(record.start)) return nullptr;
+  counts& hour = window.counts;
+  ++hour.questions;
+  hour.responses += indicator(row[feature::dns_failed] >= 0);
+  hour.failures += indicator(row[feature::dns_failed] == 1);
+  if (names_.touch(fold_key(key, hash(name))).is_new_in(window.start)) {
+    ++hour.names;
+    hour.name_bytes += row[feature::dns_name_bytes] - static_cast<float>(domain.size());
+    hour.typed_names += indicator(row[feature::dns_data_type] >= 0);
+    hour.data_names += indicator(row[feature::dns_data_type] == 1);
+  }
+  return &hour;
+}
+
+// Queries so large that the name must be long count as distinct names.
+const domain_history::counts* domain_history::add_unseen_questions(const flow_record& record) {
+  const bool is_from_log = std::isnan(record.sent.data_packets);
+  if (record.key.target_port != dns_port || record.key.transport != ip_udp || !is_from_log)
+    return nullptr;
+  const float header_bytes =
+      record.key.source.is_v4() ? 69 : 89;  // IP, UDP, DNS, and EDNS with a cookie
+  constexpr float min_name_bytes = 80;
+  const float name_bytes = quotient(record.sent.bytes, record.sent.packets) - header_bytes;
+  if (!(name_bytes >= min_name_bytes && record.received.packets > 0)) return nullptr;
+  auto& window = domains_.touch(table_key(record.key.source, record.key.target));
+  if (!window.admit(record.end)) return nullptr;
+  window.counts.questions += record.sent.packets;
+  window.counts.names += record.sent.packets;
+  window.counts.name_bytes += name_bytes * record.sent.packets;
+  return &window.counts;
+}
+
+void domain_history::measure(const flow_record& record, feature_row& row) {
+  const counts* hour = record.dns ? add_question(record, row) : add_unseen_questions(record);
+  if (hour == nullptr) return;
+  row[feature::domain_questions] = hour->questions;
+  row[feature::domain_names] = hour->names;
+  row[feature::domain_name_bytes] = quotient(hour->name_bytes, hour->names);
+  row[feature::domain_data_ratio] = quotient(hour->data_names, hour->typed_names);
+  row[feature::domain_failed_ratio] = quotient(hour->failures, hour->responses);
+}
+
+}  // namespace troupe::detection

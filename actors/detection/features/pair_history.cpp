@@ -1,0 +1,85 @@
+#include "actors/detection/features/pair_history.hpp"
+
+#include <cmath>
+#include <tuple>
+
+#include "actors/detection/base/direction.hpp"
+#include "actors/detection/features/flow_features.hpp"
+
+namespace troupe::detection {
+namespace {
+
+// Returns the median, and the median deviation from it as a fraction of it. Overwrites the values.
+std::pair<float, float> median_and_jitter(std::span<float> values) {
+  if (std::ranges::any_of(values, [](float value) { return !std::isfinite(value); }))
+    return {missing, missing};
+  const auto middle = values.begin() + std::ssize(values) / 2;
+  std::ranges::nth_element(values, middle);
+  const float median = *middle;
+  for (float& value : values) value = std::abs(value - median);
+  std::ranges::nth_element(values, middle);
+  return {median, quotient(*middle, median)};
+}
+
+}  // namespace
+
+void pair_history::remember(traffic_time start, float size) {
+  auto& starts = details_->starts;
+  if (details_->count >= kept_flows) std::shift_left(starts.begin(), starts.end(), 1);
+  std::size_t index = std::min(details_->count, kept_flows - 1);
+  for (; index > 0 && starts[index - 1] > start; --index) starts[index] = starts[index - 1];
+  starts[index] = start;
+  details_->sizes[details_->count++ % kept_flows] = size;
+}
+
+void pair_history::measure_rhythm(feature_row& row) const {
+  const std::size_t count = std::min(details_->count, kept_flows);
+  if (count < 4) return;
+  std::array<float, kept_flows> values = details_->sizes;
+  std::tie(row[feature::pair_size], row[feature::pair_size_jitter]) =
+      median_and_jitter(std::span(values).first(count));
+  for (std::size_t i = 1; i < count; ++i)
+    values[i - 1] = in_seconds(details_->starts[i] - details_->starts[i - 1]);
+  std::tie(row[feature::pair_period], row[feature::pair_jitter]) =
+      median_and_jitter(std::span(values).first(count - 1));
+}
+
+void pair_history::measure_logins(const flow_record& record, feature_row& row) {
+  const auto learn = [&](const logins& past) { details_->usual_sessions.learn(past.sessions); };
+  if (!details_->hour.admit(record.start, learn)) return;
+  logins& hour = details_->hour.counts;
+  // A key exchange with a few passwords stays below this, and servers end it within two minutes.
+  constexpr float max_login_bytes = 10'000;
+  const bool is_session = record.kind == record_kind::flow && row[feature::is_idle] == 0;
+  const bool is_small =
+      record.sent.bytes <= max_login_bytes && !(record.received.bytes > max_login_bytes);
+  hour.sessions += indicator(is_session && is_small && row[feature::duration] <= 125);
+  row[feature::pair_sessions] = hour.sessions;
+  row[feature::pair_usual_sessions] = details_->usual_sessions.value();
+  if (std::isnan(record.rejected_logins)) return;
+  hour.rejected =
+      is_session && record.rejected_logins == 0 ? 0 : hour.rejected + record.rejected_logins;
+  row[feature::pair_rejected_logins] = hour.rejected;
+}
+
+void pair_history::measure(const flow_record& record, feature_row& row) {
+  if (!details_ && (flows_ > 0 || row[feature::is_idle] == 0)) {
+    details_ = std::make_unique<details>();
+    if (flows_ > 0) remember(first_seen_, first_size_);
+  }
+  if (record.kind == record_kind::flow) {
+    if (++flows_ == 1) first_size_ = record.sent.bytes;
+    outcomes_ += indicator(row[feature::failed] >= 0);
+    failures_ += indicator(row[feature::failed] == 1);
+    if (details_) remember(record.start, record.sent.bytes);
+  }
+  first_seen_ = std::min(first_seen_, record.start);
+  row[feature::pair_flows] = flows_;
+  row[feature::pair_failed_ratio] = quotient(failures_, outcomes_);
+  row[feature::pair_age] = in_seconds(record.start - first_seen_);
+  if (!details_) return;
+  measure_rhythm(row);
+  measure_logins(record, row);
+}
+
+}  // namespace troupe::detection

@@ -1,0 +1,183 @@
+#include "actors/detection/features/traffic_history.hpp"
+
+#include <cmath>
+
+#include "actors/detection/base/direction.hpp"
+#include "actors/detection/features/flow_features.hpp"
+
+namespace troupe::detection {
+namespace {
+
+// A probe has no reason to be large.
+bool carries_bulk(const feature_row& row) {
+  return row[feature::is_idle] == 1 && row[feature::sent_packet_bytes] >= 500;
+}
+
+// Whether the flow tries a service. Stray responses and traceroute go to many ports too.
+bool tries_service(const flow_record& record, const feature_row& row) {
+  if (record.kind != record_kind::flow || std::isnan(row[feature::failed]) || carries_bulk(row))
+    return false;
+  if (row[feature::sent_syn] == 1) return row[feature::sent_ack] == 0 || row[feature::failed] == 0;
+  return !looks_like_response(record.key) && record.key.target_port < min_ephemeral_port &&
+         row[feature::sent_rst] != 1;
+}
+
+// The part of a long flow that falls into one window.
+float fraction_in(traffic_time window, const feature_row& row) {
+  return in_seconds(window) / std::max(row[feature::duration], in_seconds(window));
+}
+
+}  // namespace
+
+void traffic_history::correct_outcome(const flow_context& flow) {
+  feature_row& row = flow.row;
+  if (row[feature::answered] == 1) flow.source.is_one_sided = false;
+  if (row[feature::established] == 1 && row[feature::received_syn] == 0)
+    flow.source.is_one_sided = true;
+  if (flow.source.is_one_sided && row[feature::is_udp] == 1)
+    row[feature::failed] = row[feature::is_idle] = row[feature::is_reflection] = missing;
+  if (row[feature::is_reflection] != 1) {
+    flow.contact.has_asked = true;
+    return;
+  }
+  const contact_state* request =
+      contacts_.find(table_key(flow.record.key.target, flow.record.key.source));
+  if (request != nullptr && request->has_asked)
+    row[feature::is_reflection] = row[feature::is_idle] = 0;
+}
+
+void traffic_history::measure_source(const flow_context& flow) {
+  feature_row& row = flow.row;
+  source_state& source = flow.source;
+  const auto add = [&](auto& window) -> const activity& {
+    activity& counts = window.counts;
+    counts.packets += std::fmax(row[feature::sent_packets], 0.0F) * fraction_in(window.length, row);
+    counts.bytes += std::fmax(row[feature::sent_bytes], 0.0F) * fraction_in(window.length, row);
+    if (flow.record.kind != record_kind::flow) return counts;
+    ++counts.flows;
+    counts.outcomes += indicator(row[feature::failed] >= 0);
+    counts.failures += indicator(row[feature::failed] == 1);
+    counts.new_peers += indicator(!flow.contact.is_known);
+    counts.scattered_peers += indicator(!flow.contact.is_known && !flow.sweep.is_known &&
+                                        flow.record.key.target_port >= min_unreserved_port);
+    return counts;
+  };
+  if (source.minute.admit(flow.record.start,
+                          [&](const activity& past) { source.usual_flows.learn(past.flows); })) {
+    const activity& minute = add(source.minute);
+    row[feature::source_flows] = minute.flows;
+    if (row[feature::sent_packets] >= 0) row[feature::source_packets] = minute.packets;
+    if (row[feature::sent_bytes] >= 0) row[feature::source_bytes] = minute.bytes;
+    row[feature::source_failed_ratio] = quotient(minute.failures, minute.outcomes);
+    row[feature::source_new_peers] = minute.new_peers;
+  }
+  row[feature::source_usual_flows] = source.usual_flows.value();
+  if (!source.hour.admit(flow.record.start)) {
+    ++late_records_;
+    return;
+  }
+  const activity& hour = add(source.hour);
+  row[feature::source_hour_flows] = hour.flows;
+  row[feature::source_hour_new_peers] = hour.new_peers;
+  row[feature::source_hour_failed_ratio] = quotient(hour.failures, hour.outcomes);
+  row[feature::source_scattered_peers] = hour.scattered_peers;
+}
+
+void traffic_history::measure_attempts(const flow_context& flow) {
+  feature_row& row = flow.row;
+  const auto add = [&](auto& window, window_mark& mark, feature tried, feature failed) {
+    if (mark.is_new_in(window.start)) {
+      ++window.counts.tried;
+      // A service that has worked before is down, and not being looked for.
+      window.counts.failed += indicator(!flow.pair.history.has_succeeded());
+    }
+    row[tried] = window.counts.tried;
+    row[failed] = window.counts.failed;
+  };
+  if (flow.contact.ports.admit(flow.record.start))
+    add(flow.contact.ports, flow.pair.as_port, feature::source_ports, feature::source_failed_ports);
+  sweep_state& sweep = flow.sweep;
+  if (sweep.hosts.admit(flow.record.start,
+                        [&](const attempts& past) { sweep.usual_failed.learn(past.failed); }))
+    add(sweep.hosts, flow.pair.as_host, feature::source_hosts, feature::source_failed_hosts);
+  row[feature::source_usual_failed_hosts] = sweep.usual_failed.value();
+}
+
+void traffic_history::measure_target(const flow_context& flow) {
+  feature_row& row = flow.row;
+  target_state& target = flow.target;
+  row[feature::target_clients] = target.clients += indicator(!flow.contact.is_known);
+  const auto learn = [&](const load& past) {
+    target.usual_flows.learn(past.flows);
+    target.usual_idle_flows.learn(past.idle_flows);
+    target.usual_idle_packets.learn(past.idle_packets);
+  };
+  if (!target.window.admit(flow.record.start, learn)) return;
+  load& counts = target.window.counts;
+  const float fraction = fraction_in(target.window.length, row);
+  const float packets = std::fmax(row[feature::sent_packets], 0.0F) * fraction;
+  row[feature::target_flows] = ++counts.flows;
+  row[feature::target_sources] = counts.sources +=
+      indicator(flow.contact.as_source.is_new_in(target.window.start));
+  if (row[feature::sent_packets] >= 0) row[feature::target_packets] = counts.packets += packets;
+  if (row[feature::sent_bytes] >= 0)
+    row[feature::target_bytes] = counts.bytes += row[feature::sent_bytes] * fraction;
+  row[feature::target_packet_bytes] = quotient(row[feature::target_bytes], counts.packets);
+  row[feature::target_usual_flows] = target.usual_flows.value();
+  if (std::isnan(row[feature::is_idle])) return;
+  if (row[feature::is_idle] == 1) {
+    // A scan tries each port a few times at most.
+    const bool is_repeat =
+        flow.pair.history.flows() > 10 || carries_bulk(row) || row[feature::is_reflection] == 1;
+    const bool is_new_source = flow.contact.as_idle_source.is_new_in(target.window.start);
+    ++counts.idle_flows;
+    counts.idle_sources += indicator(is_new_source);
+    counts.idle_repeats += indicator(is_repeat);
+    counts.reflections += indicator(row[feature::is_reflection] == 1);
+    if (is_repeat || is_new_source || packets > 10) counts.idle_packets += packets;
+  }
+  row[feature::target_idle_flows] = counts.idle_flows;
+  row[feature::target_idle_sources] = counts.idle_sources;
+  row[feature::target_idle_repeats] = counts.idle_repeats;
+  row[feature::target_idle_packets] = counts.idle_packets;
+  row[feature::target_idle_ratio] = counts.idle_flows / counts.flows;
+  row[feature::target_reflection_ratio] = counts.reflections / counts.flows;
+  row[feature::target_usual_idle_flows] = target.usual_idle_flows.value();
+  row[feature::target_usual_idle_packets] = target.usual_idle_packets.value();
+}
+
+void traffic_history::measure(flow_record& record, feature_row& row) {
+  record.start = std::clamp(record.start, traffic_time{0}, max_traffic_time);
+  record.end = std::clamp(record.end, record.start, max_traffic_time);
+  if (record.sent.packets == 0 && record.received.packets > 0) {
+    record.key = opposite_of(record.key);
+    std::swap(record.sent, record.received);
+  }
+  measure_flow(record, row);
+  domains_.measure(record, row);
+  if (record.kind == record_kind::dns_message) return;
+  const flow_key& key = record.key;
+  const std::uint64_t service = key.target_port * 256U + key.transport;
+  const std::uint64_t source = table_key(key.source);
+  const std::uint64_t contact = table_key(key.source, key.target);
+  const flow_context flow{.record = record,
+                          .row = row,
+                          .source = sources_.touch(source),
+                          .target = targets_.touch(table_key(key.target)),
+                          .contact = contacts_.touch(contact),
+                          .sweep = sweeps_.touch(fold_key(source, service)),
+                          .pair = pairs_.touch(fold_key(contact, service))};
+  correct_outcome(flow);
+  flow.pair.history.measure(record, row);
+  measure_source(flow);
+  if (tries_service(record, row)) measure_attempts(flow);
+  measure_target(flow);
+  flow.contact.is_known = flow.sweep.is_known = true;
+}
+
+std::uint64_t traffic_history::evicted() const {
+  return sources_.evicted() + targets_.evicted() + contacts_.evicted() + sweeps_.evicted() +
+         pairs_.evicted() + domains_.evicted();
+}
+
+}  // namespace troupe::detection

@@ -1,0 +1,88 @@
+#pragma once
+
+#include "actors/detection/features/domain_history.hpp"
+#include "actors/detection/features/pair_history.hpp"
+
+namespace troupe::detection {
+
+/// Remembers what hosts have done, and gives each flow its features. They describe the past up to and
+/// including that flow. Addresses and ports are only keys. Each table has at most `capacity` entries.
+class traffic_history {
+ public:
+  explicit traffic_history(std::size_t capacity)
+      : sources_(capacity),
+        targets_(capacity),
+        contacts_(capacity),
+        sweeps_(capacity),
+        pairs_(capacity),
+        domains_(capacity) {}
+
+  /// Turns the record round if only its target has sent something.
+  void measure(flow_record& record, feature_row& row);
+
+  [[nodiscard]] std::uint64_t evicted() const;
+  [[nodiscard]] std::uint64_t late_records() const { return late_records_; }
+
+ private:
+  struct activity {
+    float flows = 0, packets = 0, bytes = 0, outcomes = 0, failures = 0, new_peers = 0,
+          scattered_peers = 0;
+  };
+  struct load {
+    float flows = 0, packets = 0, bytes = 0, sources = 0, reflections = 0;
+    float idle_flows = 0, idle_sources = 0, idle_repeats = 0, idle_packets = 0;
+  };
+  struct attempts {
+    float tried = 0, failed = 0;
+  };
+  struct source_state {
+    count_window<activity, 60> minute;
+    count_window<activity, 3600> hour;
+    usual_count usual_flows;
+    bool is_one_sided = false;  // Its connections work, but their responses are not recorded.
+  };
+  struct target_state {
+    count_window<load, 10> window;
+    usual_count usual_flows, usual_idle_flows, usual_idle_packets;
+    float clients = 0;
+  };
+  struct contact_state {  // of a source with a target
+    count_window<attempts, 3600> ports;
+    window_mark as_source, as_idle_source;
+    bool is_known = false;
+    bool has_asked = false;
+  };
+  struct sweep_state {  // of a source with a port
+    count_window<attempts, 3600> hosts;
+    usual_count usual_failed;
+    bool is_known = false;
+  };
+  struct pair_state {
+    pair_history history;
+    window_mark as_port, as_host;
+  };
+  struct flow_context {
+    const flow_record& record;
+    feature_row& row;
+    source_state& source;
+    target_state& target;
+    contact_state& contact;
+    sweep_state& sweep;
+    pair_state& pair;
+  };
+
+  void correct_outcome(const flow_context& flow);
+  void measure_source(const flow_context& flow);
+  static void measure_attempts(const flow_context& flow);
+  static void measure_target(const flow_context& flow);
+
+  recent_table<source_state> sources_;
+  recent_table<target_state> targets_;
+  recent_table<contact_state> contacts_;
+  recent_table<sweep_state> sweeps_;
+  recent_table<pair_state> pairs_;
+  domain_history domains_;
+  std::uint64_t late_records_ = 0;
+};
+
+}  // namespace troupe::detection

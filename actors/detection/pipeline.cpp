@@ -1,0 +1,97 @@
+#include "actors/detection/pipeline.hpp"
+
+#include "actors/detection/features/traffic_history.hpp"
+#include "actors/detection/vote.hpp"
+
+namespace troupe::detection {
+
+struct pipeline::state {
+  static constexpr std::size_t batch_flows = 256;
+
+  explicit state(pipeline_options settings)
+      : options(std::move(settings)), history(options.max_tracked), incidents(options) {}
+
+  std::vector<evidence> evaluate(const engine& each, const batch_ptr& batch) {
+    engine_counts& tally = counts.engines[each.name];
+    result<findings> found = each.evaluate(batch);
+    if (!found) {
+      tally.abstentions += batch->size();
+      tally.last_error = found.error().text;
+      return {};
+    }
+    tally.abstentions += found->abstentions;
+    tally.suspicions += found->suspicions.size();
+    return std::move(found->suspicions);
+  }
+
+  pipeline_options options;
+  traffic_history history;
+  vote incidents;
+  flow_batch waiting;
+  pipeline_counts counts;
+};
+
+pipeline::pipeline(pipeline_options options)
+    : state_(std::make_unique<state>(std::move(options))) {}
+pipeline::~pipeline() = default;
+
+void pipeline::add(flow_record&& record) {
+  state_->waiting.reserve(state::batch_flows);
+  measured_flow& flow = state_->waiting.emplace_back();
+  flow.record = std::move(record);
+  state_->history.measure(flow.record, flow.features);
+  pipeline_counts& counts = state_->counts;
+  counts.first_seen =
+      ++counts.records == 1 ? flow.record.start : std::min(counts.first_seen, flow.record.start);
+  counts.last_seen = std::max(counts.last_seen, flow.record.end);
+  if (state_->waiting.size() == state::batch_flows) flush();
+}
+
+void pipeline::add_evidence(const evidence& reason, const flow_record& record) {
+  flush();
+  ++state_->counts.engines[std::string(name_of(reason.engine))].suspicions;
+  state_->incidents.advance(record.start);
+  state_->incidents.add(reason, record);
+}
+
+void pipeline::flush() {
+  if (state_->waiting.empty()) return;
+  const batch_ptr batch = std::make_shared<const flow_batch>(std::exchange(state_->waiting, {}));
+  if (state_->options.on_batch) state_->options.on_batch(*batch);
+  std::vector<std::vector<evidence>> found;
+  found.reserve(state_->options.engines.size());
+  for (const engine& each : state_->options.engines) found.push_back(state_->evaluate(each, batch));
+  // The vote goes flow by flow, so that the ends of batches do not matter.
+  std::vector<std::span<const evidence>> remaining(found.begin(), found.end());
+  for (std::size_t i = 0; i < batch->size(); ++i) {
+    const flow_record& record = (*batch)[i].record;
+    state_->incidents.advance(record.start);
+    for (std::span<const evidence>& reasons : remaining)
+      for (; !reasons.empty() && reasons.front().flow <= i; reasons = reasons.subspan(1))
+        state_->incidents.add(reasons.front(), (*batch)[reasons.front().flow].record);
+  }
+}
+
+void pipeline::finish() {
+  flush();
+  state_->incidents.advance(traffic_time::max());
+}
+
+void pipeline::set_silences(std::vector<silence> silences) {
+  state_->options.silences = std::move(silences);
+  state_->incidents.close_silenced();
+}
+
+std::vector<incident> pipeline::open_incidents() const {
+  return state_->incidents.open_incidents();
+}
+
+pipeline_counts pipeline::counts() const {
+  pipeline_counts totals = state_->counts;
+  totals.late_records = state_->history.late_records();
+  totals.evicted = state_->history.evicted() + state_->incidents.evicted();
+  totals.silenced = state_->incidents.silenced();
+  return totals;
+}
+
+}  // namespace troupe::detection

@@ -1,0 +1,209 @@
+#include "actors/detection/vote.hpp"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace troupe::detection {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::size_t max_incident_reasons = 16;
+constexpr std::size_t max_incident_examples = 3;
+constexpr int max_scanners_apart = 5;
+
+bool is_infection(threat kind) { return kind == threat::beacon || kind == threat::malware; }
+traffic_time quiet_time_of(threat kind) { return is_infection(kind) ? 24h : 1h; }
+
+const address& subject_of(threat kind, const flow_key& flow) {
+  return kind == threat::flood ? flow.target : flow.source;
+}
+
+std::uint64_t incident_key(threat kind, const flow_key& flow) {
+  return table_key(static_cast<std::uint64_t>(is_infection(kind) ? threat::beacon : kind),
+                   subject_of(kind, flow));
+}
+
+bool may_alert_alone(const evidence& reason) {
+  return reason.is_sure && reason.engine != engine_kind::models;
+}
+
+// Keeps the strongest evidence of each detector.
+void keep_reason(incident& alert, const evidence& reason) {
+  const auto strength = [](const evidence& each) {
+    return std::pair(each.is_sure, each.measurements.empty() ? 0 : each.measurements.front().value);
+  };
+  auto known = std::ranges::find_if(alert.reasons, [&](const evidence& each) {
+    return each.engine == reason.engine && each.detector == reason.detector;
+  });
+  if (known == alert.reasons.end()) {
+    if (alert.reasons.size() < max_incident_reasons) return alert.reasons.push_back(reason);
+    --known;
+  }
+  if (strength(reason) > strength(*known)) *known = reason;
+}
+
+void extend_incident(incident& alert, const evidence& reason, const flow_record& record) {
+  if (alert.reasons.empty())
+    alert = {.kind = reason.kind,
+             .source = record.key.source,
+             .target = record.key.target,
+             .first_seen = record.start};
+  alert.has_more_sources |= record.key.source != alert.source;
+  alert.has_more_targets |= record.key.target != alert.target;
+  alert.first_seen = std::min(alert.first_seen, record.start);
+  alert.last_seen = std::max(alert.last_seen, record.end);
+  if (reason.engine != engine_kind::models) alert.level = std::max(alert.level, reason.level);
+  keep_reason(alert, reason);
+  // The last example is the latest flow, on which several engines may report.
+  auto& examples = alert.examples;
+  if (!examples.empty() && examples.back().key == record.key &&
+      examples.back().start == record.start)
+    return;
+  ++alert.flows;
+  if (examples.size() == max_incident_examples) examples.pop_back();
+  examples.push_back({record.key, record.start, record.protocol});
+}
+
+std::string silence_for(const incident& alert) {
+  if (alert.kind == threat::flood) return "kind=flood target=" + alert.target.text();
+  return fmt::format("kind={} source={}", name_of(alert.kind), alert.source.text());
+}
+
+}  // namespace
+
+vote::vote(const pipeline_options& options)
+    : options_(options),
+      open_{recent_table<incident>(options.max_incidents),
+            recent_table<incident>(options.max_incidents)},
+      suspected_(options.max_incidents),
+      scanned_(options.max_incidents) {}
+
+recent_table<incident>& vote::open_of(threat kind) { return open_[is_infection(kind) ? 1 : 0]; }
+
+bool vote::is_silenced(const evidence& reason, const flow_key& flow) const {
+  return std::ranges::any_of(options_.silences,
+                             [&](const silence& entry) { return entry.covers(reason, flow); });
+}
+
+bool vote::passes(const incident& suspicion) const {
+  return !options_.needs_agreement ||
+         std::ranges::any_of(suspicion.reasons, [&](const evidence& reason) {
+           return may_alert_alone(reason) || reason.engine != suspicion.reasons.front().engine;
+         });
+}
+
+bool vote::join(std::uint64_t key, const evidence& reason, const flow_record& record) {
+  recent_table<incident>& table = open_of(reason.kind);
+  incident* alert = table.find(key);
+  if (alert == nullptr) return false;
+  const bool is_same_target = record.key.target == alert->target;
+  // A model supports an incident, but neither widens nor prolongs it.
+  if (reason.engine == engine_kind::models && options_.needs_agreement) {
+    if (is_same_target) keep_reason(*alert, reason);
+  } else if (reason.is_sure || is_same_target || !options_.needs_agreement) {
+    extend_incident(table.touch(key), reason, record);
+  }
+  return true;
+}
+
+// A public address is scanned all day. After a few scanners, small scans of it share one incident.
+bool vote::join_background(const evidence& reason, const flow_record& record) {
+  if (reason.kind != threat::scan || !may_alert_alone(reason) || reason.level > severity::medium)
+    return false;
+  const std::uint64_t key = table_key(record.key.target);
+  scanned_target& target = scanned_.touch(key);
+  if (record.start - std::exchange(target.last_seen, record.start) > 24h) target.scanners = 0;
+  if (target.scanners < max_scanners_apart) {
+    ++target.scanners;
+    return false;
+  }
+  evidence background = reason;
+  background.level = severity::low;
+  background.summary = "one source after another scans this target";
+  if (join(key, background, record)) return true;
+  incident alert;
+  extend_incident(alert, background, record);
+  alert.silence = "kind=scan target=" + alert.target.text();
+  open(key, std::move(alert));
+  return true;
+}
+
+// An outlier does not say what it is, so it is listed with any incident of its flow.
+void vote::support_others(const evidence& reason, const flow_key& flow) {
+  for (const threat kind :
+       {threat::flood, threat::scan, threat::brute_force, threat::beacon, threat::tunnel}) {
+    incident* alert = open_of(kind).find(incident_key(kind, flow));
+    if (alert != nullptr && alert->target == flow.target) keep_reason(*alert, reason);
+  }
+}
+
+void vote::add(const evidence& reason, const flow_record& record) {
+  if (is_silenced(reason, record.key)) {
+    ++silenced_;
+    return;
+  }
+  if (reason.kind == threat::anomaly && reason.engine == engine_kind::models)
+    support_others(reason, record.key);
+  const std::uint64_t key = incident_key(reason.kind, record.key);
+  if (join(key, reason, record) || join_background(reason, record)) return;
+  const std::uint64_t pair_key = fold_key(key, record.key.target);
+  incident& suspicion = suspected_.touch(pair_key);
+  if (record.start - suspicion.last_seen > 10min) suspicion = {};
+  extend_incident(suspicion, reason, record);
+  if (!passes(suspicion)) return;
+  if (reason.engine != engine_kind::models) suspicion.kind = reason.kind;
+  std::ranges::stable_partition(suspicion.reasons, may_alert_alone);
+  suspicion.silence = silence_for(suspicion);
+  open(key, std::move(suspicion));
+  suspected_.erase(pair_key);
+}
+
+void vote::open(std::uint64_t key, incident alert) {
+  const std::uint64_t subject = fold_key(static_cast<std::uint64_t>(alert.kind),
+                                         subject_of(alert.kind, alert.examples.front().key));
+  alert.id = fmt::format("{:016x}",
+                         fold_key(subject, static_cast<std::uint64_t>(alert.first_seen.count())));
+  recent_table<incident>& table = open_of(alert.kind);
+  if (table.is_full()) {
+    close(table, table.oldest_key());
+    ++evicted_;
+  }
+  const incident& opened = table.touch(key) = std::move(alert);
+  if (options_.on_opened) options_.on_opened(opened);
+}
+
+void vote::close(recent_table<incident>& table, std::uint64_t key) {
+  if (options_.on_closed) options_.on_closed(*table.find(key));
+  table.erase(key);
+}
+
+void vote::advance(traffic_time now) {
+  for (recent_table<incident>& table : open_)
+    while (table.oldest() != nullptr &&
+           now - quiet_time_of(table.oldest()->kind) > table.oldest()->last_seen)
+      close(table, table.oldest_key());
+}
+
+void vote::close_silenced() {
+  for (recent_table<incident>& table : open_) {
+    std::vector<std::uint64_t> keys;
+    table.for_each([&](std::uint64_t key, incident rest) {
+      std::erase_if(rest.reasons, [&](const evidence& reason) {
+        return is_silenced(reason, rest.examples.front().key);
+      });
+      if (!passes(rest)) keys.push_back(key);
+    });
+    for (const std::uint64_t key : keys) close(table, key);
+  }
+}
+
+std::vector<incident> vote::open_incidents() const {
+  std::vector<incident> alerts;
+  for (const recent_table<incident>& table : open_)
+    table.for_each([&](std::uint64_t, const incident& alert) { alerts.push_back(alert); });
+  return alerts;
+}
+
+}  // namespace troupe::detection

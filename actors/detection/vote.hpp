@@ -1,0 +1,51 @@
+#pragma once
+
+#include "actors/detection/base/recent_table.hpp"
+#include "actors/detection/pipeline.hpp"
+
+namespace troupe::detection {
+
+/// Collects evidence into incidents.
+///
+///   suspected --[ sure evidence, or a second engine ]--> open --[ no more evidence ]--> closed
+///
+/// A suspicion is about one source and one target, so that two engines must mean the same thing. An
+/// open incident takes all evidence of its kind about its host.
+class vote {
+ public:
+  /// `options` must outlive the vote.
+  explicit vote(const pipeline_options& options);
+
+  void add(const evidence& reason, const flow_record& record);
+  /// Closes the incidents whose evidence has ceased.
+  void advance(traffic_time now);
+  void close_silenced();
+
+  [[nodiscard]] std::vector<incident> open_incidents() const;
+  [[nodiscard]] std::uint64_t silenced() const { return silenced_; }
+  [[nodiscard]] std::uint64_t evicted() const { return evicted_ + suspected_.evicted(); }
+
+ private:
+  struct scanned_target {
+    int scanners = 0;
+    traffic_time last_seen{0};
+  };
+
+  [[nodiscard]] bool is_silenced(const evidence& reason, const flow_key& flow) const;
+  [[nodiscard]] bool passes(const incident& suspicion) const;
+  [[nodiscard]] recent_table<incident>& open_of(threat kind);
+  bool join(std::uint64_t key, const evidence& reason, const flow_record& record);
+  bool join_background(const evidence& reason, const flow_record& record);
+  void support_others(const evidence& reason, const flow_key& flow);
+  void open(std::uint64_t key, incident alert);
+  void close(recent_table<incident>& table, std::uint64_t key);
+
+  const pipeline_options& options_;
+  std::array<recent_table<incident>, 2> open_;  // attacks, and infections, which close later
+  recent_table<incident> suspected_;
+  recent_table<scanned_target> scanned_;
+  std::uint64_t silenced_ = 0;
+  std::uint64_t evicted_ = 0;
+};
+
+}  // namespace troupe::detection

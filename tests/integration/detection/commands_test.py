@@ -1,0 +1,85 @@
+"""`troupe detect` and `troupe features` as a user calls them."""
+import csv
+import gzip
+import json
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from captures import CLIENT, ROOT, SERVER, TROUPE, alerts, ip, pcap, tcp, troupe
+
+SCAN = [tcp(CLIENT, SERVER, 50000, port) for port in range(1, 25)]
+
+
+class Commands(unittest.TestCase):
+    def setUp(self):
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.scan = self.save("scan.pcap.gz", gzip.compress(pcap(SCAN)))
+
+    def save(self, name, content):
+        (self.folder / name).write_bytes(content)
+        return self.folder / name
+
+    def test_the_report_shows_the_measurement_and_a_line_of_configuration_that_silences_it(self):
+        report = troupe("detect", self.scan).stdout
+        self.assertIn("source_failed_ports 24, limit 15", report)
+        line = report.split("to silence")[1].splitlines()[0].strip()
+        self.assertEqual(alerts(self.scan, "--config", self.save("quiet.yaml", line.encode())), [])
+        self.assertEqual(len(alerts("--silence", "source=10.0.0.9", self.scan)), 1)
+
+    def test_eve_has_the_community_id_that_tshark_computes(self):
+        pings = [ip(SERVER + 99, SERVER + i, 1, b"\x08" + bytes(7)) for i in range(25)]
+        for packets in SCAN[:15], pings:
+            path = self.save("probe.pcap", pcap(packets))
+            ids = subprocess.run(["tshark", "-nr", path, "--enable-protocol", "communityid", "-Tfields", "-ecommunityid"],
+                                 capture_output=True, text=True, check=True).stdout.split()
+            [event] = alerts(path, form="eve")
+            self.assertEqual((event["event_type"], event["community_id"]), ("alert", ids[-1]))
+            self.assertRegex(event["timestamp"], r"^2023-11-14T22:13:20\.0\d4000\+0000$")
+
+    def test_files_share_their_state_only_if_they_are_read_together(self):
+        parts = self.save("a", pcap(SCAN[:12])), self.save("b", pcap(SCAN[12:]))
+        self.assertEqual((len(alerts(*parts)), len(alerts("--together", *parts))), (0, 1))
+
+    def test_the_classifier_names_a_login_protocol_on_any_port(self):
+        banner = b"SSH-2.0-OpenSSH_9.2p1 Debian-2\r\n"
+        packets = [packet for port in range(40000, 40015) for packet in (
+            tcp(CLIENT, SERVER, port, 902), tcp(SERVER, CLIENT, 902, port, 0x12),
+            tcp(CLIENT, SERVER, port, 902, 0x19, banner), tcp(SERVER, CLIENT, 902, port, 0x19, banner))]
+        [alert] = alerts(self.save("ssh", pcap(packets)))
+        self.assertEqual((alert["kind"], alert["examples"][0]["protocol"]), ("brute_force", "ssh"))
+
+    def test_a_flood_of_fragments_without_beginnings_is_found(self):
+        [alert] = alerts(self.save("parts", pcap(ip(SERVER + i, SERVER, 17, bytes(64), 185, i) for i in range(1, 300))))
+        self.assertEqual((alert["kind"], alert["target"], alert["more_sources"]), ("flood", "10.0.0.2", True))
+
+    def test_an_alert_comes_while_the_pipe_is_open(self):
+        with subprocess.Popen([TROUPE, "detect", "--format", "jsonl", "-"], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as run:
+            run.stdin.write(pcap(SCAN, gap_us=10**6))
+            run.stdin.flush()
+            self.assertEqual(json.loads(run.stdout.readline())["kind"], "scan")
+
+    def test_bad_input_is_named_and_the_rest_is_used(self):
+        self.assertIn("it is empty", troupe("detect", self.save("empty", b""), code=3).stderr)
+        self.assertIn("1 incident", troupe("detect", self.save("cut", pcap(SCAN)[:-9]), code=1).stdout)
+        self.assertIn("1 incident", troupe("detect", self.folder / "absent", self.scan, code=1).stdout)
+        self.assertIn("kind=scam", troupe("detect", self.scan, "--silence", "kind=scam", code=2).stderr)
+        self.assertIn("name files", troupe("detect", code=2).stderr)
+
+    def test_it_goes_on_without_a_model(self):
+        done = troupe("detect", self.scan, "--set", "detection.ddos_model=absent")
+        self.assertIn("without the model ddos", done.stderr)
+        self.assertIn("1 incident", done.stdout)
+
+    def test_features_are_a_table_with_empty_cells_for_the_unknown(self):
+        rows = list(csv.DictReader(troupe("features", "--keys", self.scan).stdout.splitlines()))
+        self.assertEqual([rows[-1][name] for name in ("target_port", "source_ports", "received_bytes", "dns_labels")],
+                         ["24", "24", "0", ""])
+
+    def test_the_page_of_features_is_current(self):
+        self.assertEqual(troupe("features", "--list").stdout, (ROOT / "docs/detection_features.md").read_text())
+
+
+if __name__ == "__main__":
+    unittest.main()
