@@ -3,6 +3,7 @@
 #include <troupe/module/actor_base.hpp>
 #include <troupe/support/mix.hpp>
 
+#include <map>
 #include <set>
 #include <utility>
 
@@ -73,7 +74,13 @@ class simulated_actor_state final : private network {
   [[nodiscard]] connection_id connect(const std::string& address) override {
     return *open_.insert(links_->connect(address)).first;
   }
-  void send(connection_id socket, std::string_view bytes) override { links_->send(socket, bytes); }
+  // A `frame_stream` confirms small messages by their bytes. That goes with the next frame here, so that the
+  // events of a run do not depend on the size of calls, which tracing changes.
+  void send(connection_id socket, std::string_view bytes) override {
+    constexpr std::string_view messages_read("\0\0\0\0\5", 5);
+    unsent_[socket] += bytes;
+    if (bytes != messages_read) links_->send(socket, unsent_.extract(socket).mapped());
+  }
   void close(connection_id socket) override {
     open_.erase(socket);
     links_->close(socket);
@@ -87,6 +94,7 @@ class simulated_actor_state final : private network {
   const std::shared_ptr<detail::simulated_links> links_;
   const actor_clock time_;
   std::set<connection_id> open_;
+  std::map<connection_id, std::string> unsent_;
   cluster_driver driver_;
 };
 
