@@ -17,7 +17,9 @@ constexpr std::size_t min_traces = 10;
 constexpr std::size_t max_findings = 4;
 constexpr double min_difference = 0.25;
 
-duration from_milliseconds(double ms) { return duration(static_cast<duration::rep>(ms * 1e6)); }
+duration from_milliseconds(double ms) {
+  return duration(static_cast<duration::rep>(std::min(ms, in_milliseconds(max_span_time)) * 1e6));
+}
 
 struct operation_sums {
   weighted_times times;
@@ -106,7 +108,7 @@ class slow_comparison {
     for (const auto& [words, seen] : times_) {
       const duration extra =
           from_milliseconds(seen.sums[1] / weights_[1] - seen.sums[0] / weights_[0]);
-      if (extra * 20 > threshold_) out.times.push_back({join(words, ""), extra});
+      if (extra > threshold_ / 20) out.times.push_back({join(words, ""), extra});
     }
     for (const auto& [words, seen] : traits_) {
       const slow_requests::trait found{join(words, ""), seen.sums[1] / weights_[1],
@@ -139,7 +141,7 @@ class slow_comparison {
     count({"a call of ", each.service});
     if (!each.node.empty()) count({each.service, " on ", each.node});
     if (!each.version.empty()) count({each.service, " in version ", each.version});
-    if (each.data.queued * 4 > threshold_) count({"a long wait in the queue of ", each.service});
+    if (each.data.queued > threshold_ / 4) count({"a long wait in the queue of ", each.service});
   }
 
   duration threshold_;

@@ -17,7 +17,8 @@ symptom symptom_of_failure(const tree_span& failed) {
   const span& data = failed.data;
   if (lacks_remote_spans(failed)) return data.has_reply ? symptom::unseen : symptom::no_reply;
   if (data.has_event(breaker_event)) return symptom::open_breaker;
-  if (data.has_event(rejection_event)) return symptom::rejection;
+  const bool is_unsent = data.source->role == span_role::call && failed.size == 1;
+  if (is_unsent || data.has_event(rejection_event)) return symptom::rejection;
   const bool has_crashed = data.code == errc::crashed && data.has_event(crash_event);
   return has_crashed ? symptom::crash : symptom::error;
 }
@@ -49,10 +50,13 @@ origin follow_failure(const trace_tree& tree, std::size_t top,
       return {&tree, slowest[index], symptom_of_delay(tree.spans[slowest[index]], symptom::timeout),
               effect};
     }
+    const auto fit = [&](const span& child) {
+      return std::pair(child.error_type() == tree.spans[index].data.error_type(), child.end);
+    };
     std::size_t last = index;
     tree.for_children(index, [&](std::size_t child) {
       const span& data = tree.spans[child].data;
-      if (data.has_failed() && (last == index || data.end >= tree.spans[last].data.end))
+      if (data.has_failed() && (last == index || fit(data) >= fit(tree.spans[last].data)))
         last = child;
     });
     if (last == index) return {&tree, index, symptom_of_failure(tree.spans[index]), effect};
@@ -108,7 +112,6 @@ std::vector<origin> origins_of(const trace_tree& tree, const usual_times& usual)
     if (!each.data.has_failed() || (each.depth > 0 && tree.spans[each.parent].data.has_failed()))
       continue;
     out.push_back(follow_failure(tree, index, slowest));
-    if (each.is_orphan) out.back().effect = consequence::none;
   }
   if (!tree.root().has_failed()) add_delays(tree, usual_own, out);
   return out;

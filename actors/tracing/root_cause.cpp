@@ -308,11 +308,15 @@ root_cause find_root_cause(std::span<const trace_tree> traces) {
   const timeline time(traces);
   for (auto& [name, service] : services) find_unusual(service.own, service, time);
   explain_passive_symptoms(services, time);
-  root_cause out{.summary = "No request has failed, and no service has become slower.",
-                 .suspects = rank(services),
-                 .traces = traces.size()};
+  root_cause out{
+      .summary =
+          "No cause stands out: no traced request has failed, and no service has become slower.",
+      .suspects = rank(services),
+      .traces = traces.size()};
   if (out.is_known()) {
     out.summary = out.suspects.front().evidence;
+  } else if (!out.suspects.empty() && !services.at(out.suspects.front().service).unseen.empty()) {
+    out.summary = concat({"The cause is not known: ", out.suspects.front().evidence});
   } else if (!out.suspects.empty()) {
     out.summary = concat({"No cause stands out: failures are few and steady. Most begin at ",
                           out.suspects.front().service, "."});

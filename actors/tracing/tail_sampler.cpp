@@ -14,9 +14,8 @@ bool crosses_nodes(const span& each) {
   return each.parent_at == parent_place::member || each.source->role == span_role::hop;
 }
 
-bool is_root(const span& each) {
-  return each.parent_at == parent_place::none || each.parent_at == parent_place::foreign;
-}
+// The end of a span with a foreign parent says nothing: that system may have sent further requests.
+bool is_root(const span& each) { return each.parent_at == parent_place::none; }
 
 /// The traces whose root has just ended. Most spans meet only this table, so it allocates once.
 class ended_traces {

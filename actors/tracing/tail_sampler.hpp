@@ -19,7 +19,7 @@ struct trace_hash {
 
 /// The second half of the sampler "errors". Sampled spans pass at once. The others wait: they are kept if a span
 /// of their trace fails or is slow, here or on another node, and dropped when it has ended well. Those of traces
-/// that cross nodes wait for as long as there is time and room.
+/// that cross nodes or come from another system wait for as long as there is time and room.
 class tail_sampler {
  public:
   struct rules {

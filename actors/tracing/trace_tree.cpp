@@ -107,9 +107,39 @@ void locate_and_shift(trace_tree& tree) {
     locate(current, is_local ? parent : nullptr);
     if (parent == nullptr) continue;
     shifts[index] = is_local ? shifts[current.parent] : shift_into(parent->data, current.data);
-    current.data.start += shifts[index];
-    current.data.end += shifts[index];
+    for (duration* time : {&current.data.start, &current.data.end})
+      *time += std::clamp(shifts[index], -*time, max_span_time - *time);
     tree.clock_shift = std::max(tree.clock_shift, std::chrono::abs(shifts[index]));
+  }
+}
+
+void fail_like(const span& failed, span& target) {
+  span_details details = target.details ? *target.details : span_details{};
+  details.error = failed.error_type();
+  target.details = std::make_shared<const span_details>(std::move(details));
+  target.code = failed.code;
+}
+
+// Two kinds of spans let a failure through without saying so: a program's own, which it has not marked, and
+// those of a server that has responded with a status from 400 to 499.
+void complete_failures(trace_tree& tree) {
+  std::vector<const span*> last_failure(tree.spans.size());  // below each span
+  const auto is_unmarked = [](const span& each) {
+    return each.code == errc::none && each.source->kind == span_kind::internal &&
+           each.source->role == span_role::other && each.source->service.empty();
+  };
+  for (std::size_t index = tree.spans.size(); index-- > 0;) {
+    const tree_span& each = tree.spans[index];
+    if (each.parent == no_span || last_failure[each.parent] != nullptr) continue;
+    if (each.data.has_failed()) last_failure[each.parent] = &each.data;
+    if (is_unmarked(each.data)) last_failure[each.parent] = last_failure[index];
+  }
+  for (std::size_t index = 0; index < tree.spans.size(); ++index) {
+    tree_span& each = tree.spans[index];
+    if (last_failure[index] == nullptr || each.data.code != errc::none) continue;
+    const bool is_between = each.parent != no_span && tree.spans[each.parent].data.has_failed();
+    if (each.data.status >= 400 || (is_between && is_unmarked(each.data)))
+      fail_like(*last_failure[index], each.data);
   }
 }
 
@@ -174,6 +204,7 @@ trace_tree tree_of(std::span<span> spans) {
   const double kept = std::ranges::max(spans, {}, probability).trace.position.probability;
   trace_tree tree{.spans = in_preorder(spans), .weight = kept > 0 ? 1 / kept : 1};
   locate_and_shift(tree);
+  complete_failures(tree);
   measure(tree);
   return tree;
 }

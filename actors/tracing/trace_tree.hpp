@@ -10,6 +10,9 @@
 
 namespace troupe::tracing {
 
+/// The year 2116, so that no sum or difference of two times overflows.
+inline constexpr duration max_span_time = duration::max() / 2;
+
 struct tree_span {
   static constexpr std::size_t none = SIZE_MAX;
 
@@ -28,8 +31,8 @@ struct tree_span {
 
 /// The spans of one trace. It refers to their operations.
 struct trace_tree {
-  std::vector<tree_span>
-      spans;                // Parents come before their children, and the root first. Never empty.
+  // Parents come before their children, and the root first. Never empty.
+  std::vector<tree_span> spans;
   double weight = 1;        // how many requests it stands for
   duration clock_shift{0};  // the largest by which the spans of another node were moved
 

@@ -90,7 +90,7 @@ std::string notes_of(const trace_tree& tree, std::size_t index) {
   if (data.code != errc::none) notes.emplace_back(data.error_type());
   if (data.details)
     std::ranges::transform(data.details->events, std::back_inserter(notes), event_note);
-  if (data.queued * 20 > data.elapsed() && data.queued >= std::chrono::microseconds(100))
+  if (data.queued > data.elapsed() / 20 && data.queued >= std::chrono::microseconds(100))
     notes.push_back(concat({"queue ", time_text(data.queued)}));
   for (const auto& [key, value] : data.source->attributes) {
     if (key == "troupe.cache.hit") notes.emplace_back(value == span_value(true) ? "hit" : "miss");

@@ -73,8 +73,10 @@ void tracer::record(std::span<tracing::span> ended) {
     bytes += each.bytes();
     if (observer_) observer_(each);
   }
+  const bool has_failed = std::ranges::any_of(ended, &tracing::span::has_failed);
   const std::lock_guard hold(lock_);
-  if (bytes_ + bytes > max_bytes_) {
+  // A flood of good requests leaves room for those that fail.
+  if (bytes_ + bytes > (has_failed ? max_bytes_ : max_bytes_ / 16 * 15)) {
     dropped_ += ended.size();
     return;
   }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 
+#include "actors/tracing/trace_tree.hpp"
 #include "runtime/telemetry/trace_state.hpp"
 #include "runtime/tracing/otlp.hpp"
 
@@ -12,8 +13,7 @@ namespace {
 
 using key_values = google::protobuf::RepeatedPtrField<otlp::KeyValue>;
 
-// Until the year 2116, so that no sum or difference of two times overflows.
-constexpr std::uint64_t max_unix_nano = std::uint64_t{1} << 62U;
+constexpr std::uint64_t max_unix_nano = max_span_time.count();
 
 span_value value_of(const otlp::AnyValue& any) {
   switch (any.value_case()) {
@@ -68,6 +68,9 @@ bool mentions_timeout(std::string text) {
 void read_outcome(const otlp::Span& from, span& out, span_details& details) {
   const key_values& attributes = from.attributes();
   if (find_value(attributes, {own_key::cancelled}).bool_value()) out.code = errc::cancelled;
+  out.status = parse_number<std::uint16_t>(
+                   find_text(attributes, {"http.response.status_code", "http.status_code"}))
+                   .value_or(0);
   if (from.status().code() != status_error) return;
   std::string type =
       find_text(attributes, {"error.type", "http.response.status_code", "http.status_code"});
@@ -100,10 +103,11 @@ class process_reader {
       return error{errc::bad_input, concat({"the span '", span_text(from.name()), "' ", text})};
     };
     if (from.trace_id().size() != 16 || from.span_id().size() != 8 ||
-        number_in(from.span_id()) == 0 ||
+        number_in(from.span_id()) == 0 || from.trace_id() == std::string(16, '\0') ||
         (!from.parent_span_id().empty() && from.parent_span_id().size() != 8)) {
       return problem(
-          "needs a traceId of 32 hexadecimal digits, and a spanId and a parentSpanId of 16");
+          "needs a traceId of 32 hexadecimal digits, and a spanId and a parentSpanId of 16; the "
+          "first two must not be zero");
     }
     if (from.start_time_unix_nano() == 0 ||
         std::max(from.start_time_unix_nano(), from.end_time_unix_nano()) > max_unix_nano) {
@@ -168,6 +172,8 @@ class process_reader {
     if (out.parent == 0) out.parent_at = parent_place::none;
     span_details details{.trace_state = clean_state(from.trace_state()),
                          .attributes = other_attributes(attributes)};
+    if (from.end_time_unix_nano() < from.start_time_unix_nano())
+      details.events.push_back({"never ended"});
     for (const otlp::Event& event : from.events()) {
       if (details.events.size() == trace_span::max_events) break;
       details.events.push_back({span_text(event.name()), time(event.time_unix_nano()) - out.start,

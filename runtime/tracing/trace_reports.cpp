@@ -178,6 +178,9 @@ json map_json(const trace_list& traces) {
 result<trace_query> parse_query(const http_fields& parameters) {
   trace_query out;
   for (const auto& [name, value] : parameters) {
+    const bool is_flag = name == "failed" || name == "local";
+    if (is_flag && value != "true" && value != "false")
+      return error{errc::bad_input, concat({name, ": expected true or false"})};
     if (auto problem = apply_parameter(name, value, out)) return problem;
   }
   return out;

@@ -29,10 +29,8 @@ std::vector<http_route> trace_routes(const span_search& search) {
   const http_parameter service{.name = "service",
                                .description = "Only traces that reach this service."};
   const auto id = [](bool is_required) {
-    return http_parameter{.name = "id",
-                          .description = "The 32 digits of one trace.",
-                          .required = is_required,
-                          .example = is_required ? "0af7651916cd43dd8448eb211c80319c" : ""};
+    return http_parameter{
+        .name = "id", .description = "The 32 digits of one trace.", .required = is_required};
   };
   const auto route = [&](const char* path, const char* description, std::optional<report_kind> kind,
                          std::vector<http_parameter> parameters) {

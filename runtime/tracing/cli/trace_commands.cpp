@@ -37,7 +37,7 @@ void print_list(const json& report, console& io) {
   for (const json& trace : report.at("traces")) {
     cell outcome{text_of(trace.at("error")), ink::bad};
     if (outcome.text.empty())
-      outcome = trace.at("failed_spans") > 0 ? cell{"recovered", ink::doubtful} : cell{"ok"};
+      outcome = trace.at("failed_spans") > 0 ? cell{"inner error", ink::doubtful} : cell{"ok"};
     rows.add({{text_of(trace.at("id"))},
               {time_text(trace.at("start_ms")).substr(11)},
               {time_of(trace.at("duration_ms"))},

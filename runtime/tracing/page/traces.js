@@ -1,9 +1,9 @@
 // The tab "Traces": the root cause, a map of the services, the latest traces, and the waterfall of one.
 import { requestJson } from './api.js';
 import { badge, byId, element, muted, shape, table, update } from './dom.js';
-import { counted, duration, percent } from './numbers.js';
+import { counted, duration } from './numbers.js';
 
-const box = { width: 150, height: 40, stepX: 210, stepY: 54 };
+const box = { width: 170, height: 40, stepX: 220, stepY: 54 };
 const ask = path => requestJson(`v1/traces${path}`, { timeoutMs: 15000 });
 const took = milliseconds => duration(milliseconds / 1000);
 
@@ -48,7 +48,7 @@ function serviceMap(links, causes) {
     shape('title', {}, name),
     shape('rect', { x, y, width: box.width, height: box.height, rx: 6, class: causes.includes(name) ? 'cause' : '' }),
     shape('text', { x: x + 8, y: y + 16 }, name.length > 21 ? `${name.slice(0, 20)}…` : name),
-    shape('text', { x: x + 8, y: y + 32, class: 'figures' }, `${Math.round(count)}, ${percent(failed / count)} failed`));
+    shape('text', { x: x + 8, y: y + 32, class: 'figures' }, `${counted(Math.round(count), 'call')}, ${Math.round(failed)} failed`));
   const all = [...services.values()];
   const size = { width: Math.max(...all.map(({ x }) => x)) + box.width + 44, height: Math.max(...all.map(({ y }) => y)) + box.height + 2 };
   const label = calls.map(({ caller, callee }) => `${caller} calls ${callee}`).join(', ') || all[0].name;
@@ -87,7 +87,7 @@ const showTrace = id => reporting(async () => {
 });
 
 const outcome = ({ error, failed_spans: failed }) =>
-  error ? badge(error, 'bad') : failed > 0 ? badge('recovered', 'warn') : badge('ok', 'good');
+  error ? badge(error, 'bad') : failed > 0 ? badge('inner error', 'warn') : badge('ok', 'good');
 
 // The requests follow each other, since each takes one of the node's two threads for its status.
 const refresh = () => reporting(async () => {

@@ -1,0 +1,1 @@
+troupe_test(tracing_core_test SOURCES analysis_test.cpp sampling_test.cpp LIBRARIES troupe_core_tracing troupe_tracer)

@@ -1,0 +1,42 @@
+// Reads any bytes as a file of traces, as the response of a member, and as a header `tracestate`.
+
+#include "actors/tracing/latency.hpp"
+#include "actors/tracing/root_cause.hpp"
+#include "actors/tracing/waterfall.hpp"
+#include "runtime/telemetry/trace_state.hpp"
+#include "runtime/tracing/otlp.hpp"
+#include "tests/fuzz/must.hpp"
+
+namespace troupe::tracing {
+namespace {
+
+void analyse_any(const std::vector<span>& spans) {
+  const result<span_set> again = read_otlp_json(to_json(to_otlp(spans)));
+  fuzz::must(again && again->spans.size() == spans.size());
+  const std::vector<trace_tree> traces = assemble(spans);
+  fuzz::must(analyse_latency(traces).operations.empty() == spans.empty());
+  fuzz::must(!find_root_cause(traces).summary.empty());
+  for (const trace_tree& tree : traces) {
+    fuzz::must(waterfall_text(tree).find('\x1b') == std::string::npos);
+    fuzz::must(!find_root_cause(tree, traces).summary.empty());
+  }
+}
+
+}  // namespace
+}  // namespace troupe::tracing
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);
+
+int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  namespace tracing = troupe::tracing;
+  const std::string text(reinterpret_cast<const char*>(data), size);
+  const std::string state = tracing::outgoing_state(text, {.is_decided = true, .is_sampled = true});
+  troupe::fuzz::must(state.find_first_of("\r\n") == std::string::npos &&
+                     tracing::probability_in(state) == 1.0F);
+  if (const auto read = tracing::read_otlp_json(text)) tracing::analyse_any(read->spans);
+  tracing::otlp::Traces message;
+  tracing::span_set of_member;
+  if (message.ParseFromString(text) && !read_otlp(message, of_member))
+    tracing::analyse_any(of_member.spans);
+  return 0;
+}

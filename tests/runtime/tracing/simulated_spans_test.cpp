@@ -1,0 +1,169 @@
+#include <gtest/gtest.h>
+#include <troupe/module.hpp>
+#include <troupe/tracing.hpp>
+
+#include "actors/tracing/waterfall.hpp"
+#include "runtime/tracing/otlp.hpp"
+#include "runtime/tracing/tracing_setup.hpp"
+#include "tests/runtime/tracing/drawn_system.hpp"
+#include "tests/support/contains.hpp"
+
+namespace troupe::tracing {
+namespace {
+
+using namespace std::chrono_literals;
+
+/// Without a sampler, nothing is traced at all.
+auto outcome_with(std::uint64_t seed, const std::string& sampler) {
+  simulation_options options{.seed = seed, .records_traces = false};
+  std::vector<module_definition> modules;
+  if (!sampler.empty()) {
+    options.settings.of<tracing_settings>().sampler = sampler;
+    modules.push_back(troupe::tracing_module());
+  }
+  drawn_system system(options, modules);
+  system.world.inject("crash", "share: 5%, target: '*/workers/*'");
+  system.world.inject("latency", "share: 5%, delay: 200ms");
+  const simulation_report report = system.world.run(4s);
+  EXPECT_GT(report.restarts, 0U);
+  return std::tuple(report.hash, report.events, system.responses);
+}
+
+TEST(simulated_tracing, changes_no_response_and_no_event) {
+  for (std::uint64_t seed = 1; seed <= 3; ++seed) {
+    const auto untraced = outcome_with(seed, "");
+    for (const char* sampler : {"all", "none", "random", "errors", "adaptive"})
+      EXPECT_EQ(outcome_with(seed, sampler), untraced) << sampler << ", seed " << seed;
+  }
+}
+
+/// Works for so many milliseconds, and fails for 0.
+struct timed_work {
+  result<int> operator()(const int& milliseconds, call_context& context) const {
+    context.simulated_cost(1ms * milliseconds);
+    if (milliseconds == 0) return error{errc::internal, "a defect"};
+    return milliseconds;
+  }
+};
+
+TEST(simulated_tracing, a_broken_rule_is_printed_with_the_trace_of_its_request) {
+  simulation world;
+  world.load(world.node("shop").add<timed_work>("stock"),
+             {.rate = 20,
+              .request = [](rng& random) { return random.between(1, 7); },
+              .on_response =
+                  [&](const int& request, const result<int>&) {
+                    if (request == 7) world.violate("nobody orders seven");
+                  }});
+  const std::string text = testing::PrintToString(world.run(3s));
+  EXPECT_TRUE(contains(text, "attempt 1     7 ms")) << text;
+}
+
+struct recorded_spans : testing::Test {
+  static simulation_options keeping_all() {
+    simulation_options out;
+    out.settings.of<tracing_settings>().sampler = "all";
+    return out;
+  }
+  std::vector<trace_tree> traces() {
+    read = *read_otlp_json(world.find_module<tracing_handle>("shop").export_json(1h));
+    return assemble(read.spans);
+  }
+  void expect_shown(std::string_view part) {
+    std::string text;
+    for (const trace_tree& tree : traces()) text += waterfall_text(tree);
+    EXPECT_TRUE(contains(text, part)) << part << " in\n" << text.substr(0, 3000);
+  }
+
+  simulation world{keeping_all()};
+  group& shop = world.node("shop", {troupe::tracing_module()});
+  span_set read;
+};
+
+TEST_F(recorded_spans, show_the_time_in_the_queue_and_the_version) {
+  const auto stock = shop.add<timed_work>("stock", {.version = "3.1"});
+  stock.call(30, 1s, [](const result<int>&) {});
+  ASSERT_TRUE(stock.call(10, 1s));
+  expect_shown("queue 30 ms, on shop, version 3.1");
+}
+
+TEST_F(recorded_spans, show_hits_and_misses_of_the_cache) {
+  const auto stock = shop.add<timed_work>("stock", {.cache = {.time_to_live = 1min}});
+  ASSERT_TRUE(stock.call(5, 1s) && stock.call(5, 1s));
+  expect_shown("| miss");
+  expect_shown("| hit");
+}
+
+TEST_F(recorded_spans, show_rejections_and_open_breakers) {
+  const auto limited = shop.add<timed_work>("limited", {.rate_limit = {.total = 1}});
+  ASSERT_FALSE(limited.call(1, 1s) && limited.call(1, 1s));
+  expect_shown("rejected by rate_limit");
+  const auto broken = shop.add<timed_work>("broken");
+  for (int count = 0; count < 25; ++count) ASSERT_FALSE(broken.call(0, 1s));
+  expect_shown("unavailable, breaker open");
+}
+
+TEST_F(recorded_spans, show_hedges) {
+  const auto stock = shop.add<timed_work>(
+      "stock", {.workers = 2, .blocking = true, .retries = {.hedge_ratio = 0.5}});
+  for (int count = 0; count <= 200; ++count) ASSERT_TRUE(stock.call(count < 200 ? 5 : 500, 2s));
+  expect_shown("  hedge");
+}
+
+struct parallel_work {
+  service<int, int> stock;
+
+  [[nodiscard]] task<int> branch(const char* name, int time, call_context& context) const {
+    const trace_span own = context.span(name);
+    co_await context.sleep(1ms * time);
+    co_return co_await stock.call(time);
+  }
+  task<int> operator()(const int& /*request*/, call_context& context) const {
+    const auto both = co_await when_all(branch("left", 2, context), branch("right", 9, context));
+    co_return co_await stock.call(*std::get<0>(both));
+  }
+};
+
+TEST_F(recorded_spans, of_parallel_coroutines_keep_their_own_children) {
+  const auto stock = shop.add<timed_work>("stock", {.direct = true});
+  ASSERT_TRUE(shop.add_function("cart", parallel_work{stock}).call(1, 1s));
+  std::string outline;
+  for (const trace_tree tree = traces().at(0); const tree_span& each : tree.spans)
+    outline += fmt::format("{}:{} ", each.depth, each.data.name());
+  EXPECT_EQ(outline, "0:cart 1:attempt 2:left 3:stock 2:right 3:stock 2:stock ");
+}
+
+tracing_setup setup_from(std::map<std::string, std::string> variables,
+                         const tracing_settings& keys = {}) {
+  return make_setup(keys, [&](const std::string& name) { return variables[name.substr(5)]; });
+}
+
+TEST(otel_variables, the_specific_endpoint_wins_and_a_key_wins_over_both) {
+  EXPECT_EQ(setup_from({}).exporter.url, "");
+  EXPECT_EQ(setup_from({{"EXPORTER_OTLP_ENDPOINT", "http://a/b/"}}).exporter.url,
+            "http://a/b/v1/traces");
+  const std::map<std::string, std::string> both{{"EXPORTER_OTLP_ENDPOINT", "http://a"},
+                                                {"EXPORTER_OTLP_TRACES_ENDPOINT", "http://b"}};
+  EXPECT_EQ(setup_from(both).exporter.url, "http://b");
+  EXPECT_EQ(setup_from(both, {.endpoint = "http://c"}).exporter.url, "http://c/v1/traces");
+}
+
+TEST(otel_variables, choose_the_sampler) {
+  const sampling_rules rules =
+      setup_from({{"TRACES_SAMPLER", "traceidratio"}, {"TRACES_SAMPLER_ARG", "0.25"}}).sampling;
+  EXPECT_EQ(std::tuple(rules.kind, rules.ratio, rules.follows_parent),
+            std::tuple(sampler_kind::random, 0.25, false));
+  EXPECT_EQ(setup_from({{"SDK_DISABLED", "TRUE"}}).sampling.kind, sampler_kind::none);
+  EXPECT_EQ(setup_from({{"TRACES_SAMPLER", "xray"}}).problems.size(), 1U);
+}
+
+TEST(otel_variables, a_wrong_one_stops_the_export_and_is_named_without_its_value) {
+  for (const char* name : {"EXPORTER_OTLP_HEADERS", "EXPORTER_OTLP_PROTOCOL"}) {
+    const tracing_setup setup = setup_from({{name, "a=secret%0d%0a"}}, {.endpoint = "http://a"});
+    EXPECT_EQ(setup.exporter.url, "");
+    EXPECT_TRUE(contains(setup.problems.at(0), name) && !contains(setup.problems[0], "secret"));
+  }
+}
+
+}  // namespace
+}  // namespace troupe::tracing
