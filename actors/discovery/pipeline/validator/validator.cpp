@@ -46,9 +46,8 @@ bool begins_as_text(std::span<const std::uint8_t> bytes) {
 /// Validates the messages of one group, one after the other.
 class group_validator {
  public:
-  group_validator(const format& message_format, const traffic_group& group, validation_level level)
+  group_validator(const format& message_format, validation_level level)
       : parser_(parser::message_parser::borrowing(message_format)),
-        group_(group),
         level_(level),
         values_(message_format),
         ends_(message_format),
@@ -64,11 +63,11 @@ class group_validator {
                        end_rules::is_certain(0, std::reduce(seen.begin(), seen.end()));
   }
 
-  void check_message(std::uint32_t number) {
+  void check_message(std::uint32_t number, const troupe::message& message,
+                     std::span<const std::uint8_t> payload, std::span<const violation> added) {
     number_ = number;
     message_violations_ = 0;
-    const auto& message = group_.messages[number];
-    parser_.parse_into(tree_, group_.payload(message), message.dir);
+    parser_.parse_into(tree_, payload, message.dir);
     const auto bytes = tree_.bytes;
     const bool fits = !tree_.error && (tree_.type.known || types_are_known_);
     if (tree_.error && (parser_.format_error() || is_settled()))
@@ -83,11 +82,15 @@ class group_validator {
       if (starts_ && message_violations_ == 0)
         if (auto reason = starts_->rejection_reason(tree_.type, bytes); !reason.empty())
           report(validation_level::strict, 0, {}, std::move(reason));
-      if (!fits && message_violations_ == 0) ++out_.unfamiliar;
     }
+    for (const violation& each : added)
+      report(validation_level::enterprise, each.offset, each.path, each.reason);
+    if (!parser_.format_error() && !fits && message_violations_ == 0) ++out_.unfamiliar;
     ++out_.messages;
     if (message_violations_ == 0) ++out_.valid;
   }
+
+  std::vector<violation> take_violations() { return std::exchange(out_.violations, {}); }
 
   validation take_result(bool cut_short) {
     out_.cut_short = cut_short;
@@ -213,7 +216,6 @@ class group_validator {
   }
 
   parser::message_parser parser_;
-  const traffic_group& group_;
   validation_level level_;
   value_rules values_;
   end_rules ends_;
@@ -232,13 +234,24 @@ class group_validator {
 }  // namespace
 
 validation validate(const format& format, const traffic_group& group, validation_level level,
-                    const work_context& work) {
-  group_validator validator(format, group, level);
+                    const work_context& work, const message_rules& added) {
+  group_validator validator(format, level);
+  const bool has_added = added.check && level == validation_level::enterprise;
   for (std::uint32_t i = 0; i < group.messages.size(); ++i) {
     if (work.stop.stop_requested()) return validator.take_result(true);
-    validator.check_message(i);
+    const message& next = group.messages[i];
+    validator.check_message(i, next, group.payload(next),
+                            has_added ? added.check(group, next) : std::vector<violation>{});
   }
   return validator.take_result(false);
+}
+
+message_check strict_check(const format& format) {
+  return [validator = std::make_shared<group_validator>(format, validation_level::strict)](
+             std::span<const std::uint8_t> payload, direction dir) {
+    validator->check_message(0, {.dir = dir}, payload, {});
+    return validator->take_violations();
+  };
 }
 
 }  // namespace troupe::validator

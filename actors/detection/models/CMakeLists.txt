@@ -1,0 +1,2 @@
+troupe_core_library(detection_models SOURCES flow_forest.cpp flow_model.cpp
+  LIBRARIES troupe_core_detection_base troupe_core_trees)

@@ -1,0 +1,13 @@
+#pragma once
+
+#include <string_view>
+
+#include "actors/trees/tree.hpp"
+
+namespace troupe::trees {
+
+/// Reads what XGBoost's save_model writes. Throws std::invalid_argument. It leaves the shape
+/// of the trees unchecked, so use `ensemble::read`.
+[[nodiscard]] model_content read_xgboost_json(std::string_view text);
+
+}  // namespace troupe::trees

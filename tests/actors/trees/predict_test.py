@@ -1,0 +1,153 @@
+"""Compares `troupe predict` with XGBoost and LightGBM, and tries `troupe train detector`.
+
+TROUPE names the program. Arguments choose classes; the exit code is 77 if all their tests were skipped.
+"""
+import importlib.util
+import json
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+import numpy
+
+GOLDEN = pathlib.Path(__file__).resolve().parents[4] / "shared/data/intrusion/lightgbm-golden"
+
+
+def troupe(*arguments):
+    return subprocess.run([os.environ["TROUPE"], *arguments], capture_output=True, text=True, timeout=120)
+
+
+class Case(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.model = self.folder / "model.json"
+        self.table = self.folder / "rows.csv"
+        self.random = numpy.random.default_rng(1)
+        self.rows = self.random.normal(size=(1500, 5)).round(2)
+        self.rows[:, 0] = self.random.integers(0, 40, 1500)
+        self.rows[:, 4] = self.rows[:, 4].round()
+        self.truth = abs(self.rows[:, 0] % 3 + self.rows[:, 1:].sum(axis=1) + self.random.normal(size=1500))
+        self.rows[self.random.random(self.rows.shape) < 0.1] = numpy.nan
+        self.probes = self.rows[:200].copy()
+        self.probes[:4, 0] = 41, 1000, -1, 2.5
+        self.probes[4] = numpy.nan
+        numpy.savetxt(self.table, self.probes, delimiter=",")
+
+    def labels(self, objective):
+        classes = 3 if "multi" in objective else 2 if "binary" in objective or "entropy" in objective else 0
+        return self.truth.astype(int) % classes if classes else self.truth * 100
+
+    def compare(self, expected, *flags, atol=0.0, rtol=0.0):
+        run = troupe("predict", "--model", self.model, self.table, *flags)
+        self.assertEqual(run.returncode, 0, run.stderr)
+        numpy.testing.assert_allclose(numpy.loadtxt(run.stdout.splitlines(), ndmin=2),
+                                      expected.reshape(len(expected), -1), atol=atol, rtol=rtol)
+
+
+@unittest.skipUnless(GOLDEN.is_dir(), "needs the stored outputs of LightGBM")
+class Golden(Case):
+    def test_outputs_equal_the_stored_ones_of_lightgbm(self):
+        outputs = {"raw": (["--raw"], 1e-12), "prob": ([], 1e-12), "contrib": (["--contributions"], 1e-9)}
+        paths = sorted(GOLDEN.glob("*.*.*.tsv.gz"))
+        self.assertEqual(len(paths), 28)
+        for path in paths:
+            model, rows, output = path.name.split(".")[:3]
+            self.model, self.table = GOLDEN / f"{model}.model.txt.gz", GOLDEN / f"{rows}.tsv.gz"
+            with self.subTest(path.name):
+                self.compare(numpy.loadtxt(path), *outputs[output][0], atol=outputs[output][1])
+
+
+@unittest.skipUnless(importlib.util.find_spec("lightgbm"), "needs lightgbm from conda-forge")
+class LightGbm(Case):
+    def test_outputs_equal_those_of_the_library(self):
+        import lightgbm
+        for objective, more in [
+                ("binary", {"sigmoid": 2}), ("binary", {"zero_as_missing": True}), ("binary", {"use_missing": False}),
+                ("binary", {"min_data_in_leaf": 1000}), ("regression", {"num_leaves": 600, "min_data_in_leaf": 1}),
+                ("regression", {"reg_sqrt": True}), ("poisson", {"boosting": "dart"}), ("cross_entropy", {}),
+                ("cross_entropy_lambda", {}), ("multiclass", {"num_class": 3}), ("multiclassova", {"num_class": 3})]:
+            with self.subTest(objective, **more):
+                data = lightgbm.Dataset(self.rows, self.labels(objective), categorical_feature=[0])
+                booster = lightgbm.train({"objective": objective, "num_threads": 1, "verbose": -1, **more}, data, 10)
+                booster.save_model(self.model)
+                self.compare(booster.predict(self.probes, raw_score=True), "--raw", atol=1e-12)
+                self.compare(booster.predict(self.probes), rtol=1e-12)
+                self.compare(booster.predict(self.probes, pred_contrib=True), "--contributions", atol=1e-9)
+
+
+class XgBoost(Case):
+    def train(self, objective, more):
+        import xgboost
+        types = ["q" if more.get("tree_method") == "exact" else "c"] + ["q"] * 4
+        options = {"feature_types": types, "enable_categorical": True, "nthread": 1}
+        booster = xgboost.train({"objective": objective, "tree_method": "hist", "nthread": 1, **more},
+                                xgboost.DMatrix(self.rows, self.labels(objective), **options), 12)
+        booster.save_model(self.model)
+        return lambda **output: booster.predict(xgboost.DMatrix(self.probes, **options), **output)
+
+    def test_outputs_equal_those_of_the_library(self):
+        for objective, more in [
+                ("binary:logistic", {"base_score": 0.2}), ("binary:logistic", {"max_cat_to_onehot": 64}),
+                ("binary:logistic", {"tree_method": "exact", "gamma": 3}), ("binary:logistic", {"gamma": 1e9}),
+                ("binary:logistic", {"booster": "dart", "rate_drop": 0.3}), ("binary:logitraw", {"base_score": 0.2}),
+                ("binary:hinge", {}), ("multi:softprob", {"num_class": 3, "num_parallel_tree": 2}),
+                ("reg:squarederror", {"max_depth": 16}), ("count:poisson", {}), ("reg:gamma", {})]:
+            with self.subTest(objective, **more):
+                predict = self.train(objective, more)
+                raw = predict(output_margin=True)
+                self.compare(raw, "--raw", atol=1e-5)
+                self.compare(predict(), rtol=1e-5)
+                self.compare(predict(pred_contribs=True), "--contributions", atol=1e-5 * max(1, abs(raw).max()))
+
+    def test_a_cut_or_circular_model_is_rejected(self):
+        self.train("binary:logistic", {})
+        text = self.model.read_text()
+        circular = json.loads(text)
+        circular["learner"]["gradient_booster"]["model"]["trees"][3]["right_children"][0] = 0
+        for damaged, reason in (text[:-9], "cut"), (json.dumps(circular), "tree 3: .* circular"), ("x", "neither"):
+            self.model.write_text(damaged)
+            run = troupe("predict", "--model", self.model, self.table)
+            self.assertEqual((run.returncode, run.stdout), (3, ""))
+            self.assertRegex(run.stderr, reason)
+
+
+class Training(Case):
+    def record(self, name, is_flood):
+        with open(self.folder / name, "w") as log:
+            for index in range(300):
+                packets = 0 if is_flood else int(self.random.integers(4, 40))
+                print(json.dumps({
+                    "ts": 1e9 + index * (0.001 if is_flood else 7), "uid": f"C{index}", "proto": "tcp",
+                    "id.orig_h": f"10.0.1.{index % 250}", "id.orig_p": 2000 + index, "id.resp_h": "10.0.0.1",
+                    "id.resp_p": 80, "duration": packets / 10, "conn_state": "S0" if is_flood else "SF",
+                    "orig_pkts": packets + 1, "resp_pkts": packets, "orig_ip_bytes": 40 + packets * 90,
+                    "resp_ip_bytes": packets * 900}), file=log)
+
+    def train(self, *labels):
+        (self.folder / "labels.tsv").write_text("\n".join(["file,kind,source,target,origin", *labels]))
+        return troupe("train", "detector", self.folder, "--output", self.folder / "out")
+
+    def test_an_origin_is_evaluated_by_a_model_that_has_not_seen_it(self):
+        # If the labels of the second origin are the opposite of the first's, no honest model finds a flood.
+        for is_opposite, total in (False, r"(59.|600) of 600 .* 0 of 600"), (True, "0 of 600"):
+            for name, is_flood in ("a", True), ("b", False), ("c", not is_opposite), ("d", is_opposite):
+                self.record(name, is_flood)
+            run = self.train("a,flood,-,10.0.0.1,x", "b,benign,-,-,x", "c,flood,-,-,y", "d,benign,-,-,y")
+            self.assertEqual(run.returncode, 0, run.stderr)
+            self.assertIn("malware is not trained", run.stderr)
+            self.assertRegex((self.folder / "out/ddos.md").read_text(), r"all\*\* \| " + total)
+
+    def test_a_wrong_label_is_an_error_with_its_line(self):
+        self.record("a", True)
+        for label in "a,worm,-,-,x", "a,flood,10.0.0,-,x", "a,flood,-,-,x/y", "b,flood,-,-,x", "a,scan,-,-,y":
+            run = self.train("a,flood,-,-,x", label)
+            self.assertEqual(run.returncode, 3)
+            self.assertIn("line 3: ", run.stderr)
+
+
+if __name__ == "__main__":
+    result = unittest.main(exit=False).result
+    sys.exit(1 if not result.wasSuccessful() else 77 if len(result.skipped) == result.testsRun else 0)

@@ -1,0 +1,24 @@
+// Reads any bytes as a model of trees, and as the rows for one.
+
+#include <troupe/support/text.hpp>
+
+#include "actors/trees/contributions.hpp"
+#include "actors/trees/row_table.hpp"
+#include "tests/fuzz/must.hpp"
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  using namespace troupe;
+  const std::string_view text = as_text({data, size});
+  const trees::row_sink sink{[](auto row) { fuzz::must(row.size() == 2); }, [](auto) {}};
+  if (const error defect = trees::read_rows(text, {.features = 2}, sink))
+    fuzz::must(!defect.text.empty());
+  const auto model = trees::ensemble::read(text);
+  if (!model) return 0;
+  for (const double value : {0.0, 2.0, HUGE_VAL, std::nan("")}) {
+    const std::vector<double> row(model->content().features, value);
+    std::vector<double> out(model->outputs());
+    model->predict(row, out);
+    fuzz::must(contributions(*model, row).size() == row.size() + 1);
+  }
+  return 0;
+}
