@@ -1,4 +1,4 @@
-#include <troupe/tables/series.hpp>
+#include "messages/tables/series.hpp"
 
 #include <troupe/support/text.hpp>
 
@@ -47,6 +47,16 @@ class series_reader {
     for (std::size_t index = 0; index < table_.columns.size(); ++index)
       if (auto error = read_column(index)) return error;
     return std::move(result_);
+  }
+
+  result<timed_table> read_only_times() && {
+    table_column times = take_time_column();
+    if (auto error = read_times(times)) return error;
+    times.cells.resize(seconds_.size());
+    return timed_table{.rest = std::move(table_),
+                       .written_times = std::move(times.cells),
+                       .seconds = std::move(seconds_),
+                       .warnings = std::move(result_.warnings)};
   }
 
  private:
@@ -167,6 +177,10 @@ class series_reader {
 };
 
 }  // namespace
+
+result<timed_table> with_times(table cells, const time_context& context) {
+  return series_reader(std::move(cells), context).read_only_times();
+}
 
 result<series_table> read_series(std::string_view bytes, const time_context& context) {
   const auto text = decode_text(bytes);

@@ -1,0 +1,1 @@
+troupe_test(anomalies_core_test SOURCES monitor_test.cpp incidents_test.cpp LIBRARIES troupe_core_anomalies)

@@ -1,0 +1,159 @@
+"""`troupe anomalies` on files as people save them, and on a node."""
+import gzip
+import json
+import math
+import os
+import random
+import re
+import subprocess
+import tempfile
+import time as clock
+import unittest
+from datetime import datetime, timedelta, timezone
+
+START = datetime(2024, 3, 11, tzinfo=timezone.utc)
+SPIKE = 1000
+
+
+def make_rows():
+    rng = random.Random(1)
+    return [(START + timedelta(minutes=5 * row),
+             round(900 + 200 * math.sin(row * math.pi / 144) + rng.gauss(0, 20) + 2000 * (row == SPIKE), 2),
+             round(rng.gauss(50, 2) + 80 * (row == SPIKE - 2), 2)) for row in range(1200)]
+
+
+ROWS = make_rows()
+
+
+def table(separator=',', time=lambda t: f'{t:%F %T}', number=str, rows=ROWS):
+    lines = [('Time', 'latency', 'queue')] + [(time(t), number(a), number(b)) for t, a, b in rows]
+    return ''.join(separator.join(line) + '\n' for line in lines)
+
+
+def range_query():
+    result = [{'metric': {'__name__': name, 'job': 'shop'}, 'values': [[row[0].timestamp(), str(row[column])] for row in ROWS]}
+              for column, name in ((1, 'latency'), (2, 'queue'))]
+    return json.dumps({'status': 'success', 'data': {'resultType': 'matrix', 'result': result}})
+
+
+def run(content, *options, status=0):
+    done = subprocess.run([os.environ['TROUPE'], 'anomalies', '-', *options], capture_output=True, timeout=100,
+                          input=content.encode() if isinstance(content, str) else content)
+    assert done.returncode == status, done.stderr
+    return done.stdout.decode(), done.stderr.decode()
+
+
+def incidents(content, *options):
+    return [(found['since'], found['until'], found['severity'], [round(each['value'], 6) for each in found['anomalies']])
+            for found in json.loads(run(content, '--json', *options)[0])['incidents']]
+
+
+def scores(content, *options):
+    return run(content, '--format', 'scores', *options)[0].splitlines()
+
+
+class Series(unittest.TestCase):
+    def test_series_that_move_together_are_one_incident_with_the_earliest_first(self):
+        [(since, _, severity, values)] = incidents(table())
+        self.assertEqual((since, severity, values), (ROWS[SPIKE - 2][0].timestamp(), 'critical', [ROWS[SPIKE - 2][2], ROWS[SPIKE][1]]))
+        self.assertRegex(run(table())[0], r'critical  2024-03-14 11:10:00 .*\n  queue is 1\d\d.*, above the expected')
+
+    def test_each_way_to_save_them_gives_the_same_incidents(self):
+        expected = incidents(table())
+        forms = {
+            'German': table(';', lambda t: f'{t:%d.%m.%Y %H:%M}', lambda x: str(x).replace('.', ',')),
+            'American': table(',', lambda t: f'{t:%m/%d/%Y %I:%M %p}', lambda x: f'"{x:,}"'),
+            'zone': table(time=lambda t: t.astimezone(timezone(timedelta(hours=2))).isoformat()),
+            'milliseconds': table(time=lambda t: f'{t.timestamp() * 1000:.0f}'),
+            'day numbers': table(time=lambda t: f'{t.timestamp() / 86400 + 25569:.10f}'),
+            'UTF-16': ('sep=\t\n' + table('\t')).replace('\n', '\r\n').encode('utf-16'),
+            'title and total': ('Übersicht\n\n' + table() + 'Total,1,2\n').encode('cp1252'),
+            'no headings': table().split('\n', 1)[1],
+            'latest first': table(rows=ROWS[::-1]),
+            'changing units': table(number=lambda x: f'{x} ms' if x < 1000 else f'{x / 1000:.5f} s'),
+            'series as rows': 'Series;Time;Value\n' + ''.join(f's{i};{row[0]};{row[i]}\n' for i in (1, 2) for row in ROWS),
+            'gzip': gzip.compress(table().encode()),
+            'Prometheus': range_query(),
+        }
+        for name, content in forms.items():
+            with self.subTest(name):
+                self.assertEqual(incidents(content), expected)
+
+    def test_a_column_of_numbers_tells_series_apart_once_it_is_named(self):
+        content = 'time,shop,value\n' + ''.join(f'{row[0]},{i},{row[i]}\n' for row in ROWS for i in (1, 2))
+        self.assertIn('--by', run(content)[1])
+        self.assertEqual(incidents(content, '--by', 'shop'), incidents(table()))
+
+    def test_each_row_gets_a_score_that_later_rows_do_not_change(self):
+        rows = ROWS[:500] + ROWS[490:] + [(ROWS[-1][0], cell, '') for cell in ('NaN', '+Inf', '-inf', 'undefined')]
+        whole = scores(table(rows=rows))
+        self.assertEqual([line.split(',')[0] for line in whole], ['timestamp'] + [f'{row[0]:%F %T}' for row in rows])
+        self.assertGreaterEqual(float(whole[1 + SPIKE + 10].split(',')[1]), 0.5)
+        self.assertIn('line 502: the time goes back', run(table(rows=rows))[1])
+        for size in (1, 101, 500, 505, SPIKE + 11):
+            self.assertEqual(scores(table(rows=rows[:size])), whole[:size + 1])
+
+    def test_names_stay_text(self):
+        content = table().replace('latency', '"=<script>\x1b[2J\n"""')
+        page = run(content, '--format', 'html')[0]
+        self.assertEqual((page.count('<polygon'), page.count('<script')), (2, 0))
+        self.assertIn('=<script>\\x1b[2J\\x0a" is', run(content)[0])
+
+    def test_what_was_guessed_or_not_scored_is_said(self):
+        self.assertIn('too short', run(table(rows=ROWS[:100]))[1])
+        self.assertEqual(run(table(rows=ROWS[:101]))[1], '')
+        self.assertIn('--date-order', run(table(time=lambda t: f'{t:%m/%d/%Y %R}', rows=ROWS[:400]))[1])
+
+    def test_an_unusable_file_gets_a_message_that_names_the_cause(self):
+        for content, cause in [
+            ('', 'no rows'),
+            ('1\n2\n', 'one column'),
+            (table() + '2024-03-20 00:00:00,12x4,1\n', 'line 1202: .12x4. in .latency.'),
+            (table() + '2024-03-20 00:00:00,5 kg,1\n', 'another unit'),
+            (table() + '2024-13-45 00:00:00,1,1\n', 'line 1202: .* is no time'),
+            ('time,host,x\n' + ''.join(f'{t},h{i},1\n' for t in (1, 2) for i in range(10001)), 'more than 10000 series'),
+            (gzip.compress(table().encode())[:-99], 'cut off'),
+            (range_query()[:-9], 'line 1, column'),
+            ('{"status": "error", "error": "bad step"}', 'bad step'),
+            ('{"data": {"result": [{"metric": {}, "value": [1, "1"]}]}}', 'instant query'),
+            ('{"data": {"result": [{"metric": {}, "values": [[1, "+Inf"], [2, "x"]]}]}}', 'sample 2'),
+        ]:
+            with self.subTest(cause):
+                self.assertRegex(run(content, status=3)[1], cause)
+
+    def test_wrong_options_are_rejected(self):
+        for options in (['--sensitivity', 'nan'], ['--vote', 'all'], ['--table', '--format', 'html']):
+            self.assertIn(options[0], run('', *options, status=2)[1])
+
+
+class Tables(unittest.TestCase):
+    def test_rows_are_scored_without_their_label(self):
+        plain = 'f99,f100\n' + ''.join(f'{a},{b}\n' for _, a, b in ROWS)
+        labelled = 'f99,f100,label\n' + ''.join(f'{a},{b},{int(b > 55)}\n' for _, a, b in ROWS)
+        found = scores(labelled, '--table')
+        self.assertEqual((found[0], len(found)), ('anomaly_score', len(ROWS) + 1))
+        self.assertEqual(found, scores(plain, '--table'))
+        self.assertRegex(run(labelled, '--table')[0], f'line {SPIKE + 2}: .* f99 = ')
+
+
+class Node(unittest.TestCase):
+    def test_it_says_how_many_series_it_watches_and_which_metric_is_missing(self):
+        troupe = os.path.abspath(os.environ['TROUPE'])
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        place = {'cwd': folder, 'env': dict(os.environ, HOME=folder, XDG_STATE_HOME=folder), 'text': True}
+        settings = ['http.port=0', 'log.file=log', 'store.file=store.db', 'anomalies.step=10ms', 'anomalies.watch=[typo_total]']
+        node = self.enterContext(subprocess.Popen([troupe, 'node', *(f'--set={each}' for each in settings)],
+                                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, **place))
+        self.addCleanup(node.terminate)
+        url = next(filter(None, (re.search(r'http://[\d.:]+', line) for line in node.stdout)))[0]
+        for _ in range(300):
+            done = subprocess.run([troupe, 'anomalies', '--node', url], capture_output=True, check=True, **place)
+            if ' in 0 series' not in done.stdout:
+                break
+            clock.sleep(0.1)
+        self.assertRegex(done.stdout, r' in [1-9]\d* series')
+        self.assertIn('typo_total does not exist', done.stderr)
+
+
+if __name__ == '__main__':
+    unittest.main()
