@@ -1,0 +1,64 @@
+#pragma once
+
+#include <librdkafka/rdkafka.h>
+#include <troupe/kafka.hpp>
+#include <troupe/log.hpp>
+
+#include <mutex>
+
+namespace troupe::kafka {
+
+template <class T, auto Destroy>
+using owned = std::unique_ptr<T, std::integral_constant<decltype(Destroy), Destroy>>;
+using message_ptr = owned<rd_kafka_message_t, rd_kafka_message_destroy>;
+using topic_ptr = owned<rd_kafka_topic_t, rd_kafka_topic_destroy>;
+using partition_list =
+    owned<rd_kafka_topic_partition_list_t, rd_kafka_topic_partition_list_destroy>;
+using properties = std::map<std::string, std::string>;
+
+/// The properties of librdkafka for these settings, with the password. Throws std::invalid_argument.
+[[nodiscard]] properties properties_of(const kafka_settings& settings);
+[[nodiscard]] kafka_record record_of(const rd_kafka_message_t& message);
+/// Is the same whenever the group reads this record, and differs after the topic was created anew.
+[[nodiscard]] std::string id_of(const kafka_record& record, const kafka_feed_options& options);
+
+/// Owns one handle of librdkafka, and passes its log on.
+class client {
+ public:
+  struct callbacks {  // They run inside of the functions that poll.
+    std::function<void(rd_kafka_resp_err_t, rd_kafka_topic_partition_list_t*)> on_rebalance = {};
+    std::function<void(const rd_kafka_message_t&)> on_delivery = {};
+  };
+
+  /// `values` override `defaults`. Throws std::invalid_argument if librdkafka rejects one.
+  client(rd_kafka_type_t type, const properties& defaults, const properties& values, logger log,
+         callbacks events);
+  client(const client&) = delete;
+  client& operator=(const client&) = delete;
+  ~client();
+
+  [[nodiscard]] rd_kafka_t* get() const noexcept { return handle_; }
+  [[nodiscard]] topic_ptr topic(const std::string& name) const;
+  /// Asks a broker. It is 0 if there is no such topic.
+  [[nodiscard]] result<int> count_partitions(const std::string& name, int timeout_ms) const;
+  /// Asks for the offset behind the last record.
+  [[nodiscard]] result<std::int64_t> end_of(const std::string& name, int partition,
+                                            int timeout_ms) const;
+  /// Describes an error, with the latest failure of a connection, which often is its cause.
+  [[nodiscard]] error failure(std::string_view subject, rd_kafka_resp_err_t code) const;
+
+  /// Ends its log, so that it may outlive the node.
+  void mute();
+
+ private:
+  void set_callbacks(rd_kafka_conf_t* configuration);
+  void write_log(std::string_view facility, const char* text);
+
+  logger log_;
+  callbacks events_;
+  mutable std::mutex lock_;
+  std::string connection_failure_;
+  rd_kafka_t* handle_ = nullptr;
+};
+
+}  // namespace troupe::kafka

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <troupe/kafka.hpp>
+
+#include <span>
+#include <stop_token>
+#include <vector>
+
+namespace troupe::kafka {
+
+/// A record for the output topic.
+struct output {
+  std::string key;
+  std::string value;
+  // It repeats a recalled record that has the same id and a span that overlaps this one.
+  std::string id;
+  std::pair<std::int64_t, std::int64_t> span = {};
+  std::function<void()> on_published = {};  // is not called for a repetition
+  bool continues_earlier = false;           // A recalled span before its own counts as well.
+};
+
+struct rejected_record {
+  std::size_t index;  // in the batch
+  std::string reason;
+};
+
+struct outcome {
+  std::size_t done = 0;      // records at the start of the batch; the others are offered again
+  std::string problem = {};  // why the others are not done; the partition then rests for a while
+  duration retry_after{0};
+  std::vector<output> outputs = {};
+  std::vector<rejected_record> rejected = {};  // among those that are done
+  // The oldest record that a successor needs to rebuild the handler's state. It is not committed.
+  std::optional<std::int64_t> keep_from = {};
+};
+
+/// Processes the records of one partition, in their order, for as long as this node has it.
+class partition_handler : public interface {
+ public:
+  /// May block until `stop`. Once a second without records, it gets an empty batch if the partition is at
+  /// its end.
+  [[nodiscard]] virtual outcome process(std::span<const kafka_record> batch,
+                                        const std::stop_token& stop) = 0;
+};
+
+using handler_factory = std::function<std::unique_ptr<partition_handler>(std::int32_t partition)>;
+
+}  // namespace troupe::kafka

@@ -1,0 +1,50 @@
+// The program of feed_test.py: services of a user that are fed from topics.
+
+#include <troupe/kafka.hpp>
+#include <troupe/module.hpp>
+#include <troupe/program.hpp>
+
+#include <filesystem>
+
+namespace {
+
+troupe::result<std::string> confirm_order(const std::string& order) {
+  if (std::filesystem::exists("closed")) return troupe::error{troupe::errc::unavailable, "closed"};
+  if (order == "crash") throw std::runtime_error("dropped it");
+  if (order.starts_with("bad")) return troupe::error{troupe::errc::bad_input, "no such item"};
+  return order + " confirmed";
+}
+
+class fed_shop : public troupe::node_module {
+ public:
+  explicit fed_shop(const troupe::module_context& node)
+      : kafka_(node.find<troupe::kafka_handle>()) {}
+
+  void add_services(troupe::group& services) override {
+    const auto orders = services.add_function(
+        "orders", [](const std::string& order) { return confirm_order(order); },
+        {.workers = 3, .blocking = true});
+    kafka_.feed(orders, {.topic = "orders", .output_topic = "confirmations", .recall = 10'000});
+    if (!std::filesystem::exists("squares")) return;
+    kafka_.feed(
+        services.add_function("squares", [](const int& number) { return number * number; }),
+        {.topic = "numbers", .group = "squares", .output_topic = "squares"},
+        [](const troupe::kafka_record& record) { return std::stoi(record.value); },
+        [](int square) {
+          return square > 0 ? std::optional(std::to_string(square)) : std::nullopt;
+        });
+  }
+
+ private:
+  troupe::kafka_handle& kafka_;
+};
+
+}  // namespace
+
+int main(int count, char** arguments) {
+  return troupe::run_program(
+      {.name = "shop",
+       .description = "Confirms orders.",
+       .modules = {troupe::define_module<fed_shop>("shop").needs("kafka"), troupe::kafka_module()}},
+      count, arguments);
+}
