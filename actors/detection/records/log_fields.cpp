@@ -1,0 +1,163 @@
+#include "actors/detection/records/log_fields.hpp"
+
+#include <nlohmann/json.hpp>
+#include <troupe/support/clean_text.hpp>
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+#include <troupe/tables/written_time.hpp>
+
+#include <cmath>
+#include <unordered_map>
+
+namespace troupe::detection {
+namespace {
+
+constexpr double max_log_seconds = 4.2e9;  // the year 2103; a time plus an interval fits as well
+
+traffic_time from_log_seconds(double seconds) {
+  return std::chrono::microseconds(std::llround(seconds * 1e6));
+}
+
+std::optional<double> seconds_since_1970(std::string_view text) {
+  // Zeek can be set to write milliseconds.
+  if (const auto number = parse_number<double>(text))
+    return *number > 1e11 ? *number / 1e3 : *number;
+  if (text.size() < 19 || text.size() > 40 || text[4] != '-') return std::nullopt;
+  const auto written = tables::read_written_time(text);
+  if (!written || !written->clock) return std::nullopt;
+  const auto day = written->date(tables::date_order::year_first, 1970);
+  if (!day) return std::nullopt;
+  return std::chrono::duration<double>(day->time_since_epoch()).count() + *written->clock -
+         written->zone.value_or(0);
+}
+
+/// Takes the events of the JSON parser, so that no tree is built.
+class json_field_collector {
+ public:
+  explicit json_field_collector(std::span<std::string> values) : values_(values) {}
+
+  static bool null() { return true; }
+  static bool binary(const nlohmann::json::binary_t& /*bytes*/) { return false; }
+  bool boolean(bool value) { return string(value ? "true" : "false"); }
+  bool number_integer(std::int64_t value) { return string(std::to_string(value)); }
+  bool number_unsigned(std::uint64_t value) { return string(std::to_string(value)); }
+  bool number_float(double /*value*/, const std::string& text) { return string(text); }
+  bool string(const std::string& text) {
+    constexpr std::size_t max_name_bytes = 64;
+    if (const auto index =
+            path_.size() < max_name_bytes ? log_fields::index_of(path_) : std::nullopt)
+      values_[*index].append(values_[*index].empty() ? "" : ",").append(text);
+    return true;
+  }
+
+  bool start_object(std::size_t /*size*/) {
+    parents_.push_back(path_.size());
+    return parents_.size() <= 32;
+  }
+  bool key(const std::string& name) {
+    path_.resize(parents_.back());
+    path_.append(path_.empty() ? "" : ".").append(name);
+    return true;
+  }
+  bool end_object() {
+    path_.resize(parents_.back());
+    parents_.pop_back();
+    return true;
+  }
+  bool start_array(std::size_t size) { return start_object(size); }
+  bool end_array() { return end_object(); }
+  bool parse_error(std::size_t position, const std::string& /*token*/,
+                   const std::exception& /*reason*/) {
+    problem = concat({"the JSON is invalid at byte ", std::to_string(position)});
+    return false;
+  }
+
+  std::string problem;
+
+ private:
+  std::span<std::string> values_;
+  std::string path_;
+  std::vector<std::size_t> parents_;  // the sizes of their paths
+};
+
+}  // namespace
+
+// Zeek can be set to write id_orig_h, and its plugin for Kafka to wrap a record in the name of its log.
+std::optional<std::size_t> log_fields::index_of(const std::string& name) {
+  static const auto indices = [] {
+    std::unordered_map<std::string, std::size_t> all{
+        {"dns.queries.rrname", log_field_id("dns.rrname").index},
+        {"dns.queries.rrtype", log_field_id("dns.rrtype").index}};
+    for (std::size_t index = 0; index < log_field_names.size(); ++index) {
+      const std::string_view known = log_field_names[index];
+      for (const char* wrapper : {"", "conn.", "dns."}) {
+        all.emplace(concat({wrapper, known}), index);
+        if (known.starts_with("id.")) all.emplace(concat({wrapper, "id_", known.substr(3)}), index);
+      }
+    }
+    return all;
+  }();
+  const auto found = indices.find(name);
+  return found == indices.end() ? std::nullopt : std::optional(found->second);
+}
+
+void log_fields::clear() {
+  for (std::string& value : values_) value.clear();
+  problem_ = {};
+}
+
+error log_fields::read_json(std::string_view line) {
+  json_field_collector collector(values_);
+  if (nlohmann::json::sax_parse(line, &collector)) return {};
+  return {errc::bad_input,
+          collector.problem.empty() ? "the JSON has more than 32 levels" : collector.problem};
+}
+
+void log_fields::reject(log_field_id field, std::string_view expected) {
+  if (problem_) return;
+  problem_ = {errc::bad_input,
+              concat({log_field_names[field.index], " is '", clean_text(text(field).substr(0, 60)),
+                      "', and must be ", expected})};
+}
+
+address log_fields::host(log_field_id field) {
+  const std::optional<address> value = address::parse(text(field));
+  if (!value) reject(field, "an IP address");
+  return value.value_or(address{});
+}
+
+traffic_time log_fields::time(log_field_id field) {
+  const double seconds = seconds_since_1970(text(field)).value_or(-1);
+  if (seconds >= 0 && seconds <= max_log_seconds) return from_log_seconds(seconds);
+  reject(field, "seconds since 1970 or a time in ISO 8601");
+  return {};
+}
+
+traffic_time log_fields::interval(log_field_id field) {
+  const double seconds = has(field) ? parse_number<double>(text(field)).value_or(-1) : 0;
+  // Packets that were captured out of order give a little less than 0.
+  if (seconds > -1 && seconds <= max_log_seconds) return from_log_seconds(std::max(seconds, 0.0));
+  reject(field, "a number of seconds");
+  return {};
+}
+
+std::uint16_t log_fields::word(log_field_id field) {
+  const auto value = parse_number<std::uint16_t>(text(field));
+  if (!value && has(field)) reject(field, "a number from 0 to 65535");
+  return value.value_or(0);
+}
+
+float log_fields::count(log_field_id field) {
+  if (const auto value = parse_number<std::uint64_t>(text(field)))
+    return static_cast<float>(*value);
+  if (has(field)) reject(field, "a whole number from 0");
+  return missing;
+}
+
+std::optional<std::uint8_t> log_fields::byte(log_field_id field, int base) {
+  const auto value = parse_number<std::uint8_t>(text(field), base);
+  if (!value && has(field)) reject(field, "the value of one byte");
+  return value;
+}
+
+}  // namespace troupe::detection

@@ -1,0 +1,196 @@
+#include "actors/detection/records/record_file.hpp"
+
+#include <gtest/gtest.h>
+#include <troupe/support/text.hpp>
+
+#include <cmath>
+
+namespace troupe::detection {
+namespace {
+
+using namespace std::chrono_literals;
+
+struct file_content {
+  std::vector<flow_record> flows;
+  std::string unused;
+};
+
+file_content content_of(std::string_view bytes, std::size_t piece = 7) {
+  file_content out;
+  record_file file([&](flow_record&& flow) { out.flows.push_back(std::move(flow)); });
+  for (std::size_t offset = 0; offset < bytes.size(); offset += piece)
+    file.feed(as_bytes(bytes.substr(offset, piece)));
+  out.unused = join(file.finish(), "; ", [](const unused_records& each) {
+    return concat({std::to_string(each.count), " ", each.reason});
+  });
+  return out;
+}
+
+constexpr std::string_view conn_header =
+    "#fields\tts\tid.orig_h\tid.orig_p\tid.resp_h\tid.resp_p\tproto\tservice\tduration\t"
+    "conn_state\thistory\torig_pkts\torig_ip_bytes\n";
+constexpr std::string_view conn_line =
+    "1700000000.25\t10.0.0.1\t40000\t10.0.0.2\t443\ttcp\tssl,http\t1.5\tS1\tShA\t2\t100";
+
+std::string zeek_json(std::string_view members) {
+  return concat({R"({"id.orig_h":"10.0.0.1","id.orig_p":40000,"id.resp_h":"10.0.0.2",)",
+                 R"("id.resp_p":443,"proto":"tcp",)", members, "}"});
+}
+
+auto essence_of(const flow_record& flow) {
+  return std::tuple(flow.key.source.text(), flow.key.target_port, flow.start.count(),
+                    flow.end.count(), flow.protocol, flow.sent.bytes, flow.received.flags,
+                    std::isnan(flow.received.packets));
+}
+
+TEST(record_file, each_spelling_of_a_connection_gives_the_same_record) {
+  const std::string_view rest =
+      R"(,"service":"ssl","duration":1.5,"conn_state":"S1","orig_ip_bytes":100)";
+  const auto expected =
+      std::tuple("10.0.0.1", 443, 1'700'000'000'250'000'000, 1'700'000'001'750'000'000, "tls",
+                 100.0F, tcp_syn | tcp_ack, true);
+  for (const std::string& text :
+       {concat({conn_header, conn_line}),
+        concat({"\xef\xbb\xbf", conn_header, conn_line, "\r\n\r\n"}),
+        zeek_json(concat({R"("ts":1700000000.25)", rest})),
+        zeek_json(concat({R"("ts":1700000000250)", rest})),
+        concat({R"({"conn":)", zeek_json(concat({R"("ts":"2023-11-14T22:13:20.250000Z")", rest})),
+                "}"}),
+        std::string(
+            R"({"event_type":"flow","src_ip":"10.0.0.1","dest_ip":"10.0.0.2","dest_port":443,)"
+            R"("proto":"TCP","app_proto":"tls","icmp_type":null,"tcp":{"tcp_flags_tc":"12"},)"
+            R"("flow":{"pkts_toserver":2,"bytes_toserver":128,"end":"2023-11-14T22:13:21.75",)"
+            R"("start":"2023-11-14T23:13:20.250000+0100"}})")}) {
+    const file_content content = content_of(text);
+    EXPECT_NE(record_file::sniff(as_bytes(text)), "") << text;
+    EXPECT_EQ(content.unused, "");
+    EXPECT_EQ(essence_of(content.flows.at(0)), expected) << text;
+  }
+}
+
+TEST(record_file, questions_of_both_logs_have_their_name_and_type) {
+  const file_content content = content_of(concat(
+      {zeek_json(R"("ts":1,"query":"a\\x01.example","qtype":16,"rcode":0,"answers":["x","y"])"),
+       "\n",
+       R"({"event_type":"dns","timestamp":"2023-11-14T22:13:20Z","src_ip":"::1","dest_ip":"::2",)",
+       R"("proto":"UDP","dns":{"type":"request","queries":[{"rrname":"b.example","rrtype":"MX"}]}})",
+       "\n", R"({"event_type":"stats"})"}));
+  const dns_question first = content.flows.at(0).dns.value();
+  const dns_question second = content.flows.at(1).dns.value();
+  EXPECT_EQ(std::tie(first.name, first.type, first.answers), std::tuple("a\x01.example", 16, 2.0F));
+  EXPECT_EQ(std::tie(second.name, second.type), std::tuple("b.example", 15));
+  EXPECT_EQ(content.unused, "1 events that are neither flows nor DNS questions");
+}
+
+TEST(record_file, a_bad_line_is_named_and_the_next_is_read) {
+  for (const auto& [line, reason] : std::map<std::string, std::string>{
+           {"1\t2", "it has 2 columns, and #fields names 12"},
+           {R"({"ts":)", "the JSON is invalid at byte 7"},
+           {zeek_json(R"("ts":1,"orig_pkts":-1)"), "orig_pkts is '-1'"},
+           {zeek_json(R"("ts":"nan","orig_pkts":1)"), "ts is 'nan'"},
+           {concat({R"({"a":)", std::string(40, '[')}), "the JSON has more than 32 levels"},
+           {std::string(flow_log::max_line_bytes + 1, 'x'), "the line has more than 1 MiB"}}) {
+    const file_content content = content_of(concat({conn_header, line, "\n", conn_line}));
+    EXPECT_EQ(content.flows.size(), 1U);
+    EXPECT_NE(content.unused.find(concat({"line 2: ", reason})), std::string::npos)
+        << content.unused;
+  }
+}
+
+std::string network_words(std::initializer_list<std::size_t> values) {
+  std::string bytes;
+  for (const std::size_t value : values)
+    bytes += {static_cast<char>(value >> 8U), static_cast<char>(value)};
+  return bytes;
+}
+
+std::string export_set(std::size_t id, std::initializer_list<std::size_t> words) {
+  return network_words({id, 4 + 2 * words.size()}) + network_words(words);
+}
+
+std::string ipfix_message(const std::string& sets, std::size_t second = 1000) {
+  return network_words({10, 16 + sets.size(), 0, second, 0, 0, 0, 0}) + sets;
+}
+
+// Addresses, ports, protocol, flags, packets, and a vendor's field of variable size.
+std::string usual_template(std::size_t id = 256) {
+  return ipfix_message(
+      export_set(2, {id, 8, 8, 4, 12, 4, 7, 2, 11, 2, 4, 2, 6, 2, 2, 2, 0x8002, 65535, 0, 9}));
+}
+
+// The number of each host is its port as well.
+std::string one_direction(std::size_t source, std::size_t target, std::size_t flags,
+                          std::size_t second = 1000) {
+  return ipfix_message(
+      export_set(256, {0xa00, source, 0xa00, target, source, target, 6, flags, 3, 0x0177}), second);
+}
+
+TEST(netflow, directions_are_joined_and_the_side_with_the_syn_is_the_source) {
+  const file_content content =
+      content_of(usual_template() + one_direction(5000, 20, tcp_rst | tcp_ack) +
+                 one_direction(20, 5000, tcp_syn) + one_direction(20, 5001, tcp_syn));
+  ASSERT_EQ(content.flows.size(), 2U);
+  EXPECT_EQ(content.flows[0].key.source.text(), "10.0.0.20");
+  EXPECT_EQ(content.flows[0].received.packets, 3);
+  EXPECT_EQ(content.flows[1].received.packets, 0);
+}
+
+TEST(netflow,
+     a_direction_waits_15_seconds_and_the_other_is_unknown_if_the_exporter_never_has_both) {
+  const auto after = [](std::size_t second) {
+    return content_of(usual_template() + one_direction(5000, 20, tcp_syn) +
+                      one_direction(1, 2, 0, second) + one_direction(20, 5000, tcp_rst, second))
+        .flows.at(0)
+        .received.packets;
+  };
+  EXPECT_EQ(after(1015), 3);
+  EXPECT_TRUE(std::isnan(after(1016)));
+}
+
+TEST(netflow, data_waits_for_its_template_and_what_does_not_fit_is_counted) {
+  std::string early;
+  for (std::size_t port = 0; port <= netflow_reader::max_waiting_sets; ++port)
+    early += one_direction(5000, port, tcp_syn);
+  EXPECT_EQ(content_of(early).unused, "1025 sets of records whose template never came");
+  const file_content content = content_of(early + usual_template());
+  EXPECT_EQ(content.flows.size(), 1024U);
+  EXPECT_EQ(content.unused, "1 sets of records whose template never came");
+}
+
+TEST(netflow, the_oldest_template_makes_room) {
+  std::string templates;
+  for (std::size_t id = 256; id < 256 + netflow_reader::max_templates; ++id)
+    templates += usual_template(id);
+  EXPECT_EQ(content_of(templates + one_direction(1, 2, 0), 5000).flows.size(), 1U);
+  EXPECT_EQ(
+      content_of(templates + usual_template(9999) + one_direction(1, 2, 0), 5000).flows.size(), 0U);
+}
+
+TEST(netflow, sampled_counts_are_scaled_and_their_flags_are_unknown) {
+  const std::string options = ipfix_message(export_set(3, {300, 3, 1, 149, 2, 305, 2, 306, 2}) +
+                                            export_set(300, {1, 1, 99}));
+  const flow_record flow =
+      content_of(options + usual_template() + one_direction(1, 2, tcp_syn)).flows.at(0);
+  EXPECT_EQ(flow.sent.packets, 300);
+  EXPECT_FALSE(flow.sent.flags);
+}
+
+TEST(netflow, an_uptime_that_wraps_within_a_flow_gives_the_right_times) {
+  const flow_record flow = content_of(network_words({9, 2, 0, 500, 0, 1000, 0, 0, 0, 0}) +
+                                      export_set(0, {256, 4, 8, 4, 12, 4, 22, 4, 21, 4}) +
+                                      export_set(256, {0xa00, 1, 0xa00, 2, 0xffff, 0xffff, 0, 100}))
+                               .flows.at(0);
+  EXPECT_EQ(flow.start, 999'499ms);
+  EXPECT_EQ(flow.end, 999'600ms);
+}
+
+TEST(netflow, a_message_that_is_cut_anywhere_gives_no_flow_and_is_reported) {
+  const std::string message = one_direction(1, 2, tcp_syn);
+  for (std::size_t size = 1; size < message.size(); ++size) {
+    const file_content content = content_of(usual_template() + message.substr(0, size));
+    EXPECT_TRUE(content.flows.empty() && !content.unused.empty()) << size;
+  }
+}
+
+}  // namespace
+}  // namespace troupe::detection
