@@ -1,0 +1,57 @@
+#pragma once
+
+#include <troupe/detection.hpp>
+#include <troupe/models.hpp>
+#include <troupe/module.hpp>
+
+#include <mutex>
+
+#include "actors/detection/rules/rule_set.hpp"
+
+namespace troupe::detection {
+
+// Both have a text for `rollout examples`.
+struct engine_request {
+  batch_ptr flows;
+};
+struct engine_response {
+  findings found;
+};
+std::ostream& operator<<(std::ostream& out, const engine_request& request);
+std::ostream& operator<<(std::ostream& out, const engine_response& response);
+
+/// Rules, statistics and the two models as services. They have no state, so all streams share them and a
+/// restart loses nothing. Thread-safe.
+class engine_services {
+ public:
+  /// `registry` and `rollouts` may be null. `rules` returns the current ones.
+  engine_services(group& services, const options& settings,
+                  const std::function<rule_set_ptr()>& rules, model_registry* registry,
+                  const rollouts_handle* rollouts);
+
+  /// The engines of one stream, with a forest of its own. A model that fails abstains. Rules and statistics can
+  /// alert alone, so their calls are repeated, and throw std::runtime_error if `stop` comes first.
+  [[nodiscard]] std::vector<engine> engines(const std::stop_token& stop);
+  /// By the name of the engine.
+  [[nodiscard]] std::map<std::string, std::string> problems() const;
+
+ private:
+  struct served_engine {
+    std::string name;
+    service<engine_request, engine_response> target;
+    bool is_model = false;
+    std::string load_problem = {};  // of the version "configured"
+    std::string call_problem = {};  // of the latest call, under `lock_`
+  };
+
+  void add_model(group& services, const std::string& name, const std::string& path,
+                 model_registry* registry);
+  [[nodiscard]] result<findings> call(served_engine& served, const std::stop_token& stop,
+                                      const batch_ptr& flows);
+
+  const rollouts_handle* rollouts_;
+  mutable std::mutex lock_;
+  std::vector<served_engine> served_;
+};
+
+}  // namespace troupe::detection

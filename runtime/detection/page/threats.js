@@ -1,0 +1,84 @@
+// The tab "Threats": the incidents in the node's inputs, and those in a recording.
+import { requestJson } from './api.js';
+import { badge, byId, element, muted, shape, table, update } from './dom.js';
+
+const maxShown = 200;
+const utc = seconds => new Date(1000 * seconds).toISOString().slice(0, 19).replace('T', ' ');
+const host = (address, hasMore) => hasMore ? `${address} and others` : address;
+const scrolling = (label, content) => element('div', { class: 'scrolls', tabindex: 0, role: 'group', 'aria-label': label }, content);
+const measured = ({ name, value, threshold, usual }) => element('div', {},
+  [`${name} ${value ?? 'unknown'}`, threshold !== null && `threshold ${threshold}`, usual !== null && `usual ${usual}`].filter(Boolean).join(', '));
+
+/** `position` turns a time into percent of the time line. */
+function incidentView(incident, position, expanded) {
+  const key = incident.file + incident.id;
+  const start = position(incident.first_seen);
+  return element('details', { class: 'incident', 'data-key': key, ...expanded.has(key) && { open: '' } },
+    element('summary', {},
+      badge(incident.severity, ['high', 'critical'].includes(incident.severity) ? 'bad' : 'warn'), ' ',
+      element('strong', {}, incident.kind.replace('_', ' ')),
+      ` from ${host(incident.source, incident.more_sources)} to ${host(incident.target, incident.more_targets)} `,
+      muted(`${utc(incident.first_seen)} to ${utc(incident.last_seen)} UTC, ${incident.flows} flows${incident.open ? ', open' : ''}`),
+      shape('svg', { 'aria-hidden': 'true' }, shape('rect', { x: `${start}%`, width: `${position(incident.last_seen) - start + 1}%`, height: '100%' }))),
+    scrolling('Evidence', table(['Engine', 'Detector', 'Finding', 'Measured'], incident.evidence.map(each => [
+      each.engine, each.detector, each.summary, each.measurements.map(measured)]))),
+    scrolling('Example flows', table(['Start', 'From', 'To', 'Protocol', 'Community ID'], incident.examples.map(each => [
+      utc(each.start), `${each.source} port ${each.source_port}`, `${each.target} port ${each.target_port}`,
+      `${each.transport} ${each.protocol}`, each.community_id]))),
+    element('p', {}, 'To silence it, add this to detection.silences: ', element('code', {}, incident.silence)));
+}
+
+function show(parent, origin, report) {
+  const incidents = report.incidents.slice(0, maxShown);
+  const count = report.incident_count ?? report.incidents.length;
+  const first = Math.min(...incidents.map(each => each.first_seen));
+  const length = Math.max(1, ...incidents.map(each => each.last_seen - first));
+  const expanded = new Set([...parent.querySelectorAll('details[open]')].map(each => each.dataset.key));
+  const dropped = Object.entries(report.dropped).filter(([, number]) => number > 0).map(([reason, number]) => `${reason}: ${number}`);
+  const waiting = report.waiting_sets > 0 && `${report.waiting_sets} sets wait for their template`;
+  update(parent,
+    element('p', {}, `Incidents in ${report.records} records of ${origin}: ${count}${count > maxShown ? `, of which ${maxShown} are shown` : ''}.`),
+    element('p', { class: 'notice' }, report.problems.join('; ') || undefined),
+    element('p', { class: 'muted' }, [...dropped, waiting, report.last_rejection].filter(Boolean).join('; ')),
+    ...incidents.map(each => incidentView(each, time => 99 * (time - first) / length, expanded)),
+    scrolling(`Engines for ${origin}`, table(['Engine', 'Suspicions', 'Abstentions'], report.engines.map(each => [
+      each.name, each.suspicions, each.abstentions]))));
+}
+
+async function refresh() {
+  try {
+    const report = await requestJson('v1/threats');
+    byId('threats-problem').textContent = '';
+    if (report.inputs.length > 0) show(byId('threats-live'), report.inputs.join(' and '), report);
+    else update(byId('threats-live'), muted('This node has no input. Set detection.netflow or detection.topic.'));
+  } catch (error) {
+    byId('threats-problem').textContent = error.message;
+  }
+}
+
+async function detect({ target: input }) {
+  const [file] = input.files;
+  if (!file) return;
+  input.disabled = true;
+  update(byId('threats-found'));
+  byId('threats-progress').textContent = `Reading ${file.name} ...`;
+  try {
+    const headers = { 'Content-Type': 'application/octet-stream' };
+    show(byId('threats-found'), file.name, await requestJson('v1/detect', { method: 'POST', headers, body: file, timeoutMs: 120000 }));
+    byId('threats-progress').textContent = '';
+  } catch (error) {
+    byId('threats-progress').textContent = error.message;
+  }
+  input.disabled = false;
+}
+
+const isShown = () => location.hash === '#threats' && !document.hidden;
+
+async function keepRefreshing() {
+  if (isShown() && byId('live').checked) await refresh();
+  setTimeout(keepRefreshing, 2000);
+}
+
+byId('threats-file').addEventListener('change', detect);
+window.addEventListener('hashchange', () => isShown() && refresh());
+keepRefreshing();

@@ -1,0 +1,48 @@
+#pragma once
+
+// Threat detection as a module of a node. A program that lists `detection_module()` links the target
+// troupe::detection. docs/detection_node.md is the guide.
+//
+//   settings.of<troupe::detection_settings>().netflow = "127.0.0.1:2055";
+//   troupe::node node(settings, {troupe::detection_module()});
+
+#include <troupe/ids.hpp>
+#include <troupe/module_definition.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace troupe {
+
+/// The keys `detection.*`.
+struct detection_settings {
+  // Starts the engines with the node, as `rules`, `baseline`, `netflow` and `topic` do. Otherwise the first
+  // request starts them.
+  bool enabled = false;
+  std::string rules = {};  // a file of rules in addition to the shipped ones
+  std::vector<std::string> silences = {};
+  // A relative path starts at models/ in the folder of the configuration. Empty means no model.
+  std::string ddos_model = "ddos.model";
+  std::string malware_model = "malware.model";
+  std::string baseline = {};            // a clean recording, from which formats are learned
+  std::uint32_t max_tracked = 200'000;  // entries in each table of one input
+  std::string netflow = {};             // "ADDRESS:PORT" for UDP, or a port on loopback
+  // The rest needs `kafka_module()`.
+  std::string topic = {};
+  std::string group = "troupe";
+  std::string alerts_topic = "troupe-alerts";
+  std::string alerts_format = "jsonl";  // or "eve"
+  std::string dead_letter_topic = "troupe-dead-letters";
+  duration replay = std::chrono::hours(1);  // of traffic that a partition's next owner reads again
+};
+
+/// The module "detection". It uses "models", "discovery", "alerts" and "kafka" if they are present. A node
+/// does not start with invalid rules, silences or inputs; without a model it starts degraded.
+[[nodiscard]] module_definition detection_module();
+/// `detect`, `features`, `predict` and `train detector` for <troupe/program.hpp>, in the target
+/// troupe::detection_commands. List the module after that of discovery.
+void detection_commands(cli::command_table& program);
+
+}  // namespace troupe

@@ -1,0 +1,81 @@
+"""The module in a node: requests, rules that change, and models from the registry."""
+
+import gzip
+import json
+import pathlib
+import re
+
+from made_up_traffic import connection, scan, scan_capture
+from running_node import Node, eventually, main, run
+
+MODELS = pathlib.Path(__file__).resolve().parents[3] / 'config/models'
+SCAN = b'\n'.join(scan(0, '10.1.0.1'))
+
+
+def test_a_node_has_no_engine_until_a_request_which_finds_what_the_command_finds(folder):
+    with Node(folder, {}) as node:
+        assert not any(word in node.health() + node.request('/metrics')[1] for word in ('detection', 'ddos', 'kafka'))
+        for body in SCAN, gzip.compress(SCAN), scan_capture('10.1.0.1', '10.0.0.9'):
+            (folder / 'request').write_bytes(body)
+            assert node.json('/v1/detect', body)['incidents'] == [json.loads(run(folder, 'detect', '--format', 'jsonl', 'request').stdout)]
+        assert node.json('/v1/detect?format=eve', SCAN)['incidents'][0]['event_type'] == 'alert'
+        assert 'line 41' in str(node.json('/v1/detect', SCAN + b'\n{')['dropped'])
+        assert node.request('/v1/detect', b'')[0] == node.request('/v1/detect', b'#fields\tts\n1\t2\n')[0] == 400
+        assert node.json('/v1/threats')['incidents'] == []
+        assert node.stop() == 0
+
+
+def test_changed_rules_apply_and_broken_ones_leave_the_earlier(folder):
+    def write_rule(condition):
+        (folder / 'rules.yaml').write_text(f'version: 1\nrules:\n  - name: six_bytes\n    when: {condition}\n')
+
+    def alerts():
+        return node.json('/v1/detect', connection(0, '10.0.0.1', '10.0.0.2', 7777))['incident_count']
+
+    write_rule('target_port in 1')
+    with Node(folder, {'detection.rules': 'rules.yaml'}) as node:
+        assert alerts() == 0
+        write_rule('target_port in 7777')
+        eventually(alerts)
+        write_rule('colour in red')
+        eventually(lambda: 'the earlier rules hold' in node.health())
+        assert alerts() == 1
+        write_rule('request contains_hex 00 00 00 06')
+        eventually(lambda: 'the earlier rules hold' not in node.health())
+        capture = (MODELS / '../../tests/captures/modbus_poll.pcap').read_bytes()
+        assert 'six_bytes' in node.request('/v1/discover?deadline_ms=50000&level=enterprise', capture)[1]
+
+
+def test_without_a_model_the_node_is_degraded_and_goes_on_until_the_registry_has_one(folder):
+    def order(*words):
+        return run(folder, *words, '--node', node.url)
+
+    def abstentions():
+        report = node.json('/v1/detect', scan_capture('10.1.0.1', '10.0.0.9'))
+        assert report['incident_count'] == 1
+        return next(engine['abstentions'] for engine in report['engines'] if engine['name'] == 'ddos')
+
+    (folder / 'cut.model').write_bytes((MODELS / 'ddos.model').read_bytes()[:1000])
+    with Node(folder, {'detection.enabled': 'true', 'detection.ddos_model': 'absent.model'}) as node:
+        assert 'absent.model' in node.health() and node.json('/health')['status'] == 'degraded'
+        assert 'no model for ddos' in order('models', 'add', 'ddos', 'cut.model', '--version', '1').stderr
+        assert order('models', 'add', 'ddos', MODELS / 'ddos.model', '--version', '2').returncode == 0
+        assert order('rollout', 'start', 'ddos', '2', '--shadow').returncode == 0
+        eventually(lambda: abstentions() == 60 and re.search(r'troupe_version_requests_total.*version="2".* [1-9]', node.request('/metrics')[1]))
+        assert order('rollout', 'promote', 'ddos').returncode == 0
+        eventually(lambda: abstentions() < 60 and 'absent.model' not in node.health())
+        assert order('rollout', 'rollback', 'ddos').returncode == 0
+        eventually(lambda: abstentions() == 60 and 'absent.model' in node.health())
+        assert node.stop() == 0
+
+
+def test_a_wrong_setting_ends_the_start_and_is_named(folder):
+    for setting, name in [('rules=absent.yaml', 'detection.rules'), ('silences=[colour=red]', 'detection.silences'),
+                          ('netflow=70000', 'detection.netflow'), ('baseline=absent.pcap', 'detection.baseline'),
+                          ('topic=flows', 'kafka.brokers'), ('topic=troupe-alerts', 'three different topics')]:
+        result = run(folder, 'node', '--set', 'http.port=0', '--set', f'detection.{setting}')
+        assert result.returncode == 2 and name in result.stderr, result
+
+
+if __name__ == '__main__':
+    main(globals())
