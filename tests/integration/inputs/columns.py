@@ -123,6 +123,26 @@ class Columns(Log):
         self.check("a,raw,data\n" + lines(lambda _, data: f"x,{data.hex()},0102"), "--columns", "remark,data")
 
 
+class Addresses(Log):
+    def test_no_part_of_an_address_or_a_date_becomes_a_byte(self):
+        for name in ["A4:C1:38:12:34:5F", "a4-c1-38-12-34-50", "10.0.0.17", "fe80::1a2b", "2024-03-15", "15/03/24"]:
+            self.check(lines(lambda _, data: f"seen {name} {data.hex()}"))
+            self.check(lines(lambda _, data: f"seen {data.hex(' ')} {name}"))
+        self.check(lines(lambda _, data: f"from 192.168.1.20:5020 {data.hex()}"))
+
+    def test_a_number_that_may_end_a_name_gets_a_warning_that_columns_settle(self):
+        for form, columns in [("sensor-12 {}", "data"), ("home/node/17 {}", "data"), ("10.0.0.17:23 {}", "number,data"),
+                              ("{} A4:C1:38:12:34:5F", "data,number")]:
+            content = lines(lambda _, data: form.format(data.hex()))
+            self.messages(content, code=1)
+            self.check(content, "--columns", columns)
+
+    def test_bytes_that_resemble_an_address_or_follow_a_hyphen_stay(self):
+        for separator in ":-":
+            self.check(lines(lambda _, data: f"RX {data[:6].hex(separator)}"), hexes=[each[:12] for each in HEXES])
+        self.check(lines(lambda _, data: f"Send-55 {data.hex(' ')}"), hexes=["55" + each for each in HEXES])
+
+
 class Commands(Log):
     def test_every_command_says_a_doubt_and_takes_the_option(self):
         log = lines(lambda index, data: f"{11 + index * 7} {(data + bytes([sum(data) % 256])).hex(' ')}")

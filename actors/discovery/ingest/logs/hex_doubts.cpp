@@ -9,6 +9,21 @@
 #include "actors/discovery/ingest/logs/re2_text.hpp"
 
 namespace troupe::logs {
+namespace {
+
+// "sensor-12 55 aa", "10.0.0.7:23 55aa"
+bool may_begin_in_name(const byte_run& run) {
+  static const RE2 name(R"((?:[[:alpha:]]\w*[-/]|\d\.\d+\.\d+\.\d+:)$)", RE2::Latin1);
+  static const RE2 label(R"((?i)(?:[tr]xd?|hex|data|sen[dt]|recv|received|read|write)-$)",
+                         RE2::Latin1);
+  static const RE2 number(R"(^\d{1,4}\s)", RE2::Latin1);
+  const std::string_view text(run.before.data() + run.before.size(), run.after.data());
+  return RE2::PartialMatch(re2_text(text), number) &&
+         RE2::PartialMatch(re2_text(run.before), name) &&
+         !RE2::PartialMatch(re2_text(run.before), label);
+}
+
+}  // namespace
 
 void doubt_notation(std::span<const byte_string> messages, notation form, log_output& output) {
   static const RE2 whole_number(R"([1-9]\d{3,19})", RE2::Latin1);
@@ -62,6 +77,10 @@ void other_run_check::check(const byte_run& message, notation form, std::uint64_
                             log_output& output) {
   constexpr std::size_t max_checked_lines = 1024;
   if (form == notation::quoted || ++checked_lines_ > max_checked_lines) return;
+  if (may_begin_in_name(message))
+    output.warn(line,
+                "its first number was taken for data, but may end the name or address before it; "
+                "name the data with --columns");
   // Addresses have up to six bytes, and dates as many numbers.
   const std::size_t min_bytes = form <= notation::spaced ? 4 : 8;
   std::vector<byte_run> others;

@@ -84,6 +84,24 @@ bool is_possible(notation form, sample_lines texts) {
   });
 }
 
+// Where spaces separate bytes, a run would go on into an address or a date beside it. Those become words of
+// the same size.
+std::string without_addresses(std::string_view text, notation form) {
+  static const RE2 address =
+      run_pattern(R"((?:HH(?::HH){5}|HH(?:-HH){5}|\d{1,3}(?:\.\d{1,3}){3}(?::[1-9]\d{3,4})?)"
+                  R"(|H{4}(?::H{1,4}){7}|[2fF]H{3}(?::H{1,4}){0,5}:(?::H{1,4}){1,6})"
+                  R"(|\d{4}[-/]\d\d[-/]\d\d|\d\d?/\d\d?/\d{2,4}|\d\d?[-.]\d\d?[-.]\d{4})\b)");
+  static const RE2 spaced_bytes = run_pattern(R"(HH? HH? HH? HH?\b)");
+  std::string masked(text);
+  if (form != notation::spaced && form < notation::compact) return masked;
+  // This notation may have colons itself.
+  if (form == notation::unpadded && !RE2::PartialMatch(masked, spaced_bytes)) return masked;
+  re2::StringPiece rest = re2_text(text);
+  for (re2::StringPiece found; RE2::FindAndConsume(&rest, address, &found);)
+    std::fill_n(masked.begin() + (found.data() - text.data()), found.size(), '_');
+  return masked;
+}
+
 std::string letters_and_digits(std::string_view text) {
   std::string kept(text);
   std::erase_if(kept, [](char c) { return !is_printable(c) || std::isalnum(c) == 0; });
@@ -119,12 +137,13 @@ std::vector<byte_run> find_runs(std::string_view text, notation form) {
   // Each search may read to the end of the line, so a long line gets fewer.
   const auto max_runs = std::max<std::size_t>(8, (std::size_t{32} << 20U) / (text.size() + 1));
   std::vector<byte_run> runs;
+  const std::string masked = without_addresses(text, form);
   re2::StringPiece groups[2];
   for (std::size_t offset = 0, count = 0;
        count < max_runs &&
-       pattern_of(form).Match(re2_text(text), offset, text.size(), RE2::UNANCHORED, groups, 2);
+       pattern_of(form).Match(masked, offset, text.size(), RE2::UNANCHORED, groups, 2);
        ++count) {
-    const auto begin = static_cast<std::size_t>(groups[1].data() - text.data());
+    const auto begin = static_cast<std::size_t>(groups[1].data() - masked.data());
     offset = begin + groups[1].size();
     auto bytes = parse_run(text.substr(begin, offset - begin), form);
     if (!bytes.empty())
