@@ -39,7 +39,7 @@ test('the commands of docs/models.md lead from training to a rollback', async co
     .filter(line => line !== 'troupe node &').map(line => line.replace(/ +#.*/, '').replace('http://127.0.0.1:8080', node.url));
   const runUntil = last => lines.splice(0, lines.findIndex(line => line.includes(last)) + 1).map(node.succeeds).at(-1);
 
-  assert.match(runUntil('evaluate'), /dns .*100.0 %/i);
+  assert.match(runUntil('evaluate'), /dns +\d+ +100.0 % +[\d.]+ % +100.0 %/i, 'the new version names DNS');
   assert.match(readText(path.join(node.home, 'confusion.svg')), /^<svg .*classifier 2.0/s);
   runUntil('curl');
   await eventually(() => /active: Modbus.*\n.*shadow: unknown/.test(node.succeeds('troupe rollout examples classifier')));
