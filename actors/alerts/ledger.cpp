@@ -34,6 +34,17 @@ std::map<std::string, alert> merged(const std::map<std::string, node_report>& re
   return all;
 }
 
+// A node in a loop of crashes never runs long enough to drop reports by their age. Living nodes may share a
+// name, so many stay.
+void drop_oldest_incarnation(std::map<std::string, node_report>& reports, const std::string& name) {
+  constexpr std::size_t max_incarnations = 64;
+  std::vector<std::pair<store_time, std::string>> found;
+  for (const auto& [id, report] : reports) {
+    if (report.name == name) found.emplace_back(report.time, id);
+  }
+  if (found.size() > max_incarnations) reports.erase(std::ranges::min_element(found)->second);
+}
+
 // The first alert of a rule always has room, so that a flood of one rule hides no other.
 bool has_room(const std::map<std::string, alert>& active, const alert& added) {
   return active.size() < ledger::max_alerts || std::ranges::none_of(active, [&](const auto& each) {
@@ -144,11 +155,13 @@ alert_severity notification::severity() const {
 
 history ledger::update(const std::string& node_id, node_report report, store_time oldest) {
   const store_time now = report.time;
+  const std::string name = report.name;
   reports[node_id] = std::move(report);
   const auto with_lost_nodes = merged(reports);
   std::erase_if(reports, [&](const auto& entry) {
     return entry.second.alerts.empty() || entry.second.time < oldest;
   });
+  drop_oldest_incarnation(reports, name);
   const auto current = merged(reports);
   history events;
   std::erase_if(active, [&](const auto& entry) {

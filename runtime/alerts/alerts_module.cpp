@@ -135,6 +135,8 @@ std::vector<component_health> alerts_module::health_report() const {
   const std::lock_guard hold(lock_);
   std::vector<std::string> problems{view_.store_problem};
   for (const auto& [name, state] : view_.channels) {
+    // The store keeps the notifications of a removed channel for days.
+    if (std::ranges::count(channels_, name, &channel::name) == 0) continue;
     if (!state.problem.empty()) problems.push_back(concat({"channel ", name, ": ", state.problem}));
   }
   const std::string reason = join(problems, "; ");

@@ -119,6 +119,14 @@ TEST_F(alert_ledger, the_alert_of_a_lost_node_ends_after_the_timeout) {
   EXPECT_TRUE(report(61001ms, {}).at(0).is_resolved());
 }
 
+TEST_F(alert_ledger, a_node_that_restarts_before_each_timeout_leaves_only_its_latest_reports) {
+  report(1s, {slow_}, "other");
+  for (int start = 2; start <= 200; ++start)
+    EXPECT_TRUE(ledger_.update(std::to_string(start), {"n1", start * 1s, {slow_}}, 0s).empty());
+  EXPECT_EQ(ledger_.reports.size(), 65U);
+  EXPECT_TRUE(ledger_.reports.contains("other") && ledger_.reports.contains("137"));
+}
+
 TEST_F(alert_ledger, a_flood_of_one_rule_hides_no_other) {
   std::vector<alert> flood(600);
   for (std::size_t i = 0; i < flood.size(); ++i)

@@ -166,6 +166,17 @@ class Channels(unittest.TestCase):
         eventually(lambda: hook.accepted)
         self.assertEqual(len({(each.headers["webhook-id"], each.raw) for each in hook.attempts}), 1)
 
+    def test_a_failing_channel_that_was_removed_degrades_the_node_no_longer(self):
+        node = Node(self, "n1", {"hook": self.webhook(Webhook(self, *[503] * 100))})
+        node.set_firing(True)
+        eventually(lambda: "channel hook" in node.text("/health"))
+        node.process.kill()
+        node.process.wait()
+        node.settings["alerts"]["channels"] = {"journal": {"type": "log", "enabled": "TRUE"}}
+        node.start()
+        eventually(lambda: "alert_firing" in node.log())
+        self.assertNotIn("channel hook", node.text("/health"))
+
     def test_receivers_that_throttle_fail_or_hang_get_all_in_order_and_no_secret_is_shown(self):
         pager, chat, hook = PagerDuty(self, 500), Slack(self, 429), Webhook(self, "hang")
         strict, other = PagerDuty(self, 400), Webhook(self)
