@@ -323,18 +323,21 @@ struct reading_difference {
   std::size_t changed = 0;  // those of them whose messages differ
 };
 
-// Whether the columns give few different messages of six bytes, where the runs give many of other bytes.
-bool may_be_addresses(const sample_reading& by_columns, const sample_reading& by_runs) {
+// Warns if the columns give few different messages of six bytes, where the runs give many of other bytes.
+void doubt_addresses(const sample_reading& by_columns, const sample_reading& by_runs,
+                     log_output& output) {
   std::set<std::string> own;
   std::set<std::string> others;
   for (const auto& [line, bytes] : by_columns.messages) {
-    if (bytes.size() != 6) return false;
+    if (bytes.size() != 6) return;
     own.emplace(bytes.begin(), bytes.end());
     const auto found = by_runs.messages.find(line);
-    if (found != by_runs.messages.end() && std::ranges::search(found->second, bytes).empty())
+    if (found != by_runs.messages.end() &&
+        as_text(found->second).find(as_text(bytes)) == std::string_view::npos)
       others.emplace(found->second.begin(), found->second.end());
   }
-  return others.size() > own.size();
+  if (others.size() > own.size())
+    output.warn(0, "the six bytes that were read may be an address; name the data with --columns");
 }
 
 // The user has named the columns, so only the form of the bytes is open.
@@ -385,9 +388,7 @@ parser_ptr make_column_log(sample_lines sample, const parser_options& options) {
                                  : make_hex_log(sample, options);
   if (!parser || (!takes_over && difference.common * 2 < by_runs.messages.size())) return parser;
   for (const bad_line& doubt : layout->doubts) parser->output().warn(doubt.line, doubt.reason);
-  if (takes_over && may_be_addresses(by_columns, by_runs))
-    parser->output().warn(
-        0, "the six bytes that were read may be an address; name the data with --columns");
+  if (takes_over) doubt_addresses(by_columns, by_runs, parser->output());
   if (!takes_over && layout->has_columns && difference.changed > 0)
     parser->output().warn(0,
                           concat({"many lines have other numbers beside their bytes, but not all; ",
