@@ -1,0 +1,2 @@
+troupe_commands(troupe_assessment_commands SOURCES assess_command.cpp outline.cpp
+  LIBRARIES troupe_assessment troupe_discovery_commands troupe_report)

@@ -1,0 +1,47 @@
+#include "runtime/assessment/steps.hpp"
+
+#include "actors/assessment/assess.hpp"
+#include "actors/assessment/redaction.hpp"
+#include "runtime/assessment/json_report.hpp"
+
+namespace troupe::assessment {
+namespace {
+
+traffic_group_ptr without_secrets(const traffic_group_ptr& group) {
+  return std::make_shared<const traffic_group>(redacted(*group));
+}
+
+group_assessment assess_original(const detail::addition_request& request) {
+  findings found = (*request.group.outcome)->found;
+  // Overwriting has broken the checksums, so this format would claim that there are none.
+  if (request.original->bytes != request.group.input->bytes) found.grammar = nullptr;
+  return assess(*request.original, found);
+}
+
+}  // namespace
+
+detail::addition_step assessment_step(
+    const control_list& controls,
+    const std::function<std::string(const assessed_group&)>& text_of) {
+  const auto run = [controls, text_of](const detail::addition_request& request,
+                                       const detail::addition_callback& done) {
+    const assessed_group group{.is_log = request.original->l4 == transport::none,
+                               .assessment = assess_original(request)};
+    done(wire::addition{json_text(group.assessment, controls), text_of ? text_of(group) : ""});
+  };
+  return {run, without_secrets};
+}
+
+detail::addition_step summary_step(const summary_writer& writer,
+                                   const std::function<std::string(const summary&)>& text_of) {
+  const auto run = [writer, text_of](const detail::addition_request& request,
+                                     const detail::addition_callback& done) {
+    writer.write(*request.original, (*request.group.outcome)->found, assess_original(request),
+                 request.deadline, [done, text_of](const summary& written) {
+                   done(wire::addition{json_text(written), text_of ? text_of(written) : ""});
+                 });
+  };
+  return {run, without_secrets};
+}
+
+}  // namespace troupe::assessment

@@ -1,0 +1,17 @@
+#pragma once
+
+#include "runtime/assessment/report.hpp"
+#include "runtime/discovery/additions.hpp"
+
+// The members `assessment` and `summary` of discovery's result. With either, discovery gets traffic whose
+// secrets are overwritten, so that its own output cannot show them. `text_of` is empty where only JSON is needed.
+
+namespace troupe::assessment {
+
+[[nodiscard]] detail::addition_step assessment_step(
+    const control_list& controls,
+    const std::function<std::string(const assessed_group&)>& text_of = {});
+[[nodiscard]] detail::addition_step summary_step(
+    const summary_writer& writer, const std::function<std::string(const summary&)>& text_of = {});
+
+}  // namespace troupe::assessment

@@ -1,0 +1,1 @@
+troupe_test(assessment_test SOURCES assess_test.cpp LIBRARIES troupe_core_assessment)
