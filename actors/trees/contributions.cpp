@@ -138,4 +138,12 @@ std::vector<double> contributions(const ensemble& model, std::span<const double>
   return out;
 }
 
+std::vector<double> contributions(std::span<const tree> trees, std::size_t depth,
+                                  std::span<const double> row) {
+  std::vector<double> out(row.size() + 1);
+  shapley_walk walk(row, depth, out);
+  for (const tree& each : trees) out.back() += walk.visit(each, each.nodes.front(), 0);
+  return out;
+}
+
 }  // namespace troupe::trees

@@ -10,4 +10,8 @@ namespace troupe::trees {
 [[nodiscard]] std::vector<double> contributions(const ensemble& model, std::span<const double> row,
                                                 std::size_t output = 0);
 
+/// The same for the sum of any trees over the row's features, of which none is deeper than `depth`.
+[[nodiscard]] std::vector<double> contributions(std::span<const tree> trees, std::size_t depth,
+                                                std::span<const double> row);
+
 }  // namespace troupe::trees

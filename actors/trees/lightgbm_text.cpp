@@ -178,7 +178,8 @@ model_content read_lightgbm_text(std::string_view text) {
   header.require(tables::is_among(join(header.words("version"), ""), "v2 v3 v4"),
                  "the version is not v2, v3 or v4");
   const std::size_t outputs = header.count("num_tree_per_iteration");
-  header.require(outputs >= 1 && outputs <= max_outputs, "a model has 1 to 4,096 classes");
+  if (outputs == 0 || outputs > max_outputs)
+    throw std::invalid_argument("a model has 1 to 4,096 classes");
   model_content out{.features = header.count("max_feature_idx") + 1,
                     .base_scores = std::vector<double>(outputs)};
   const std::vector<std::string_view> names = header.words("feature_names");

@@ -71,8 +71,9 @@ std::vector<violation> learned_protocol::parse(const sent_message& item, workspa
     return each.level == validation_level::standard ||
            (each.level == validation_level::strict && each.path.empty());
   });
-  std::ranges::stable_partition(
-      violations, [](const violation& each) { return each.level == validation_level::strict; });
+  std::stable_partition(violations.begin(), violations.end(), [](const violation& each) {
+    return each.level == validation_level::strict;
+  });
   return violations;
 }
 

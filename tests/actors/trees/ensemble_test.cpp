@@ -70,6 +70,8 @@ TEST(contributions, are_the_mean_gains_over_all_orders_of_the_features) {
   EXPECT_NEAR(parts[0], (3.25 + 4) / 2, 1e-14);
   EXPECT_NEAR(parts[1], (0.75 + 1.5) / 2, 1e-14);
   EXPECT_EQ(parts[2], -0.75);
+  EXPECT_EQ(parts, contributions(ensemble::read(small_model())->content().trees, 2,
+                                 std::array{11.0, 1.0}));
 }
 
 TEST(row_table, columns_are_found_by_name_or_by_order) {
