@@ -74,9 +74,9 @@ class isolation_tree {
     if (!(cut < high)) return rows.size();
     features_[node] = feature;
     cuts_[node] = cut;
-    return rows.size() - std::ranges::partition(rows, [&](std::uint32_t row) {
-                           return coordinate(row) <= cut;
-                         }).size();
+    const auto is_left = [&](std::uint32_t row) { return coordinate(row) <= cut; };
+    return static_cast<std::size_t>(std::partition(rows.begin(), rows.end(), is_left) -
+                                    rows.begin());
   }
 
   std::array<float, leaf_count> cuts_{};

@@ -168,7 +168,7 @@ class anomalies_module final : public node_module, public anomalies_handle {
     book_->advance(std::move(load), *node_.parts.changes, clock);
     if (tracing_ == nullptr) return;
     if (const auto last = book_->wanted_traces(time))
-      book_->explain(tracing_->why(std::chrono::duration_cast<duration>(*last)));
+      book_->explain(tracing_->find_cause(std::chrono::duration_cast<duration>(*last)));
   }
 
   void read(const std::vector<prometheus::MetricFamily>& metrics, const reading_visitor& visit) {

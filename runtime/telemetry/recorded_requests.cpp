@@ -28,9 +28,9 @@ recorded_requests::route& recorded_requests::route_of(std::string_view method,
   route& found = routes_[key];
   if (found.seconds != nullptr) return found;
   found.labels = {{"method", key.first}, {"path", key.second}};
-  found.seconds = &registry_.latency("troupe_recorded_request_seconds",
-                                     "Times of the requests that the program has recorded",
-                                     found.labels);
+  found.seconds =
+      &registry_.latency("troupe_recorded_request_seconds",
+                         "Times of the requests that the program has recorded", found.labels);
   // All exist at once: an objective on errors must not miss its metric while there are none.
   for (std::size_t index = 0; index < status_classes.size(); ++index) {
     prometheus::Labels labels = found.labels;

@@ -112,19 +112,23 @@ class number_reader {
   }
 
  private:
+  decimal_mark decide_mark(const tables::table_column& column) {
+    if (mark_) return *mark_;
+    const auto [mark, doubt] =
+        tables::find_number_notation(column.cells, table_mark_, cells_.separator);
+    if (doubt)
+      out_.notes.push_back(fmt::format("line {}: {}", cells_.lines[doubt->index], doubt->text));
+    return mark;
+  }
+
   error read_column(const tables::table_column& column, const std::string& name) {
-    const tables::number_notation notation =
-        mark_ ? tables::number_notation{*mark_}
-              : tables::find_number_notation(column.cells, table_mark_, cells_.separator);
-    if (notation.doubt)
-      out_.notes.push_back(
-          fmt::format("line {}: {}", cells_.lines[notation.doubt->index], notation.doubt->text));
+    const decimal_mark mark = decide_mark(column);
     std::vector<double> values(column.cells.size(), std::numeric_limits<double>::quiet_NaN());
     std::optional<std::string> unit;
     bool is_converted = false;
     for (std::size_t row = 0; row < values.size(); ++row) {
       if (has_no_value(column.cells[row])) continue;
-      const auto number = tables::read_number(column.cells[row], notation.mark);
+      const auto number = tables::read_number(column.cells[row], mark);
       if (number && !unit) unit = number->unit;
       const std::optional<double> value = number ? value_in_unit(*number, *unit) : std::nullopt;
       if (!value) {

@@ -21,7 +21,7 @@ using key_columns = std::vector<tables::table_column>;
 template <class Value>
 bool repeats_often(std::vector<Value> values) {
   std::ranges::sort(values);
-  return 4 * std::ranges::unique(values).size() > values.size();
+  return 4 * (values.end() - std::unique(values.begin(), values.end())) > std::ssize(values);
 }
 
 result<key_columns> take_keys(tables::timed_table& timed,

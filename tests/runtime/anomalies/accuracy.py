@@ -74,7 +74,7 @@ def check_tables(_):
     report = evaluate(tables, ['--table'], 'score_anomaly.py', 'tabular', '--labels', tables, '--scores')
     areas = {name: round(figures['auc_roc'], 4) for name, figures in report.items()}
     mean = sum(areas.values()) / len(areas)
-    print(f'tables: mean ROC {mean:.3f} of {areas}')
+    print(f'tables: mean ROC {mean:.4f} of {areas}')
     return mean >= 0.91
 
 

@@ -31,7 +31,8 @@ def table(separator=',', time=lambda t: f'{t:%F %T}', number=str, rows=ROWS):
 
 
 def range_query():
-    result = [{'metric': {'__name__': name, 'job': 'shop'}, 'values': [[row[0].timestamp(), str(row[column])] for row in ROWS]}
+    result = [{'metric': {'__name__': name, 'job': 'shop'},
+               'values': [[row[0].timestamp(), str(row[column])] for row in ROWS]}
               for column, name in ((1, 'latency'), (2, 'queue'))]
     return json.dumps({'status': 'success', 'data': {'resultType': 'matrix', 'result': result}})
 
@@ -55,7 +56,8 @@ def scores(content, *options):
 class Series(unittest.TestCase):
     def test_series_that_move_together_are_one_incident_with_the_earliest_first(self):
         [(since, _, severity, values)] = incidents(table())
-        self.assertEqual((since, severity, values), (ROWS[SPIKE - 2][0].timestamp(), 'critical', [ROWS[SPIKE - 2][2], ROWS[SPIKE][1]]))
+        self.assertEqual((since, severity, values),
+                         (ROWS[SPIKE - 2][0].timestamp(), 'critical', [ROWS[SPIKE - 2][2], ROWS[SPIKE][1]]))
         self.assertRegex(run(table())[0], r'critical  2024-03-14 11:10:00 .*\n  queue is 1\d\d.*, above the expected')
 
     def test_each_way_to_save_them_gives_the_same_incidents(self):
@@ -141,7 +143,8 @@ class Node(unittest.TestCase):
         troupe = os.path.abspath(os.environ['TROUPE'])
         folder = self.enterContext(tempfile.TemporaryDirectory())
         place = {'cwd': folder, 'env': dict(os.environ, HOME=folder, XDG_STATE_HOME=folder), 'text': True}
-        settings = ['http.port=0', 'log.file=log', 'store.file=store.db', 'anomalies.step=10ms', 'anomalies.watch=[typo_total]']
+        settings = ['http.port=0', 'log.file=log', 'store.file=store.db', 'anomalies.step=10ms',
+                    'anomalies.watch=[typo_total]']
         node = self.enterContext(subprocess.Popen([troupe, 'node', *(f'--set={each}' for each in settings)],
                                                   stdout=subprocess.PIPE, stderr=subprocess.STDOUT, **place))
         self.addCleanup(node.terminate)
