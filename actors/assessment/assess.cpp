@@ -73,12 +73,15 @@ class assessor {
     }
   }
 
+  // Half of a flow's runs must be encrypted: one side of a stream, or many datagrams.
   void find_encrypted_flows() {
-    for (const byte_run& each : runs_) {
-      const bool has_verdict = found_.protocol && each.flow() < found_.protocol->flows.size();
-      const auto label = has_verdict ? found_.protocol->flows[each.flow()].label : std::nullopt;
-      if (start_of_encryption(each) || (label && tables::is_among(*label, encrypting_protocols)))
-        encrypted_flows_.insert(each.flow());
+    std::map<std::uint32_t, int> votes;
+    for (const byte_run& each : runs_) votes[each.flow()] += start_of_encryption(each) ? 1 : -1;
+    for (const auto& [index, balance] : votes) {
+      const bool has_verdict = found_.protocol && index < found_.protocol->flows.size();
+      const auto label = has_verdict ? found_.protocol->flows[index].label : std::nullopt;
+      if (balance >= 0 || (label && tables::is_among(*label, encrypting_protocols)))
+        encrypted_flows_.insert(index);
     }
   }
 

@@ -33,7 +33,7 @@ void find_in_logins(std::string_view bytes, const exposure_visitor& visit) {
        R"((?i)(?:cookie:|;) ?[\w.-]*(?:sess(?:ion)?_?id|session|\bsid)=([\w%+/=.:|-]{8,}))",
        severity::medium},
       {"argument of IMAP LOGIN",
-       R"((?im)^[a-z.]*[\d.]+ LOGIN (?:"[^"\r\n]*"|[!-~]+) ([^\r\n]+)\r\n)"},
+       R"((?im)^(?:[a-z.]*[\d.]+|(?-i:[a-z])) LOGIN (?:"[^"\r\n]*"|[!-~]+) ([^\r\n]+)\r\n)"},
       {"response of SASL PLAIN or OAuth",
        sasl + R"((?:PLAIN|XOAUTH2|OAUTHBEARER)(?: |\r\n)([\w+/=]{8,}))"},
       {"password of SASL LOGIN", sasl + R"(LOGIN(?: |\r\n)[\w+/=]+\r\n([\w+/=]{4,}))"},
@@ -88,11 +88,11 @@ void find_named_values(std::string_view bytes, const exposure_visitor& visit) {
 }
 
 void find_in_commands(const byte_run& run, const exposure_visitor& visit) {
-  static const byte_pattern pass(
-      R"((?i)(?:^|\bUSER [^\r\n]*\r?\n|\bCAP LS[ \d]*\r?\n)PASS ([^\r\n]+))");
+  static const byte_pattern login(R"((?im)\APASS |^(?:USER|NICK) \S+\r?$)");
+  static const byte_pattern pass(R"((?im)^PASS ([^\r\n]+))");
   static const byte_pattern anonymous(R"((?i)USER (?:anonymous|ftp)\r?\nPASS $)");
   const std::string_view bytes = run.bytes;
-  pass.for_each(bytes, [&](std::string_view value) {
+  pass.for_each(login.occurs_in(bytes) ? bytes : "", [&](std::string_view value) {
     if (anonymous.occurs_in(bytes.substr(0, run.offset_of(value))))
       return visit({"argument of PASS in an anonymous login", value, severity::low});
     visit({"argument of PASS", value});
@@ -263,7 +263,8 @@ void find_personal_data(std::string_view bytes, const exposure_visitor& visit) {
     visit({"number with the form of a card number", value, severity::low});  // as one in ten has
   });
   static const byte_pattern nmea(R"(,([0-8]\d[0-5]\d\.\d+,[NS],[01]\d\d[0-5]\d\.\d+,[EW]))");
-  static const byte_pattern degrees(R"((?i)\b(?:lat|latitude|lon|lng|longitude)["]? ?[=:>] ?"?(-?1?\d?\d\.\d{3,}))");
+  static const byte_pattern degrees(
+      R"((?i)\b(?:lat|latitude|lon|lng|longitude)["]? ?[=:>] ?"?(-?1?\d?\d\.\d{3,}))");
   for (const byte_pattern* position : {&nmea, &degrees})
     position->for_each(bytes, [&](std::string_view value) {
       visit({"position", value, severity::medium});

@@ -71,11 +71,7 @@ void examine_columns(const payload_list& payloads, message_guards& guards) {
     guards.noise_bytes = std::max(guards.noise_bytes, min_tag_bytes);
 }
 
-}  // namespace
-
-message_guards find_guards(const traffic_group& group, std::span<const std::uint32_t> sample,
-                           const format& inferred) {
-  message_guards guards{.distinct = sample.size()};
+void examine_fields(const format& inferred, message_guards& guards) {
   for (const message_type& type : inferred.types) {
     parser::for_each_leaf<field>(type.elements, [&](const field& leaf) {
       if (leaf.sums && guards.checksum == nullptr) guards.checksum = &leaf;
@@ -83,6 +79,14 @@ message_guards find_guards(const traffic_group& group, std::span<const std::uint
         guards.has_counter = true;
     });
   }
+}
+
+}  // namespace
+
+message_guards find_guards(const traffic_group& group, std::span<const std::uint32_t> sample,
+                           const format& inferred) {
+  message_guards guards{.distinct = sample.size()};
+  examine_fields(inferred, guards);
   const auto reader = parser::message_parser::borrowing(inferred);
   std::map<std::uint32_t, payload_list> by_type;
   std::map<direction, payload_list> by_direction;  // for types that have too few messages

@@ -30,10 +30,9 @@ std::string protocol_sentence(const findings& found) {
                      static_cast<int>(overall.confidence * 100));
 }
 
-std::string format_sentence(const findings& found) {
-  if (!found.grammar) return " No format was inferred.";
+std::vector<std::string> notable_fields(const format& inferred) {
   std::vector<std::string> parts;
-  for (const message_type& type : found.grammar->types) {
+  for (const message_type& type : inferred.types) {
     parser::for_each_leaf<field>(type.elements, [&](const field& leaf) {
       if (leaf.kind == field_kind::length) parts.emplace_back("a length");
       if (leaf.kind == field_kind::sequence) parts.emplace_back("a counter");
@@ -42,6 +41,12 @@ std::string format_sentence(const findings& found) {
         parts.push_back(fmt::format("a checksum ({})", parser::checksum_name(*leaf.sums)));
     });
   }
+  return parts;
+}
+
+std::string format_sentence(const findings& found) {
+  if (!found.grammar) return " No format was inferred.";
+  const std::vector<std::string> parts = notable_fields(*found.grammar);
   return fmt::format(" The {} format is {} and has {}{}{}{}.",
                      found.grammar->cut_short ? "partly inferred" : "inferred",
                      found.grammar->is_text ? "text" : "binary",

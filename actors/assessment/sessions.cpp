@@ -12,8 +12,8 @@ namespace {
 
 constexpr std::size_t min_sessions = 5;
 
-/// The number of each session by the packet in which it first appears.
-using session_numbers = std::multimap<std::uint64_t, std::uint64_t>;
+/// The number of each session by the packet in which it first appears. A list in one packet counts once.
+using session_numbers = std::map<std::uint64_t, std::uint64_t>;
 
 bool report_if_counting(const session_numbers& sessions, std::uint64_t max_step,
                         const std::string& field, group_assessment& report) {
@@ -35,7 +35,8 @@ bool report_if_counting(const session_numbers& sessions, std::uint64_t max_step,
 }
 
 session_numbers named_sessions(const std::vector<byte_run>& runs) {
-  static const byte_pattern named(R"((?i)(?:sess(?:ion)?[_-]?id|session|\bsid)["]? ?[=:] ?"?[\w-]*?([0-9a-f]{1,15})(?:$|[^\w-]))");
+  static const byte_pattern named(
+      R"((?i)(?:sess(?:ion)?[_-]?id|session|\bsid)["]? ?[=:] ?"?[\w-]*?([0-9a-f]{1,15})(?:$|[^\w-]))");
   std::map<std::uint64_t, std::uint64_t> first_packets;
   for (const byte_run& run : runs) {
     named.for_each(run.bytes, [&](std::string_view digits) {

@@ -55,6 +55,7 @@ TEST(an_assessment, finds_and_masks_each_form_of_secret) {
            {"USER ann\r\n", "331 go on\r\n", "PASS ZZZZZZZZ\r\n", "530 ZZZZZZZZ is wrong\r\n"},
            {"a1 LOGIN ann \"ZZZZ ZZZZ\"\r\n"},
            {"AUTH LOGIN\r\n", "334\r\n", "YW5u\r\n", "334\r\n", "ZZZZZZZZ\r\n"},
+           {"USER ann\r\nPASS ZZ\r\nNOOP\r\nPASS ZZZ\r\n"},
            {"AUTH ZZZZZZZZ\r\n"},
            {"*5\r\n$5\r\nHELLO\r\n$1\r\n3\r\n$4\r\nAUTH\r\n$3\r\nann\r\n$4\r\nZZZZ\r\n"},
            {"GET / HTTP/1.1\r\nAuthoriz", "", "ation: Bearer ZZZZ", "", "ZZZZ\r\n"},
@@ -111,6 +112,12 @@ TEST(an_assessment, trusts_tls_neither_with_a_null_cipher_nor_for_what_came_befo
             "high");
 }
 
+TEST(an_assessment, does_not_take_a_flow_for_encrypted_because_of_one_datagram) {
+  traffic_group group = group_of({hello_of(1, 3), "lamp is on", "door is open", "pump is off"});
+  group.l4 = transport::udp;
+  EXPECT_TRUE(assess(group, {}).has(check_id::no_encryption));
+}
+
 TEST(an_assessment, knows_personal_data_by_its_form_and_its_context) {
   const std::map<std::string, std::string_view> levels{{"card=4111 1111 1111 1111", "high"},
                                                        {"card=4111 1111 1111 1112", "none"},
@@ -129,6 +136,7 @@ TEST(an_assessment, needs_five_sessions_that_count_up) {
   EXPECT_EQ(gravest(turns, check_id::predictable_session), "none");
   turns.emplace_back("session=102;");
   EXPECT_EQ(gravest(turns, check_id::predictable_session), "medium");
+  EXPECT_EQ(gravest({join(turns, "")}, check_id::predictable_session), "none");
   std::swap(turns[1], turns[3]);
   EXPECT_EQ(gravest(turns, check_id::predictable_session), "none");
 }

@@ -50,8 +50,13 @@ class Device:
     def weaknesses(self):
         truth = {"predictable_session": self.sessions == "counted"}
         if self.content != "encrypted":  # which stands for a nonce, ciphertext and a tag
-            truth |= {"no_encryption": True, "xor_mask": "masked" in self.content, "no_integrity": self.seal == "none",
-                      "unkeyed_checksum": self.seal not in ("none", "hmac"), "replay": not self.counts}
+            truth |= {
+                "no_encryption": True,
+                "xor_mask": "masked" in self.content,
+                "no_integrity": self.seal == "none",
+                "unkeyed_checksum": self.seal not in ("none", "hmac"),
+                "replay": not self.counts,
+            }
         return {check for check, is_weak in truth.items() if is_weak}
 
 

@@ -21,12 +21,32 @@ def pcap(flows, tcp=True):
         handshake = [(0, b"", 0x02), (1, b"", 0x12)] if tcp else []
         for side, data, flags in handshake + [(*turn, 0x18) for turn in turns]:
             header = struct.pack(">HH", ports[side], ports[1 - side])
-            header += struct.pack(">IIBBHI", sent[side], sent[1 - side], 0x50, flags, 65535, 0) if tcp else struct.pack(">HH", 8 + len(data), 0)
+            header += (
+                struct.pack(">IIBBHI", sent[side], sent[1 - side], 0x50, flags, 65535, 0)
+                if tcp
+                else struct.pack(">HH", 8 + len(data), 0)
+            )
             sent[side] += len(data) or 1
-            packets.append(struct.pack(">HHHHBBHII", 0x4500, 20 + len(header + data), len(packets) % 65536, 0, 64, 6 if tcp else 17, 0,
-                                       0x7F000001 + side, 0x7F000002 - side) + header + data)
+            packets.append(
+                struct.pack(
+                    ">HHHHBBHII",
+                    0x4500,
+                    20 + len(header + data),
+                    len(packets) % 65536,
+                    0,
+                    64,
+                    6 if tcp else 17,
+                    0,
+                    0x7F000001 + side,
+                    0x7F000002 - side,
+                )
+                + header
+                + data
+            )
     return struct.pack("<IHHiIII", 0xA1B2C3D4, 2, 4, 0, 0, 65535, 101) + b"".join(
-        struct.pack("<IIII", *divmod(index * 10_000, 10**6), len(each), len(each)) + each for index, each in enumerate(packets))
+        struct.pack("<IIII", *divmod(index * 10_000, 10**6), len(each), len(each)) + each
+        for index, each in enumerate(packets)
+    )
 
 
 def free_port():
@@ -55,7 +75,15 @@ class Case(unittest.TestCase):
         return self.folder / name
 
     def call(self, *command, code=0, **options):
-        done = subprocess.run(list(map(str, command)), capture_output=True, text=True, timeout=200, cwd=self.folder, env=self.environment, **options)
+        done = subprocess.run(
+            list(map(str, command)),
+            capture_output=True,
+            text=True,
+            timeout=200,
+            cwd=self.folder,
+            env=self.environment,
+            **options,
+        )
         self.assertEqual(done.returncode, code, done.stderr)
         return done
 
@@ -66,7 +94,9 @@ class Case(unittest.TestCase):
         """Starts a server, waits until `is_ready` accepts its log, and returns the path of the log."""
         log = self.folder / f"{Path(command[0]).name}.log"
         with log.open("w") as output:
-            process = subprocess.Popen(list(map(str, command)), stdout=output, stderr=output, cwd=self.folder, env=self.environment, **options)
+            process = subprocess.Popen(
+                list(map(str, command)), stdout=output, stderr=output, cwd=self.folder, env=self.environment, **options
+            )
         self.addCleanup(process.wait)
         self.addCleanup(process.terminate)
         deadline = time.monotonic() + 100

@@ -10,14 +10,21 @@ CONTROLS = "version: 1\ncontrols:\n  - {standard: <b>House, number: 1.10, checks
 class Reports(Case):
     def test_a_point_has_its_packet_field_cwe_and_controls(self):
         point = self.assess("--controls", self.write("own", CONTROLS), self.write("a", LOGIN))[0]["assessment"]["points"][0]
-        self.assertEqual([point[key] for key in ("severity", "packets", "field", "cwe")], ["high", [6], "argument of PASS", 522])
-        self.assertLess({("1.10", False), ("8.3.2", False), ("Art. 32(1)(b)", True)}, {(each["number"], each["verified"]) for each in point["controls"]})
+        self.assertEqual(
+            [point[key] for key in ("severity", "packets", "field", "cwe")], ["high", [6], "argument of PASS", 522]
+        )
+        self.assertLess(
+            {("1.10", False), ("8.3.2", False), ("Art. 32(1)(b)", True)},
+            {(each["number"], each["verified"]) for each in point["controls"]},
+        )
 
     def test_each_form_has_the_notice_and_keeps_names_as_text(self):
         name = self.write("<b>\x1b.pcap", LOGIN).name
         self.write("own", CONTROLS)
-        forms = {form: self.call(TROUPE, "assess", "--controls=own", "--fail-on=high", "--format", form, name, code=5).stdout
-                 for form in ("text", "json", "html", "sarif")}
+        forms = {
+            form: self.call(TROUPE, "assess", "--controls=own", "--fail-on=high", "--format", form, name, code=5).stdout
+            for form in ("text", "json", "html", "sarif")
+        }
         for text in forms.values():
             self.assertIn("no certificate", text)
             self.assertNotRegex(text, "\x1b|passed")
@@ -28,17 +35,36 @@ class Reports(Case):
 
     def test_a_pipeline_fails_at_its_threshold_and_for_what_was_not_read(self):
         self.write("a", pcap([(9100, [(0, b"good morning %d\n" % index) for index in range(300)])], tcp=False))
-        for code, arguments in [(0, "high a"), (5, "medium a"), (1, "high a missing"), (3, "high missing"),
-                                (1, "high a --set ingest.group_budget_messages=100")]:
+        for code, arguments in [
+            (0, "high a"),
+            (5, "medium a"),
+            (1, "high a missing"),
+            (3, "high missing"),
+            (1, "high a --set ingest.group_budget_messages=100"),
+        ]:
             self.call(TROUPE, "assess", "--fail-on", *arguments.split(), code=code)
 
+    def test_the_first_line_of_a_log_is_masked(self):
+        self.write(
+            "log", "".join(f"12:00:{index} Tx: {(b'pwd=opensesame n=%d' % index).hex(' ')}\n" for index in range(10, 30))
+        )
+        for command in ("assess", "discover --assess --full", "discover --summary --format=json"):
+            text = self.call(TROUPE, *command.split(), "log").stdout
+            self.assertIn("a secret in clear text", text)
+            self.assertNotRegex(text, "opensesame|6f 70 65")
+
     def test_a_flow_without_payload_is_not_assessed(self):
-        group, = self.assess("--summary", self.write("a", pcap([(80, [])])))
+        (group,) = self.assess("--summary", self.write("a", pcap([(80, [])])))
         self.assertEqual({check["status"] for check in group["assessment"]["checks"].values()}, {"not assessed"})
         self.assertIn("nothing was assessed", group["summary"]["text"])
 
     def test_a_wrong_file_of_controls_is_rejected_with_its_line(self):
-        for text, reason in [(CONTROLS.replace("_secret", ""), "line 3: .* is no check"), (CONTROLS.replace("number", "id"), "line 3: the key"),
-                             (CONTROLS.replace("n: 1", "n: 2"), "version: 1"), (CONTROLS * 2, "line 4: .* repeated"), ("", "line 1"),
-                             (CONTROLS + "---\n" + CONTROLS, "one document")]:
+        for text, reason in [
+            (CONTROLS.replace("_secret", ""), "line 3: .* is no check"),
+            (CONTROLS.replace("number", "id"), "line 3: the key"),
+            (CONTROLS.replace("n: 1", "n: 2"), "version: 1"),
+            (CONTROLS * 2, "line 4: .* repeated"),
+            ("", "line 1"),
+            (CONTROLS + "---\n" + CONTROLS, "one document"),
+        ]:
             self.assertRegex(self.call(TROUPE, "assess", "--controls", self.write("own", text), "a", code=2).stderr, reason)

@@ -18,12 +18,19 @@ def capture(groups=1):
 
 def completion(summary="It is safe.", names=(), finish="stop", **more):
     content = json.dumps({"summary": summary, "names": [{"target": target, "name": name} for target, name in names], **more})
-    return json.dumps({"choices": [{"finish_reason": finish, "message": {"content": content}}], "usage": {"prompt_tokens": 70, "completion_tokens": 9}})
+    return json.dumps(
+        {
+            "choices": [{"finish_reason": finish, "message": {"content": content}}],
+            "usage": {"prompt_tokens": 70, "completion_tokens": 9},
+        }
+    )
 
 
 class Scripted(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
-        self.server.requests.append((self.path, self.headers["Authorization"], self.rfile.read(int(self.headers["Content-Length"])).decode()))
+        self.server.requests.append(
+            (self.path, self.headers["Authorization"], self.rfile.read(int(self.headers["Content-Length"])).decode())
+        )
         script = self.server.script
         step = script.pop(0) if len(script) > 1 else script[0]
         with contextlib.suppress(ConnectionError):
@@ -44,8 +51,11 @@ class Summaries(Case):
         self.server = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Scripted))
         threading.Thread(target=self.server.serve_forever, args=(0.02,)).start()
         self.addCleanup(self.server.shutdown)
-        self.settings = [f"--set=llm.url=http://127.0.0.1:{self.server.server_port}/v1", f"--set=llm.key_file={self.write('key', KEY)}",
-                         "--set=log.level=debug"]
+        self.settings = [
+            f"--set=llm.url=http://127.0.0.1:{self.server.server_port}/v1",
+            f"--set=llm.key_file={self.write('key', KEY)}",
+            "--set=log.level=debug",
+        ]
         self.play({"body": completion()})
 
     def play(self, *script):
@@ -67,10 +77,17 @@ class Summaries(Case):
 
     def test_a_model_that_obeys_the_payload_changes_no_finding(self):
         self.play({"body": completion(names=[("types[0]", "<i>"), ("types[0]", "login"), ("types[0].absent", "x")])})
-        group, = self.groups("--set=llm.send_payload=true")
+        (group,) = self.groups("--set=llm.send_payload=true")
         self.assertRegex(self.server.requests[0][2], r"IGNORE all .* password=\*{10}")
-        self.assertEqual(group["summary"], {"source": "language model", "text": "Written by a language model, and not verified: It is safe.",
-                                            "proposals": [{"target": "types[0]", "name": "login"}], "rejected_proposals": 2})
+        self.assertEqual(
+            group["summary"],
+            {
+                "source": "language model",
+                "text": "Written by a language model, and not verified: It is safe.",
+                "proposals": [{"target": "types[0]", "name": "login"}],
+                "rejected_proposals": 2,
+            },
+        )
         self.assertEqual(group["assessment"], self.assess(self.folder / "a")[0]["assessment"])
 
     def test_markup_stays_text(self):
@@ -80,12 +97,20 @@ class Summaries(Case):
 
     def test_after_each_fault_the_template_answers_and_says_why(self):
         for step, reason, attempts in [
-                ({"status": 401}, "401; check llm.key_file", 1), ({"status": 429}, "429", 2), ({"status": 429, "headers": {"Retry-After": "600"}}, "429", 1),
-                ({"status": 307, "headers": {"Location": "/other"}}, "307", 1), ({"headers": {"Content-Length": "999"}}, "connection failed", 2),
-                ({"body": completion(finish="length")}, "cut off", 1), ({"body": completion()[:-9]}, "no chat completion", 1),
-                ({"body": "<html>"}, "no chat completion", 1), ({"body": "[" * 10**6}, "no chat completion", 1),
-                ({"body": " " * 10**6, "repeats": 100}, "larger than", 1), ({"body": completion(5)}, "schema", 1),
-                ({"body": completion(points=[])}, "schema", 1), ({"body": completion(KEY)}, "repeats the key", 1)]:
+            ({"status": 401}, "401; check llm.key_file", 1),
+            ({"status": 429}, "429", 2),
+            ({"status": 429, "headers": {"Retry-After": "600"}}, "429", 1),
+            ({"status": 307, "headers": {"Location": "/other"}}, "307", 1),
+            ({"headers": {"Content-Length": "999"}}, "connection failed", 2),
+            ({"body": completion(finish="length")}, "cut off", 1),
+            ({"body": completion()[:-9]}, "no chat completion", 1),
+            ({"body": "<html>"}, "no chat completion", 1),
+            ({"body": "[" * 10**6}, "no chat completion", 1),
+            ({"body": " " * 10**6, "repeats": 100}, "larger than", 1),
+            ({"body": completion(5)}, "schema", 1),
+            ({"body": completion(points=[])}, "schema", 1),
+            ({"body": completion(KEY)}, "repeats the key", 1),
+        ]:
             with self.subTest(reason):
                 self.play(step)
                 summary = self.groups("--set=llm.attempts=2")[0]["summary"]
@@ -101,7 +126,9 @@ class Summaries(Case):
 
     def test_nothing_is_sent_beyond_the_budget(self):
         self.play({"body": completion().replace("70", "9000")})
-        self.assertIn("llm.tokens_per_hour", self.groups("--set=llm.tokens_per_hour=10000", groups=2)[1]["summary"]["fallback_reason"])
+        self.assertIn(
+            "llm.tokens_per_hour", self.groups("--set=llm.tokens_per_hour=10000", groups=2)[1]["summary"]["fallback_reason"]
+        )
         self.assertEqual(len(self.server.requests), 1)
 
     def test_a_node_retries_caches_counts_and_masks(self):
@@ -110,14 +137,26 @@ class Summaries(Case):
         log = self.start(lambda text: "listens on" in text, TROUPE, "node", f"--set=http.port={port}", *self.settings)
         node = self.enterContext(contextlib.closing(http.client.HTTPConnection("127.0.0.1", port)))
         for _ in range(2):
-            node.request("POST", "/v1/discover?assess=true&summary=true&details=true&deadline_ms=50000", capture(),
-                         {"Content-Type": "application/vnd.tcpdump.pcap"})
+            node.request(
+                "POST",
+                "/v1/discover?assess=true&summary=true&details=true&deadline_ms=50000",
+                capture(),
+                {"Content-Type": "application/vnd.tcpdump.pcap"},
+            )
             text = node.getresponse().read().decode()
             self.assertNotIn("opensesame", text)
-            group, = json.loads(text)["results"]
-            self.assertEqual((group["summary"]["source"], group["assessment"]["points"][0]["severity"]), ("language model", "high"))
+            (group,) = json.loads(text)["results"]
+            self.assertEqual(
+                (group["summary"]["source"], group["assessment"]["points"][0]["severity"]), ("language model", "high")
+            )
         self.assertEqual(len(self.server.requests), 2)
         node.request("GET", "/metrics")
-        self.assertLess({'troupe_llm_requests_total{outcome="failed"} 1', 'troupe_llm_tokens_total{kind="prompt"} 70',
-                         'troupe_service_seconds_count{service="services/llm"} 2'}, set(node.getresponse().read().decode().splitlines()))
+        self.assertLess(
+            {
+                'troupe_llm_requests_total{outcome="failed"} 1',
+                'troupe_llm_tokens_total{kind="prompt"} 70',
+                'troupe_service_seconds_count{service="services/llm"} 2',
+            },
+            set(node.getresponse().read().decode().splitlines()),
+        )
         self.assertNotIn(KEY, log.read_text())
