@@ -69,7 +69,7 @@ async function detect({ target: input }) {
   } catch (error) {
     byId('threats-progress').textContent = error.message;
   }
-  input.disabled = false;
+  byId('threats-file').disabled = false;
 }
 
 const isShown = () => location.hash === '#threats' && !document.hidden;

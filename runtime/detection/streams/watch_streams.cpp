@@ -7,6 +7,26 @@
 #include "runtime/kafka/topic_feed.hpp"
 
 namespace troupe::detection {
+namespace {
+
+void note_problems(const std::optional<kafka::topic_feed>& feed, const stream_parts& parts,
+                   std::unique_lock<std::mutex>& hold,
+                   const std::function<void(const std::string&)>& on_note,
+                   const std::stop_token& stop) {
+  std::condition_variable_any never;
+  bool had_problem = false;
+  std::string last_rejection;
+  while (
+      !never.wait_for(hold, stop, std::chrono::seconds(1), [&] { return stop.stop_requested(); })) {
+    const std::string problem = feed ? feed->status().problem : "";
+    if (std::exchange(had_problem, !problem.empty()) == problem.empty())
+      on_note(had_problem ? fmt::format("waiting for Kafka: {}", problem) : "Kafka works again");
+    const std::string rejection = parts.board->counts().last_problem;
+    if (std::exchange(last_rejection, rejection) != rejection) on_note(rejection);
+  }
+}
+
+}  // namespace
 
 error watch_streams(const options& settings, stream_parts parts,
                     const std::function<void(const std::string&)>& on_note,
@@ -32,17 +52,7 @@ error watch_streams(const options& settings, stream_parts parts,
     on_note(fmt::format("reading the topic {} in the group {}; alerts also go to {}", own.topic,
                         own.group, own.alerts_topic));
   }
-  std::condition_variable_any never;
-  bool had_problem = false;
-  std::string last_rejection;
-  while (
-      !never.wait_for(hold, stop, std::chrono::seconds(1), [&] { return stop.stop_requested(); })) {
-    const std::string problem = feed ? feed->status().problem : "";
-    if (std::exchange(had_problem, !problem.empty()) == problem.empty())
-      on_note(had_problem ? fmt::format("waiting for Kafka: {}", problem) : "Kafka works again");
-    const std::string rejection = parts.board->counts().last_problem;
-    if (std::exchange(last_rejection, rejection) != rejection) on_note(rejection);
-  }
+  note_problems(feed, parts, hold, on_note, stop);
   return {};
 } catch (const std::invalid_argument& problem) {
   return {errc::bad_config, problem.what()};

@@ -19,7 +19,8 @@ def connection(second, source, target, port, state='SF'):
 
 def scan(second, source, ports=range(1, 41)):
     """Each scanner has a target of its own."""
-    return [connection(second + index / 100, source, source.replace('10.1.', '10.2.'), port, 'REJ') for index, port in enumerate(ports)]
+    return [connection(second + index / 100, source, source.replace('10.1.', '10.2.'), port, 'REJ')
+            for index, port in enumerate(ports)]
 
 
 def segment(source, target, ports, flags):
@@ -27,7 +28,8 @@ def segment(source, target, ports, flags):
     if ':' in source:
         addresses = socket.inet_pton(socket.AF_INET6, source) + socket.inet_pton(socket.AF_INET6, target)
         return bytes(12) + struct.pack('>HIHBB', 0x86dd, 6 << 28, 20, 6, 64) + addresses + tcp
-    return bytes(12) + struct.pack('>HHHIBBH', 0x800, 0x4500, 40, 0, 64, 6, 0) + socket.inet_aton(source) + socket.inet_aton(target) + tcp
+    addresses = socket.inet_aton(source) + socket.inet_aton(target)
+    return bytes(12) + struct.pack('>HHHIBBH', 0x800, 0x4500, 40, 0, 64, 6, 0) + addresses + tcp
 
 
 def scan_capture(source, target):

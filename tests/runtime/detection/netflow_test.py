@@ -14,7 +14,8 @@ from running_node import Node, Process, eventually, main, run
 
 def export(folder, port, *options, hosts=('10.1.0.1', '10.0.0.9')):
     (folder / 'scan.pcap').write_bytes(scan_capture(*hosts))
-    subprocess.run(['/usr/sbin/softflowd', '-d', '-a', '-r', 'scan.pcap', '-c', 'none', '-p', 'pid', '-n', f'127.0.0.1:{port}', *options],
+    subprocess.run(['/usr/sbin/softflowd', '-d', '-a', '-r', 'scan.pcap', '-c', 'none', '-p', 'pid', '-n',
+                    f'127.0.0.1:{port}', *options],
                    cwd=folder, check=True, capture_output=True, timeout=60)
 
 
@@ -30,17 +31,20 @@ def flows_in(folder, name):
     """The start of each flow, by what must be equal."""
     result = run(folder, 'features', '--keys', name)
     assert result.returncode == 0 and not result.stderr, result.stderr
-    columns = 'source', 'source_port', 'target', 'target_port', 'transport', 'sent_packets', 'received_packets', 'sent_bytes', 'failed'
+    columns = ('source', 'source_port', 'target', 'target_port', 'transport', 'sent_packets', 'received_packets',
+               'sent_bytes', 'failed')
     return {tuple(row[name] for name in columns): float(row['start']) for row in csv.DictReader(result.stdout.splitlines())}
 
 
 def test_each_version_and_form_of_time_gives_the_flows_of_the_capture(folder):
     version_4, version_6 = ('10.1.0.1', '10.0.0.9'), ('2001:db8::2', '2001:db8::1')
-    for options, hosts in [('-v 5', version_4), ('-v 9', version_4), ('-v 9', version_6), ('-v 10', version_4), ('-v 10 -b', version_4),
+    for options, hosts in [('-v 5', version_4), ('-v 9', version_4), ('-v 9', version_6), ('-v 10', version_4),
+                           ('-v 10 -b', version_4),
                            *[(f'-v 10 -A {unit}', version_6) for unit in ('sec', 'milli', 'micro', 'nano')]]:
         (folder / 'flows').write_bytes(b''.join(datagrams(folder, *options.split(), hosts=hosts)))
         exported, captured = flows_in(folder, 'flows'), flows_in(folder, 'scan.pcap')
-        assert len(captured) == 60 and exported.keys() == captured.keys(), (options, sorted(exported.keys() ^ captured.keys())[:4])
+        assert len(captured) == 60 and exported.keys() == captured.keys(), (options,
+                                                                            sorted(exported.keys() ^ captured.keys())[:4])
         assert max(abs(exported[flow] - start) for flow, start in captured.items()) < 0.01, options
 
 
@@ -73,7 +77,8 @@ def test_a_node_lists_a_scan_notifies_a_channel_and_closes_it_when_it_is_silence
 
 
 def test_datagrams_in_a_topic_wait_for_a_template_that_comes_last(folder):
-    with MockCluster({'flows': 1, 'troupe-alerts': 1}) as cluster, Node(folder, {**cluster.settings(), 'detection.topic': 'flows'}) as node:
+    with MockCluster({'flows': 1, 'troupe-alerts': 1}) as cluster, \
+            Node(folder, {**cluster.settings(), 'detection.topic': 'flows'}) as node:
         first, *others = datagrams(folder, '-v', '9')
         cluster.produce('flows', others, key=b'router')
         eventually(lambda: node.metric('troupe_detection_waiting_sets') == len(others))

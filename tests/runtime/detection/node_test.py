@@ -17,7 +17,8 @@ def test_a_node_has_no_engine_until_a_request_which_finds_what_the_command_finds
         assert not any(word in node.health() + node.request('/metrics')[1] for word in ('detection', 'ddos', 'kafka'))
         for body in SCAN, gzip.compress(SCAN), scan_capture('10.1.0.1', '10.0.0.9'):
             (folder / 'request').write_bytes(body)
-            assert node.json('/v1/detect', body)['incidents'] == [json.loads(run(folder, 'detect', '--format', 'jsonl', 'request').stdout)]
+            printed = run(folder, 'detect', '--format', 'jsonl', 'request').stdout
+            assert node.json('/v1/detect', body)['incidents'] == [json.loads(printed)]
         assert node.json('/v1/detect?format=eve', SCAN)['incidents'][0]['event_type'] == 'alert'
         assert 'line 41' in str(node.json('/v1/detect', SCAN + b'\n{')['dropped'])
         assert node.request('/v1/detect', b'')[0] == node.request('/v1/detect', b'#fields\tts\n1\t2\n')[0] == 400
@@ -61,7 +62,8 @@ def test_without_a_model_the_node_is_degraded_and_goes_on_until_the_registry_has
         assert 'no model for ddos' in order('models', 'add', 'ddos', 'cut.model', '--version', '1').stderr
         assert order('models', 'add', 'ddos', MODELS / 'ddos.model', '--version', '2').returncode == 0
         assert order('rollout', 'start', 'ddos', '2', '--shadow').returncode == 0
-        eventually(lambda: abstentions() == 60 and re.search(r'troupe_version_requests_total.*version="2".* [1-9]', node.request('/metrics')[1]))
+        eventually(lambda: abstentions() == 60 and re.search(r'troupe_version_requests_total.*version="2".* [1-9]',
+                                                             node.request('/metrics')[1]))
         assert order('rollout', 'promote', 'ddos').returncode == 0
         eventually(lambda: abstentions() < 60 and 'absent.model' not in node.health())
         assert order('rollout', 'rollback', 'ddos').returncode == 0

@@ -1,4 +1,4 @@
-"""Detection on librdkafka's mock cluster. TROUPE_KILLS=100 is the full count, and TROUPE_SEED repeats the choices of a run."""
+"""Detection on librdkafka's mock cluster. TROUPE_KILLS=100 is the full count, and TROUPE_SEED repeats its choices."""
 
 import concurrent.futures
 import json
@@ -19,7 +19,8 @@ def alerted(cluster):
 
 
 def node_on(cluster, folder, **settings):
-    return Node(folder, {**cluster.settings(), **{f'detection.{key}': value for key, value in {'topic': 'flows', **settings}.items()}})
+    return Node(folder, {**cluster.settings(),
+                         **{f'detection.{key}': value for key, value in {'topic': 'flows', **settings}.items()}})
 
 
 def ordinary(second, count):
@@ -28,7 +29,8 @@ def ordinary(second, count):
 
 def step_of_traffic(step, partition):
     """20 s, in which one scan ends and the next begins. Neither half is enough for an alert. A third scan never ends."""
-    return [*scan(20 * step, f'10.1.{partition}.{step}', range(11, 21)), *ordinary(20 * step + 1, 100), b'unreadable %d' % step,
+    return [*scan(20 * step, f'10.1.{partition}.{step}', range(11, 21)), *ordinary(20 * step + 1, 100),
+            b'unreadable %d' % step,
             *scan(20 * step + 3, f'10.1.{partition}.255', range(20 * step + 1, 20 * step + 21)),
             *scan(20 * step + 19, f'10.1.{partition}.{step + 1}', range(1, 11))]
 
@@ -58,7 +60,8 @@ def kill_consumers(folder, kills, seed):
                         restart_broker(cluster, rng)
                     time.sleep(rng.uniform(0, rng.choice([0.03, 0.2, 1.5, 1.5])))
                     continue
-                expected = sorted(f'10.1.{partition}.{host}' for partition in (0, 1) for host in [*range(1, 2 * kills + 2), 255])
+                expected = sorted(f'10.1.{partition}.{host}' for partition in (0, 1)
+                                  for host in [*range(1, 2 * kills + 2), 255])
                 eventually(lambda: set(alerted(cluster)) >= set(expected) and node.metric('troupe_kafka_lag') == 0)
         assert alerted(cluster) == expected
         assert len(cluster.records('troupe-dead-letters')) == 4 * (kills + 1)
@@ -71,7 +74,8 @@ def test_kills_of_the_consumer_and_restarts_of_brokers_lose_no_alert_and_repeat_
     # A group needs seconds to replace a member, so several clusters share the kills.
     counts = [min(20, kills - done) for done in range(0, kills, 20)]
     with concurrent.futures.ThreadPoolExecutor(5) as pool:
-        alerts = sum(pool.map(lambda index: kill_consumers(folder / str(index), counts[index], seed + index), range(len(counts))))
+        alerts = sum(pool.map(lambda index: kill_consumers(folder / str(index), counts[index], seed + index),
+                              range(len(counts))))
     print(f'{kills} kills: each of {alerts} alerts came once')
 
 
@@ -104,7 +108,8 @@ def test_repeated_records_count_once_and_unreadable_ones_say_why(folder):
 def test_messages_are_checked_against_the_baseline(folder):
     def message(number, kind):
         content = struct.pack('>HBBH', 0xa55a, kind, 2, number * 37 % 500)
-        return json.dumps({'hex': (content + bytes([sum(content) % 256])).hex(), 't': START + number, 'direction': 'c2s', 'flow': 1}).encode()
+        return json.dumps({'hex': (content + bytes([sum(content) % 256])).hex(), 't': START + number, 'direction': 'c2s',
+                           'flow': 1}).encode()
 
     (folder / 'clean.jsonl').write_bytes(b'\n'.join(message(number, 1) for number in range(1000)))
     with MockCluster(TOPICS) as cluster, node_on(cluster, folder, baseline='clean.jsonl') as node:

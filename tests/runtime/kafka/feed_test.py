@@ -78,7 +78,8 @@ def test_what_was_published_and_not_committed_is_not_published_again(folder):
 
 
 def test_two_nodes_share_a_group_and_one_takes_over_though_the_brokers_go_away_meanwhile(folder):
-    with MockCluster(TOPICS) as cluster, Node(folder, cluster.settings()) as first, Node(folder, cluster.settings()) as second:
+    with MockCluster(TOPICS) as cluster, Node(folder, cluster.settings()) as first, \
+            Node(folder, cluster.settings()) as second:
         eventually(lambda: first.metric('troupe_kafka_partitions') == second.metric('troupe_kafka_partitions') == 1)
         cluster.produce('orders', orders(0, 10), 0)
         cluster.produce('orders', orders(10, 20), 1)
@@ -111,7 +112,8 @@ def test_records_flow_over_tls_and_sasl_only_with_the_right_password_and_authori
         settings = {**cluster.settings(), 'kafka.brokers': address, 'kafka.security': 'sasl_ssl', 'kafka.ca_file': 'tls.crt',
                     'kafka.certificate_file': 'tls.crt', 'kafka.key_file': 'tls.key', 'kafka.user': 'ada',
                     'kafka.password_file': 'right'}
-        for change, reason in ({'kafka.password_file': 'wrong'}, 'SASL'), ({'kafka.ca_file': ''}, 'certificate verify failed'):
+        for change, reason in [({'kafka.password_file': 'wrong'}, 'SASL'),
+                               ({'kafka.ca_file': ''}, 'certificate verify failed')]:
             with Node(folder, {**settings, **change}) as node:
                 eventually(lambda: reason in node.health())
                 assert 'sesame' not in node.log() + node.health() and not confirmed(cluster)

@@ -62,8 +62,9 @@ class MockCluster:
         for name, count in self.partitions.items():
             succeed('mock_topic_create', self.cluster, name, count, brokers)
         self.producer = new_client(PRODUCER, {'bootstrap.servers': self.address, 'enable.idempotence': 'true'})
-        self.consumer = new_client(CONSUMER, {'bootstrap.servers': self.address, 'group.id': 'troupe', 'fetch.wait.max.ms': '50',
-                                              'enable.auto.commit': 'false', 'enable.auto.offset.store': 'false'})
+        self.consumer = new_client(CONSUMER,
+                                   {'bootstrap.servers': self.address, 'group.id': 'troupe', 'fetch.wait.max.ms': '50',
+                                    'enable.auto.commit': 'false', 'enable.auto.offset.store': 'false'})
         self.readers = {}
 
     def __enter__(self):
@@ -136,4 +137,5 @@ class MockCluster:
         if code is None:
             call('mock_clear_request_errors', self.cluster, request)
         else:
-            call('mock_push_request_errors_array', self.cluster, request, c_size_t(10_000), (c_int * 10_000)(*[code] * 10_000))
+            call('mock_push_request_errors_array', self.cluster, request, c_size_t(10_000),
+                 (c_int * 10_000)(*[code] * 10_000))

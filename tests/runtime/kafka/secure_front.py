@@ -43,15 +43,18 @@ class Connection(socketserver.BaseRequestHandler):
         response = read_frame(responses)
         if key == API_VERSIONS and version < 3:
             count = int.from_bytes(response[6:10], 'big')
-            return response[:6] + struct.pack('>i6h', count + 2, SASL_HANDSHAKE, 0, 1, SASL_AUTHENTICATE, 0, 0) + response[10:]
+            return response[:6] + struct.pack('>i6h', count + 2, SASL_HANDSHAKE, 0, 1, SASL_AUTHENTICATE, 0,
+                                              0) + response[10:]
         # Clients connect to the address that responses name.
-        return response.replace(*[b'127.0.0.1' + struct.pack('>i', port) for port in (self.server.broker_port, self.server.port)])
+        return response.replace(*[b'127.0.0.1' + struct.pack('>i', port)
+                                  for port in (self.server.broker_port, self.server.port)])
 
 
 @contextlib.contextmanager
 def secure_front(cluster, folder, user, password):
     """Yields its address. It writes tls.crt and tls.key, which both sides must show."""
-    subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ed25519', '-nodes', '-keyout', 'tls.key', '-out', 'tls.crt', '-subj',
+    subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ed25519', '-nodes', '-keyout', 'tls.key', '-out', 'tls.crt',
+                    '-subj',
                     '/CN=127.0.0.1', '-addext', 'subjectAltName=IP:127.0.0.1'], cwd=folder, check=True, capture_output=True)
     with socketserver.ThreadingTCPServer(('127.0.0.1', 0), Connection) as server:
         server.daemon_threads = True
