@@ -94,7 +94,7 @@ void tail_sampler::find_interesting(const std::vector<span>& batch, duration now
 
 void tail_sampler::want_some(std::vector<trace_id> traces, recent_counts& recent, duration now) {
   std::ranges::sort(traces);
-  traces.erase(std::ranges::unique(traces).begin(), traces.end());
+  traces.erase(std::unique(traces.begin(), traces.end()), traces.end());
   std::erase_if(traces, [&](const trace_id& id) { return wanted_.contains(id); });
   while (!recent.empty() && std::chrono::abs(now - recent.front().first) >= std::chrono::seconds(1))
     recent.pop_front();

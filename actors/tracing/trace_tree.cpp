@@ -44,9 +44,9 @@ std::vector<tree_span> in_preorder(std::span<span> spans) {
   out.reserve(spans.size());
   std::vector<std::pair<std::size_t, std::size_t>> stack;  // a span, and its parent in `out`
   const auto push_children = [&](std::size_t parent, std::size_t parent_in_out) {
-    const auto children = std::ranges::equal_range(
-        order, parent, {}, [&](std::size_t index) { return parents[index]; });
-    for (auto child = children.end(); child != children.begin();)
+    const auto parent_of = [&](std::size_t index) { return parents[index]; };
+    const auto first = std::ranges::lower_bound(order, parent, {}, parent_of);
+    for (auto child = std::ranges::upper_bound(order, parent, {}, parent_of); child != first;)
       stack.emplace_back(*--child, parent_in_out);
   };
   push_children(no_span, no_span);
@@ -120,20 +120,26 @@ void fail_like(const span& failed, span& target) {
   target.code = failed.code;
 }
 
-// Two kinds of spans let a failure through without saying so: a program's own, which it has not marked, and
-// those of a server that has responded with a status from 400 to 499.
-void complete_failures(trace_tree& tree) {
+bool is_unmarked(const span& each) {
+  return each.code == errc::none && each.source->kind == span_kind::internal &&
+         each.source->role == span_role::other && each.source->service.empty();
+}
+
+std::vector<const span*> last_failures(const trace_tree& tree) {
   std::vector<const span*> last_failure(tree.spans.size());  // below each span
-  const auto is_unmarked = [](const span& each) {
-    return each.code == errc::none && each.source->kind == span_kind::internal &&
-           each.source->role == span_role::other && each.source->service.empty();
-  };
   for (std::size_t index = tree.spans.size(); index-- > 0;) {
     const tree_span& each = tree.spans[index];
     if (each.parent == no_span || last_failure[each.parent] != nullptr) continue;
     if (each.data.has_failed()) last_failure[each.parent] = &each.data;
     if (is_unmarked(each.data)) last_failure[each.parent] = last_failure[index];
   }
+  return last_failure;
+}
+
+// Two kinds of spans let a failure through without saying so: a program's own, which it has not marked, and
+// those of a server that has responded with a status from 400 to 499.
+void complete_failures(trace_tree& tree) {
+  const std::vector<const span*> last_failure = last_failures(tree);
   for (std::size_t index = 0; index < tree.spans.size(); ++index) {
     tree_span& each = tree.spans[index];
     if (last_failure[index] == nullptr || each.data.code != errc::none) continue;
@@ -220,7 +226,8 @@ std::vector<trace_tree> assemble(std::vector<span> spans) {
     return std::tuple(each.trace.high, each.trace.low, each.id());
   };
   std::ranges::sort(spans, {}, key);
-  spans.erase(std::ranges::unique(spans, {}, key).begin(), spans.end());
+  const auto is_same = [&](const span& a, const span& b) { return key(a) == key(b); };
+  spans.erase(std::unique(spans.begin(), spans.end(), is_same), spans.end());
   std::vector<trace_tree> trees;
   for (auto first = spans.begin(); first != spans.end();) {
     const auto last = std::find_if(first, spans.end(),

@@ -47,6 +47,16 @@ std::string event_note(const span_event& event) {
   return event.name;
 }
 
+void note_location(const tree_span& shown, const tree_span& outer,
+                   std::vector<std::string>& notes) {
+  const bool is_new_service = shown.service != outer.service;
+  if (is_new_service && shown.service != shown.data.name()) notes.emplace_back(shown.service);
+  if (!shown.node.empty() && shown.node != outer.node && shown.data.source->role != span_role::hop)
+    notes.push_back(concat({"on ", shown.node}));
+  if (!shown.version.empty() && (is_new_service || shown.version != outer.version))
+    notes.push_back(concat({"version ", shown.version}));
+}
+
 std::string heading_of(const trace_tree& tree) {
   std::string out =
       concat({"trace ", to_string(tree.root().trace), ": ", time_text(tree.root().elapsed()), ", ",
@@ -95,12 +105,7 @@ std::string notes_of(const trace_tree& tree, std::size_t index) {
   for (const auto& [key, value] : data.source->attributes) {
     if (key == "troupe.cache.hit") notes.emplace_back(value == span_value(true) ? "hit" : "miss");
   }
-  const bool is_new_service = shown.service != outer.service;
-  if (is_new_service && shown.service != data.name()) notes.emplace_back(shown.service);
-  if (!shown.node.empty() && shown.node != outer.node && data.source->role != span_role::hop)
-    notes.push_back(concat({"on ", shown.node}));
-  if (!shown.version.empty() && (is_new_service || shown.version != outer.version))
-    notes.push_back(concat({"version ", shown.version}));
+  note_location(shown, outer, notes);
   if (shown.is_orphan) notes.emplace_back("its parent is missing");
   return join(notes, ", ");
 }

@@ -45,7 +45,8 @@ std::vector<std::string_view> fields_of_ot(std::string_view state) {
 }
 
 std::string threshold_of(float probability) {
-  const auto kept = static_cast<std::uint64_t>(double{probability} * threshold_range);
+  const auto kept =
+      static_cast<std::uint64_t>(double{probability} * static_cast<double>(threshold_range));
   std::string digits = hex_number(
       threshold_range - std::clamp<std::uint64_t>(kept, 1, threshold_range), threshold_digits);
   while (digits.size() > 1 && digits.back() == '0') digits.pop_back();
@@ -80,7 +81,8 @@ std::optional<float> probability_in(std::string_view state) {
     const auto digits = parse_number<std::uint64_t>(field.substr(3), 16);
     if (!digits) continue;
     const std::uint64_t threshold = *digits << (4 * (3 + threshold_digits - field.size()));
-    return static_cast<float>(static_cast<double>(threshold_range - threshold) / threshold_range);
+    return static_cast<float>(static_cast<double>(threshold_range - threshold) /
+                              static_cast<double>(threshold_range));
   }
   return std::nullopt;
 }

@@ -30,8 +30,6 @@ error apply_parameter(const std::string& name, const std::string& value, trace_q
     return error{errc::bad_input, concat({name, ": expected ", expected})};
   };
   if (name == "service") out.service = value;
-  if (name == "failed") out.only_failed = value != "false";
-  if (name == "local") out.is_local = value != "false";
   if (name == "last" || name == "slower_than") {
     const auto time = parse_duration(value);
     if (!time) return problem("a time with its unit, such as 250ms, 30s or 15m");
@@ -181,6 +179,8 @@ result<trace_query> parse_query(const http_fields& parameters) {
     const bool is_flag = name == "failed" || name == "local";
     if (is_flag && value != "true" && value != "false")
       return error{errc::bad_input, concat({name, ": expected true or false"})};
+    if (name == "failed") out.only_failed = value != "false";
+    if (name == "local") out.is_local = value != "false";
     if (auto problem = apply_parameter(name, value, out)) return problem;
   }
   return out;
@@ -205,7 +205,7 @@ result<json> make_report(report_kind kind, const trace_query& query, span_set sp
     case report_kind::show: out = trace_report(*named); break;
     case report_kind::latency: out = latency_json(traces); break;
     case report_kind::map: out = map_json(traces); break;
-    case report_kind::why:
+    case report_kind::cause:
       out = cause_json(named == traces.end() ? find_root_cause(traces)
                                              : find_root_cause(*named, traces));
   }
