@@ -14,7 +14,7 @@
 
 namespace troupe::tracing {
 
-enum class report_kind : std::uint8_t { list, show, latency, why, map };
+enum class report_kind : std::uint8_t { list, show, latency, cause, map };
 
 /// The parameters of a route.
 struct trace_query {

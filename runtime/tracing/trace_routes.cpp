@@ -10,7 +10,7 @@ result<std::string> answer(const span_search& search, std::optional<report_kind>
   const result<trace_query> query = parse_query(request.parameters);
   if (!query) return query.error();
   trace_query wanted = *query;
-  if (kind == report_kind::why) wanted.trace = {};  // The other traces tell what is usual.
+  if (kind == report_kind::cause) wanted.trace = {};  // The other traces tell what is usual.
   span_set spans = search(wanted);
   if (!kind) return to_json(to_otlp(spans.spans));
   const auto is_named = [&](const span& each) { return each.trace == query->trace; };
@@ -61,7 +61,7 @@ std::vector<http_route> trace_routes(const span_search& search) {
           "Returns where the time of requests goes, and what tells the slow ones from the others.",
           report_kind::latency, {last, service}),
       route("/v1/traces/why", "Returns where failures and delays begin, in order of suspicion.",
-            report_kind::why, {last, service, id(false)}),
+            report_kind::cause, {last, service, id(false)}),
       route("/v1/traces/map", "Returns which service calls which, and how often that fails.",
             report_kind::map, {last, service}),
       route("/v1/traces/export", "Returns the kept traces in the JSON of OTLP.", std::nullopt,

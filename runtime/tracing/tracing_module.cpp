@@ -103,7 +103,7 @@ class tracing_module final : public node_module, public tracing_handle {
 
   void save(bool /*was_ready*/) override { collector_->export_rest(); }
 
-  [[nodiscard]] root_cause why(duration last) override {
+  [[nodiscard]] root_cause find_cause(duration last) override {
     span_set found = search({.last = last});
     return find_root_cause(assemble(std::move(found.spans)));
   }

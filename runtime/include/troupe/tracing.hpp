@@ -57,7 +57,7 @@ struct root_cause {
 class tracing_handle : public interface {
  public:
   /// Where the failures and delays of this last time begin.
-  [[nodiscard]] virtual root_cause why(duration last) = 0;
+  [[nodiscard]] virtual root_cause find_cause(duration last) = 0;
   /// One trace as a waterfall in text. Returns `bad_input` if it is not kept.
   [[nodiscard]] virtual result<std::string> show(const trace_id& trace) = 0;
   /// The kept traces of this last time, in the JSON of OTLP.

@@ -201,7 +201,7 @@ void troupe::tracing_commands(cli::command_table& program) {
   add("latency", "Show where the time goes", "  troupe trace latency --service stock",
       report_kind::latency, "/v1/traces/latency", cli::print_latency);
   add("why", "Show where failures and delays begin",
-      "  troupe trace why --last 5m\n  troupe trace why --file traces.json", report_kind::why,
+      "  troupe trace why --last 5m\n  troupe trace why --file traces.json", report_kind::cause,
       "/v1/traces/why", cli::print_cause)
       .parameter("id", "only for this trace");
   remote_command& saved =
