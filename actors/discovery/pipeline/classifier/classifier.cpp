@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "actors/discovery/pipeline/classifier/evidence.hpp"
+#include "actors/discovery/pipeline/classifier/flow_network.hpp"
+#include "actors/discovery/pipeline/classifier/generic_text.hpp"
 
 namespace troupe::classifier {
 namespace {
@@ -63,6 +65,43 @@ void apply_threshold(verdict& answer, double threshold) {
   } else {
     answer.evidence.push_back(low_confidence_text(answer.confidence, threshold));
   }
+}
+
+// The calibration of a network has one input: the lead of a label over its rival.
+verdict network_verdict(const classifier_model& model, const flow_opening& opening,
+                        std::size_t min_bytes) {
+  verdict answer;
+  std::size_t bytes = 0;
+  for (const segment& each : model.network->segments_of(opening)) {
+    ++answer.segments_used;
+    answer.packets_used = std::max(answer.packets_used, each.packet);
+    for (int last = -1; const int byte : opening.payload(each))
+      bytes += std::exchange(last, byte) != byte ? 1U : 0U;
+  }
+  if (bytes < min_bytes) {
+    answer.evidence = {bytes == 0 ? "abstained: no payload" : too_few_bytes_text(bytes, min_bytes)};
+    return answer;
+  }
+  const std::vector<std::string>& labels = model.ensemble.labels;
+  const std::vector<float> scores = model.network->scores(opening);
+  std::vector<label_candidate> candidates;
+  for (std::size_t label = 0; label < labels.size(); ++label)
+    if (labels[label] != generic_text_label) candidates.push_back({label, {}});
+  std::ranges::stable_sort(candidates, {}, [&](const auto& each) { return -scores[each.label]; });
+  candidates.resize(std::min(candidates.size(), candidate_count));
+  for (label_candidate& each : candidates)
+    each.inputs[0] = scores[each.label] - scores[rival_of(scores, each.label)];
+  for (const auto& [confidence, candidate] :
+       rate_candidates(model.calibrator, candidates, opening.l4 == transport::none))
+    answer.candidates.push_back({labels[candidate.label], confidence});
+  if (const auto* variant = variant_of(answer.candidates.front().label, opening)) {
+    answer.candidates.front().label = variant->name;
+    answer.named_by = verdict::source::payload_and_port;
+  }
+  answer.confidence = answer.candidates.front().confidence;
+  answer.evidence = {"the highest score of a neural network"};
+  apply_threshold(answer, model.rule.threshold);
+  return answer;
 }
 
 struct label_support {
@@ -132,6 +171,7 @@ verdict flow_classifier::classify_trained(const flow_opening& opening) {
     return answer;
   }
   const auto min_bytes = (is_log ? 2 : 1) * decision_rule::min_bytes;
+  if (model_->network) return network_verdict(*model_, opening, min_bytes);
   const auto ports = uses_of(model_->ensemble.ports, opening);
   std::vector<rated_candidate> rated;
   for (scorer_.begin(opening);

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include <troupe/discovery/findings.hpp>
@@ -14,6 +15,8 @@
 #include "actors/discovery/pipeline/classifier/own_names.hpp"
 
 namespace troupe::classifier {
+
+struct flow_network;
 
 /// When a flow is named.
 struct decision_rule {
@@ -37,6 +40,8 @@ struct classifier_model {
   calibration calibrator;
   decision_rule rule;
   std::vector<own_name> own_names;  // They are kept in a file of their own.
+  // If there is one, it decides alone, and the ensemble has only its labels.
+  std::shared_ptr<const flow_network> network = {};
 };
 
 /// Names the protocol of a flow, or abstains. Reuse one classifier for many flows, one after

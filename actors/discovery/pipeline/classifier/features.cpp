@@ -125,8 +125,15 @@ void feature_set::add_message(std::span<const std::uint8_t> bytes, std::uint32_t
   ++message_index_;
 }
 
-bool feature_set::add(feature_group group, std::uint64_t position, std::uint64_t value) {
+inline bool feature_set::add(feature_group group, std::uint64_t position, std::uint64_t value,
+                             feature_extent extent) {
   const feature_key key = key_of(group, position, value);
+  if (origins_ != nullptr) [[unlikely]]
+    origins_->push_back({key, group, message_index_, extent});
+  return insert(group, key);
+}
+
+bool feature_set::insert(feature_group group, feature_key key) {
   const std::size_t mask = seen_.size() - 1;
   std::size_t slot = key & mask;
   while (seen_[slot] != 0) {
@@ -160,13 +167,14 @@ void feature_set::add_values() {
   for (const auto [offset, width] : anchors)
     if (message_index_ == 0 && offset + width <= size &&
         add(feature_group::anchored, (offset << 8U) | width,
-            big_endian(message_.subspan(offset, width))))
+            big_endian(message_.subspan(offset, width)), {offset, width}))
       mark_visible(feature_group::anchored, offset, width);
   for (std::size_t j = 0; j < std::min(size, paired_bytes); ++j)
     for (std::size_t i = 0; i < j; ++i)
-      add(feature_group::paired, (i << 8U) | j, (std::uint64_t{message_[i]} << 8U) | message_[j]);
+      add(feature_group::paired, (i << 8U) | j, (std::uint64_t{message_[i]} << 8U) | message_[j],
+          {i, j - i + 1, j - i});
   for (std::size_t i = 0; i + 3 <= std::min(size, trigram_bytes); ++i)
-    add(feature_group::trigram, 0, big_endian(message_.subspan(i, 3)));
+    add(feature_group::trigram, 0, big_endian(message_.subspan(i, 3)), {i, 3});
 }
 
 void feature_set::add_shapes() {
@@ -174,24 +182,25 @@ void feature_set::add_shapes() {
     std::uint64_t shape = 0;
     for (auto i = offset; i < std::min(offset + width, message_.size()); ++i)
       shape = shape * 4 + (message_[i] == 0 ? 1 : message_[i] <= 8 ? 2 : 3);
-    if (shape != 0) add(feature_group::shape, offset, shape);
+    if (shape != 0)
+      add(feature_group::shape, offset, shape, {offset, std::min(width, message_.size() - offset)});
   }
   for (std::size_t i = 0; i < std::min<std::size_t>(message_.size(), 4); ++i)
     for (const unsigned mask : {0xc0U, 0xf0U, 0x0fU, 0x38U, 0x07U})
-      add(feature_group::bits, (i << 8U) | mask, message_[i] & mask);
+      add(feature_group::bits, (i << 8U) | mask, message_[i] & mask, {i, 1});
 }
 
 void feature_set::add_lengths(std::uint32_t wire_bytes) {
-  add(feature_group::length, 1, wire_bytes);
-  add(feature_group::length, 2, (std::uint64_t{wire_bytes} << 8U) | message_[0]);
+  add(feature_group::length, 1, wire_bytes, {});
+  add(feature_group::length, 2, (std::uint64_t{wire_bytes} << 8U) | message_[0], {0, 1});
   add(feature_group::length, 3,
-      (std::uint64_t{std::bit_floor(wire_bytes)} << 8U) | (message_[0] & 0xf0U));
+      (std::uint64_t{std::bit_floor(wire_bytes)} << 8U) | (message_[0] & 0xf0U), {0, 1});
   for (std::size_t offset = 0; offset < length_offsets; ++offset) {
     for (std::size_t shape = 0; shape < integer_shapes.size(); ++shape) {
       const auto rest = uncounted_bytes(message_, offset, integer_shapes[shape], wire_bytes);
       if (!rest) continue;
       const std::uint64_t relation = (offset << 16U) | (shape << 8U) | *rest;
-      if (add(feature_group::length, 0, relation))
+      if (add(feature_group::length, 0, relation, {offset, integer_shapes[shape].width}))
         mark_visible(feature_group::length, offset, integer_shapes[shape].width);
     }
   }
@@ -202,7 +211,8 @@ void feature_set::add_words(std::size_t min_letters) {
   for (std::size_t start = 0, end = 0; start < text.size(); start = ++end) {
     while (end < text.size() && is_letter(text[end])) ++end;
     if (end - start >= min_letters &&
-        add(feature_group::word, 0, hash_ignoring_case(text.substr(start, end - start))))
+        add(feature_group::word, 0, hash_ignoring_case(text.substr(start, end - start)),
+            {start, std::min(end - start, max_word_bytes)}))
       mark_visible(feature_group::word, start, std::min(end - start, max_word_bytes));
   }
 }
@@ -213,10 +223,12 @@ void feature_set::add_lines() {
   const auto pattern = pattern_of(first_line);
   const auto add_end = [&](std::uint64_t kind, std::string_view whole, std::size_t size) {
     add(feature_group::line, kind,
-        hash_ignoring_case(whole.substr(whole.size() - std::min(size, whole.size()))));
+        hash_ignoring_case(whole.substr(whole.size() - std::min(size, whole.size()))),
+        {first_line.size() - std::min(size, whole.size()), std::min(size, whole.size())});
   };
   for (const std::size_t size : {2U, 3U, 5U})
-    add(feature_group::line, 0, hash_ignoring_case(pattern.substr(0, size)));
+    add(feature_group::line, 0, hash_ignoring_case(pattern.substr(0, size)),
+        {0, std::min(size, first_line.size())});
   if (first_line.size() < text.size()) {
     for (const std::size_t size : {1U, 5U, 9U}) add_end(1, first_line, size);
     for (const std::size_t size : {3U, 6U}) add_end(2, pattern, size);
@@ -225,10 +237,10 @@ void feature_set::add_lines() {
     const auto line = text.substr(0, text.find('\n'));
     const auto word_end = std::ranges::find_if(
         line, [](char c) { return !is_letter(c) && !is_digit(c) && c != '-' && c != '_'; });
+    const auto word = line.substr(0, static_cast<std::size_t>(word_end - line.begin()) + 1);
     if (!line.empty())
-      add(feature_group::line, 3,
-          hash_ignoring_case(
-              line.substr(0, static_cast<std::size_t>(word_end - line.begin()) + 1)));
+      add(feature_group::line, 3, hash_ignoring_case(word),
+          {message_.size() - text.size(), std::min(word.size(), max_word_bytes)});
     text.remove_prefix(std::min(line.size() + 1, text.size()));
   }
 }

@@ -33,11 +33,30 @@ struct visible_feature {
   std::span<const std::uint8_t> bytes;
 };
 
+/// Every `stride`-th of `width` bytes from `offset` on.
+struct feature_extent {
+  std::size_t offset = 0;
+  std::size_t width = 0;
+  std::size_t stride = 1;
+};
+
+/// One occurrence of a feature, and the bytes that it was made from.
+struct feature_origin {
+  feature_key key = 0;
+  feature_group group = feature_group::anchored;
+  std::size_t message = 0;
+  feature_extent extent;
+};
+
 /// Collects the distinct features of one flow, message by message. Reuse one set for many flows: it
 /// keeps its memory and soon stops allocating.
 class feature_set {
  public:
   feature_set();
+  /// Appends every occurrence of a feature to `origins`, which must outlive the set.
+  explicit feature_set(std::vector<feature_origin>& origins) : feature_set() {
+    origins_ = &origins;
+  }
 
   void restart();
 
@@ -55,7 +74,8 @@ class feature_set {
 
  private:
   /// Returns whether the feature is new.
-  bool add(feature_group group, std::uint64_t position, std::uint64_t value);
+  bool add(feature_group group, std::uint64_t position, std::uint64_t value, feature_extent extent);
+  bool insert(feature_group group, feature_key key);
   /// Notes where the latest feature of a group can be seen in the current message.
   void mark_visible(feature_group group, std::size_t offset, std::size_t width);
   void add_values();
@@ -70,6 +90,7 @@ class feature_set {
   std::vector<visible_feature> visible_;
   std::vector<feature_key> seen_;  // a hash table with open addressing; 0 marks a free slot
   std::size_t seen_count_ = 0;
+  std::vector<feature_origin>* origins_ = nullptr;
 };
 
 /// Returns whether the first 16 bytes are text.

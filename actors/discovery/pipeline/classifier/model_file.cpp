@@ -11,12 +11,15 @@
 #include <system_error>
 #include <utility>
 
+#include "actors/discovery/pipeline/classifier/flow_network.hpp"
 #include "actors/discovery/pipeline/classifier/model_bytes.hpp"
 
 namespace troupe::classifier {
 namespace {
 
 constexpr std::array<char, 8> magic{'T', 'R', 'O', 'U', 'P', 'E', 'C', 'L'};
+// The body of this layout has name, labels, kind of network, weights and calibration.
+constexpr std::uint32_t network_file_version = 3;
 constexpr std::size_t header_bytes = 36;
 constexpr std::size_t max_stored_labels = 255;
 
@@ -100,7 +103,7 @@ bool get_services(model_reader& reader, std::size_t labels, ensemble_model& ense
 
 bool get_calibration(model_reader& reader, std::size_t labels, classifier_model& model) {
   model.ensemble.expected_votes = reader.get_all<float>(labels);
-  model.calibrator.weights = reader.get_all<double>(label_candidate::input_count);
+  model.calibrator.weights = reader.get_all<double>(model.network ? 1 : label_candidate::input_count);
   model.calibrator.bias = reader.get<double>();
   model.rule = reader.get<decision_rule>();
   return reader.good() &&
@@ -150,16 +153,44 @@ result<classifier_model> decode_body(std::span<const std::uint8_t> bytes) {
   return model;
 }
 
+void put_network(model_writer& writer, const classifier_model& model) {
+  writer.put(static_cast<std::uint32_t>(model.ensemble.labels.size()));
+  for (const std::string& label : model.ensemble.labels) writer.put_text(label);
+  writer.put(static_cast<std::uint8_t>(model.network->body.index()));
+  writer.put_all(std::span<const float>(model.network->weights()));
+}
+
+result<classifier_model> decode_network(std::span<const std::uint8_t> bytes) {
+  model_reader reader(bytes);
+  classifier_model model;
+  model.name = reader.get_text();
+  std::vector<std::string>& labels = model.ensemble.labels;
+  const auto count = reader.get<std::uint32_t>();
+  while (count <= max_stored_labels && labels.size() < count) labels.push_back(reader.get_text());
+  if (labels.size() < 2 ||
+      std::ranges::adjacent_find(labels, std::ranges::greater_equal{}) != labels.end())
+    return invalid_model("classifier model: its labels do not hold");
+  const auto kind = reader.get<std::uint8_t>();
+  flow_network net = kind == 0 ? flow_network{convolution::network_for(count)}
+                               : flow_network{recurrent_network(count)};
+  const auto weights = reader.get_all<float>(net.weights().size());
+  if (kind > 1 || !reader.good() ||
+      !std::ranges::all_of(weights, [](float weight) { return std::abs(weight) < 1000; }))
+    return invalid_model("classifier model: its network does not hold");
+  net.set_weights(weights);
+  model.network = std::make_shared<const flow_network>(std::move(net));
+  if (!get_calibration(reader, 0, model))
+    return invalid_model("classifier model: its calibration does not hold");
+  if (!reader.at_end()) return invalid_model("classifier model: there are bytes behind its end");
+  return model;
+}
+
 error with_path(error error, const std::string& path) {
   error.text = path + ": " + error.text;
   return error;
 }
 
-}  // namespace
-
-std::vector<std::uint8_t> encode_model(const classifier_model& model) {
-  model_writer inner;
-  inner.put_text(model.name);
+void put_ensemble(model_writer& inner, const classifier_model& model) {
   put_labels(inner, model.ensemble);
   put_vocabulary(inner, model.ensemble.vocab);
   put_patterns(inner, model.ensemble);
@@ -169,6 +200,14 @@ std::vector<std::uint8_t> encode_model(const classifier_model& model) {
   inner.put_all(std::span(model.ensemble.ports));
   inner.put_all(std::span(model.ensemble.transports));
   inner.put_all(std::span(model.ensemble.expected_votes));
+}
+
+}  // namespace
+
+std::vector<std::uint8_t> encode_model(const classifier_model& model) {
+  model_writer inner;
+  inner.put_text(model.name);
+  (model.network ? put_network : put_ensemble)(inner, model);
   inner.put_all(std::span(model.calibrator.weights));
   inner.put(model.calibrator.bias);
   inner.put(model.rule);
@@ -176,7 +215,7 @@ std::vector<std::uint8_t> encode_model(const classifier_model& model) {
   const XXH128_hash_t hash = hash_of(bytes);
   model_writer file;
   file.put(magic);
-  file.put(model_file_version);
+  file.put(model.network ? network_file_version : model_file_version);
   file.put(static_cast<std::uint64_t>(bytes.size()));
   file.put(static_cast<std::uint64_t>(hash.low64));
   file.put(static_cast<std::uint64_t>(hash.high64));
@@ -192,10 +231,10 @@ result<classifier_model> decode_model(std::span<const std::uint8_t> file) {
   const auto low = header.get<std::uint64_t>();
   const auto high = header.get<std::uint64_t>();
   if (!header.good()) return invalid_model("classifier model: cut off in its header");
-  if (version != model_file_version) {
+  if (version != model_file_version && version != network_file_version) {
     return invalid_model("classifier model of layout " + std::to_string(version) +
-                         ", this program reads " + std::to_string(model_file_version) +
-                         ": train it again");
+                         ", this program reads " + std::to_string(model_file_version) + " and " +
+                         std::to_string(network_file_version) + ": train it again");
   }
   const auto bytes = file.subspan(header_bytes);
   if (size != bytes.size()) {
@@ -206,7 +245,7 @@ result<classifier_model> decode_model(std::span<const std::uint8_t> file) {
   if (hash.low64 != low || hash.high64 != high) {
     return invalid_model("classifier model: damaged, its bytes do not have the hash in its header");
   }
-  return decode_body(bytes);
+  return version == network_file_version ? decode_network(bytes) : decode_body(bytes);
 }
 
 result<classifier_model> load_model(const std::string& path) {

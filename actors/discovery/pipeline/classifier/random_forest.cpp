@@ -12,8 +12,10 @@ namespace {
 
 constexpr int splits_tried = 24;
 
-using attributes = std::array<std::int16_t, 55>;
+using attributes = message_attributes;
 using tree_node = random_forest::node;
+
+}  // namespace
 
 // The first ten bytes are there twice, so that they are tried more often. A byte that is missing is -1.
 attributes attributes_of(std::span<const std::uint8_t> bytes, std::uint32_t wire_bytes) {
@@ -35,6 +37,8 @@ attributes attributes_of(std::span<const std::uint8_t> bytes, std::uint32_t wire
   }
   return values;
 }
+
+namespace {
 
 std::vector<attributes> first_messages(const flow_opening& opening) {
   std::vector<attributes> messages;

@@ -29,6 +29,13 @@ struct random_forest {
   [[nodiscard]] bool is_valid(std::size_t label_count) const;
 };
 
+/// What the trees read of a message: its size, whether it is text, its number of zeros, bytes 0 to 31, and for
+/// each of the first ten bytes itself and the size less it.
+using message_attributes = std::array<std::int16_t, 55>;
+
+[[nodiscard]] message_attributes attributes_of(std::span<const std::uint8_t> bytes,
+                                               std::uint32_t wire_bytes);
+
 /// The same examples give the same forest.
 [[nodiscard]] random_forest learn_forest(std::span<const opening_example> examples);
 

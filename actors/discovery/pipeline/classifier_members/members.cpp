@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <cmath>
+#include <numeric>
+
+#include "actors/discovery/pipeline/classifier/flow_network.hpp"
 
 namespace troupe::classifier {
 namespace {
@@ -18,7 +21,8 @@ std::string_view extend_trial(trial& trial, const labelled_flow& flow, const mem
   for (auto& point : trial.decision_points) {
     auto opening = flow.view();
     opening.segments = opening.segments.first(point.segments);
-    const auto probabilities = model(opening);
+    auto probabilities = model ? model->scores(opening) : std::vector<float>(labels.size());
+    apply_softmax(probabilities);
     best = labels[static_cast<std::size_t>(std::ranges::max_element(probabilities) -
                                            probabilities.begin())];
     for (auto& candidate : point.candidates) {
@@ -29,7 +33,44 @@ std::string_view extend_trial(trial& trial, const labelled_flow& flow, const mem
   return best;
 }
 
+// Adds the two best labels of each test flow.
+void add_leads(std::vector<calibration_example>& leads, const flow_network& net,
+               std::span<const opening_example> tests) {
+  for (const opening_example& test : tests) {
+    const std::vector<float> scores = net.scores(test.opening);
+    const auto best = static_cast<std::size_t>(std::ranges::max_element(scores) - scores.begin());
+    const std::size_t rival = rival_of(scores, best);
+    leads.push_back({{scores[best] - scores[rival]}, best == test.label});
+    leads.push_back({{scores[rival] - scores[best]}, rival == test.label});
+  }
+}
+
 }  // namespace
+
+result<classifier_model> train_alone(std::span<const labelled_flow> flows, member_trainer train,
+                                     const training_options& options) {
+  classifier_model model;
+  model.name = options.name;
+  const auto& labels = model.ensemble.labels = labels_of(flows);
+  if (labels.size() < 2 || labels.size() > 255)
+    return error{errc::bad_input, "training needs flows of 2 to 255 labels"};
+  std::vector<fold> folds = source_folds(flows, 2, options.seed);
+  folds.push_back(left_out_label_folds(flows, options.left_out_groups, options.seed).front());
+  rng random(options.seed);
+  std::vector<calibration_example> leads;
+  for (std::size_t done = 0; const fold& each : folds) {
+    if (const auto examples = examples_of(flows, each.training, labels); !examples.empty())
+      add_leads(leads, *train(examples, labels.size(), random),
+                examples_of(flows, each.test, labels));
+    if (options.on_progress) options.on_progress(++done, folds.size());
+  }
+  if (leads.empty()) return error{errc::bad_input, "training needs payload of at least 2 captures"};
+  model.calibrator = learn_calibration(leads);
+  std::vector<std::uint32_t> all(flows.size());
+  std::iota(all.begin(), all.end(), 0);
+  model.network = train(examples_of(flows, all, labels), labels.size(), random);
+  return model;
+}
 
 void remove_forest(trial_set& set) {
   for (auto& trial : set.trials)
@@ -53,7 +94,7 @@ double add_member(trial_set& set, member_trainer train, const training_options& 
   double right = 0;
   for (std::size_t number = 0; number < set.folds.size(); ++number) {
     const auto examples = examples_of(set.flows, set.folds[number].training, labels);
-    member_model model = [&](const flow_opening&) { return std::vector<float>(labels.size()); };
+    member_model model;
     if (!examples.empty()) model = train(examples, labels.size(), random);
     for (auto& trial : set.trials) {
       if (trial.fold != number) continue;

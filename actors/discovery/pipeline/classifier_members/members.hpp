@@ -8,8 +8,7 @@
 
 namespace troupe::classifier {
 
-/// Returns a probability for each label.
-using member_model = std::function<std::vector<float>(const flow_opening&)>;
+using member_model = std::shared_ptr<const flow_network>;
 using member_trainer = member_model (*)(std::span<const opening_example> examples,
                                         std::size_t label_count, rng& random);
 
@@ -17,9 +16,15 @@ using member_trainer = member_model (*)(std::span<const opening_example> example
 [[nodiscard]] member_model train_convolutional(std::span<const opening_example> examples,
                                                std::size_t label_count, rng& random);
 
-/// A recurrent network (Elman, 1990) with one step for each packet.
+/// A recurrent network (Elman, 1990) with one step for each packet, and attention over them.
 [[nodiscard]] member_model train_recurrent(std::span<const opening_example> examples,
                                            std::size_t label_count, rng& random);
+
+/// Returns a classifier in which a member decides alone. Its confidence is calibrated on two folds that
+/// leave sources out, and one that leaves labels out.
+[[nodiscard]] result<classifier_model> train_alone(std::span<const labelled_flow> flows,
+                                                   member_trainer train,
+                                                   const training_options& options);
 
 /// Trains a member in each fold, and adds its probabilities to the inputs of every candidate. Returns the
 /// fraction of the known flows of left-out sources for which its own best label is right.
