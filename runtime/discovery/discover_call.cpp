@@ -54,7 +54,9 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
     if (memo_key_) known_ = node_->memo->find(*memo_key_, started_);
     if (auto error = known_ ? recall() : decode()) return reject_body(error);
     if (auto error = check_deadline()) return respond_(error_response(error));
-    if (!cluster_) return run_locally();
+    if (auto error = check_additions()) return respond_(error_response(error));
+    // Another node may lack a step, and one of an older release would ignore the request for it.
+    if (!cluster_ || !body_.additions.empty()) return run_locally();
     respond_.expire_at(deadline_ + stuck_node_grace);
     cluster_->forward(request_, body_, deadline_,
                       [self = shared_from_this()](std::optional<http_response> response) {
@@ -81,7 +83,7 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
     // This function counts as well, so that it can respond itself if the cache has all results.
     unanswered_ = answer_.groups.size() + 1;
     for (std::size_t count = 0; count < max_parallel_groups; ++count) discover_next_group();
-    if (--unanswered_ == 0) return respond();
+    if (--unanswered_ == 0) return complete();
     respond_.expire_at(std::max(deadline_, node_->clock->now()) + stuck_node_grace);
   }
 
@@ -105,6 +107,15 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
         response.headers.push_back(std::move(header));
     }
     respond_(std::move(response));
+  }
+
+  [[nodiscard]] error check_additions() const {
+    for (const wire::addition_kind kind : body_.additions) {
+      if (node_->additions->contains(kind)) continue;
+      return {errc::bad_input, concat({"this node has no module that makes the ",
+                                       wire::addition_members[static_cast<std::size_t>(kind)]})};
+    }
+    return {};
   }
 
   error check_deadline() {
@@ -200,11 +211,19 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
     return {};
   }
 
+  void add_group(traffic_group_ptr input) {
+    if (!body_.additions.empty()) originals_.push_back(input);
+    for (const wire::addition_kind kind : body_.additions) {
+      if (const auto& prepare = node_->additions->at(kind).prepare) input = prepare(input);
+    }
+    answer_.groups.emplace_back().input = std::move(input);
+  }
+
   void select_groups() {
     const auto& names = body_.groups;
     for (const auto& input : inputs_) {
       const bool is_wanted = names.empty() || std::ranges::find(names, input->name) != names.end();
-      if (is_wanted && !input->messages.empty()) answer_.groups.emplace_back().input = input;
+      if (is_wanted && !input->messages.empty()) add_group(input);
     }
     if (!answer_.groups.empty() || answer_.error) return;
     answer_.error = {errc::bad_input, names.empty()
@@ -254,14 +273,46 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
     if (models_) models_->add(answer_.groups[index].input, outcome);
     answer_.groups[index].outcome = std::move(outcome);
     if (--unanswered_ == 0) {
-      respond_.resume([self = shared_from_this()] { self->respond(); });
+      respond_.resume([self = shared_from_this()] { self->complete(); });
     } else if (next_group_ < answer_.groups.size()) {
       respond_.resume([self = shared_from_this()] { self->discover_next_group(); });
     }
   }
 
-  void respond() {
+  void complete() {
     if (models_) models_->finish();
+    if (!body_.additions.empty())
+      respond_.expire_at(std::max(deadline_, node_->clock->now()) + stuck_node_grace);
+    run_additions();
+  }
+
+  // Runs one step at a time: the first kind for all groups, and then the next one.
+  void run_additions() {
+    const std::size_t groups = answer_.groups.size();
+    while (next_addition_ < groups * body_.additions.size()) {
+      const auto kind =
+          *std::next(body_.additions.begin(), static_cast<std::ptrdiff_t>(next_addition_ / groups));
+      const std::size_t index = next_addition_++ % groups;
+      if (!answer_.groups[index].outcome) continue;
+      unanswered_ = 2;  // This function goes on itself if the step calls back at once.
+      node_->additions->at(kind).run(
+          {.original = originals_[index],
+           .group = answer_.groups[index],
+           .deadline = deadline_,
+           .seed = body_.seed.value_or(settings_->node.seed),
+           .versions = models_},
+          std::bind_front(&discover_call::finish_addition, shared_from_this(), index, kind));
+      if (--unanswered_ != 0) return;
+    }
+    respond();
+  }
+
+  void finish_addition(std::size_t index, wire::addition_kind kind, result<wire::addition> added) {
+    answer_.groups[index].additions[kind] = addition_or_missing(kind, std::move(added));
+    if (--unanswered_ == 0) respond_.resume([self = shared_from_this()] { self->run_additions(); });
+  }
+
+  void respond() {
     const auto error = overall_error();
     if (!answer_.error) answer_.error = error;
     send({.status = http_status_of(error.code),
@@ -273,7 +324,7 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
   // Only a request that the cache has answered is remembered, because most others never come again.
   [[nodiscard]] std::string encode() {
     if (known_ && known_->response.fits(answer_)) return known_->response.body_for(answer_);
-    if (!memo_key_ || !encoded_response::is_reusable(answer_))
+    if (!memo_key_ || !body_.additions.empty() || !encoded_response::is_reusable(answer_))
       return wants_binary_ ? wire::to_protobuf(answer_) : wire::to_json(answer_, false);
     known_ = std::make_shared<const request_memo::entry>(
         request_memo::entry{std::move(body_), encoded_response(answer_, wants_binary_)});
@@ -306,6 +357,8 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
   wire::discover_body body_;
   std::vector<traffic_group_ptr> inputs_;
   wire::discover_response answer_;
+  std::vector<traffic_group_ptr> originals_;  // by group of the answer, if it gets additions
+  std::size_t next_addition_ = 0;
   std::atomic<std::size_t> next_group_ = 0;
   std::atomic<std::size_t> unanswered_ = 0;
 };

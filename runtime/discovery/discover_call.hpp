@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 
+#include "runtime/discovery/additions.hpp"
 #include "runtime/discovery/wire/discover_body.hpp"
 
 namespace troupe::detail {
@@ -47,6 +48,7 @@ struct discovery_backend {
   std::shared_ptr<request_memo> memo = {};  // may be null
   // See `model_versions::choose`. It is empty in a node without the registry.
   std::function<result<std::shared_ptr<model_calls>>(const discovery_request&)> choose_models = {};
+  std::shared_ptr<const addition_steps> additions = std::make_shared<addition_steps>();
 };
 
 /// Handles POST /v1/discover. It reads the capture on the calling thread, and returns without waiting

@@ -3,10 +3,13 @@
 #include <algorithm>
 #include <chrono>
 
+#include "actors/explanation/decision_json.hpp"
 #include "runtime/discovery/cluster_forwarding.hpp"
 #include "runtime/discovery/discovery_health.hpp"
 #include "runtime/discovery/discovery_routes.hpp"
+#include "runtime/discovery/explanation_step.hpp"
 #include "runtime/discovery/gateway_branch.hpp"
+#include "runtime/discovery/loaded_versions.hpp"
 #include "runtime/discovery/module_metrics.hpp"
 #include "runtime/discovery/pending_answer.hpp"
 
@@ -59,10 +62,13 @@ discovery_module::discovery_module(const module_context& node, const node_parts&
                  .outcomes = outcome_metrics(parts_.node_metrics),
                  .log = parts_.log,
                  .boot = parts.boot,
-                 .clock = clock_}),
+                 .clock = clock_,
+                 .traces = node.parts.traces,
+                 .rules = rules_}),
       cache_(parts_.settings.cache, parts.warm_from != nullptr, node.actors, parts_.directory,
              parts_.log),
       breakers_(node.actors, parts_.directory, parts_.log) {
+  if (parts_.stages) parts_.stages = rules_->extend(*parts_.stages);
   requests_.bypass_cache(make_rate_limiter(settings_->rate_limit) != nullptr);
   parts_.breaker_changed = [availability = availability_, clock = clock_,
                             notify = parts.breaker_changed](
@@ -74,6 +80,13 @@ discovery_module::discovery_module(const module_context& node, const node_parts&
     gate_ = rollouts->gate("discovery", true);
   if (auto* registry = node.find_if_present<model_registry>())
     offer_models_ = [registry, node, parts] { return model_versions(*registry, node, parts); };
+  (*additions_)[wire::addition_kind::explanation].run =
+      [this, configured = explanation::explanation_context{parts.classifier, parts.grammar}](
+          const addition_request& request, const addition_callback& done) {
+        explanation::explanation_context context = configured;
+        if (request.versions) versions_->loaded().apply(*request.versions, context);
+        done(wire::addition{to_json(explain_in_time(request, context, *clock_))});
+      };
   parts_.warmed = cache_.warming_reporter();
   define_module_metrics(
       *parts_.node_metrics,
@@ -151,7 +164,8 @@ discovery_backend discovery_module::local_backend() {
       .clock = clock_,
       .discover_with_short_deadline =
           std::bind_front(&request_dispatcher::discover_with_short_deadline, &requests_),
-      .memo = cache_.memo()};
+      .memo = cache_.memo(),
+      .additions = additions_};
   if (offer_models_ || versions_) backend.choose_models = choose_models;
   return backend;
 }

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "runtime/discovery/added_rules.hpp"
 #include "runtime/discovery/breaker_registry.hpp"
 #include "runtime/discovery/discover_call.hpp"
 #include "runtime/discovery/discovery_parts.hpp"
@@ -24,12 +25,21 @@
 namespace troupe::detail {
 
 /// Protocol discovery as a module of a node.
-class discovery_module final : public node_module, public discovery_handle {
+class discovery_module final : public node_module,
+                               public discovery_handle,
+                               public validator_hook,
+                               public addition_hook {
  public:
   discovery_module(const module_context& node, const node_parts& parts);
 
   void discover(discovery_request request, std::function<void(discovery_outcome)> done) override;
   [[nodiscard]] pending_answer discover(discovery_request request) override;
+  void set_message_rules(std::shared_ptr<const message_rules> rules) override {
+    rules_->set(std::move(rules));
+  }
+  void set_addition(wire::addition_kind kind, addition_step step) override {
+    (*additions_)[kind] = std::move(step);
+  }
   [[nodiscard]] discovery_backend local_backend();
   /// From now on, requests over HTTP are shared with the other nodes.
   void join(discovery_cluster others);
@@ -67,6 +77,8 @@ class discovery_module final : public node_module, public discovery_handle {
   std::shared_ptr<const discovery_cluster> cluster_;
   std::shared_ptr<stage_availability> availability_;
   std::string model_note_;  // see node_parts
+  std::shared_ptr<added_rules> rules_ = std::make_shared<added_rules>();
+  std::shared_ptr<addition_steps> additions_ = std::make_shared<addition_steps>();
   discovery_parts parts_;
   request_dispatcher requests_;
   node_cache cache_;

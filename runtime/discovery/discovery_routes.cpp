@@ -79,6 +79,18 @@ std::vector<http_parameter> discover_parameters() {
                       "exported parsers.",
        .type = "boolean",
        .choices = {"true", "false"}},
+      {.name = "explain",
+       .description = "Adds `explanation`: what the models looked at.",
+       .type = "boolean",
+       .example = "false"},
+      {.name = "assess",
+       .description = "Adds `assessment`: what the traffic shows about its security.",
+       .type = "boolean",
+       .example = "false"},
+      {.name = "summary",
+       .description = "Adds `summary`: the result in a paragraph.",
+       .type = "boolean",
+       .example = "false"},
   };
 }
 

@@ -26,6 +26,7 @@ class model_calls {
 
   /// "classifier=2.0, grammar=configured"
   [[nodiscard]] std::string text() const;
+  [[nodiscard]] const choices& chosen() const { return chosen_; }
   /// Makes a request use these versions.
   void apply_to(discovery_request& request) const;
   /// Notes the outcome of one such request, and sends its copies to shadows.

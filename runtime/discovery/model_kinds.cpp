@@ -7,6 +7,7 @@
 
 #include <algorithm>
 
+#include "actors/discovery/pipeline/classifier/flow_network.hpp"
 #include "actors/discovery/pipeline/classifier/model_file.hpp"
 #include "actors/discovery/pipeline/formats/format_identity.hpp"
 #include "actors/discovery/pipeline/statistics/statistics.hpp"
@@ -36,10 +37,14 @@ struct model_worker {
   }
 };
 
-service_definition workers_for(const module_context& node, worker::stage_table stages) {
+service_definition workers_for(const module_context& node, worker::stage_table stages,
+                               const std::shared_ptr<loaded_versions>& loaded = {},
+                               const std::weak_ptr<const void>& model = {}) {
   const auto make = [table = std::make_shared<const worker::stage_table>(std::move(stages)),
                      metrics = node.parts.node_metrics, clock = node.actors.clock(),
-                     priority = node.parts.settings.compute.priority](worker_context&) {
+                     priority = node.parts.settings.compute.priority, loaded,
+                     model](worker_context& context) {
+    if (loaded) loaded->add(context.path, model);
     if (clock->may_wait()) set_thread_priority(priority);  // A simulation has no thread for it.
     return model_worker{table, std::make_shared<worker::stage_metrics>(metrics->registry())};
   };
@@ -125,6 +130,7 @@ model_size size_of(const classifier::classifier_model& model) {
                         parts.votes.sightings().size() * sizeof(classifier::label_votes) +
                         parts.ridge.scales().size_bytes() + parts.ridge.weights().size_bytes() +
                         std::span(parts.forest.nodes).size_bytes();
+  if (model.network) bytes += model.network->weights().size() * sizeof(float);
   for (const classifier::own_name& name : model.own_names) {
     for (const classifier::signature& each : name.signatures)
       bytes += std::span(each.features).size_bytes();
@@ -155,7 +161,8 @@ stage_job job_for(stage_id stage, traffic_group_ptr input,
 }
 
 model_kind classifier_kind(const module_context& node,
-                           const std::shared_ptr<const classifier::classifier_model>& configured) {
+                           const std::shared_ptr<const classifier::classifier_model>& configured,
+                           const std::shared_ptr<loaded_versions>& loaded) {
   own_model own =
       own_model_of(node, stage_id::classifier, worker::make_stage_table(configured, nullptr));
   if (configured) own.size = size_of(*configured);
@@ -167,18 +174,20 @@ model_kind classifier_kind(const module_context& node,
       files.push_back({"names.model", classifier::encode_own_names(configured->own_names)});
     return files;
   };
-  const auto load = [node, configured](const model_files& files) -> result<loaded_model> {
+  const auto load = [node, configured, loaded](const model_files& files) -> result<loaded_model> {
     auto model = configured ? classifier_in(files, configured->own_names) : classifier_in(files);
     if (!model) return model.error();
     const auto shared = std::make_shared<const classifier::classifier_model>(*std::move(model));
-    return loaded_model{workers_for(node, worker::make_stage_table(shared, nullptr)),
-                        size_of(*shared)};
+    return loaded_model{
+        workers_for(node, worker::make_stage_table(shared, nullptr), loaded, shared),
+        size_of(*shared)};
   };
   return {"classifier", load, std::move(own)};
 }
 
 model_kind grammar_kind(const module_context& node,
-                        const std::shared_ptr<const grammar::grammar_model>& configured) {
+                        const std::shared_ptr<const grammar::grammar_model>& configured,
+                        const std::shared_ptr<loaded_versions>& loaded) {
   own_model own =
       own_model_of(node, stage_id::grammar, worker::make_stage_table(nullptr, configured));
   if (configured) own.size = size_of(*configured);
@@ -186,12 +195,13 @@ model_kind grammar_kind(const module_context& node,
     if (!configured) return missing_model();
     return model_files{{"grammar.model", grammar::encode_grammar_model(*configured)}};
   };
-  const auto load = [node](const model_files& files) -> result<loaded_model> {
+  const auto load = [node, loaded](const model_files& files) -> result<loaded_model> {
     auto model = grammar_in(files);
     if (!model) return model.error();
     const auto shared = std::make_shared<const grammar::grammar_model>(*std::move(model));
-    return loaded_model{workers_for(node, worker::make_stage_table(nullptr, shared)),
-                        size_of(*shared)};
+    return loaded_model{
+        workers_for(node, worker::make_stage_table(nullptr, shared), loaded, shared),
+        size_of(*shared)};
   };
   return {"grammar", load, std::move(own)};
 }

@@ -36,8 +36,9 @@ result<pinned_versions> pins_in(std::string_view text) {
 
 model_versions::model_versions(model_registry& registry, const module_context& node,
                                const node_parts& configured)
-    : choosers_{registry.add_kind(classifier_kind(node, configured.classifier)),
-                registry.add_kind(grammar_kind(node, configured.grammar))},
+    : loaded_(std::make_shared<loaded_versions>()),
+      choosers_{registry.add_kind(classifier_kind(node, configured.classifier, loaded_)),
+                registry.add_kind(grammar_kind(node, configured.grammar, loaded_))},
       has_cache_(node.parts.settings.cache.enabled) {}
 
 result<std::shared_ptr<model_calls>> model_versions::choose(

@@ -11,6 +11,8 @@
 
 namespace troupe::detail {
 
+class loaded_versions;
+
 /// Offers discovery's models to the registry. Each of their versions is a service that runs one stage; the
 /// configured one stays with the workers of that stage. Thread-safe.
 class model_versions {
@@ -21,8 +23,10 @@ class model_versions {
 
   /// Chooses by the version, the routing key, the mode and the budget of the request.
   [[nodiscard]] result<std::shared_ptr<model_calls>> choose(const discovery_request& request) const;
+  [[nodiscard]] const loaded_versions& loaded() const { return *loaded_; }
 
  private:
+  std::shared_ptr<loaded_versions> loaded_;
   std::array<version_chooser, model_stages.size()> choosers_;
   bool has_cache_;
 };

@@ -1,7 +1,8 @@
 #include <CLI/CLI.hpp>
 
 #include "runtime/discovery/cli/commands.hpp"
-#include "runtime/discovery/cli/sinks.hpp"
+#include "runtime/discovery/cli/explained_flows.hpp"
+#include "runtime/discovery/models.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -13,6 +14,7 @@ struct classify_request {
   std::string format = "text";
   std::string target;
   std::string color = "auto";
+  bool explain = false;
   settings_request settings;
 };
 
@@ -50,8 +52,14 @@ exit_code classify(const classify_request& request, console& io) {
   // Nothing is cut for a program or a file.
   constexpr std::size_t unlimited_width = 1000;
   if (!io.out_is_terminal || !flow_output.is_stream()) style.width = unlimited_width;
-  const auto sink = request.format == "jsonl" ? flow_lines_sink(std::move(flow_output))
-                                              : flow_table_sink(std::move(flow_output), style);
+  const auto model =
+      request.explain ? detail::configured_classifier_model(settings.values) : nullptr;
+  if (!model) {
+    print_error(io, model.error().text);
+    return exit_code::usage;
+  }
+  const auto sink =
+      explained_flows_sink(std::move(flow_output), style, request.format == "jsonl", *model);
   return session(io, settings.values, parameters).run(request.files, *sink);
 }
 
@@ -70,6 +78,7 @@ void add_classify_command(CLI::App& program, chosen_command& chosen) {
   command.add_option("--color", request->color, "Colours in the table")
       ->check(CLI::IsMember({"auto", "always", "never"}))
       ->capture_default_str();
+  command.add_flag("--explain", request->explain, "Add what the model looked at in each flow");
   add_settings_options(command, request->settings);
   command.callback(
       [request, &chosen] { chosen = [request](console& io) { return classify(*request, io); }; });

@@ -1,12 +1,17 @@
+#include "runtime/discovery/cli/discover_command.hpp"
+
 #include <CLI/CLI.hpp>
 #include <map>
 #include <set>
 
+#include "actors/explanation/decision_json.hpp"
 #include "runtime/config/units.hpp"
 #include "runtime/discovery/cli/commands.hpp"
 #include "runtime/discovery/cli/hints.hpp"
 #include "runtime/discovery/cli/refine_group.hpp"
+#include "runtime/discovery/cli/report/explanation_report.hpp"
 #include "runtime/discovery/cli/sinks.hpp"
+#include "runtime/discovery/explanation_step.hpp"
 #include "runtime/discovery/models.hpp"
 #include "runtime/discovery/wire/discover_body.hpp"
 
@@ -31,6 +36,15 @@ struct discover_request {
   std::vector<std::string> hints;
   std::string hints_file;
   settings_request settings;
+  std::vector<discover_extension> extensions;
+};
+
+struct discover_app : CLI::App {
+  explicit discover_app(CLI::App& program)
+      : App("Find out the format, protocol and validity of captured traffic", "discover",
+            &program) {}
+
+  std::shared_ptr<discover_request> request = std::make_shared<discover_request>();
 };
 
 constexpr const char* discover_examples =
@@ -49,7 +63,7 @@ constexpr const char* discover_examples =
     "-40\n\n";
 
 std::unique_ptr<result_sink> sink_for(const discover_request& request, output output,
-                                      const console& io) {
+                                      const style& style) {
   const bool several = request.files.size() > 1;
   if (request.format == "json") return json_sink(std::move(output), several);
   if (request.format == "score") return score_sink(std::move(output), several);
@@ -60,11 +74,24 @@ std::unique_ptr<result_sink> sink_for(const discover_request& request, output ou
                                                             {"dot", export_target::state_machine}};
   if (const auto kind = exports.find(request.format); kind != exports.end())
     return export_sink(std::move(output), kind->second);
-  const bool to_terminal = output.is_stream();
-  auto style = style_for(io, request.color == "auto" && !to_terminal ? "never" : request.color);
-  style.show_all = request.full;
-  style.explain = request.explain;
   return text_sink(std::move(output), style);
+}
+
+error add_explanation(const options& settings, const style& style,
+                      discovery_parameters& parameters) {
+  const auto formats = detail::configured_grammar_model(settings);
+  if (!formats) return formats.error();
+  const auto names = detail::configured_classifier_model(settings);
+  if (!names) return names.error();
+  explanation::explanation_context context{*names, parameters.stored ? nullptr : *formats};
+  if (style.show_all) context.max_format_decisions = 256;
+  parameters.additions[wire::addition_kind::explanation].run =
+      [context, style](const detail::addition_request& request,
+                       const detail::addition_callback& done) {
+        const auto explained = detail::explain_in_time(request, context, thread_clock());
+        done(wire::addition{to_json(explained), explanation_report(explained, style)});
+      };
+  return {};
 }
 
 exit_code discover(const discover_request& request, console& io) {
@@ -107,16 +134,35 @@ exit_code discover(const discover_request& request, console& io) {
     if (!model) return reject(model.error().text);
     parameters.grammar = *std::move(model);
   }
-  const auto sink = sink_for(request, *std::move(opened), io);
+  const bool to_terminal = opened->is_stream();
+  auto style = style_for(io, request.color == "auto" && !to_terminal ? "never" : request.color);
+  style.show_all = request.full;
+  style.explain = request.explain;
+  if (request.explain && (request.format == "text" || request.format == "json")) {
+    if (const error problem = add_explanation(settings.values, style, parameters))
+      return reject(problem.text);
+  }
+  for (const discover_extension& extend : request.extensions) {
+    if (const error problem = extend(settings.values, style, io, parameters.additions))
+      return reject(problem.text);
+  }
+  const auto sink = sink_for(request, *std::move(opened), style);
   return session(io, settings.values, parameters).run(request.files, *sink);
 }
 
 }  // namespace
 
+CLI::App* extend_discover(CLI::App& program, discover_extension extension) {
+  if (!is_command(program, "discover")) return nullptr;
+  auto* command = dynamic_cast<discover_app*>(program.get_subcommand("discover"));
+  if (command != nullptr) command->request->extensions.push_back(std::move(extension));
+  return command;
+}
+
 void add_discover_command(CLI::App& program, chosen_command& chosen) {
-  auto request = std::make_shared<discover_request>();
-  auto& command = *program.add_subcommand(
-      "discover", "Find out the format, protocol and validity of captured traffic");
+  const auto app = std::make_shared<discover_app>(program);
+  auto request = app->request;
+  auto& command = *program.add_subcommand(app);
   command.footer(std::string(discover_examples) + exit_codes_help);
   add_input_options(command, request->files, request->live, request->log, request->settings);
   command.add_option("--mode", request->mode, "How hard to try")
@@ -148,7 +194,7 @@ void add_discover_command(CLI::App& program, chosen_command& chosen) {
       ->capture_default_str();
   command.add_flag("--full", request->full, "Leave nothing out of the text report");
   command.add_flag("--explain", request->explain,
-                   "Add the evidence, the state machine and the times to it");
+                   "Add evidence, states, times, and what the models looked at");
   command.add_option("--hint", request->hints, "A field that you are sure of; may be repeated")
       ->type_name("HINT")
       ->allow_extra_args(false);

@@ -9,7 +9,11 @@
 
 #include "actors/discovery/pipeline/classifier/flow_tracker.hpp"
 #include "actors/discovery/pipeline/classifier/unknown_groups.hpp"
+#include "actors/explanation/decision_json.hpp"
+#include "actors/explanation/flow_explainer.hpp"
 #include "runtime/cli/table.hpp"
+#include "runtime/discovery/cli/explained_flows.hpp"
+#include "runtime/discovery/cli/report/explanation_report.hpp"
 #include "runtime/discovery/cli/report/formatting.hpp"
 #include "runtime/discovery/cli/report/input_report.hpp"
 #include "runtime/discovery/cli/sinks.hpp"
@@ -143,7 +147,19 @@ class flow_sink : public result_sink {
   error finish(bool has_results) override { return output_.close(has_results); }
   bool abandoned() const override { return output_.abandoned(); }
 
+  void explain_with(std::shared_ptr<const classifier::classifier_model> model) {
+    model_ = std::move(model);
+    if (model_) explainer_.emplace(*model_);
+  }
+
  protected:
+  [[nodiscard]] bool explains() const { return explainer_.has_value(); }
+
+  [[nodiscard]] result<explanation::decision> explain(const named_flow& flow) {
+    if (flow.protocol == nullptr) return error{errc::unavailable, flow.unnamed_reason};
+    return explainer_->explain(*flow.group, *flow.record, *flow.protocol);
+  }
+
   virtual void write_flow(const named_flow& flow) = 0;
   virtual void write(const ingest_result& input, std::span<const named_flow> flows,
                      const error& error) = 0;
@@ -173,6 +189,8 @@ class flow_sink : public result_sink {
   std::vector<wire::group_result> groups_;
   std::optional<classifier::flow_tracker> tracker_;  // set while the input is live
   classifier::unknown_groups unknown_;               // of all inputs
+  std::shared_ptr<const classifier::classifier_model> model_;
+  std::optional<explanation::flow_explainer> explainer_;
 };
 
 class flow_lines : public flow_sink {
@@ -202,6 +220,12 @@ class flow_lines : public flow_sink {
       line["why"] =
           clean_text(protocol.evidence.empty() ? flow.unnamed_reason : protocol.evidence.back());
     }
+    if (explains()) {
+      const auto explained = explain(flow);
+      line["explanation"] =
+          explained ? nlohmann::ordered_json::parse(to_json(*explained))
+                    : nlohmann::ordered_json{{"missing", clean_text(explained.error().text)}};
+    }
     stream() << line.dump() << '\n';
   }
 
@@ -221,6 +245,15 @@ class flow_table : public flow_sink {
     if (std::exchange(first_, false))
       write_row({{""}, {"client"}, {"server"}, {"protocol"}, {"sure"}, {"packets so far"}});
     write_row(cells_of(flow));
+    write_explanation(flow);
+  }
+
+  // The row of a flow without a verdict has the reason.
+  void write_explanation(const named_flow& flow) {
+    if (!explains() || flow.protocol == nullptr) return;
+    const auto explained = explain(flow);
+    stream() << (explained ? decision_report(*explained, style_)
+                           : concat({"  No explanation: ", explained.error().text, "\n"}));
   }
 
   void write_row(const std::vector<cell>& cells) {
@@ -248,6 +281,7 @@ class flow_table : public flow_sink {
       unknown_numbers.insert(flow.unknown_group);
     }
     if (!flows.empty()) stream() << rows.text(style_, 2);
+    for (const auto& flow : flows) write_explanation(flow);
     write_unknown_groups(unknown_numbers);
     if (error) stream() << incomplete_line(error, style_);
   }
@@ -313,6 +347,15 @@ class flow_table : public flow_sink {
 };
 
 }  // namespace
+
+std::unique_ptr<result_sink> explained_flows_sink(
+    output output, style style, bool as_lines,
+    std::shared_ptr<const classifier::classifier_model> model) {
+  auto sink =
+      as_lines ? flow_lines_sink(std::move(output)) : flow_table_sink(std::move(output), style);
+  static_cast<flow_sink&>(*sink).explain_with(std::move(model));
+  return sink;
+}
 
 std::unique_ptr<result_sink> flow_table_sink(output output, style style) {
   return std::make_unique<flow_table>(std::move(output), style);

@@ -3,6 +3,7 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <future>
 #include <stdexcept>
 #include <stop_token>
 
@@ -217,7 +218,7 @@ std::size_t session::discover_groups(const std::string& path,
     if (interrupted()) {
       answer.outcome = error{errc::cancelled, "stopped by " + signal_};
     } else if (has_work(*group)) {
-      answer.outcome = discover_group(path, group, answered, groups.size(), parameters_.budget);
+      answer = analyse_group(path, group, answered, groups.size(), parameters_.budget);
       if (fatal_error_) break;
     }
     const auto output_error = sink.add(answer);
@@ -275,6 +276,31 @@ void session::report_unused(const std::string& path, const ingest_result& input,
   }
 }
 
+wire::group_result session::analyse_group(const std::string& path, const traffic_group_ptr& group,
+                                          std::size_t groups_done, std::size_t groups,
+                                          duration budget) {
+  traffic_group_ptr input = group;
+  for (const auto& [kind, step] : parameters_.additions)
+    if (step.prepare) input = step.prepare(input);
+  if (!parameters_.hints.empty()) {
+    auto hinted = std::make_shared<traffic_group>(*input);
+    hinted->hints = parameters_.hints;
+    input = std::move(hinted);
+  }
+  wire::group_result answer{input, discover_group(path, input, groups_done, groups, budget)};
+  if (!answer.outcome) return answer;
+  const time_point deadline = clock_now() + std::min<duration>(budget, std::chrono::hours(24)) -
+                              (*answer.outcome)->elapsed;
+  for (const auto& [kind, step] : parameters_.additions) {
+    const auto added = std::make_shared<std::promise<result<wire::addition>>>();
+    auto pending = added->get_future();
+    step.run({.original = group, .group = answer, .deadline = deadline, .seed = parameters_.seed},
+             [added](result<wire::addition> outcome) { added->set_value(std::move(outcome)); });
+    answer.additions[kind] = detail::addition_or_missing(kind, pending.get());
+  }
+  return answer;
+}
+
 result<discovery_result_ptr> session::discover_group(const std::string& path,
                                                      const traffic_group_ptr& group,
                                                      std::size_t groups_done, std::size_t groups,
@@ -286,11 +312,6 @@ result<discovery_result_ptr> session::discover_group(const std::string& path,
   }
   discovery_request request;
   request.input = group;
-  if (!parameters_.hints.empty()) {
-    auto hinted = std::make_shared<traffic_group>(*group);
-    hinted->hints = parameters_.hints;
-    request.input = std::move(hinted);
-  }
   request.mode = parameters_.mode;
   request.level = parameters_.level;
   request.budget = budget;

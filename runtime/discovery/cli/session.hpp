@@ -15,6 +15,7 @@
 #include <troupe/result.hpp>
 #include "actors/discovery/pipeline/grammar/grammar_model.hpp"
 #include "runtime/cli/console.hpp"
+#include "runtime/discovery/additions.hpp"
 #include "runtime/discovery/cli/hints.hpp"
 #include "runtime/discovery/cli/progress_line.hpp"
 #include "runtime/discovery/wire/discover_response.hpp"
@@ -86,6 +87,7 @@ struct discovery_parameters {
   std::shared_ptr<const std::vector<stored_format>> stored;
   // The weights for refining.
   std::shared_ptr<const grammar::grammar_model> grammar;
+  detail::addition_steps additions = {};
 };
 
 /// Processes inputs one after another: reads an input, then runs discovery on each of its groups. A
@@ -119,6 +121,11 @@ class session {
   [[nodiscard]] std::size_t discover_groups(const std::string& path,
                                             const std::vector<traffic_group_ptr>& groups,
                                             result_sink& sink);
+  /// Runs discovery on a group, and the steps of the additions.
+  [[nodiscard]] wire::group_result analyse_group(const std::string& path,
+                                                 const traffic_group_ptr& group,
+                                                 std::size_t groups_done, std::size_t groups,
+                                                 duration budget);
   [[nodiscard]] result<discovery_result_ptr> discover_group(const std::string& path,
                                                             const traffic_group_ptr& group,
                                                             std::size_t groups_done,

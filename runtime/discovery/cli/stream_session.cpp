@@ -170,10 +170,9 @@ void session::report_interim(const std::string& path, const ingest_result& recen
       if (names_flows) ++counts_.done;
       continue;
     }
-    const wire::group_result answer{
-        group, discover_group(path, group, 0, groups.size(),
-                              names_flows ? parameters_.budget
-                                          : std::min<duration>(parameters_.budget, 500ms))};
+    const wire::group_result answer = analyse_group(
+        path, group, 0, groups.size(),
+        names_flows ? parameters_.budget : std::min<duration>(parameters_.budget, 500ms));
     if (fatal_error_) return;
     const auto output_error = sink.add(answer);
     if (names_flows) count_outcome(path, answer, output_error);

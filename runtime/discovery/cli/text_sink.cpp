@@ -51,6 +51,7 @@ class report_writer : public result_sink {
                << group_line(*group.input, "no result: " + group.outcome.error().text, style_);
     } else if (const auto& result = *group.outcome; result && !group.input->messages.empty()) {
       *stream_ << '\n' << group_report({group.input, result}, style_);
+      for (const auto& [kind, added] : group.additions) *stream_ << added.text;
     }
     stream_->flush();
     return {};

@@ -116,6 +116,19 @@ exit_code train_classifier_command(const train_classifier_request& request, cons
     options.on_progress = [&](std::size_t done, std::size_t folds) {
       io.err << "fold " << done << " of " << folds << " \r" << std::flush;
     };
+  if (request.kind != "ensemble") {
+    const bool is_recurrent = request.kind == "recurrent";
+    if (request.name == train_classifier_request().name) options.name = request.kind + " 1";
+    const auto model = classifier::train_alone(
+        flows, is_recurrent ? classifier::train_recurrent : classifier::train_convolutional,
+        options);
+    if (!model) return reject(model.error(), exit_code::bad_input);
+    if (const error error = classifier::save_model(*model, request.model))
+      return reject(error, exit_code::usage);
+    io.out << clean_text(request.model + ": " + model->name) << ", "
+           << model->ensemble.labels.size() << " labels\n";
+    return all_read ? exit_code::done : exit_code::some_rejected;
+  }
   const auto trials = classifier::run_trials(flows, options);
   if (!trials) return reject(trials.error(), exit_code::bad_input);
   if (request.evaluate) print_evaluation(*trials, io.out);

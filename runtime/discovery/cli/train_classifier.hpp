@@ -16,6 +16,7 @@ struct train_classifier_request {
   std::uint64_t seed = 1;
   bool evaluate = false;
   bool compare_members = false;
+  std::string kind = "ensemble";
 };
 
 [[nodiscard]] exit_code train_classifier_command(const train_classifier_request& request,

@@ -56,12 +56,18 @@ void add_classifier(CLI::App& train, chosen_command& chosen) {
   classifier.add_flag(
       "--compare-members", request->compare_members,
       "Print what the forest adds, and what two neural networks would; takes minutes");
-  for (const auto* name : {"--model", "--name", "--evaluate", "--compare-members"})
+  classifier.add_option("--kind", request->kind, "Or a neural network that decides alone")
+      ->check(CLI::IsMember({"ensemble", "recurrent", "convolutional"}))
+      ->capture_default_str();
+  for (const auto* name : {"--model", "--kind", "--name", "--evaluate", "--compare-members"})
     classifier.get_option(name)->needs(folders);
   add_settings_options(classifier, teaching->settings);
   classifier.callback([request, teaching, &chosen] {
     if (request->folders.empty() && teaching->additions.empty() && teaching->removals.empty())
       throw CLI::RequiredError("--add or folder");
+    if (request->kind != "ensemble" &&
+        (request->evaluate || request->compare_members || request->model.empty()))
+      throw CLI::ValidationError("--kind", "`troupe models evaluate` has the figures of a network");
     chosen = [request, teaching](console& io) {
       return request->folders.empty() ? teach_names_command(*teaching, io)
                                       : train_classifier_command(*request, io);

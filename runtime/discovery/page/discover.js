@@ -1,6 +1,7 @@
 // The view "Discover". It shows a `DiscoverResponse` of discovery.proto, whose JSON leaves out empty lists.
 import { requestJson } from './api.js';
 import { badge, byId, element, muted, table, update } from './dom.js';
+import { explanationView } from './explanation.js';
 import { hexView } from './hex_view.js';
 import { counted } from './numbers.js';
 import { orderGraph } from './order_graph.js';
@@ -37,7 +38,7 @@ function formatView({ types = [] }, { samples = [], steps = [], exports = [] }, 
       element('div', { class: 'buttons wraps' }, exports.map(exportButton))));
 }
 
-function groupView({ group, result = {}, error, details }, index) {
+function groupView({ group, result = {}, error, details, explanation }, index) {
   const verdict = result.classification?.overall;
   const unfinished = (result.stages ?? []).filter(stage => stage.outcome !== 'done');
   return element('details', { class: 'card', open: index < 3 ? '' : undefined },
@@ -49,7 +50,8 @@ function groupView({ group, result = {}, error, details }, index) {
     (group.unused ?? []).map(unusedNotice),
     result.parse && element('p', {},
       `The format fits ${result.parse.parsed} of ${counted(result.parse.messages, 'message')}. Framing: ${group.framing}.`),
-    details && formatView(result.format, details, group.name));
+    details && formatView(result.format, details, group.name),
+    explanation && explanationView(explanation));
 }
 
 let latestFile;
@@ -61,6 +63,7 @@ async function discover(file) {
   update(byId('discover-progress'), `Analysing ${file.name}…`);
   try {
     const query = new URLSearchParams({ name: file.name, mode: 'accurate', deadline_ms: deadlineMs, details: true });
+    if (byId('explain').checked) query.set('explain', true);
     const { results = [], unused = [], error } = await requestJson(`v1/discover?${query}`,
       { method: 'POST', body: file, headers: { 'Content-Type': 'application/octet-stream' }, timeoutMs: 3 * deadlineMs });
     if (file !== latestFile) return;
@@ -81,6 +84,8 @@ function analyse([file]) {
   discover(file);
 }
 
+// A copy of the file, so that the response to an earlier request is not taken for this one.
+byId('explain').onchange = () => latestFile && discover(new File([latestFile], latestFile.name));
 byId('capture').onchange = event => analyse(event.target.files);
 // Without this, choosing the same file again would be no change.
 byId('capture').onclick = event => { event.target.value = ''; };

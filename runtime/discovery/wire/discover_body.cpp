@@ -95,6 +95,9 @@ error read_settings(discover_body& out, DiscoverRequest& proto) {
       return error;
     }
   }
+  if (proto.assess()) out.additions.insert(addition_kind::assessment);
+  if (proto.explain()) out.additions.insert(addition_kind::explanation);
+  if (proto.summary()) out.additions.insert(addition_kind::summary);
   if (proto.has_seed()) out.seed = proto.seed();
   if (proto.has_use_cache()) out.use_cache = proto.use_cache();
   if (proto.priority() != Priority::unspecified) {

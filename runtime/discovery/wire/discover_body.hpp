@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,6 +14,7 @@
 #include <troupe/error.hpp>
 #include <troupe/ids.hpp>
 #include <troupe/result.hpp>
+#include "runtime/discovery/wire/addition.hpp"
 
 namespace troupe::wire {
 
@@ -47,6 +49,7 @@ struct discover_body {
   bool use_cache = true;
   request_priority priority = request_priority::normal;
   std::optional<fallback_order> fallbacks;
+  std::set<addition_kind> additions = {};
 
   friend bool operator==(const discover_body&, const discover_body&) = default;
 };
@@ -62,8 +65,8 @@ struct discover_body {
                                                 std::string_view body, const body_limits& limits);
 
 /// Sets one value from a query parameter (mode, level, deadline_ms, seed, group, name, use_cache,
-/// priority, fallback). The parameter takes precedence over the body. The error names the
-/// parameter.
+/// priority, fallback, assess, explain, summary). The parameter takes precedence over the body. The
+/// error names the parameter.
 [[nodiscard]] error apply_parameter(discover_body& request, std::string_view name,
                                     std::string_view value);
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -7,6 +8,7 @@
 #include <troupe/discovery/traffic.hpp>
 #include <troupe/error.hpp>
 #include <troupe/result.hpp>
+#include "runtime/discovery/wire/addition.hpp"
 
 namespace troupe::wire {
 
@@ -14,6 +16,7 @@ namespace troupe::wire {
 struct group_result {
   traffic_group_ptr input;
   result<discovery_result_ptr> outcome = discovery_result_ptr();  // null: the group has no messages
+  std::map<addition_kind, addition> additions = {};
 };
 
 /// The outcome for one input (a file or a request body). It corresponds to a DiscoverResponse.

@@ -83,6 +83,22 @@ void add_to_opening(traffic_group& group, flow& flow, const request_message& mes
                              message.bytes.begin() + static_cast<std::ptrdiff_t>(kept_bytes));
 }
 
+error apply_addition(discover_body& request, std::string_view name, std::string_view value) {
+  const auto* found = std::ranges::find(addition_parameters, name);
+  if (found == addition_parameters.end()) {
+    return {errc::bad_input, "parameter \"" + clean_text(name) +
+                                 "\" is not known: there are mode, level, deadline_ms, seed, "
+                                 "use_cache, priority, fallback, group and name, and for additions "
+                                 "assess, explain and summary"};
+  }
+  const std::optional<bool> is_wanted = flag_in(value);
+  if (!is_wanted) return expected(name, "true or false");
+  const auto kind = static_cast<addition_kind>(found - addition_parameters.begin());
+  request.additions.erase(kind);
+  if (*is_wanted) request.additions.insert(kind);
+  return {};
+}
+
 }  // namespace
 
 std::optional<quality_mode> mode_named(std::string_view name) {
@@ -135,9 +151,7 @@ error apply_parameter(discover_body& request, std::string_view name, std::string
     request.name = value;
     return {};
   }
-  return {errc::bad_input, "parameter \"" + clean_text(name) +
-                               "\" is not known: there are mode, level, deadline_ms, seed, "
-                               "use_cache, priority, fallback, group and name"};
+  return apply_addition(request, name, value);
 }
 
 traffic_group_ptr group_of(const discover_body& request) {
@@ -188,6 +202,9 @@ std::string encode_body(const discover_body& request) {
   if (request.deadline) out.set_deadline_ms(in_milliseconds(*request.deadline));
   if (request.seed) out.set_seed(*request.seed);
   for (const auto& group : request.groups) out.add_groups(clean_text(group));
+  out.set_assess(request.additions.contains(addition_kind::assessment));
+  out.set_explain(request.additions.contains(addition_kind::explanation));
+  out.set_summary(request.additions.contains(addition_kind::summary));
   out.set_use_cache(request.use_cache);
   out.set_priority(static_cast<Priority::Value>(static_cast<int>(request.priority) + 1));
   if (!request.fallbacks) return out.SerializeAsString();

@@ -1,0 +1,97 @@
+// Explanations on the command line, over HTTP, for versions from the registry, and on the page.
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import test from 'node:test';
+import { capture, eventually, importPackage, program, run, source, startNode, temporaryFolder } from './running_node.mjs';
+
+const modbus = source('tests/captures/modbus_poll.pcap');
+const troupe = (...args) => run(program, args, { env: { HOME: temporaryFolder() } });
+const firstGroup = text => JSON.parse(text).results[0];
+const sum = numbers => numbers.reduce((total, number) => total + number, 0);
+
+function assertComplete({ explanation }) {
+  assert.equal(explanation.missing, undefined);
+  assert.ok(explanation.protocol.length > 0 && explanation.format.length > 0);
+  for (const { features, value, expected, confidence, confidence_parts: parts } of [...explanation.protocol, ...explanation.format]) {
+    assert.ok(Math.abs(sum(features.map(part => part.contribution)) / (value - expected) - 1) < 1e-3);
+    assert.ok(Math.abs(sum(parts.map(part => part.contribution)) - confidence) < 1e-9);
+  }
+}
+
+test('--explain adds a member, changes no finding, and leaves the file readable', () => {
+  const saved = path.join(temporaryFolder(), 'format.json');
+  const args = ['discover', '--format', 'json', '--hint', '0:2 = transaction', modbus];
+  const [plain, explained] = [firstGroup(troupe(...args)), troupe(...args, '--explain')];
+  assert.equal(plain.explanation, undefined);
+  assertComplete(firstGroup(explained));
+  for (const part of ['format', 'classification', 'validation']) assert.deepEqual(firstGroup(explained).result[part], plain.result[part]);
+  fs.writeFileSync(saved, explained);
+  assert.match(troupe('discover', '--explain', '--refine', saved, modbus), /Missing for the format: it was refined/);
+});
+
+test('classify explains each flow, in colours or as JSON', () => {
+  assert.match(troupe('classify', '--explain', '--color', 'always', modbus), /The flow is Modbus.*48;5;75m/s);
+  for (const flow of troupe('classify', '--explain', '--format', 'jsonl', modbus).trim().split('\n').map(line => JSON.parse(line)))
+    assert.equal(flow.explanation.confidence, flow.confidence);
+});
+
+test('a node explains on request, also a cached result, and says when the time did not suffice', async context => {
+  const node = await startNode(context);
+  const first = firstGroup((await node.discover('&explain=true')).text);
+  assertComplete(first);
+  assert.equal(firstGroup((await node.discover()).text).explanation, undefined);
+  assert.equal((await node.discover('&explain=perhaps')).status, 400);
+  const post = (deadline, headers) => node.call(`/v1/discover?deadline_ms=${deadline}`, { method: 'POST',
+    body: JSON.stringify({ capture: capture.toString('base64'), explain: true }), headers: { 'Content-Type': 'application/json', ...headers } });
+  const again = firstGroup((await post(30000)).text);
+  assert.ok(again.result.from_cache);
+  assert.deepEqual(again.explanation, first.explanation);
+  assert.match((await post(30000, { Accept: 'application/x-protobuf' })).text, /The flow is Modbus/);
+  await eventually(async () => /"missing":"[^"]*no time was left/.test((await post(30)).text));
+});
+
+test('the registry loads, shadows and explains both networks, and a version of the grammar', async context => {
+  const node = await startNode(context);
+  const order = (...args) => node.troupe(...args, '--node', node.url);
+  const activate = async (name, version) => {
+    order('rollout', 'start', name, version, '--share', '50');
+    order('rollout', 'promote', name);
+    await eventually(async () => (await node.discover()).headers.get('Troupe-Version').includes(`${name}=${version}`));
+  };
+  order('models', 'add', 'grammar', source('config/models/grammar.model'), '--version', '4.0');
+  await activate('grammar', '4.0');
+  for (const label of ['dns', 'http', 'modbus_poll'])
+    fs.cpSync(source(`tests/captures/${label}.pcap`), path.join(node.home, `labelled/${label}/${label}.pcap`));
+  for (const [kind, version] of [['recurrent', '3.0'], ['convolutional', '3.1']]) {
+    const file = path.join(node.home, `${kind}.model`);
+    node.troupe('train', 'classifier', path.join(node.home, 'labelled'), '--kind', kind, '--model', file);
+    order('models', 'add', 'classifier', file, '--version', version);
+    if (kind === 'recurrent') {
+      order('rollout', 'start', 'classifier', version, '--shadow');
+      await eventually(async () => await node.discover() && /active: Modbus.*\n.*shadow: /.test(order('rollout', 'examples', 'classifier')));
+    }
+    await activate('classifier', version);
+    const group = firstGroup((await node.discover('&explain=true')).text);
+    assertComplete(group);
+    const [{ model, messages }] = group.explanation.protocol;
+    assert.equal(model, `${kind} 1`);
+    assert.equal(sum(messages.map(message => message.attention ?? 0)).toFixed(4), kind === 'recurrent' ? '1.0000' : '0.0000');
+  }
+});
+
+const executablePath = process.env.PATH.split(':').map(folder => path.join(folder, 'chromium')).find(fs.existsSync);
+
+test('the page colours the bytes', { skip: !executablePath }, async context => {
+  const { default: { chromium } } = await importPackage('playwright-core');
+  const node = await startNode(context);
+  const browser = await chromium.launch({ executablePath, args: ['--no-proxy-server', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'] });
+  context.after(() => browser.close());
+  const page = await browser.newPage();
+  await page.goto(`${node.url}/#discover`);
+  await page.locator('#capture').setInputFiles(modbus);
+  await page.getByLabel('Show what the models looked at').check();
+  await page.getByText(/^The flow is Modbus/).waitFor();
+  assert.ok(await page.locator('.saliency-4').first().isVisible());
+  await page.locator('.explanation').screenshot({ path: 'explanation.png' });
+});
