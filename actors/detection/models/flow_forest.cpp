@@ -2,7 +2,10 @@
 
 #include <troupe/rng.hpp>
 
+#include <bit>
+
 #include "actors/anomalies/isolation_tree.hpp"
+#include "actors/detection/models/explained_row.hpp"
 
 namespace troupe::detection {
 namespace {
@@ -16,7 +19,7 @@ constexpr std::array forest_features{
 
 class flow_forest {
  public:
-  explicit flow_forest(std::uint64_t seed) : random_(seed) {}
+  flow_forest(std::uint64_t seed, bool explains) : random_(seed), explains_(explains) {}
 
   findings operator()(const batch_ptr& batch) {
     findings found;
@@ -26,6 +29,7 @@ class flow_forest {
         ++found.abstentions;
       } else if (const float value = score(*next); value > threshold_) {
         found.suspicions.push_back(describe(index, *next, value));
+        if (explains_) found.suspicions.back().explain = explainer_for((*batch)[index]);
       }
       if (next) remember(*next);
     }
@@ -80,6 +84,40 @@ class flow_forest {
     return out;
   }
 
+  // The trees keep no counts of rows, so an absent feature has its median. These are the values of
+  // interventional TreeSHAP; twelve features are few enough to try all subsets.
+  [[nodiscard]] std::vector<double> shapley_values(const point& flow) const {
+    constexpr std::size_t axes = forest_features.size();
+    std::array<double, axes> weights{1.0 / axes};  // by the number of other features
+    for (std::size_t others = 1; others < axes; ++others)
+      weights[others] =
+          weights[others - 1] * static_cast<double>(others) / static_cast<double>(axes - others);
+    std::vector<double> scores(std::size_t{1} << axes);
+    std::vector<double> parts(axes);
+    for (std::size_t subset = 0; subset < scores.size(); ++subset) {
+      point mixed = median_;
+      for (std::size_t axis = 0; axis < axes; ++axis)
+        if (((subset >> axis) & 1U) != 0) mixed[axis] = flow[axis];
+      scores[subset] = std::log2(double{score(mixed)});
+      for (std::size_t axis = 0; axis < axes; ++axis) {
+        const std::size_t others = subset & ~(std::size_t{1} << axis);
+        parts[axis] += weights[static_cast<std::size_t>(std::popcount(others))] *
+                       (scores[subset] - scores[others]);
+      }
+    }
+    parts.push_back(scores.front());
+    return parts;
+  }
+
+  // An alert may be written after the next fit.
+  [[nodiscard]] std::function<model_explanation()> explainer_for(const measured_flow& flow) {
+    if (!snapshot_) snapshot_ = std::make_shared<const flow_forest>(*this);
+    return [forest = snapshot_, row = flow.features, position = *point_of(flow)] {
+      return explained_row("log2 of isolation", forest_features, row,
+                           forest->shapley_values(position));
+    };
+  }
+
   void remember(const point& flow) {
     const std::size_t slot = random_.below(std::min(++seen_, remembered_flows));
     if (sample_.size() < forest_sample_flows) {
@@ -102,6 +140,7 @@ class flow_forest {
   }
 
   void fit() {
+    snapshot_.reset();
     trees_.assign(tree_count, {});
     for (auto& each : trees_) {
       std::array<std::uint32_t, tree_rows> rows{};
@@ -117,6 +156,8 @@ class flow_forest {
   }
 
   rng random_;
+  bool explains_;
+  std::shared_ptr<const flow_forest> snapshot_;
   std::vector<point> sample_;
   std::vector<anomalies::isolation_tree<8>> trees_;
   point median_{};
@@ -127,6 +168,8 @@ class flow_forest {
 
 }  // namespace
 
-engine forest_engine(std::uint64_t seed) { return {"forest", flow_forest(seed)}; }
+engine forest_engine(std::uint64_t seed, bool explains) {
+  return {"forest", flow_forest(seed, explains)};
+}
 
 }  // namespace troupe::detection

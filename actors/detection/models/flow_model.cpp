@@ -3,6 +3,9 @@
 #include <troupe/support/text.hpp>
 #include <troupe/tables/saved_text.hpp>
 
+#include "actors/detection/models/explained_row.hpp"
+#include "actors/trees/contributions.hpp"
+
 namespace troupe::detection {
 
 result<flow_model> flow_model::read(std::string_view name, std::string_view text) {
@@ -88,11 +91,28 @@ findings flow_model::evaluate(const flow_batch& batch) const {
   return found;
 }
 
-result<engine> model_engine(const std::string& name, const std::string& path) {
+model_explanation flow_model::explain(const feature_row& row) const {
+  std::vector<double> values(inputs_.size());
+  std::ranges::transform(inputs_, values.begin(), [&](feature id) { return row[id]; });
+  std::vector<double> parts = trees::contributions(ensemble_, values);
+  for (double& part : parts) part *= ensemble_.content().link_factor;
+  return explained_row("log-odds", inputs_, row, parts);
+}
+
+result<engine> model_engine(const std::string& name, const std::string& path, bool explains) {
   result<flow_model> loaded = flow_model::load(name, path);
   if (!loaded) return loaded.error();
   const auto model = std::make_shared<const flow_model>(*std::move(loaded));
-  return engine{name, [model](const batch_ptr& batch) { return model->evaluate(*batch); }};
+  const auto evaluate = [model, explains](const batch_ptr& batch) {
+    findings found = model->evaluate(*batch);
+    if (!explains) return found;
+    for (evidence& reason : found.suspicions)
+      reason.explain = [model, row = (*batch)[reason.flow].features] {
+        return model->explain(row);
+      };
+    return found;
+  };
+  return engine{name, evaluate};
 }
 
 }  // namespace troupe::detection

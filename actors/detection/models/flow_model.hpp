@@ -19,6 +19,7 @@ class flow_model {
   /// Returns `nullopt` if most of the features that the trees test are missing.
   [[nodiscard]] std::optional<float> probability(const feature_row& row) const;
   [[nodiscard]] findings evaluate(const flow_batch& batch) const;
+  [[nodiscard]] model_explanation explain(const feature_row& row) const;
   [[nodiscard]] const trees::ensemble& ensemble() const { return ensemble_; }
 
  private:
@@ -30,6 +31,8 @@ class flow_model {
   std::vector<feature> tested_;  // by the trees, the most tested first
 };
 
-[[nodiscard]] result<engine> model_engine(const std::string& name, const std::string& path);
+/// With `explains`, its suspicions have `evidence::explain`.
+[[nodiscard]] result<engine> model_engine(const std::string& name, const std::string& path,
+                                          bool explains = false);
 
 }  // namespace troupe::detection

@@ -60,6 +60,8 @@ void add_detect_command(cli::command_table& commands) {
   command
       .add_option("--only", request->only_engine, "All that one engine suspects, without the vote")
       ->check(CLI::IsMember({"rules", "statistics", "ddos", "malware", "forest"}));
+  command.add_flag("--explain", request->explains,
+                   "Add each feature's part to the reasons of models");
   command.callback([request, &chosen = commands.chosen] {
     chosen = [request](cli::console& io) { return run_detect(*request, io); };
   });

@@ -19,6 +19,7 @@ struct detect_request {
   bool is_one_recording = false;
   bool lists_features = false;
   bool shows_keys = false;
+  bool explains = false;
 };
 
 [[nodiscard]] cli::exit_code run_detect(const detect_request& request, cli::console& io);

@@ -80,7 +80,8 @@ class detect_run {
          {std::pair("ddos", keys().ddos_model), {"malware", keys().malware_model}}) {
       if (file.empty()) continue;
       const result<engine> model = model_engine(
-          name, std::filesystem::path(session_.settings().config_folder) / "models" / file);
+          name, std::filesystem::path(session_.settings().config_folder) / "models" / file,
+          request_.explains);
       if (model) common_.engines.push_back(*model);
       if (!model) note(fmt::format("going on without the model {}: {}", name, model.error().text));
     }
@@ -100,7 +101,7 @@ class detect_run {
 
   [[nodiscard]] pipeline_options fresh_options() const {
     pipeline_options fresh = common_;
-    fresh.engines.push_back(forest_engine());
+    fresh.engines.push_back(forest_engine(0, request_.explains));
     if (!fresh.needs_agreement)
       std::erase_if(fresh.engines,
                     [&](const engine& each) { return each.name != request_.only_engine; });

@@ -48,5 +48,29 @@ TEST(flow_forest, abstains_until_it_is_fitted_and_then_finds_an_outlier) {
   EXPECT_LE(found.suspicions.size(), 10U);
 }
 
+TEST(flow_model, its_explanation_adds_up_to_the_log_odds) {
+  const flow_model model = *flow_model::read("ddos", test::small_model());
+  feature_row row;
+  row[feature::duration] = 11;
+  const model_explanation explained = model.explain(row);
+  EXPECT_NEAR(1 / (1 + std::exp(-explained.value)), *model.probability(row), 1e-6);
+  EXPECT_EQ(explained.features.at(0).name, "duration");
+}
+
+TEST(flow_forest, its_explanation_adds_up_and_leaves_out_a_feature_that_never_varies) {
+  rng random(1);
+  const auto batch = std::make_shared<flow_batch>(3'000);
+  for (measured_flow& flow : *batch)
+    for (float& value : flow.features.values)
+      value = static_cast<float>(random.between(9, 50) + random.between(9, 50));
+  batch->back().features.values.fill(1);
+  for (measured_flow& flow : *batch) flow.features[feature::duration] = 1;
+  const findings found = *forest_engine(0, true).evaluate(batch);
+  ASSERT_FALSE(found.suspicions.empty());
+  const model_explanation explained = found.suspicions.back().explain();
+  EXPECT_NEAR(std::exp2(explained.value), found.suspicions.back().measurements[0].value, 1e-6);
+  EXPECT_EQ(explained.features.size(), 11U);
+}
+
 }  // namespace
 }  // namespace troupe::detection
