@@ -205,6 +205,10 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
     answer_.unused = std::move(result.report.rejected);
     answer_.read_as = std::move(result.report.read_as);
     answer_.notes = std::move(result.report.notes);
+    // The example of a log would show what a step masks.
+    const auto masks = [&](auto kind) { return node_->additions->at(kind).prepare != nullptr; };
+    if (std::ranges::any_of(body_.additions, masks))
+      std::erase_if(answer_.notes, [](const auto& note) { return note.starts_with("line "); });
     if (!result.report.problem.empty()) {
       answer_.error = {errc::bad_input, std::move(result.report.problem)};
     }

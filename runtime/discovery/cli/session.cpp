@@ -182,7 +182,11 @@ std::vector<traffic_group_ptr> session::select_groups(const ingest_result& input
 
 void session::process_groups(const std::string& path, const ingest_result& input,
                              result_sink& sink) {
-  const ingest_result chosen{select_groups(input), input.report};
+  ingest_result chosen{select_groups(input), input.report};
+  for (const auto& [kind, step] : parameters_.additions) {
+    if (!step.prepare) continue;  // The example of a log would show what the step masks.
+    std::erase_if(chosen.report.notes, [](const auto& note) { return note.starts_with("line "); });
+  }
   troupe::error error;
   if (chosen.groups.empty() && !input.groups.empty()) {
     error = {errc::bad_input,
