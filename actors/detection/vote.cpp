@@ -154,7 +154,7 @@ void vote::add(const evidence& reason, const flow_record& record) {
   extend_incident(suspicion, reason, record);
   if (!passes(suspicion)) return;
   if (reason.engine != engine_kind::models) suspicion.kind = reason.kind;
-  std::ranges::stable_partition(suspicion.reasons, may_alert_alone);
+  std::stable_partition(suspicion.reasons.begin(), suspicion.reasons.end(), may_alert_alone);
   suspicion.silence = silence_for(suspicion);
   open(key, std::move(suspicion));
   suspected_.erase(pair_key);

@@ -46,7 +46,8 @@ def main() -> None:
     print("|---" * (len(KINDS) + 4) + "|")
     for engine in "vote", "statistics", "rules", "ddos", "malware", "forest":
         alerts = detect(options.folder, options.folds, labels, engine)
-        found = [[any(finds(alert, label) for alert in alerts) for label in labels if label["kind"] == kind] for kind in KINDS]
+        found = [[any(finds(alert, label) for alert in alerts) for label in labels if label["kind"] == kind]
+                 for kind in KINDS]
         right = sum(any(finds(alert, label) for label in labels) for alert in alerts)
         false = sum(Path(alert["file"]).name in benign for alert in alerts)
         print(f"| {engine} |", " | ".join(f"{sum(hits)}/{len(hits)}" for hits in found),

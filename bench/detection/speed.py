@@ -31,11 +31,12 @@ def sessions(count: int) -> Iterator[bytes]:
 
 
 def records(count: int) -> Iterator[bytes]:
-    yield (b"#separator \\x09\n#path\tconn\n" + b"#fields ts id.orig_h id.orig_p id.resp_h id.resp_p proto service duration orig_bytes "
+    yield (b"#separator \\x09\n#path\tconn\n" + b"#fields ts id.orig_h id.orig_p id.resp_h id.resp_p "
+           b"proto service duration orig_bytes "
            b"resp_bytes conn_state history orig_pkts orig_ip_bytes resp_pkts resp_ip_bytes\n".replace(b" ", b"\t"))
     for i in range(count):
-        yield (f"{1.7e9 + i / 1000:.6f} 10.0.{i % 5000 // 250}.{i % 250} {32768 + i % 28000} 10.1.0.{i % 47} 80 tcp http 0.2 "
-               f"{100 + i % 900} 5000 SF ShADadFf 10 {500 + i % 900} 10 5400\n").replace(" ", "\t").encode()
+        yield (f"{1.7e9 + i / 1000:.6f} 10.0.{i % 5000 // 250}.{i % 250} {32768 + i % 28000} 10.1.0.{i % 47} "
+               f"80 tcp http 0.2 {100 + i % 900} 5000 SF ShADadFf 10 {500 + i % 900} 10 5400\n").replace(" ", "\t").encode()
 
 
 def spoofed(count: int) -> Iterator[bytes]:
@@ -60,7 +61,8 @@ def main() -> None:
         with tempfile.NamedTemporaryFile() as file:
             file.writelines(make(count))
             file.flush()
-            measure(f"{make.__name__} ({count:,})", count, [os.environ.get("TROUPE", "build/release/bin/troupe"), "detect", file.name])
+            measure(f"{make.__name__} ({count:,})", count,
+                    [os.environ.get("TROUPE", "build/release/bin/troupe"), "detect", file.name])
             if make is sessions and shutil.which("ndpiReader"):
                 measure("  ndpiReader", count, ["ndpiReader", "-q", "-i", file.name])
 

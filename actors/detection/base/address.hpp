@@ -28,7 +28,7 @@ struct address {
   [[nodiscard]] std::string text() const;
 
   friend bool operator==(const address&, const address&) = default;
-  friend auto operator<=>(const address&, const address&) = default;
+  friend auto operator<=>(const address& a, const address& b) { return a.bytes <=> b.bytes; }
 };
 
 /// A range of addresses: "10.0.0.0/8", "2001:db8::/32", or a single address.

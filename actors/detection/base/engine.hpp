@@ -44,6 +44,19 @@ struct measurement {
   float usual = missing;
 };
 
+/// How a model came to its output: `expected` and all contributions add up to `value`.
+struct model_explanation {
+  struct part {
+    std::string name;
+    double value = 0;
+    double contribution = 0;
+  };
+  std::string output = {};  // its unit, such as "log-odds"
+  double expected = 0;
+  double value = 0;
+  std::vector<part> features = {};  // the largest absolute contribution first
+};
+
 /// One engine's reason to suspect a flow.
 struct evidence {
   std::size_t flow = 0;  // index into the batch
@@ -54,6 +67,7 @@ struct evidence {
   std::string detector = {};  // the name of the rule, statistic or model, without spaces
   std::string summary = {};   // for people; may have any bytes
   std::vector<measurement> measurements = {};
+  std::function<model_explanation()> explain = {};  // is called only for alerts; may be empty
 };
 
 struct findings {

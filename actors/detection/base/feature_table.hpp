@@ -122,6 +122,7 @@
   ROW(pair, pair_jitter, "Median deviation of these gaps, over the period") \
   ROW(pair, pair_size, "Median bytes that the source sent in the latest 16") \
   ROW(pair, pair_size_jitter, "Median deviation of these sizes, over their median") \
+  ROW(pair, pair_steady_ratio, "Fraction of its flows with jitters of at most 0.35 in time and 0.1 in size") \
   ROW(pair, pair_sessions, "Short, small sessions with an exchange in an hour") \
   ROW(pair, pair_usual_sessions, "The same in earlier hours, on average") \
   ROW(pair, pair_rejected_logins, "Rejected logins in a row, within an hour")

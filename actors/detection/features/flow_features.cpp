@@ -135,7 +135,9 @@ void measure_tcp(const flow_record& record, feature_row& row) {
   const bool is_accepted = has_tcp_flag(received, tcp_syn);
   const bool is_in_use =
       acknowledges ? is_tcp_in_use(record) : is_accepted && has_tcp_data(received);
-  row[feature::odd_flags] = indicator(!has_tcp_flag(sent, tcp_syn | tcp_ack | tcp_rst));
+  // Zeek counts neither packets nor flags if their checksums are wrong.
+  if (sent.packets > 0)
+    row[feature::odd_flags] = indicator(!has_tcp_flag(sent, tcp_syn | tcp_ack | tcp_rst));
   if (has_tcp_flag(sent, tcp_syn))
     row[feature::established] = indicator(is_in_use || (acknowledges && is_accepted));
   row[feature::failed] = indicator(!is_in_use && !is_accepted);

@@ -32,7 +32,7 @@ void pair_history::remember(traffic_time start, float size) {
   details_->sizes[details_->count++ % kept_flows] = size;
 }
 
-void pair_history::measure_rhythm(feature_row& row) const {
+void pair_history::measure_rhythm(feature_row& row) {
   const std::size_t count = std::min(details_->count, kept_flows);
   if (count < 4) return;
   std::array<float, kept_flows> values = details_->sizes;
@@ -42,6 +42,10 @@ void pair_history::measure_rhythm(feature_row& row) const {
     values[i - 1] = in_seconds(details_->starts[i] - details_->starts[i - 1]);
   std::tie(row[feature::pair_period], row[feature::pair_jitter]) =
       median_and_jitter(std::span(values).first(count - 1));
+  // Among thousands of random flows, some 16 are steady by chance.
+  details_->steady +=
+      indicator(row[feature::pair_jitter] <= 0.35F && row[feature::pair_size_jitter] <= 0.1F);
+  row[feature::pair_steady_ratio] = details_->steady / ++details_->measured;
 }
 
 void pair_history::measure_logins(const flow_record& record, feature_row& row) {

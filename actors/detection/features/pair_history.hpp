@@ -25,12 +25,13 @@ class pair_history {
     std::array<traffic_time, kept_flows> starts{};  // ascending
     std::array<float, kept_flows> sizes{};
     std::size_t count = 0;
+    float measured = 0, steady = 0;
     count_window<logins, 3600> hour;
     usual_count usual_sessions;
   };
 
   void remember(traffic_time start, float size);
-  void measure_rhythm(feature_row& row) const;
+  void measure_rhythm(feature_row& row);
   void measure_logins(const flow_record& record, feature_row& row);
 
   traffic_time first_seen_ = traffic_time::max();

@@ -30,14 +30,23 @@ struct statistic_label {
 class flow_tests {
  public:
   flow_tests(const measured_flow& flow, std::size_t index, findings& found)
-      : key_(flow.record.key), row_(flow.features), index_(index), found_(found) {}
+      : protocol_(flow.record.protocol),
+        key_(flow.record.key),
+        row_(flow.features),
+        index_(index),
+        found_(found) {}
 
   void run() {
     if (is(feature::is_idle)) test_flood();
     if (is(feature::failed)) test_scan();
     if (row_[feature::is_idle] == 0) test_guessing();
     if (row_[feature::domain_names] > 0) test_tunnel();
-    if (is(feature::is_tcp) && !is(feature::is_continuation)) test_beacon();
+    // Without a SYN, a record is a piece of a long connection.
+    if (!is(feature::sent_syn) || is(feature::is_continuation) || is(feature::is_housekeeping) ||
+        is(feature::is_login))
+      return;
+    if (is(feature::failed)) test_retries();
+    if (!is(feature::is_idle)) test_beacon();
   }
 
  private:
@@ -81,20 +90,22 @@ class flow_tests {
     const float min_flows = std::max(200.0F, has_past ? 0 : row_[feature::target_flows] / 10);
     const feature_bound flows =
         unusual(feature::target_idle_flows, min_flows, feature::target_usual_idle_flows);
-    // Video goes one way too, with up to 2,000 packets a second.
-    const bool may_be_stream =
-        !is(feature::is_tcp) && !is(feature::is_icmp) &&
-        !(row_[feature::packet_rate] > 5000 && row_[feature::sent_packets] > 100);
     return test(label("reflection", "many servers send responses that the target did not ask for"),
                 {packets(500),
                  {feature::target_idle_sources, 20},
                  {feature::target_reflection_ratio, 0.5F}}) ||
+           test(label("amplification", "many sources send large packets that get no response"),
+                {packets(500),
+                 {feature::target_idle_sources, 20},
+                 {feature::target_idle_ratio, 0.8F},
+                 {feature::target_packet_bytes, 500},
+                 {feature::sent_packet_bytes, 500}}) ||
            test(label("many_sources", "many sources begin flows that lead to no exchange"),
                 {flows, {feature::target_idle_sources, 100}}) ||
            test(label("many_attempts", "the same attempts are repeated and lead to no exchange"),
                 {flows, {feature::target_idle_repeats, 500}}) ||
            test(label("many_packets", "the target gets many packets that lead to no exchange"),
-                {packets(std::max(may_be_stream ? 20'000.0F : 2000.0F, 10 * min_flows))});
+                {packets(std::max(may_be_stream() ? 20'000.0F : 2000.0F, 10 * min_flows))});
   }
 
   bool test_scan() {
@@ -107,6 +118,7 @@ class flow_tests {
       return true;
     // Browsers and resolvers try many hosts, and the peers of file sharing are often gone.
     const bool is_common = is(feature::is_web) || is(feature::is_udp);
+    if (is_common && row_[feature::sent_packets] == 0) return false;
     float floor = is_common ? std::max(60.0F, 0.8F * row_[feature::source_hosts])
                             : std::max(25.0F, 0.6F * row_[feature::source_hosts]);
     if (key_.target_port >= min_unreserved_port)
@@ -120,7 +132,7 @@ class flow_tests {
   bool test_guessing() {
     return test({threat::brute_force, severity::high, "rejected_logins",
                  "one login after another is rejected"},
-                {{feature::pair_rejected_logins, 20}}) ||
+                {{feature::pair_rejected_logins, is(feature::is_login) ? 10.0F : 20.0F}}) ||
            (is(feature::is_login) && is(feature::is_tcp) &&
             test({threat::brute_force, severity::medium, "short_logins",
                   "many short sessions of a login protocol have the same size"},
@@ -142,20 +154,63 @@ class flow_tests {
                 {{feature::domain_names, 300}, {feature::domain_name_bytes, 16}});
   }
 
-  // Updaters and devices poll too, so a rhythm is sure only outside of the usual protocols.
+  // Updaters and devices poll too, but in common protocols and by an exact timer of several minutes.
   bool test_beacon() {
-    if (is(feature::is_housekeeping) || is(feature::is_login) || row_[feature::is_idle] != 0)
-      return false;
-    const bool is_sure = !is(feature::is_web) && !is(feature::protocol_known);
-    return test({threat::beacon, severity::medium, "rhythm",
-                 "it contacts a rare target at steady intervals with steady sizes", is_sure},
-                {{feature::pair_flows, 20},
+    if (!(row_[feature::pair_steady_ratio] >= 0.7F)) return false;
+    const feature_bound period{feature::pair_period, 1};
+    const feature_bound rare = up_to(feature::target_clients, 3);
+    const feature_bound same_size = up_to(feature::pair_size_jitter, 0.01F);
+    const bool is_rare = row_[rare.id] <= rare.limit;
+    const bool is_uncommon = (!is(feature::is_web) && protocol_.empty()) || protocol_ == "irc";
+    const auto rhythm = [&] {
+      return test({threat::beacon, severity::medium, "rhythm",
+                   "it contacts a rare target at steady intervals with steady sizes", is_uncommon},
+                  {{feature::pair_flows, 20},
+                   period,
+                   up_to(feature::pair_jitter, 0.35F),
+                   up_to(feature::pair_size_jitter, 0.1F),
+                   rare});
+    };
+    if (!is(feature::is_web)) return rhythm();
+    return test({threat::beacon, severity::low, "blurred_rhythm",
+                 "it repeats one request at intervals that vary around a period"},
+                {{feature::pair_flows, is_rare ? 20.0F : 100.0F},
+                 period,
+                 {feature::pair_jitter, 0.08F},
+                 up_to(feature::pair_jitter, 0.35F),
+                 same_size}) ||
+           test({threat::beacon, severity::low, "lasting_rhythm",
+                 "it has repeated one request to a rare target for hours"},
+                {{feature::pair_flows, 100},
+                 {feature::pair_age, 7200},
+                 period,
+                 up_to(feature::pair_period, 150),
+                 same_size,
+                 rare}) ||
+           (row_[feature::pair_period] <= 150 && rhythm());
+  }
+
+  // Implants go on calling a server that is gone. So do some honest programs, hence the low severity.
+  bool test_retries() {
+    return key_.target_port >= min_unreserved_port &&
+           test({threat::malware, severity::low, "endless_retries",
+                 "it keeps calling a rare target on an uncommon port in vain"},
+                {{feature::pair_flows, 100},
+                 {feature::pair_age, 900},
                  {feature::pair_period, 1},
-                 up_to(feature::pair_jitter, 0.2F),
-                 up_to(feature::pair_size_jitter, 0.1F),
+                 {feature::pair_failed_ratio, 0.5F},
                  up_to(feature::target_clients, 3)});
   }
 
+  // Video goes one way too: in large packets, between high ports, and up to 2,000 times a second.
+  [[nodiscard]] bool may_be_stream() const {
+    const bool is_too_fast = row_[feature::packet_rate] > 5000 && row_[feature::sent_packets] > 100;
+    const bool is_to_service = is(feature::is_udp) && key_.target_port < min_unreserved_port;
+    return !is(feature::is_tcp) && !is(feature::is_icmp) && !is_too_fast && !is_to_service &&
+           row_[feature::sent_packet_bytes] >= 100;
+  }
+
+  std::string_view protocol_;
   const flow_key& key_;
   const feature_row& row_;
   std::size_t index_;

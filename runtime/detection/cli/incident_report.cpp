@@ -18,6 +18,11 @@ cli::ink severity_ink(severity level) {
   return level >= severity::high ? cli::ink::bad : cli::ink::doubtful;
 }
 
+std::string long_span(traffic_time span) {
+  const float hours = in_seconds(span) / 3600;
+  return hours < 1 ? cli::time_span(span) : fmt::format("{:.1f} h", hours);
+}
+
 std::string measured_number(float value) {
   return std::abs(value) >= 100 ? fmt::format("{:.0f}", value) : fmt::format("{:.3g}", value);
 }
@@ -30,6 +35,21 @@ std::string measurement_text(const measurement& each) {
   return text;
 }
 
+std::string contributions_text(const model_explanation& explanation) {
+  std::string text = fmt::format("- {} {:.2f}, expected {:.2f}", explanation.output,
+                                 explanation.value, explanation.expected);
+  for (std::size_t i = 0; i < 3 && i < explanation.features.size(); ++i)
+    text += fmt::format(", {:+.2f} from {}", explanation.features[i].contribution,
+                        explanation.features[i].name);
+  return text;
+}
+
+std::string hosts_text(const incident& alert) {
+  return fmt::format(": {}{} > {}{}", alert.source.text(),
+                     alert.has_more_sources ? " and others" : "", alert.target.text(),
+                     alert.has_more_targets ? " and others" : "");
+}
+
 std::string example_text(const example_flow& flow) {
   const flow_key& key = flow.key;
   const auto endpoint = [&](const address& host, std::uint16_t port) {
@@ -37,9 +57,9 @@ std::string example_text(const example_flow& flow) {
     return host.is_v4() ? fmt::format("{}:{}", host.text(), port)
                         : fmt::format("[{}]:{}", host.text(), port);
   };
-  return fmt::format("{} {} > {} {}", transport_name(key.transport),
+  return fmt::format("{} {} > {}{}{}", transport_name(key.transport),
                      endpoint(key.source, key.source_port), endpoint(key.target, key.target_port),
-                     flow.protocol);
+                     flow.protocol.empty() ? "" : " ", flow.protocol);
 }
 
 }  // namespace
@@ -66,7 +86,7 @@ std::string time_line_text(std::span<const incident> alerts, const pipeline_coun
     return marks;
   };
   std::string text = fmt::format("\n{:{}}{}{:>{}}\n", "  UTC", label_columns, utc_text(begin),
-                                 "+" + cli::time_span(end - begin), columns - 19);
+                                 "+" + long_span(end - begin), columns - 19);
   const std::string_view dot = cli::symbol(style, "·", ".");
   for (const incident& alert : alerts) {
     const std::size_t first = column_of(alert.first_seen);
@@ -86,10 +106,7 @@ std::string incident_text(const incident& alert, const cli::style& style) {
   std::string text =
       "\n" + paint(style, severity_ink(alert.level),
                    fmt::format("{} ({})", name_of(alert.kind), name_of(alert.level)));
-  if (has_hosts)
-    text += fmt::format(": {}{} > {}{}", alert.source.text(),
-                        alert.has_more_sources ? " and others" : "", alert.target.text(),
-                        alert.has_more_targets ? " and others" : "");
+  if (has_hosts) text += hosts_text(alert);
   text += '\n';
   const auto add = [&](std::string_view label, const std::string& content) {
     for (const std::string& line : cli::wrapped(clean_text(content), style.width - 14))
@@ -97,11 +114,12 @@ std::string incident_text(const incident& alert, const cli::style& style) {
           "  {}{}\n", paint(style, cli::ink::dim, cli::fitted(std::exchange(label, ""), 12)), line);
   };
   add("when", fmt::format("{} UTC, for {}, {}", utc_text(alert.first_seen),
-                          cli::time_span(alert.last_seen - alert.first_seen),
+                          long_span(alert.last_seen - alert.first_seen),
                           cli::counted(alert.flows, "record")));
   for (const evidence& reason : alert.reasons) {
     add(name_of(reason.engine), fmt::format("{}: {}", reason.detector, reason.summary));
     for (const measurement& each : reason.measurements) add("", "- " + measurement_text(each));
+    if (reason.explain) add("", contributions_text(reason.explain()));
   }
   const auto has_usual = [](const evidence& reason) {
     return reason.engine == engine_kind::baseline ||

@@ -32,10 +32,22 @@ nlohmann::ordered_json evidence_object(const evidence& reason) {
                             {"value", four_decimals(each.value)},
                             {"threshold", four_decimals(each.threshold)},
                             {"usual", four_decimals(each.usual)}});
-  return {{"engine", name_of(reason.engine)},
-          {"detector", clean_text(reason.detector)},
-          {"summary", clean_text(reason.summary)},
-          {"measurements", measurements}};
+  nlohmann::ordered_json object{{"engine", name_of(reason.engine)},
+                                {"detector", clean_text(reason.detector)},
+                                {"summary", clean_text(reason.summary)},
+                                {"measurements", measurements}};
+  if (!reason.explain) return object;
+  const model_explanation explanation = reason.explain();
+  auto features = nlohmann::ordered_json::array();
+  for (const model_explanation::part& each : explanation.features)
+    features.push_back(
+        {{"name", each.name}, {"value", each.value}, {"contribution", each.contribution}});
+  object["explanation"] = {{"method", "TreeSHAP"},
+                           {"output", explanation.output},
+                           {"expected", explanation.expected},
+                           {"value", explanation.value},
+                           {"features", features}};
+  return object;
 }
 
 nlohmann::ordered_json incident_object(const incident& alert, std::string_view input) {

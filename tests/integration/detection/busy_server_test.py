@@ -42,9 +42,11 @@ def start(ready, *command):
 def start_server(folder):
     holder = start("ready", "unshare", "--net", "sh", "-c", "echo ready >&2; exec sleep 600")
     enter = ["nsenter", "--net", "--target", str(holder.pid)]
-    subprocess.run(["ip", "-batch", "-"], text=True, check=True, input=f"""link add near type veth peer name far netns {holder.pid}
+    subprocess.run(["ip", "-batch", "-"], text=True, check=True,
+                   input=f"""link add near type veth peer name far netns {holder.pid}
         address add 10.0.0.1/24 dev near\naddress add {SCANNER}/24 dev near\nlink set near up\n""")
-    subprocess.run([*enter, "ip", "-batch", "-"], text=True, check=True, input=f"address add {TARGET}/24 dev far\nlink set far up\n")
+    subprocess.run([*enter, "ip", "-batch", "-"], text=True, check=True,
+                   input=f"address add {TARGET}/24 dev far\nlink set far up\n")
     (folder / "nginx.conf").write_text(NGINX)
     subprocess.run([*enter, "nginx", "-p", folder, "-c", "nginx.conf", "-e", "stderr"], check=True)
     socket.create_connection((TARGET, 80), timeout=30).close()

@@ -12,7 +12,8 @@ CLIENT, SERVER = 0x0A000001, 0x0A000002
 
 
 def ip(source, target, protocol, payload, fragment=0, serial=0):
-    return struct.pack(">BBHHHBBHII", 0x45, 0, 20 + len(payload), serial, fragment, 64, protocol, 0, source, target) + payload
+    header = struct.pack(">BBHHHBBHII", 0x45, 0, 20 + len(payload), serial, fragment, 64, protocol, 0, source, target)
+    return header + payload
 
 
 def tcp(source, target, source_port, target_port, flags=2, payload=b""):

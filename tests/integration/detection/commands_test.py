@@ -55,7 +55,8 @@ class Commands(unittest.TestCase):
         self.assertEqual((alert["kind"], alert["target"], alert["more_sources"]), ("flood", "10.0.0.2", True))
 
     def test_an_alert_comes_while_the_pipe_is_open(self):
-        with subprocess.Popen([TROUPE, "detect", "--format", "jsonl", "-"], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as run:
+        command = [TROUPE, "detect", "--format", "jsonl", "-"]
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as run:
             run.stdin.write(pcap(SCAN, gap_us=10**6))
             run.stdin.flush()
             self.assertEqual(json.loads(run.stdout.readline())["kind"], "scan")

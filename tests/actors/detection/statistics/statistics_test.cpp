@@ -1,5 +1,7 @@
 #include "actors/detection/statistics/statistics.hpp"
 
+#include <random>
+
 #include "tests/actors/detection/played_flows.hpp"
 
 namespace troupe::detection::played {
@@ -79,10 +81,29 @@ TEST(a_tunnel, needs_many_different_names_below_one_domain) {
             "");
 }
 
-TEST(a_rhythm, is_a_beacon_unless_it_is_polling_or_a_retry) {
+TEST(a_rhythm, is_a_beacon_unless_it_is_polling) {
   expect_edge("rhythm", 20, 1min, [](int) { return session(1, 2, 4444); });
   EXPECT_EQ(traffic().play(500, 1min, session(1, 2, 4444, "modbus")), "");
-  EXPECT_EQ(traffic().play(500, 1min, attempt(1, 2, 4444)), "");
+  EXPECT_EQ(traffic().play(500, 5min, session(1, 2, 443, "tls")), "");
+  expect_edge("lasting_rhythm", 121, 1min, [](int) { return session(1, 2, 443, "tls"); });
+}
+
+TEST(requests_of_one_size, are_a_beacon_with_jitter_but_not_at_random_times) {
+  const auto detectors = [](auto seconds) {
+    std::mt19937 rng(1);
+    traffic network;
+    std::string found;
+    for (int i = 0; i < 1000; ++i)
+      found += network.play(1, 1s * seconds(rng), session(1, 2, 443, "tls"));
+    return found;
+  };
+  EXPECT_EQ(detectors(std::uniform_int_distribution(200, 400)), "blurred_rhythm");
+  EXPECT_EQ(detectors(std::geometric_distribution(1.0 / 300)), "");
+}
+
+TEST(failed_connections, are_no_beacon_and_count_only_on_uncommon_ports) {
+  expect_edge("endless_retries", 100, 1min, [](int) { return attempt(1, 2, 4444); });
+  EXPECT_EQ(traffic().play(500, 1min, attempt(1, 2, 443)), "");
 }
 
 TEST(the_statistics, abstain_without_flags_and_responses) {
