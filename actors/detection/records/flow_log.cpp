@@ -19,7 +19,11 @@ std::string_view take_log_cell(std::string_view& line) {
 
 std::uint8_t logged_transport(log_fields& line, const address& source) {
   const std::string_view name = line.text("proto");
-  if (name.empty()) line.reject("proto", "a name such as tcp");
+  const auto is_plain = [](unsigned char c) {
+    return std::isalnum(c) != 0 || c == '_' || c == '-';
+  };
+  if (name.empty() || !std::ranges::all_of(name, is_plain))
+    line.reject("proto", "a name such as tcp");
   if (equal_ignoring_case(name, "tcp")) return ip_tcp;
   if (equal_ignoring_case(name, "udp")) return ip_udp;
   if (equal_ignoring_case(name, "icmp") || equal_ignoring_case(name, "ipv6-icmp"))

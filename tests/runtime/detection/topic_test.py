@@ -45,6 +45,7 @@ def restart_broker(cluster, rng):
 
 def kill_consumers(folder, kills, seed):
     rng = random.Random(seed)
+    folder /= str(seed)
     folder.mkdir()
     with MockCluster(TOPICS) as cluster:
         for step in range(kills + 1):
@@ -73,9 +74,8 @@ def test_kills_of_the_consumer_and_restarts_of_brokers_lose_no_alert_and_repeat_
     print('seed', seed, flush=True)
     # A group needs seconds to replace a member, so several clusters share the kills.
     counts = [min(20, kills - done) for done in range(0, kills, 20)]
-    with concurrent.futures.ThreadPoolExecutor(5) as pool:
-        alerts = sum(pool.map(lambda index: kill_consumers(folder / str(index), counts[index], seed + index),
-                              range(len(counts))))
+    with concurrent.futures.ProcessPoolExecutor(len(counts)) as pool:
+        alerts = sum(pool.map(kill_consumers, [folder] * len(counts), counts, range(seed, seed + len(counts))))
     print(f'{kills} kills: each of {alerts} alerts came once')
 
 

@@ -40,7 +40,8 @@ class Process:
     def __init__(self, folder, *arguments):
         with tempfile.NamedTemporaryFile(dir=folder, suffix='.out', delete=False) as output:
             self.output = pathlib.Path(output.name)
-            self.process = subprocess.Popen([PROGRAM, *arguments], **within(folder), stdout=output, stderr=output)
+            self.process = subprocess.Popen(['setpriv', '--pdeathsig', 'KILL', PROGRAM, *arguments],
+                                            **within(folder), stdout=output, stderr=output)
 
     def __enter__(self):
         return self
@@ -106,5 +107,6 @@ def run_test(test):
 def main(names):
     """Runs the functions test_* side by side, each with a folder. An argument selects by a part of the name."""
     tests = [test for name, test in names.items() if name.startswith('test_') and ''.join(sys.argv[1:]) in name]
-    with concurrent.futures.ThreadPoolExecutor(len(tests)) as pool:
+    # Not threads: a fork in one would hold the port that a mock broker of another binds again, which aborts the mock.
+    with concurrent.futures.ProcessPoolExecutor(len(tests)) as pool:
         sys.exit(0 if all(list(pool.map(run_test, tests))) else 1)

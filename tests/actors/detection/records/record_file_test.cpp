@@ -88,6 +88,7 @@ TEST(record_file, a_bad_line_is_named_and_the_next_is_read) {
            {R"({"ts":)", "the JSON is invalid at byte 7"},
            {zeek_json(R"("ts":1,"orig_pkts":-1)"), "orig_pkts is '-1'"},
            {zeek_json(R"("ts":"nan","orig_pkts":1)"), "ts is 'nan'"},
+           {"1\t::1\t1\t::2\t2\ttcp \t-\t-\tS0\tS\t1\t60", "proto is 'tcp '"},
            {concat({R"({"a":)", std::string(40, '[')}), "the JSON has more than 32 levels"},
            {std::string(flow_log::max_line_bytes + 1, 'x'), "the line has more than 1 MiB"}}) {
     const file_content content = content_of(concat({conn_header, line, "\n", conn_line}));
