@@ -38,7 +38,7 @@ install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT development
 install(FILES README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md DESTINATION ${CMAKE_INSTALL_DOCDIR}
   COMPONENT development)
 install(FILES chaos/README.md DESTINATION ${CMAKE_INSTALL_DOCDIR}/chaos COMPONENT development)
-install(FILES config/models/grammar.md config/models/classifier.md
+install(FILES config/models/grammar.md config/models/classifier.md config/models/ddos.md config/models/malware.md
   DESTINATION ${CMAKE_INSTALL_DOCDIR}/config/models COMPONENT development)
 
 install(FILES LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT programs)

@@ -5,7 +5,7 @@ add_compile_options(-O0)
 add_subdirectory(support)
 add_subdirectory(structure)
 add_subdirectory(messages)
-foreach(folder base resilience sla cluster rollouts models)
+foreach(folder base resilience sla cluster rollouts models tracing anomalies alerts trees detection explanation assessment)
   add_subdirectory(actors/${folder})
 endforeach()
 foreach(folder ingest ingest/logs pipeline/statistics pipeline/grammar pipeline/grammar_training pipeline/parser pipeline/classifier
@@ -13,7 +13,8 @@ foreach(folder ingest ingest/logs pipeline/statistics pipeline/grammar pipeline/
                pipeline/validator pipeline/formats pipeline/questions pipeline/worker breaker cache coordinator deadlines)
   add_subdirectory(actors/discovery/${folder})
 endforeach()
-foreach(folder supervision routing config telemetry http report sla_report node modules service interceptors store cluster rollouts bridge discovery discovery/wire discovery/cache cli)
+foreach(folder supervision routing config telemetry http report sla_report node modules service interceptors store cluster rollouts
+               tracing anomalies alerts kafka detection assessment bridge discovery discovery/wire discovery/cache cli)
   add_subdirectory(runtime/${folder})
 endforeach()
 add_subdirectory(bench)

@@ -1,6 +1,11 @@
 #include "runtime/app/troupe_program.hpp"
 
+#include <troupe/alerts.hpp>
+#include <troupe/anomalies.hpp>
+#include <troupe/assessment.hpp>
+#include <troupe/detection.hpp>
 #include <troupe/discovery.hpp>
+#include <troupe/kafka.hpp>
 #include <troupe/models.hpp>
 #include <troupe/tracing.hpp>
 
@@ -13,9 +18,14 @@ program troupe_program() {
   return {.name = "troupe",
           .description = "Finds out how an unknown protocol works from captured traffic.",
           .modules = {{discovery_module(), discovery_commands},
+                      {detection_module(), detection_commands},
+                      kafka_module(),
+                      {assessment_module(), assessment_commands},
                       {models_module(), models_commands},
                       {rollouts_module(), rollouts_commands},
                       {tracing_module(), tracing_commands},
+                      {anomalies_module(), anomalies_commands},
+                      {alerts_module(), alerts_commands},
                       {cluster_module(when_unconfigured::alone), cluster_commands},
                       {store_module(), store_commands}},
           .examples = "  troupe discover capture.pcap",

@@ -45,7 +45,7 @@ remote_command& remote_command::add(CLI::App& parent, chosen_command& chosen,
   app.add_flag("--json", command->as_json_, "print the response of the node");
   app.footer(
       concat({"Examples:\n", examples,
-              "\n\nExit codes: 0 done, 1 a version has failed, 2 usage, 3 no node there or it has "
+              "\n\nExit codes: 0 done, 1 a check has failed, 2 usage, 3 no node there or it has "
               "rejected\nthe order, 4 interrupted."}));
   app.callback([command, run = std::move(run), &chosen] {
     chosen = [command, run](console& io) { return command->execute(run, io); };
@@ -92,7 +92,7 @@ exit_code remote_command::execute(const action& run, console& io) try {
   if (outcome.error().code == errc::cancelled) return exit_code::too_late;
   return outcome.error().code == errc::bad_config ? exit_code::usage : exit_code::bad_input;
 } catch (const nlohmann::json::exception& failure) {
-  print_error(io, concat({node_, " is no node of Troupe with rollouts: ", failure.what()}));
+  print_error(io, concat({node_, " is no node of Troupe with this module: ", failure.what()}));
   return exit_code::bad_input;
 }
 

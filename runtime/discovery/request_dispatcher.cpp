@@ -2,6 +2,8 @@
 
 #include <troupe/call_attributes.hpp>
 #include <troupe/module/actor_base.hpp>
+#include <troupe/support/text.hpp>
+#include <troupe/trace_span.hpp>
 
 #include <algorithm>
 #include <new>
@@ -63,6 +65,35 @@ error check(const discovery_request& request) {
   return troupe::check(*request.input);
 }
 
+// The spans of the stages do not show those that were never called, such as one whose breaker is open.
+void describe(const discovery_outcome& outcome, trace_span& span) {
+  if (!outcome) {
+    const errc code = outcome.error().code;
+    if (code == errc::overloaded || code == errc::rate_limited) span.event("troupe.rejected");
+    return span.fail(code);
+  }
+  const discovery_result& result = **outcome;
+  span.set("troupe.cache.hit", result.from_cache);
+  if (result.from_cache) return;
+  span.set("troupe.discovery.mode", to_string(result.mode));
+  if (result.fallback_used != fallback::none)
+    span.set("troupe.discovery.fallback", to_string(result.fallback_used));
+  for (const stage_report& stage : result.stages) {
+    if (stage.wanted && stage.state != stage_report::outcome::done)
+      span.event(concat({"troupe.stage.", to_string(stage.stage), ".", to_string(stage.state)}));
+  }
+}
+
+void end_with_response(trace_span span, request_dispatcher::callback& done) {
+  if (!span.is_recorded()) return;
+  done = [open = std::make_shared<trace_span>(std::move(span)),
+          caller = std::move(done)](discovery_outcome outcome) {
+    describe(outcome, *open);
+    open->end();
+    caller(std::move(outcome));
+  };
+}
+
 }  // namespace
 
 struct request_dispatcher::rejection_counter {
@@ -105,6 +136,7 @@ void request_dispatcher::dispatch(discovery_request request, callback done,
                                   bool has_short_deadline) {
   const auto accepted = deps_.clock->now();
   ids_.assign(request.id, request.trace);
+  end_with_response(start_span(deps_.traces, "discovery", request.trace), done);
   const log_context context{request.id, request.trace};
   auto answer = accept(request, accepted, done, has_short_deadline);
   if (!answer) return;
@@ -127,6 +159,7 @@ std::optional<discovery_outcome> request_dispatcher::accept(discovery_request& r
   const auto permit = deps_.lifecycle.enter();
   if (!permit) return permit.error();
   if (auto error = check(request)) return error;
+  if (deps_.rules) deps_.rules->add_fingerprint(request);
   const auto input = hash_of(*request.input);
   const auto deadline = accepted + std::min<duration>(request.budget, std::chrono::hours(24));
   coordinator_job job{

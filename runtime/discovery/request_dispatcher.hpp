@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 
+#include "runtime/discovery/added_rules.hpp"
 #include "runtime/discovery/node_directory.hpp"
 #include "runtime/discovery/open_calls.hpp"
 #include "runtime/discovery/process_cache.hpp"
@@ -29,6 +30,8 @@ class request_dispatcher {
     logger log;
     std::uint64_t boot = 0;  // see `request_id_generator`
     std::shared_ptr<const thread_clock> clock = std::make_shared<thread_clock>();
+    std::shared_ptr<tracer> traces = {};
+    std::shared_ptr<const added_rules> rules = {};
   };
 
   explicit request_dispatcher(dependencies deps);

@@ -22,6 +22,7 @@ struct routing_traits<stage_job> {
             .content = job.content,
             .hedge = job.hedge};
   }
+  [[nodiscard]] static auto& trace_of(auto& job) { return job.trace; }
   // Interceptors see a `traffic_group` and the `findings`.
   [[nodiscard]] static detail::call_content content_of(const stage_job& job) {
     return {.request = job.input, .trace = job.trace, .attributes = job.attributes};

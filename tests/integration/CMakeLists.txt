@@ -1,5 +1,6 @@
 add_subdirectory(exports)
 add_subdirectory(operations)
 add_subdirectory(cluster)
+add_subdirectory(detection)
 add_subdirectory(inference)
 add_subdirectory(inputs)

@@ -42,4 +42,11 @@ inline std::optional<std::string> include_chain_to_caf(const source_tree& tree,
   return std::nullopt;
 }
 
+/// Whether a file belongs to a module that needs discovery, and so may include its classes.
+inline bool builds_on_discovery(std::string_view path) {
+  const std::string_view below_root = path.substr(path.find('/') + 1);
+  return below_root.starts_with("detection/") || below_root.starts_with("assessment/") ||
+         below_root.starts_with("explanation/");
+}
+
 }  // namespace troupe::structure

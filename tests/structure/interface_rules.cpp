@@ -50,7 +50,9 @@ violations discovery_is_a_module(const source_tree& tree) {
   for_each_include(tree, [&](const std::string& path, const include_line& include) {
     if (!include.quoted || belongs_to_discovery(path) == belongs_to_discovery(include.target))
       return;
+    if (builds_on_discovery(path)) return;
     if (belongs_to_discovery(path)) {
+      if (path.starts_with("runtime/") && include.target.starts_with("actors/explanation/")) return;
       // Its commands are built from the parts of the command line, and read values as the configuration does.
       if (path.starts_with("runtime/discovery/cli/") &&
           (include.target.starts_with("runtime/cli/") ||

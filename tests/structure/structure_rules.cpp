@@ -220,6 +220,10 @@ violations module_boundaries(const source_tree& tree) {
     const auto from = module_of(path);
     const auto to = module_of(include.target);
     if (from.empty() || to.empty() || from == to) return;
+    // These are plain classes, which have no actor to send a message to.
+    const bool is_library =
+        to == "trees" || to == "anomalies" || to == "ingest" || to == "pipeline";
+    if (builds_on_discovery(path) && is_library && is_core(include.target)) return;
     found.push_back({location_of(path, include.line), std::string(from) + " may not include " +
                                                           std::string(to) +
                                                           ": let them exchange messages"});

@@ -92,6 +92,22 @@ void print_comparison(const classifier::trial_set& trials,
   out << rows.text({.width = 140}, 0);
 }
 
+// Confidence is learnt on captures that are left out, so a model from too few of them abstains on everything.
+void warn_of_unnamed_labels(const classifier::classifier_model& model,
+                            std::span<const classifier::labelled_flow> flows, console& io) {
+  std::set<std::string> unnamed;
+  for (const auto& flow : flows) unnamed.insert(flow.label);
+  classifier::flow_classifier trained(model);
+  for (const auto& flow : flows) {
+    if (unnamed.contains(flow.label) && trained.classify(flow.view()).label == flow.label)
+      unnamed.erase(flow.label);
+  }
+  for (const std::string& label : unnamed) {
+    io.out << "warning: the model names no flow of " << clean_text(label)
+           << "; give that label more captures\n";
+  }
+}
+
 }  // namespace
 
 exit_code train_classifier_command(const train_classifier_request& request, console& io) {
@@ -110,6 +126,7 @@ exit_code train_classifier_command(const train_classifier_request& request, cons
            << folder->declared_flows << " that their headers name\n";
     std::ranges::move(folder->flows, std::back_inserter(flows));
   }
+  const std::size_t read_flows = flows.size();
   std::ranges::move(classifier::make_up_generic_text(request.seed), std::back_inserter(flows));
   classifier::training_options options{.seed = request.seed, .name = request.name};
   if (io.err_is_terminal)
@@ -139,6 +156,7 @@ exit_code train_classifier_command(const train_classifier_request& request, cons
       return reject(error, exit_code::usage);
     io.out << clean_text(request.model + ": " + model.name) << ", " << model.ensemble.labels.size()
            << " labels, " << model.ensemble.vocab.entries().size() << " features\n";
+    warn_of_unnamed_labels(model, std::span(flows).first(read_flows), io);
   }
   return all_read ? exit_code::done : exit_code::some_rejected;
 }

@@ -156,3 +156,10 @@ test('a gate closes a route, and answers the provider of OpenFeature', async con
   assert.deepEqual(JSON.parse((await all(tag)).text).flags[0], { key: 'checkout', value: false, reason: 'DISABLED', variant: 'off' });
   assert.match(run(program, ['gate', 'list', '--node', node.url], { env: node.env }), /checkout +off/);
 });
+
+test('training warns of a label that the model never names', async context => {
+  const node = withCommands(await startNode(context));
+  fs.symlinkSync(source('tests'), path.join(node.home, 'tests'));
+  node.succeeds('for p in dns http mqtt ntp redis snmp; do mkdir -p few/$p && cp tests/captures/$p.pcap few/$p/; done');
+  assert.match(node.succeeds('troupe train classifier few --model few.model'), /warning: the model names no flow of dns/i);
+});

@@ -71,6 +71,34 @@ test('`troupe open` leads to the live status, where a keyboard can switch a brea
   await page.getByText('The status is not up to date: the node does not answer.').waitFor();
 });
 
+test('the tab of alerts shows what fires, and texts as texts', async context => {
+  const rules = { large: { metric: 'process_resident_memory_bytes', threshold: 1, summary: '<b>too large</b>' } };
+  const node = await startNode(context,
+    JSON.stringify({ alerts: { interval: '200ms', group_wait: '0s', rules, channels: { journal: { type: 'log' } } } }));
+  const page = await newPage(context);
+  await page.goto(`${node.url}/#alerts`);
+  await page.getByText('<b>too large</b>').waitFor();
+  await page.getByText('channel=journal').waitFor();
+  await page.screenshot({ path: 'alerts.png' });
+  await assertAccessible(page);
+});
+
+test('the tab of threats shows a scan in a log, and the entry that silences it', async context => {
+  const node = await startNode(context, '{}');
+  const page = await newPage(context);
+  const lines = Array.from({ length: 40 }, (_, port) => JSON.stringify({
+    ts: port, 'id.orig_h': '10.0.0.1', 'id.orig_p': 40000, 'id.resp_h': '10.0.0.2', 'id.resp_p': port, proto: 'tcp', conn_state: 'REJ',
+    orig_pkts: 1, resp_pkts: 1,
+  }));
+  await page.goto(`${node.url}/#threats`);
+  await page.getByText('This node has no input').waitFor();
+  await page.setInputFiles('#threats-file', { name: '<b>conn.log', mimeType: 'text/plain', buffer: Buffer.from(lines.join('\n')) });
+  await page.getByText('40 records of <b>conn.log: 1.').waitFor();
+  await page.getByText('from 10.0.0.1 to 10.0.0.2').click();
+  await page.getByText('kind=scan source=10.0.0.1').waitFor();
+  await assertAccessible(page);
+});
+
 test('the tab of rollouts shows shares, the course of the verdict, and texts as texts', async context => {
   const node = await startNode(context);
   const order = (...args) => node.troupe(...args, '--node', node.url);
