@@ -2,21 +2,27 @@
 
 #include <algorithm>
 
+#include "actors/anomalies/detector.hpp"
+
 namespace troupe::anomalies {
 
 std::optional<anomaly> escalation::push(moment time, double value,
                                         const std::optional<anomaly>& raised) {
-  if (raised) alarm_ = raised;
+  if (raised) {
+    alarm_ = raised;
+    age_ = calm_points_ = 0;
+  }
   if (!alarm_) return std::nullopt;
-  const severity before = level_after(points_);
-  const bool goes_on = is_outside(value, alarm_->range) && ++points_ <= max_points;
+  points_ = is_outside(value, alarm_->range) ? points_ + 1 : 0;
+  calm_points_ = points_ > 0 ? 0 : calm_points_ + 1;
   std::optional<anomaly> report;
-  if (raised || level_after(points_) > before) {
+  if (raised || level_after(points_) > reported_) {
     report = alarm_;
     report->time = time;
-    report->level = level_after(points_);
+    report->level = reported_ = level_after(points_);
   }
-  if (!goes_on) *this = escalation(relevant_);
+  // The detector suppresses repeats for as long, so a fault that pauses gets no second alarm.
+  if (calm_points_ >= detector::quiet_points || ++age_ > max_points) *this = escalation(relevant_);
   return report;
 }
 

@@ -22,7 +22,7 @@ class escalation {
   [[nodiscard]] std::optional<anomaly> push(moment time, double value,
                                             const std::optional<anomaly>& raised);
   /// Whether the series is still outside of the range.
-  [[nodiscard]] bool is_active() const { return alarm_.has_value(); }
+  [[nodiscard]] bool is_active() const { return points_ > 0; }
 
  private:
   [[nodiscard]] bool is_outside(double value, const band& range) const;
@@ -30,7 +30,10 @@ class escalation {
 
   relevance relevant_;
   std::optional<anomaly> alarm_;
-  std::size_t points_ = 0;
+  severity reported_ = severity::low;
+  std::size_t points_ = 0;  // outside of the range, in a row
+  std::size_t calm_points_ = 0;
+  std::size_t age_ = 0;
 };
 
 }  // namespace troupe::anomalies

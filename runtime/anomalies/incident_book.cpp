@@ -143,7 +143,8 @@ void incident_book::close(const incident& ended) {
 std::optional<seconds> incident_book::wanted_traces(moment now) {
   const std::lock_guard hold(lock_);
   for (const incident& found : correlator_.incidents()) {
-    if (!found.is_open) continue;
+    // A hiccup must not use up the searches of a fault that joins it.
+    if (!found.is_open || found.level == severity::low) continue;
     explanation& notes = open_[found.id];
     if (!notes.root_cause.empty() || notes.searches >= max_searches || now < notes.next_search ||
         !has_signal(notes.series, signal::crashes, signal::queue)) {

@@ -51,11 +51,15 @@ TEST(an_escalation, is_low_at_the_first_point_high_at_the_second_and_critical_at
                          {1, severity::low}, {2, severity::high}, {6, severity::critical}}));
 }
 
-TEST(an_escalation, ends_with_the_first_value_in_the_range) {
-  escalation severities(relevance{});
-  EXPECT_TRUE(severities.push({}, 9, spike_of("latency", 0)));
-  EXPECT_FALSE(severities.push({}, 2, {}));
-  EXPECT_FALSE(severities.push({}, 9, {}));
+TEST(an_escalation, outlasts_a_pause_of_31_points_but_not_of_32) {
+  for (const int pause : {31, 32}) {
+    escalation severities(relevance{});
+    bool has_risen = severities.push({}, 9, spike_of("crashes", 0)).value().level > severity::low;
+    for (int point = 0; point <= pause; ++point)
+      has_risen |= severities.push({}, point < pause ? 2 : 9, {}).has_value();
+    EXPECT_FALSE(has_risen);
+    EXPECT_EQ(severities.push({}, 9, {}).has_value(), pause == 31);
+  }
 }
 
 /// From row 1500 on the orders no longer follow the visits, though each series looks as before.
