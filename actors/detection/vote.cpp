@@ -12,9 +12,14 @@ using namespace std::chrono_literals;
 constexpr std::size_t max_incident_reasons = 16;
 constexpr std::size_t max_incident_examples = 3;
 constexpr int max_scanners_apart = 5;
+constexpr std::uint64_t clock_period_records = 100'000;
 
 bool is_infection(threat kind) { return kind == threat::beacon || kind == threat::malware; }
 traffic_time quiet_time_of(threat kind) { return is_infection(kind) ? 24h : 1h; }
+
+bool has_ceased(const incident& alert, traffic_time now) {
+  return now - quiet_time_of(alert.kind) > alert.last_seen;
+}
 
 const address& subject_of(threat kind, const flow_key& flow) {
   return kind == threat::flood ? flow.target : flow.source;
@@ -75,12 +80,17 @@ std::string silence_for(const incident& alert) {
 
 vote::vote(const pipeline_options& options)
     : options_(options),
-      open_{recent_table<incident>(options.max_incidents),
-            recent_table<incident>(options.max_incidents)},
+      open_{recent_table<open_incident>(options.max_incidents),
+            recent_table<open_incident>(options.max_incidents)},
       suspected_(options.max_incidents),
       scanned_(options.max_incidents) {}
 
-recent_table<incident>& vote::open_of(threat kind) { return open_[is_infection(kind) ? 1 : 0]; }
+recent_table<vote::open_incident>& vote::open_of(threat kind) {
+  return open_[is_infection(kind) ? 1 : 0];
+}
+
+// The latest time among the recent records, so that one wrong time is forgotten.
+traffic_time vote::present() const { return std::max(latest_[0], latest_[1]); }
 
 bool vote::is_silenced(const evidence& reason, const flow_key& flow) const {
   return std::ranges::any_of(options_.silences,
@@ -95,14 +105,19 @@ bool vote::passes(const incident& suspicion) const {
 }
 
 bool vote::join(std::uint64_t key, const evidence& reason, const flow_record& record) {
-  recent_table<incident>& table = open_of(reason.kind);
-  incident* alert = table.find(key);
+  recent_table<open_incident>& table = open_of(reason.kind);
+  open_incident* alert = table.find(key);
   if (alert == nullptr) return false;
+  if (has_ceased(*alert, record.start)) {
+    close(table, key);
+    return false;
+  }
   const bool is_same_target = record.key.target == alert->target;
   // A model supports an incident, but neither widens nor prolongs it.
   if (reason.engine == engine_kind::models && options_.needs_agreement) {
     if (is_same_target) keep_reason(*alert, reason);
   } else if (reason.is_sure || is_same_target || !options_.needs_agreement) {
+    alert->heard = present();
     extend_incident(table.touch(key), reason, record);
   }
   return true;
@@ -165,29 +180,34 @@ void vote::open(std::uint64_t key, incident alert) {
                                          subject_of(alert.kind, alert.examples.front().key));
   alert.id = fmt::format("{:016x}",
                          fold_key(subject, static_cast<std::uint64_t>(alert.first_seen.count())));
-  recent_table<incident>& table = open_of(alert.kind);
+  recent_table<open_incident>& table = open_of(alert.kind);
   if (table.is_full()) {
     close(table, table.oldest_key());
     ++evicted_;
   }
-  const incident& opened = table.touch(key) = std::move(alert);
+  const incident& opened = table.touch(key) = {std::move(alert), present()};
   if (options_.on_opened) options_.on_opened(opened);
 }
 
-void vote::close(recent_table<incident>& table, std::uint64_t key) {
+void vote::close(recent_table<open_incident>& table, std::uint64_t key) {
   if (options_.on_closed) options_.on_closed(*table.find(key));
   table.erase(key);
 }
 
+// A sensor that is hours ahead of another must not close that one's incidents while they go on.
 void vote::advance(traffic_time now) {
-  for (recent_table<incident>& table : open_)
-    while (table.oldest() != nullptr &&
-           now - quiet_time_of(table.oldest()->kind) > table.oldest()->last_seen)
-      close(table, table.oldest_key());
+  if (++records_ % clock_period_records == 0) latest_ = {traffic_time{0}, latest_[0]};
+  latest_[0] = std::max(latest_[0], now);
+  const auto is_over = [&](const open_incident& alert) {
+    return has_ceased(alert, now) &&
+           std::chrono::abs(present() - alert.heard) > quiet_time_of(alert.kind);
+  };
+  for (recent_table<open_incident>& table : open_)
+    while (table.oldest() != nullptr && is_over(*table.oldest())) close(table, table.oldest_key());
 }
 
 void vote::close_silenced() {
-  for (recent_table<incident>& table : open_) {
+  for (recent_table<open_incident>& table : open_) {
     std::vector<std::uint64_t> keys;
     table.for_each([&](std::uint64_t key, incident rest) {
       std::erase_if(rest.reasons, [&](const evidence& reason) {
@@ -201,7 +221,7 @@ void vote::close_silenced() {
 
 std::vector<incident> vote::open_incidents() const {
   std::vector<incident> alerts;
-  for (const recent_table<incident>& table : open_)
+  for (const recent_table<open_incident>& table : open_)
     table.for_each([&](std::uint64_t, const incident& alert) { alerts.push_back(alert); });
   return alerts;
 }

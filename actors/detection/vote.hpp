@@ -26,24 +26,30 @@ class vote {
   [[nodiscard]] std::uint64_t evicted() const { return evicted_ + suspected_.evicted(); }
 
  private:
+  struct open_incident : incident {
+    traffic_time heard{0};  // `present()` at its latest evidence
+  };
   struct scanned_target {
     int scanners = 0;
     traffic_time last_seen{0};
   };
 
+  [[nodiscard]] traffic_time present() const;
   [[nodiscard]] bool is_silenced(const evidence& reason, const flow_key& flow) const;
   [[nodiscard]] bool passes(const incident& suspicion) const;
-  [[nodiscard]] recent_table<incident>& open_of(threat kind);
+  [[nodiscard]] recent_table<open_incident>& open_of(threat kind);
   bool join(std::uint64_t key, const evidence& reason, const flow_record& record);
   bool join_background(const evidence& reason, const flow_record& record);
   void support_others(const evidence& reason, const flow_key& flow);
   void open(std::uint64_t key, incident alert);
-  void close(recent_table<incident>& table, std::uint64_t key);
+  void close(recent_table<open_incident>& table, std::uint64_t key);
 
   const pipeline_options& options_;
-  std::array<recent_table<incident>, 2> open_;  // attacks, and infections, which close later
+  std::array<recent_table<open_incident>, 2> open_;  // attacks, and infections, which close later
   recent_table<incident> suspected_;
   recent_table<scanned_target> scanned_;
+  std::array<traffic_time, 2> latest_{};  // of this period of records, and of the previous one
+  std::uint64_t records_ = 0;
   std::uint64_t silenced_ = 0;
   std::uint64_t evicted_ = 0;
 };

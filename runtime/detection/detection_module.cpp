@@ -158,8 +158,8 @@ void threats_module::start_engines() {
                      std::bind_front(&live_rules::refresh, rules_));
 }
 
-pipeline_options threats_module::options_until(const std::stop_token& stop) {
-  return {.engines = engines_->engines(stop),
+pipeline_options threats_module::options_until(const std::stop_token& stop, bool explains) {
+  return {.engines = engines_->engines(stop, explains),
           .silences = *silences(),
           .max_tracked = settings_.max_tracked};
 }

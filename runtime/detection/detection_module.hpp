@@ -25,7 +25,7 @@ class threats_module final : public node_module {
 
   /// Starts the engines unless they run. Blocks. The next two functions need it.
   [[nodiscard]] error start();
-  [[nodiscard]] pipeline_options options_until(const std::stop_token& stop);
+  [[nodiscard]] pipeline_options options_until(const std::stop_token& stop, bool explains = false);
   [[nodiscard]] const stream_parts& streams() const { return streams_; }
 
   [[nodiscard]] const stream_board& board() const { return *streams_.board; }

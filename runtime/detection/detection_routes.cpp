@@ -30,7 +30,8 @@ http_response detect_in_body(threats_module& module, const http_request& request
   const auto to_line = request.parameter("format") == "eve" ? to_eve_line : to_json_line;
   route_json incidents = route_json::array();
   std::uint64_t incident_count = 0;
-  pipeline_options options = module.options_until(request.stop);
+  pipeline_options options =
+      module.options_until(request.stop, request.parameter("explain") == "true");
   options.on_closed = [&](const incident& closed) {
     if (++incident_count <= stream_board::max_incidents)
       incidents.push_back(route_json::parse(to_line(closed, "request")));
@@ -97,7 +98,11 @@ std::vector<http_route> detection_routes(threats_module& module) {
        .access = http_access::local,
        .parameters = {{.name = "format",
                        .description = "The form of each incident.",
-                       .choices = {"jsonl", "eve"}}},
+                       .choices = {"jsonl", "eve"}},
+                      {.name = "explain",
+                       .description =
+                           "Adds what each feature contributed to the evidence of a model.",
+                       .choices = {"false", "true"}}},
        .request_body = {{"application/octet-stream"}},
        .handler = [&module](
                       const http_request& request,

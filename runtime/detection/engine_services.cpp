@@ -16,16 +16,15 @@ namespace {
 constexpr duration engine_deadline = std::chrono::seconds(10);
 
 struct engine_worker {
-  std::function<findings(const flow_batch&)> evaluate;
+  std::function<findings(const flow_batch&, bool explains)> evaluate;
 
   engine_response operator()(const engine_request& request) const {
-    return {evaluate(*request.flows)};
+    return {evaluate(*request.flows, request.explains)};
   }
 };
 
 engine_worker worker_of(flow_model model) {
-  return {
-      std::bind_front(&flow_model::evaluate, std::make_shared<const flow_model>(std::move(model)))};
+  return {std::bind_front(evaluate_model, std::make_shared<const flow_model>(std::move(model)))};
 }
 
 bool suspect_same_flows(const engine_response& active, const engine_response& shadow) {
@@ -56,8 +55,8 @@ engine_services::engine_services(group& services, const options& settings,
     served_.push_back({name, services.add_function(fmt::format("detection_{}", name),
                                                    std::move(worker), {.blocking = true})});
   };
-  add("rules", {[rules](const flow_batch& flows) { return rules()->evaluate(flows); }});
-  add("statistics", {evaluate_statistics});
+  add("rules", {[rules](const flow_batch& flows, bool) { return rules()->evaluate(flows); }});
+  add("statistics", {[](const flow_batch& flows, bool) { return evaluate_statistics(flows); }});
   const auto path_of = [&](const std::string& file) {
     return file.empty()
                ? file
@@ -72,7 +71,7 @@ void engine_services::add_model(group& services, const std::string& name, const 
                                 model_registry* registry) {
   served_engine added{.name = name, .target = {}, .is_model = true};
   engine_worker configured{
-      [](const flow_batch& flows) { return findings{.abstentions = flows.size()}; }};
+      [](const flow_batch& flows, bool) { return findings{.abstentions = flows.size()}; }};
   if (!path.empty()) {
     if (result<flow_model> model = flow_model::load(name, path)) {
       configured = worker_of(*std::move(model));
@@ -94,19 +93,20 @@ void engine_services::add_model(group& services, const std::string& name, const 
   });
 }
 
-std::vector<engine> engine_services::engines(const std::stop_token& stop) {
+std::vector<engine> engine_services::engines(const std::stop_token& stop, bool explains) {
   std::vector<engine> out;
   out.reserve(served_.size() + 1);
   for (served_engine& each : served_)
-    out.push_back({each.name, std::bind_front(&engine_services::call, this, std::ref(each), stop)});
-  out.push_back(forest_engine());
+    out.push_back(
+        {each.name, std::bind_front(&engine_services::call, this, std::ref(each), stop, explains)});
+  out.push_back(forest_engine(0, explains));
   return out;
 }
 
 result<findings> engine_services::call(served_engine& served, const std::stop_token& stop,
-                                       const batch_ptr& flows) {
+                                       bool explains, const batch_ptr& flows) {
   while (true) {
-    result<engine_response> response = served.target.call({flows}, engine_deadline);
+    result<engine_response> response = served.target.call({flows, explains}, engine_deadline);
     std::unique_lock hold(lock_);
     served.call_problem = response ? "" : response.error().text;
     if (response) return std::move(response->found);

@@ -13,6 +13,7 @@ namespace troupe::detection {
 // Both have a text for `rollout examples`.
 struct engine_request {
   batch_ptr flows;
+  bool explains = false;
 };
 struct engine_response {
   findings found;
@@ -31,7 +32,7 @@ class engine_services {
 
   /// The engines of one stream, with a forest of its own. A model that fails abstains. Rules and statistics can
   /// alert alone, so their calls are repeated, and throw std::runtime_error if `stop` comes first.
-  [[nodiscard]] std::vector<engine> engines(const std::stop_token& stop);
+  [[nodiscard]] std::vector<engine> engines(const std::stop_token& stop, bool explains);
   /// By the name of the engine.
   [[nodiscard]] std::map<std::string, std::string> problems() const;
 
@@ -47,7 +48,7 @@ class engine_services {
   void add_model(group& services, const std::string& name, const std::string& path,
                  model_registry* registry);
   [[nodiscard]] result<findings> call(served_engine& served, const std::stop_token& stop,
-                                      const batch_ptr& flows);
+                                      bool explains, const batch_ptr& flows);
 
   const rollouts_handle* rollouts_;
   mutable std::mutex lock_;

@@ -99,20 +99,22 @@ model_explanation flow_model::explain(const feature_row& row) const {
   return explained_row("log-odds", inputs_, row, parts);
 }
 
+findings evaluate_model(const std::shared_ptr<const flow_model>& model, const flow_batch& batch,
+                        bool explains) {
+  findings found = model->evaluate(batch);
+  if (!explains) return found;
+  for (evidence& reason : found.suspicions)
+    reason.explain = [model, row = batch[reason.flow].features] { return model->explain(row); };
+  return found;
+}
+
 result<engine> model_engine(const std::string& name, const std::string& path, bool explains) {
   result<flow_model> loaded = flow_model::load(name, path);
   if (!loaded) return loaded.error();
   const auto model = std::make_shared<const flow_model>(*std::move(loaded));
-  const auto evaluate = [model, explains](const batch_ptr& batch) {
-    findings found = model->evaluate(*batch);
-    if (!explains) return found;
-    for (evidence& reason : found.suspicions)
-      reason.explain = [model, row = (*batch)[reason.flow].features] {
-        return model->explain(row);
-      };
-    return found;
-  };
-  return engine{name, evaluate};
+  return engine{name, [model, explains](const batch_ptr& batch) {
+                  return evaluate_model(model, *batch, explains);
+                }};
 }
 
 }  // namespace troupe::detection

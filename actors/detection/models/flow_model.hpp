@@ -31,6 +31,10 @@ class flow_model {
   std::vector<feature> tested_;  // by the trees, the most tested first
 };
 
+/// With `explains`, each suspicion holds the model and its row, so that an alert can be explained.
+[[nodiscard]] findings evaluate_model(const std::shared_ptr<const flow_model>& model,
+                                      const flow_batch& batch, bool explains);
+
 /// With `explains`, its suspicions have `evidence::explain`.
 [[nodiscard]] result<engine> model_engine(const std::string& name, const std::string& path,
                                           bool explains = false);

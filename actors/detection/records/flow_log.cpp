@@ -159,23 +159,35 @@ std::string_view without_byte_order_mark(std::string_view text) {
   return text.starts_with("\xef\xbb\xbf") ? text.substr(3) : text;
 }
 
+error check_log_layout(std::string_view line) {
+  if (line.starts_with('['))
+    return {errc::bad_input, "it begins a JSON array; write one object a line with jq -c '.[]'"};
+  if (line == "{")
+    return {errc::bad_input, "the object has several lines; write one object a line with jq -c ."};
+  if (line.find_first_not_of("\r \t", line.find('\r')) != std::string_view::npos)
+    return {errc::bad_input, "it has CR alone as a line end; convert the file with mac2unix"};
+  return {};
+}
+
 }  // namespace
 
 std::string_view flow_log::sniff(std::string_view head) {
   head = trimmed(without_byte_order_mark(head));
   if (head.starts_with("#separator") || head.starts_with("#fields\t")) return "Zeek log";
-  if (!head.starts_with('{')) return {};
   const auto has = [&](std::string_view part) { return head.find(part) != std::string_view::npos; };
-  if (has("orig_h\"")) return "Zeek log";
+  // Such text may also be the payload in a capture.
+  if (!head.starts_with('{') && head.find('\0') != std::string_view::npos) return {};
+  if (has("orig_h\"") || has("\tid.orig_h\t")) return "Zeek log";
   return has("\"event_type\"") && (has("\"dest_ip\"") || has("\"stats\"")) ? "Suricata EVE" : "";
 }
 
 result<flow_log::line_kind> flow_log::read_line(std::string_view line, const record_sink& sink) {
+  if (error problem = check_log_layout(trimmed(without_byte_order_mark(line)))) return problem;
   if (line.size() > max_line_bytes) return error{errc::too_large, "the line has more than 1 MiB"};
   line = without_byte_order_mark(line);
   while (line.ends_with('\r') || line.ends_with(' ')) line.remove_suffix(1);
   const std::string_view content = trimmed(line);
-  if (content.empty() || content.starts_with('#')) {
+  if (content.empty() || content.starts_with('#') || content.starts_with("ts\t")) {
     read_header(content);
     return line_kind::header;
   }
@@ -193,7 +205,8 @@ result<flow_log::line_kind> flow_log::read_line(std::string_view line, const rec
 }
 
 void flow_log::read_header(std::string_view line) {
-  const std::string_view name = take_log_cell(line);
+  // `zeek-cut -m` writes the names alone.
+  const std::string_view name = line.starts_with("ts\t") ? "#fields" : take_log_cell(line);
   if (name == "#unset_field") unset_ = take_log_cell(line);
   if (name == "#empty_field") empty_ = take_log_cell(line);
   if (name != "#fields") return;

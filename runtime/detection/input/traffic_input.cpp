@@ -29,7 +29,7 @@ class traffic_reading {
     }
     result<ingest::packet_input> packets =
         ingest::recognise_input(std::move(input), name, options_.log);
-    if (packets) return read_packets(*packets, name);
+    if (packets) return with_use(read_packets(*packets, name), name);
     packets.error().text +=
         ". Flows are also read from Zeek's logs, Suricata's EVE, NetFlow and IPFIX";
     return packets.error();
@@ -53,6 +53,18 @@ class traffic_reading {
     while (reader.buffered().size() < head_bytes && !reader.is_idle())
       if (!reader.read_more()) break;
     return ingest::at_most(reader.buffered(), head_bytes);
+  }
+
+  // Many texts pass for a log of messages. "No incident" would claim that they were checked.
+  [[nodiscard]] result<input_report> with_use(result<input_report> report,
+                                              const std::string& name) const {
+    if (!report || report->records > 0 || options_.on_packet ||
+        report->format.find("pcap") != std::string::npos)
+      return report;
+    return error{
+        errc::bad_input,
+        concat({name, ": it has no flows of IP (read as ", report->format,
+                "). A log of Zeek needs its line #fields; other messages need a baseline"})};
   }
 
   void deliver(flow_record&& record) {

@@ -10,6 +10,15 @@ from pathlib import Path
 from captures import CLIENT, ROOT, SERVER, TROUPE, alerts, ip, pcap, tcp, troupe
 
 SCAN = [tcp(CLIENT, SERVER, 50000, port) for port in range(1, 25)]
+NAMES = "ts id.orig_h id.orig_p id.resp_h id.resp_p proto conn_state orig_pkts resp_pkts".split()
+
+
+def probes(hour, source):
+    return [(10**9 + 3600 * hour + port, source, 50000, "10.0.0.2", port, "tcp", "S0", 1, 0) for port in range(1, 41)]
+
+
+def log(*rows):
+    return "".join("\t".join(map(str, row)) + "\n" for row in rows).encode()
 
 
 class Commands(unittest.TestCase):
@@ -67,6 +76,20 @@ class Commands(unittest.TestCase):
         self.assertIn("1 incident", troupe("detect", self.folder / "absent", self.scan, code=1).stdout)
         self.assertIn("kind=scam", troupe("detect", self.scan, "--silence", "kind=scam", code=2).stderr)
         self.assertIn("name files", troupe("detect", code=2).stderr)
+
+    def test_a_log_in_another_form_is_rejected_with_the_remedy(self):
+        rows = probes(0, "10.0.0.1")
+        array = json.dumps([dict(zip(NAMES, row)) for row in rows], indent=1).encode()
+        for text, remedy in (log(*rows), "#fields"), (array, "jq -c"), (log(NAMES, *rows).replace(b"\n", b"\r"), "CR alone"):
+            self.assertIn(remedy, troupe("detect", self.save("log", text), code=3).stderr)
+
+    def test_two_sensors_that_are_hours_apart_raise_one_alert_for_each_scan(self):
+        rows = [row for pair in zip(probes(0, "10.0.0.1"), probes(2, "10.0.0.3")) for row in pair]
+        self.assertEqual(len(alerts(self.save("log", log(NAMES, *rows)))), 2)
+
+    def test_an_incident_in_the_future_does_not_hide_a_scanner_that_returns(self):
+        rows = probes(999, "10.0.0.3") + probes(0, "10.0.0.1") + probes(5, "10.0.0.1")
+        self.assertEqual(len(alerts(self.save("log", log(NAMES, *rows)))), 3)
 
     def test_it_goes_on_without_a_model(self):
         done = troupe("detect", self.scan, "--set", "detection.ddos_model=absent")

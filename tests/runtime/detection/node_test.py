@@ -26,6 +26,16 @@ def test_a_node_has_no_engine_until_a_request_which_finds_what_the_command_finds
         assert node.stop() == 0
 
 
+def test_a_request_explains_the_models_as_the_command_does(folder):
+    flood = b'\n'.join(connection(i / 500, f'10.3.{i // 250}.{i % 250}', '10.0.0.9', 80, 'S0') for i in range(3000))
+    (folder / 'request').write_bytes(flood)
+    explained = [json.loads(run(folder, 'detect', '--explain', '--format', 'jsonl', 'request').stdout)]
+    with Node(folder, {}) as node:
+        assert node.json('/v1/detect?explain=true', flood)['incidents'] == explained
+        assert 'log-odds' in str(explained) and 'log-odds' not in node.request('/v1/detect', flood)[1]
+        assert node.request('/v1/detect?explain=perhaps', SCAN)[0] == 400
+
+
 def test_changed_rules_apply_and_broken_ones_leave_the_earlier(folder):
     def write_rule(condition):
         (folder / 'rules.yaml').write_text(f'version: 1\nrules:\n  - name: six_bytes\n    when: {condition}\n')
