@@ -7,7 +7,8 @@ RUN /source/dev package
 
 FROM debian:12-slim
 COPY --from=build /source/build/packages/troupe_*.deb /tmp/
-RUN apt-get update && apt-get install -y --no-install-recommends /tmp/troupe_*.deb \
+# Alerts, the export of traces, Kafka and summaries verify their servers with ca-certificates.
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates /tmp/troupe_*.deb \
     && rm -rf /tmp/troupe_*.deb /var/lib/apt/lists/* \
     && install -d -o 65532 -g 65532 -m 0700 /var/lib/troupe
 USER 65532:65532
