@@ -21,6 +21,7 @@ struct secret_rule {
 
 void find_in_logins(std::string_view bytes, const exposure_visitor& visit) {
   static const std::string bulk = R"(\r\n\$\d+\r\n)";  // before each word of a Redis command
+  static const std::string literal = R"((?:\{\d+\+?\}\r\n)?)";  // before a string of IMAP
   static const std::string sasl = R"((?im)^(?:AUTH|\w+ AUTHENTICATE) )";
   static const auto rules = std::to_array<secret_rule>({
       {"header Authorization: Basic",
@@ -32,8 +33,8 @@ void find_in_logins(std::string_view bytes, const exposure_visitor& visit) {
       {"session cookie",
        R"((?i)(?:cookie:|;) ?[\w.-]*(?:sess(?:ion)?_?id|session|\bsid)=([\w%+/=.:|-]{8,}))",
        severity::medium},
-      {"argument of IMAP LOGIN",
-       R"((?im)^(?:[a-z.]*[\d.]+|(?-i:[a-z])) LOGIN (?:"[^"\r\n]*"|[!-~]+) ([^\r\n]+)\r\n)"},
+      {"argument of IMAP LOGIN", R"((?im)^(?:[a-z.]*[\d.]+|(?-i:[a-z])) LOGIN )" + literal +
+                                     R"((?:"[^"\r\n]*"|[!-~]+) )" + literal + R"(([^\r\n]+)\r\n)"},
       {"response of SASL PLAIN or OAuth",
        sasl + R"((?:PLAIN|XOAUTH2|OAUTHBEARER)(?: |\r\n)([\w+/=]{8,}))"},
       {"password of SASL LOGIN", sasl + R"(LOGIN(?: |\r\n)[\w+/=]+\r\n([\w+/=]{4,}))"},
@@ -56,39 +57,55 @@ void find_in_logins(std::string_view bytes, const exposure_visitor& visit) {
     });
 }
 
+/// Such as "Forgot your password?" and "pass=120". `value` is a view into `bytes`.
+bool is_label_or_count(std::string_view bytes, std::string_view value) {
+  static const byte_pattern label(R"((?i) password|password )");
+  const auto offset = static_cast<std::size_t>(value.data() - bytes.data());
+  return label.occurs_in(value) ||
+         (bytes.substr(0, offset).ends_with("pass=") && value.size() < 4 &&
+          std::ranges::all_of(value, tables::is_digit));
+}
+
 void find_named_values(std::string_view bytes, const exposure_visitor& visit) {
   static const std::string name =
-      R"((?:pass(?:word|wd|phrase)|\bpass|pwd|secret|psk|(?:api|secret|private|local)[_-]?key|(?:access|auth|refresh)[_-]?token))";
+      R"((?:pass(?:word|wd|phrase|code)[12]?|(?:\b|user_|admin_|db_|wifi_)pass|pwd|secret|psk|(?:api|secret|private|local)[_-]?key|(?:access|auth|refresh)[_-]?token))";
   static const auto rules = std::to_array<secret_rule>({
       {"parameter named like a secret",
-       concat({"(?i)", name, R"(=([^\x00-\x20&;"'<=\x7f-\xff][^\x00-\x20&;"<]{2,}))"})},
+       concat({"(?i)", name, R"((?:\]|%5D)?=([^\x00-\x20&;"'<=\x7f-\xff][^\x00-\x20&;"<]{2,}))"})},
       {"parameter named like a secret", concat({"(?i)", name, R"(="([^"\x00-\x1f]{3,}))"})},
+      {"parameter named like a secret", concat({"(?i)", name, R"(='([^'\x00-\x1f]{3,}))"})},
+      {"line named like a secret", concat({"(?im)^", name, R"(: ?([!-~]{3,})\r?$)"})},
+      {"JSON member named like a secret", concat({"(?i)", name, R"("\s*:\s*(\d{4,}))"})},
+      {"JSON member named like a secret",
+       concat({"(?i)", name, R"(\\"\s*:\s*\\"([^"\\\x00-\x1f]+))"})},
       {"JSON member named like a secret",
        concat({"(?i)", name, R"("\s*:\s*"((?:[^"\\\x00-\x1f]|\\.)+))"})},
       {"XML element named like a secret",
-       concat({R"((?i)<[\w:]*)", name, R"(>([^<\s][^<\x00-\x1f]*))"})},
+       concat({R"((?i)<[\w:]*)", name,
+               R"((?: [^<>]*[^<>/])?>(?:<!\[CDATA\[)?([^<\s][^<\x00-\x1f]*))"})},
       {"form field named like a secret",
        concat({R"((?i)form-data; name="\w*)", name, R"("\r\n\r\n([^\r]+))"})},
       {"password in a URL", R"([a-z]://[\w.%+-]*:([\w.%+~!$*=-]+)@\w)"},
       {"value named token", R"((?i)\btoken(?:=|"\s*:\s*")([\w%+/=.~-]{8,}))", severity::medium},
   });
-  // The last form is a path, as in the variable PWD of a shell.
+  // The last forms are paths, as in the variable PWD of a shell.
   static const byte_pattern placeholder(
-      R"((?i)^(?:\*+|x+|null|none|true|false|yes|undefined|\$?\{.*\}|(?:/[a-z.]+)+)$)");
+      R"((?i)^(?:\*+|x+|null|none|true|false|yes|undefined|\$?\{.*\}|(?:/[a-z.]+)+|/(?:home|opt|root|srv|tmp|usr|var)/.*)$)");
   // In pages and scripts such names are mostly labels, examples and variables.
   static const byte_pattern page(R"((?im)^content-type: *(?:text/html|[\w/-]*javascript))");
   const severity max_level =
       bytes.starts_with("HTTP/") && page.occurs_in(bytes) ? severity::medium : severity::high;
   for (const secret_rule& rule : rules) {
     rule.pattern.for_each(bytes, [&](std::string_view value) {
-      if (!placeholder.occurs_in(value))
-        visit({rule.field, value, std::min(rule.level, max_level)});
+      if (placeholder.occurs_in(value)) return;
+      visit({rule.field, value,
+             is_label_or_count(bytes, value) ? severity::medium : std::min(rule.level, max_level)});
     });
   }
 }
 
-void find_in_commands(const byte_run& run, const exposure_visitor& visit) {
-  static const byte_pattern login(R"((?im)\APASS |^(?:USER|NICK) \S+\r?$)");
+void find_in_commands(const byte_run& run, const byte_run* peer, const exposure_visitor& visit) {
+  static const byte_pattern login(R"((?im)(?:\APASS|^USER|^NICK) \S+\r?$)");
   static const byte_pattern pass(R"((?im)^PASS ([^\r\n]+))");
   static const byte_pattern anonymous(R"((?i)USER (?:anonymous|ftp)\r?\nPASS $)");
   const std::string_view bytes = run.bytes;
@@ -101,8 +118,13 @@ void find_in_commands(const byte_run& run, const exposure_visitor& visit) {
   static const byte_pattern inline_auth(R"((?i)^AUTH ([ -~]+)\r?\n)");
   static const byte_pattern mechanism(
       R"((?i)^(?:TLS|SSL|PLAIN|LOGIN|GSSAPI|NTLM|KERBEROS\w*|S?CRAM|DIGEST|X?OAUTH\w+|EXTERNAL|ANONYMOUS)\b)");
-  inline_auth.for_each(bytes, [&](std::string_view value) {
-    if (!mechanism.occurs_in(value)) visit({"argument of AUTH", value});
+  static const byte_pattern reply(
+      R"((?i)^(?:ok|success(?:ful)?|fail(?:ed|ure)?|error|denied|required)$)");
+  static const byte_pattern redis_reply(R"(^(?:-NOAUTH|-WRONGPASS|\+PONG))");
+  static const byte_pattern later_auth(R"((?im)^AUTH ([ -~]+)\r?\n)");
+  const bool is_redis = peer != nullptr && redis_reply.occurs_in(peer->bytes);
+  (is_redis ? later_auth : inline_auth).for_each(bytes, [&](std::string_view value) {
+    if (!mechanism.occurs_in(value) && !reply.occurs_in(value)) visit({"argument of AUTH", value});
   });
 }
 
@@ -237,7 +259,7 @@ bool has_luhn_digit(std::string_view number) {
 void find_secrets(const byte_run& run, const byte_run* peer, const exposure_visitor& visit) {
   find_in_logins(run.bytes, visit);
   find_named_values(run.bytes, visit);
-  find_in_commands(run, visit);
+  find_in_commands(run, peer, visit);
   find_in_binary_logins(run, visit);
   if (peer != nullptr) find_prompted(run, *peer, visit);
 }
@@ -248,7 +270,7 @@ void find_personal_data(std::string_view bytes, const exposure_visitor& visit) {
     return bytes.substr(0, offset).substr(offset - std::min<std::size_t>(offset, 40));
   };
   static const byte_pattern mail(
-      R"((\w[\w.+-]+(?:@|%40)(?:[a-zA-Z][a-zA-Z\d-]{2,}\.)+[a-z]{2,12}(?:\.[a-z]{2})?)\b)");
+      R"((\w[\w.+-]+(?:@|%40)(?:(?:[a-z\d-]{2,}\.)+(?:com|edu|gov|net|org)|(?:[a-zA-Z][a-zA-Z\d-]{2,}\.)+[a-z]{2,12})(?:\.[a-z]{2})?)\b)");
   static const byte_pattern other_address(
       R"((?i)(?:sips?:|://|(?:-id|references|in-reply-to): *)\S*$)");
   mail.for_each(bytes, [&](std::string_view value) {

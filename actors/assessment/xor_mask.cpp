@@ -6,6 +6,7 @@
 #include <numeric>
 #include <set>
 
+#include "actors/assessment/byte_run.hpp"
 #include "actors/discovery/pipeline/grammar/xor_key.hpp"
 
 namespace troupe::assessment {
@@ -32,6 +33,27 @@ std::string repeated_bytes(const grammar::scope_list& samples, std::size_t perio
   return key;
 }
 
+/// A mask such as 0x5a leaves text printable, and discovery seeks no key for that. Inverted, it is not.
+std::optional<xor_mask> mask_of_printable_text(const grammar::scope_list& samples) {
+  const auto inverted = [](std::string_view bytes) {
+    std::string copy(bytes);
+    for (char& byte : copy) byte = static_cast<char>(~byte);
+    return copy;
+  };
+  std::vector<std::string> copies(samples.size());
+  grammar::scope_list scopes = samples;
+  for (std::size_t index = 0; index < samples.size(); ++index) {
+    copies[index] = inverted(as_text(samples[index].bytes));
+    scopes[index].bytes = as_bytes(copies[index]);
+  }
+  // Some key turns any digits or capitals into small letters, so only new words are evidence.
+  static const byte_pattern word(R"((?i)passw|secret|token|login|status|device|"[a-z_]{4,}":)");
+  if (word.occurs_in(as_text(samples.front().bytes))) return std::nullopt;
+  const auto text = grammar::find_xor_key(scopes);
+  if (!text || !word.occurs_in(text->example)) return std::nullopt;
+  return xor_mask{text->begin, inverted(text->key), true};
+}
+
 }  // namespace
 
 std::optional<xor_mask> find_xor_mask(const traffic_group& group) {
@@ -48,6 +70,7 @@ std::optional<xor_mask> find_xor_mask(const traffic_group& group) {
   if (const auto text = grammar::find_xor_key(samples);
       text && text->key.find_first_not_of('\0') != std::string::npos)
     return xor_mask{text->begin, text->key, true};
+  if (auto mask = mask_of_printable_text(samples)) return mask;
   for (std::size_t period = 3; period <= 16; ++period) {
     const std::string key = repeated_bytes(samples, period);
     if (std::set(key.begin(), key.end()).size() * 3 > period * 2)

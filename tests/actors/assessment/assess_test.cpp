@@ -62,6 +62,14 @@ TEST(an_assessment, finds_and_masks_each_form_of_secret) {
            {"GET /?user=ann&api_key=ZZZZ&b=1 HTTP/1.1\r\n"},
            {R"({"wifiPassword": "ZZ\"ZZ"})"},
            {"<a:Password>ZZZZ</a:Password>"},
+           {R"(<a:Password Type="text">ZZZZ</a:Password>)"},
+           {"<password><![CDATA[ZZZZ]]></password>"},
+           {"<login password='ZZZZ'/>"},
+           {R"({"body":"{\"password\":\"ZZZZ\"}"})"},
+           {"user%5Bpassword%5D=ZZZZ&password2=ZZZ&user_pass=ZZZZZ"},
+           {"CONNECT\nlogin:ann\npasscode:ZZZZ\n\n"},
+           {"a1 LOGIN {3}\r\n", "+\r\n", "ann {4}\r\n", "+\r\n", "ZZZZ\r\n"},
+           {"AUTH ZZZ\r\n", "-WRONGPASS\r\n", "AUTH ZZZZ\r\n"},
            {"open rtsp://ann:ZZZZ@camera/"},
            {"ALTER ROLE ann PASSWORD 'ZZ''ZZ'"},
            {"ann\r\n", "Password: ", "Z", "", "Z", "", "\r\n"},
@@ -80,10 +88,33 @@ TEST(an_assessment, finds_and_masks_each_form_of_secret) {
 TEST(an_assessment, takes_no_placeholder_mechanism_or_challenge_for_a_secret) {
   for (const char* text :
        {"AUTH TLS\r\n", "250-AUTH PLAIN LOGIN\r\n", "password=&a=1", "password=****",
-        "bypass=always", "Authorization: Digest response=\"0123abcd\"\r\n",
-        "a1 OK LOGIN is complete\r\n"})
+        "bypass=always", "AUTH OK\n", "PASS all 12 tests\n", "PWD=/home/ann2/my_app",
+        "Authorization: Digest response=\"0123abcd\"\r\n", "a1 OK LOGIN is complete\r\n"})
     EXPECT_EQ(gravest({text}, check_id::cleartext_secret), "none") << text;
   EXPECT_EQ(gravest({"USER anonymous\r\nPASS guest\r\n"}, check_id::cleartext_secret), "low");
+}
+
+TEST(an_assessment, weighs_a_label_or_count_below_a_password) {
+  for (const char* text : {"pass=120 fail=3", R"({"lostPassword":"Lost your password?"})"})
+    EXPECT_EQ(gravest({text}, check_id::cleartext_secret), "medium") << text;
+  for (const char* text : {"pass=1234", R"({"password":1234})"})
+    EXPECT_EQ(gravest({text}, check_id::cleartext_secret), "high") << text;
+}
+
+TEST(an_assessment, sees_through_a_mask_that_leaves_text_printable) {
+  const auto masked = [](const std::string& text, char key) {
+    dialogue turns{"1" + text, "2" + text, "3" + text, "4" + text};
+    for (std::string& turn : turns)
+      for (char& byte : turn) byte = static_cast<char>(byte ^ key);
+    return turns;
+  };
+  const std::string login = " is the user who logs in with password=opensesame and goes on";
+  EXPECT_EQ(gravest(masked(login, 0x5a), check_id::xor_mask), "high");
+  EXPECT_EQ(gravest(masked(login, 0x5a), check_id::cleartext_secret), "high");
+  EXPECT_EQ(gravest(masked(login, 0), check_id::xor_mask), "none");
+  EXPECT_EQ(
+      gravest(masked("READTHESTATUSOFTHEDEVICEANDTHENSENDITTOALLOTHERS", 0), check_id::xor_mask),
+      "none");
 }
 
 TEST(an_assessment, weighs_a_version_in_use_above_an_offered_one) {
@@ -119,14 +150,12 @@ TEST(an_assessment, does_not_take_a_flow_for_encrypted_because_of_one_datagram) 
 }
 
 TEST(an_assessment, knows_personal_data_by_its_form_and_its_context) {
-  const std::map<std::string, std::string_view> levels{{"card=4111 1111 1111 1111", "high"},
-                                                       {"card=4111 1111 1111 1112", "none"},
-                                                       {"id=4111111111111111", "low"},
-                                                       {"to ann@example.org", "medium"},
-                                                       {"Message-ID: <a1@example.org>", "none"},
-                                                       {"GET /logo@2x.png", "none"},
-                                                       {"$GPGLL,5012.34,N,00812.34,E", "medium"},
-                                                       {R"({"lat": 50.1234})", "medium"}};
+  const std::map<std::string, std::string_view> levels{
+      {"card=4111 1111 1111 1111", "high"}, {"card=4111 1111 1111 1112", "none"},
+      {"id=4111111111111111", "low"},       {"to ann@example.org", "medium"},
+      {"to ann@cs.example.org", "medium"},  {"Message-ID: <a1@example.org>", "none"},
+      {"GET /logo@2x.png", "none"},         {"$GPGLL,5012.34,N,00812.34,E", "medium"},
+      {R"({"lat": 50.1234})", "medium"}};
   for (const auto& [bytes, level] : levels)
     EXPECT_EQ(gravest({bytes}, check_id::personal_data), level) << bytes;
 }
