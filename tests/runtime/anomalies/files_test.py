@@ -67,6 +67,7 @@ class Series(unittest.TestCase):
             'American': table(',', lambda t: f'{t:%m/%d/%Y %I:%M %p}', lambda x: f'"{x:,}"'),
             'zone': table(time=lambda t: t.astimezone(timezone(timedelta(hours=2))).isoformat()),
             'milliseconds': table(time=lambda t: f'{t.timestamp() * 1000:.0f}'),
+            'only digits': table(time=lambda t: f'{t:%Y%m%d%H%M}'),
             'day numbers': table(time=lambda t: f'{t.timestamp() / 86400 + 25569:.10f}'),
             'UTF-16': ('sep=\t\n' + table('\t')).replace('\n', '\r\n').encode('utf-16'),
             'title and total': ('Übersicht\n\n' + table() + 'Total,1,2\n').encode('cp1252'),
