@@ -29,10 +29,12 @@ version_rule obsolete(std::string_view start, std::string_view version, severity
 
 void assess_cipher(const byte_run& run, group_assessment& report) {
   static const byte_pattern session_length(
-      concat({server_hello, R"(\x03[\x00-\x03].{32}([\x00-\x20]))"}));
-  // The suites *_WITH_NULL_* of RFC 5246, 4785, 5487 and 4492.
+      concat({"(?:", server_hello, R"(\x03[\x00-\x03]|)", dtls_server_hello,
+              R"(\xfe[\xfd\xff]).{32}([\x00-\x20]))"}));
+  // The suites *_WITH_NULL_*, and those of TLS 1.3 that only check integrity.
   constexpr auto null_suites = std::to_array<std::size_t>(
-      {0x01, 0x02, 0x3b, 0x2c, 0x2d, 0x2e, 0xb0, 0xb1, 0xc001, 0xc006, 0xc00b, 0xc010, 0xc015});
+      {0x01, 0x02, 0x3b, 0x2c, 0x2d, 0x2e, 0xb0, 0xb1,   0xc001, 0xc006, 0xc00b, 0xc010, 0xc015,
+       0x1c, 0x82, 0x83, 0xb4, 0xb5, 0xb8, 0xb9, 0xc039, 0xc03a, 0xc03b, 0xc0b4, 0xc0b5});
   session_length.for_each(run.bytes, [&](std::string_view length) {
     const std::size_t suite =
         number_at(run.bytes, run.offset_of(length) + 1 + number_at(length, 0), 2);

@@ -34,6 +34,12 @@ bool may_alert_alone(const evidence& reason) {
   return reason.is_sure && reason.engine != engine_kind::models;
 }
 
+// An incident is announced only when it opens, so a mild one must not swallow a grave rule.
+bool supersedes(const evidence& reason, const incident& alert) {
+  return reason.engine == engine_kind::rules && reason.is_sure && reason.level >= severity::high &&
+         reason.level > alert.level;
+}
+
 // Keeps the strongest evidence of each detector.
 void keep_reason(incident& alert, const evidence& reason) {
   const auto strength = [](const evidence& each) {
@@ -108,7 +114,7 @@ bool vote::join(std::uint64_t key, const evidence& reason, const flow_record& re
   recent_table<open_incident>& table = open_of(reason.kind);
   open_incident* alert = table.find(key);
   if (alert == nullptr) return false;
-  if (has_ceased(*alert, record.start)) {
+  if (has_ceased(*alert, record.start) || supersedes(reason, *alert)) {
     close(table, key);
     return false;
   }

@@ -103,6 +103,18 @@ bool is_customary(date_order order, char separator) {
   return separator != '/' || order != date_order::year_first;
 }
 
+// 20240305, 2024030512 or 202403051200, as seconds of a clock on the wall.
+std::optional<double> compact_date(std::string_view cell) {
+  const bool has_length = cell.size() == 8 || cell.size() == 10 || cell.size() == 12;
+  if (!has_length || !std::ranges::all_of(cell, is_digit)) return std::nullopt;
+  std::string full(cell);
+  full.resize(14, '0');
+  const written_time time = read_written_time(full).value_or(written_time{});
+  const auto day = time.date(date_order::year_first, 0);
+  if (!day) return std::nullopt;
+  return seconds_of(*day) + time.clock.value_or(0);
+}
+
 // 1990 to 2059.
 bool are_usual_day_numbers(double min, double max) { return min >= 32'874 && max < 58'440; }
 
@@ -149,6 +161,10 @@ std::optional<double> time_reader::read(std::string_view cell) {
     const auto date = time->date(order_, usual_year_);
     if (!date) return std::nullopt;
     return since_start(seconds_of(*date) + time->clock.value_or(0), time->zone);
+  }
+  if (context_.expected && !context_.options.unit) {
+    const auto seconds = compact_date(cell);
+    if (seconds && is_expected(*seconds)) return since_start(*seconds, std::nullopt);
   }
   const auto number = read_number(cell, mark_);
   if (!number) return std::nullopt;

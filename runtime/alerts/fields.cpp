@@ -73,9 +73,9 @@ duration field_reader::time(const std::string& field, duration fallback, duratio
 
 std::size_t field_reader::choice(const std::string& field,
                                  const std::vector<std::string_view>& words, std::size_t fallback) {
-  const std::string given = text(field);
+  const std::string written = text(field);
   const auto found = std::ranges::find_if(
-      words, [&](std::string_view word) { return equal_ignoring_case(given, word); });
+      words, [&](std::string_view word) { return equal_ignoring_case(written, word); });
   if (found != words.end()) return static_cast<std::size_t>(found - words.begin());
   if (has(field)) reject(field, concat({"expected one of ", join(words, ", ")}));
   return fallback;

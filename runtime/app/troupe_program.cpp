@@ -16,7 +16,7 @@ std::map<std::string_view, std::string_view> topic_files();
 
 program troupe_program() {
   return {.name = "troupe",
-          .description = "Finds out how an unknown protocol works from captured traffic.",
+          .description = "Finds unknown protocols and threats in traffic, and runs a node.",
           .modules = {{discovery_module(), discovery_commands},
                       {detection_module(), detection_commands},
                       kafka_module(),

@@ -27,9 +27,14 @@ constexpr std::string_view yaml_head =
 
 constexpr std::string_view page_head = R"(# Configuration
 
-This page lists all configuration keys with their defaults, as in `config/default.yaml`. It is
+This page lists the configuration keys with their defaults, as in `config/default.yaml`. It is
 generated from the tables of keys; a test compares the two. The keys of your own modules follow the
 same rules, and may be lists and maps ([modules.md](modules.md#settings)).
+
+Further sections have their own pages: [alerts](alerts.md#settings),
+[anomalies](anomalies-in-a-node.md#settings), [assessment](assessment.md#controls),
+[detection](detection_node.md#settings), [kafka](kafka.md#settings),
+[llm](assessment.md#a-summary-in-words) and [tracing](tracing.md#samplers).
 
 A value can come from several sources. Each source overrides those before it:
 

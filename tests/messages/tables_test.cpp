@@ -158,6 +158,12 @@ TEST(times, day_numbers_are_told_from_seconds_or_are_a_doubt) {
   EXPECT_EQ(time_of("45356.5", {.options = {.unit = time_unit::days}}), noon);
 }
 
+TEST(times, bare_digits_are_a_date_if_it_is_a_day_of_the_capture) {
+  EXPECT_EQ(time_of("202403051201"), 60);
+  EXPECT_EQ(time_of("2024030513"), 3600);
+  EXPECT_EQ(time_of("20230305"), 20'230'305);
+}
+
 TEST(times, times_of_day_go_on_after_midnight) {
   time_reader reader({}, "", {});
   EXPECT_EQ(reader.read("23:59:59"), 86'399);

@@ -1,9 +1,12 @@
 #include "actors/detection/statistics/statistics.hpp"
 
+#include <troupe/support/clean_text.hpp>
+
 #include <algorithm>
 #include <cmath>
 
 #include "actors/detection/base/direction.hpp"
+#include "actors/detection/features/domain_history.hpp"
 
 namespace troupe::detection {
 namespace {
@@ -32,6 +35,7 @@ class flow_tests {
   flow_tests(const measured_flow& flow, std::size_t index, findings& found)
       : protocol_(flow.record.protocol),
         key_(flow.record.key),
+        question_(flow.record.dns),
         row_(flow.features),
         index_(index),
         found_(found) {}
@@ -40,7 +44,7 @@ class flow_tests {
     if (is(feature::is_idle)) test_flood();
     if (is(feature::failed)) test_scan();
     if (row_[feature::is_idle] == 0) test_guessing();
-    if (row_[feature::domain_names] > 0) test_tunnel();
+    if (row_[feature::domain_names] > 0 && test_tunnel()) name_domain();
     // Without a SYN, a record is a piece of a long connection.
     if (!is(feature::sent_syn) || is(feature::is_continuation) || is(feature::is_housekeeping) ||
         is(feature::is_login))
@@ -147,11 +151,17 @@ class flow_tests {
     };
     return test(label("long_names", "it asks for many different, very long names"),
                 {{feature::domain_names, 40}, {feature::domain_name_bytes, 60}}) ||
-           test(label("data_records",
-                      "it asks one domain for many different records that can carry data"),
+           test(label("data_records", "it asks for many different records that can carry data"),
                 {{feature::domain_names, 50}, {feature::domain_data_ratio, 0.5F}}) ||
-           test(label("many_names", "it asks one domain for very many different names"),
+           test(label("many_names", "it asks for very many different names"),
                 {{feature::domain_names, 300}, {feature::domain_name_bytes, 16}});
+  }
+
+  // The target of a tunnel is only the resolver. A cut name has lost its domain.
+  void name_domain() {
+    if (!question_ || question_->uncaptured_bytes > 0) return;
+    found_.suspicions.back().summary.append(" below ").append(
+        clean_text(registered_domain(question_->name)));
   }
 
   // Updaters and devices poll too, but in common protocols and by an exact timer of several minutes.
@@ -212,6 +222,7 @@ class flow_tests {
 
   std::string_view protocol_;
   const flow_key& key_;
+  const std::optional<dns_question>& question_;
   const feature_row& row_;
   std::size_t index_;
   findings& found_;

@@ -45,9 +45,13 @@ class topic_stream final : public kafka::partition_handler {
     using std::chrono::seconds;
     constexpr std::int64_t margin_seconds = 900;
     const std::string host = (opened.kind == threat::flood ? opened.target : opened.source).text();
+    // A grave rule is no repeat of the milder incident that it has ended.
+    const bool is_grave_rule =
+        opened.level >= severity::high && opened.reasons.front().engine == engine_kind::rules;
     return {.key = host,
             .value = to_line_(opened, stream_.input()),
-            .id = fmt::format("{}/{}/{}", stream_.input(), name_of(opened.kind), host),
+            .id = fmt::format("{}/{}/{}/{}", stream_.input(), name_of(opened.kind), host,
+                              is_grave_rule ? name_of(opened.level) : ""),
             .span = {opened.first_seen / seconds(1) - margin_seconds,
                      opened.last_seen / seconds(1) + margin_seconds},
             .on_published = [this, opened] { stream_.alert(opened); }};

@@ -138,6 +138,11 @@ TEST(an_assessment, weighs_a_version_in_use_above_an_offered_one) {
 TEST(an_assessment, trusts_tls_neither_with_a_null_cipher_nor_for_what_came_before_it) {
   EXPECT_EQ(gravest({hello_of(1, 3), hello_of(2, 3)}, check_id::no_encryption), "none");
   EXPECT_EQ(gravest({hello_of(1, 3), hello_of(2, 3, 2)}, check_id::no_encryption), "high");
+  EXPECT_EQ(gravest({hello_of(2, 3, '\xb4')}, check_id::no_encryption), "high");
+  const std::string dtls =
+      concat({"\x16\xfe\xfd", std::string(10, '\0'), "\x02", std::string(11, '\0'), "\xfe\xfd",
+              std::string(34, '\0'), "\x02"});
+  EXPECT_EQ(gravest({dtls}, check_id::no_encryption), "high");
   EXPECT_EQ(gravest({"AUTH PLAIN ZZZZZZZZ\r\nSTARTTLS\r\n", "220\r\n", hello_of(1, 3)},
                     check_id::cleartext_secret),
             "high");

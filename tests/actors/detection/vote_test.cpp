@@ -36,6 +36,20 @@ TEST_F(the_vote, closes_an_incident_after_an_hour_without_evidence) {
   EXPECT_NE(network.opened[0].id, network.opened[1].id);
 }
 
+TEST_F(the_vote, announces_a_grave_rule_once_although_a_milder_incident_is_open) {
+  ASSERT_EQ(suspect(engine_kind::statistics, threat::beacon, true), 1U);
+  flow_record record = attempt(1, 3, 80);
+  record.start = record.end = network.now + 1min;
+  const evidence grave{.engine = engine_kind::rules,
+                       .kind = threat::malware,
+                       .level = severity::critical,
+                       .is_sure = true};
+  network.flows.add_evidence(grave, record);
+  network.flows.add_evidence(grave, record);
+  ASSERT_EQ(network.opened.size(), 2U);
+  EXPECT_EQ(network.opened.back().level, severity::critical);
+}
+
 TEST_F(the_vote, applies_the_silence_of_an_alert_at_once) {
   ASSERT_EQ(suspect(engine_kind::rules, threat::scan, true), 1U);
   suspect(engine_kind::rules, threat::scan, true, 5);

@@ -10,6 +10,7 @@ const { default: Ajv } = await importPackage('ajv/dist/2020.js');
 const chaosKey = 'the-chaos-key-of-this-test';
 const bodies = {
   'application/vnd.tcpdump.pcap': capture,
+  'application/octet-stream': capture,
   'application/json': JSON.stringify({ capture: capture.toString('base64') }),
   'application/x-protobuf': Buffer.from('12060a0430316666', 'hex'), // It has one message, with the hex text "01ff".
 };

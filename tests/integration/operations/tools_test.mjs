@@ -64,7 +64,7 @@ test('each manual page has all options of its --help, and man shows it without a
     for (const option of help.match(/--[a-z-]+/g)) assert.ok(shown.stdout.includes(option), `${page} lacks ${option}`);
   }
   assert.equal(run(program, ['help', 'operations']), readText(source('docs/operations.md')));
-  assert.throws(() => run(program, ['help', 'nothing']), /one of the topics cluster, configuration, /);
+  assert.throws(() => run(program, ['help', 'nothing']), /one of the topics .*cluster, configuration, /);
 });
 
 test('bash completes commands, options, choices and keys', () => {

@@ -81,6 +81,15 @@ TEST(a_tunnel, needs_many_different_names_below_one_domain) {
             "");
 }
 
+TEST(a_tunnel, is_reported_with_its_domain) {
+  traffic network;
+  const auto ask = [](int serial) {
+    return question(std::string(60, 'x') + std::to_string(serial) + ".example.org");
+  };
+  ASSERT_EQ(network.play(40, 1s, ask), "long_names");
+  EXPECT_TRUE(network.opened.at(0).reasons.at(0).summary.ends_with(" below example.org"));
+}
+
 TEST(a_rhythm, is_a_beacon_unless_it_is_polling) {
   expect_edge("rhythm", 20, 1min, [](int) { return session(1, 2, 4444); });
   EXPECT_EQ(traffic().play(500, 1min, session(1, 2, 4444, "modbus")), "");
