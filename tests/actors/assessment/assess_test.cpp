@@ -88,7 +88,7 @@ TEST(an_assessment, finds_and_masks_each_form_of_secret) {
 TEST(an_assessment, takes_no_placeholder_mechanism_or_challenge_for_a_secret) {
   for (const char* text :
        {"AUTH TLS\r\n", "250-AUTH PLAIN LOGIN\r\n", "password=&a=1", "password=****",
-        "bypass=always", "AUTH OK\n", "PASS all 12 tests\n", "PWD=/home/ann2/my_app",
+        "bypass=always", "AUTH OK\n", "PASS all 12 tests\n", "PWD=/srv/ann2/my_app",
         "Authorization: Digest response=\"0123abcd\"\r\n", "a1 OK LOGIN is complete\r\n"})
     EXPECT_EQ(gravest({text}, check_id::cleartext_secret), "none") << text;
   EXPECT_EQ(gravest({"USER anonymous\r\nPASS guest\r\n"}, check_id::cleartext_secret), "low");
