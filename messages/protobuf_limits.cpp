@@ -13,8 +13,8 @@
 namespace troupe {
 namespace {
 
-using format = google::protobuf::internal::WireFormatLite;
-using field = google::protobuf::FieldDescriptor;
+using wire_format = google::protobuf::internal::WireFormatLite;
+using field_descriptor = google::protobuf::FieldDescriptor;
 
 error broken() { return {errc::bad_input, "its Protobuf encoding is broken"}; }
 
@@ -41,32 +41,35 @@ class field_counter {
     if (depth > limits_.max_depth)
       return excess(errc::bad_input, limits_.max_depth, "levels, the limit of depth: nest less");
     for (std::uint32_t tag = in.ReadTag();
-         tag != 0 && format::GetTagWireType(tag) != format::WIRETYPE_END_GROUP;
+         tag != 0 && wire_format::GetTagWireType(tag) != wire_format::WIRETYPE_END_GROUP;
          tag = in.ReadTag()) {
       if (++fields_ > limits_.max_fields)
         return excess(errc::too_large, limits_.max_fields,
                       "fields, the limit of fields: use fewer");
-      const field* known =
-          type == nullptr ? nullptr : type->FindFieldByNumber(format::GetTagFieldNumber(tag));
+      const field_descriptor* known =
+          type == nullptr ? nullptr : type->FindFieldByNumber(wire_format::GetTagFieldNumber(tag));
       if (auto error = check_value(in, bytes, tag, known, depth)) return error;
     }
     return {};
   }
 
   error check_value(google::protobuf::io::CodedInputStream& in, std::string_view bytes,
-                    std::uint32_t tag, const field* known, std::uint32_t depth) {
+                    std::uint32_t tag, const field_descriptor* known, std::uint32_t depth) {
     const google::protobuf::Descriptor* inner = known == nullptr ? nullptr : known->message_type();
-    if (format::GetTagWireType(tag) == format::WIRETYPE_START_GROUP)
+    if (wire_format::GetTagWireType(tag) == wire_format::WIRETYPE_START_GROUP)
       return check_fields(in, bytes, inner, depth + 1);
-    if (format::GetTagWireType(tag) != format::WIRETYPE_LENGTH_DELIMITED || known == nullptr)
-      return format::SkipField(&in, tag) ? error{} : broken();
+    if (wire_format::GetTagWireType(tag) != wire_format::WIRETYPE_LENGTH_DELIMITED ||
+        known == nullptr)
+      return wire_format::SkipField(&in, tag) ? error{} : broken();
     int size = 0;
     if (!in.ReadVarintSizeAsInt(&size) || !in.Skip(size)) return broken();
     const std::string_view content = bytes.substr(
         static_cast<std::size_t>(in.CurrentPosition() - size), static_cast<std::size_t>(size));
-    if (known->type() == field::TYPE_MESSAGE) return check_message(content, *inner, depth + 1);
-    const auto form = format::WireTypeForFieldType(static_cast<format::FieldType>(known->type()));
-    if (form != format::WIRETYPE_VARINT) return {};
+    if (known->type() == field_descriptor::TYPE_MESSAGE)
+      return check_message(content, *inner, depth + 1);
+    const auto form =
+        wire_format::WireTypeForFieldType(static_cast<wire_format::FieldType>(known->type()));
+    if (form != wire_format::WIRETYPE_VARINT) return {};
     packed_numbers_ += static_cast<std::uint64_t>(
         std::ranges::count_if(as_bytes(content), [](std::uint8_t byte) { return byte < 0x80; }));
     if (packed_numbers_ <= limits_.max_packed_numbers) return {};

@@ -18,7 +18,7 @@ struct signal_rule {
   bool is_sharp;       // A single point moves it far.
 };
 
-constexpr std::array<signal_rule, signals::count> signal_rules{{
+constexpr std::array<signal_rule, signals::count> tracking_rules{{
     {1.0, 0, 0.02, 8.0, true},   // value
     {0.7, 0, 0.02, 5.6, false},  // median_3
     {0.7, 0, 0.02, 4.0, true},   // mean_4
@@ -145,7 +145,7 @@ void signal_tracker::track_shape(const sample& point) {
 }
 
 finding signal_tracker::measure(std::size_t index, const sample& point, double discount) const {
-  const signal_rule& rule = signal_rules[index];
+  const signal_rule& rule = tracking_rules[index];
   const double value = values_[index];
   const bool is_low = index < signals::two_sided &&
                       -value - fences_.lower(index).edge > value - fences_.upper(index).edge;

@@ -11,6 +11,8 @@ from typing import IO
 
 FINDING = re.compile(r"^(/.+?):\d+:\d+: (?:fatal )?(?:error|warning): .*\[([\w.,+-]+)\]$", re.MULTILINE)
 ERROR = re.compile(r"^(/.+?):\d+:\d+: (?:fatal )?error: ", re.MULTILINE)
+# Each file gets its own name for these. Otherwise each program would need a batch of its own.
+ENTRY_POINTS = ("main", "LLVMFuzzerTestOneInput")
 # Functions that use JSON or maps spend any budget of nodes. `./dev check tidy` has the deep analysis.
 SHALLOW_ANALYSIS = ["-Xclang", "-analyzer-config", "-Xclang", "mode=shallow,max-nodes=5000"]
 
@@ -26,11 +28,11 @@ def flags_of(database: Path) -> list[str]:
 
 
 def batches_of(files: list[str]) -> list[list[str]]:
-    """One batch for each top folder. The small ones go with `runtime`, whose headers they include."""
+    """One batch for each top folder. `messages` and `actors` go with `runtime`, which includes their headers."""
     batches: dict[str, list[str]] = {}
     for file in sorted(files, key=lambda file: "/deprecated/" in file):  # Those headers redefine `troupe`.
         top = file.split("/")[0]
-        batches.setdefault(top if top in ("tests", "chaos") else "runtime", []).append(file)
+        batches.setdefault("runtime" if top in ("messages", "actors") else top, []).append(file)
     return sorted(batches.values(), key=len, reverse=True)
 
 
@@ -47,7 +49,10 @@ class Tidy:
     def source_of(self, batch: list[str]) -> IO[str]:
         # It is below the tree, where .clang-tidy applies. Its name makes the static analyzer look into the included sources.
         source = tempfile.NamedTemporaryFile("w", dir=self.tree / "build", prefix="UnifiedSource", suffix=".cpp")
-        source.write("".join(f'#include "{self.tree / file}"\n' for file in batch))
+        for index, file in enumerate(batch):
+            for name in ENTRY_POINTS:
+                source.write(f"#undef {name}\n#define {name}(...) {name.lower()}_{index}(__VA_ARGS__)\n")
+            source.write(f'#include "{self.tree / file}"\n')
         source.flush()
         return source
 

@@ -27,7 +27,7 @@ std::string note_of_learning(const traffic_group& group, const learned_protocol&
       protocol.expects_new_types() ? "; new types are too common to be reported" : "");
 }
 
-address ip_address_of(const ingest::address& host) {
+address host_address(const ingest::address& host) {
   const bool is_ip = !host.is_name && (host.size == 4 || host.size == 16);
   return is_ip ? address::from_bytes(byte_view(host.bytes).first(host.size)) : address{};
 }
@@ -222,8 +222,8 @@ class baseline_monitor::state {
     const ingest::endpoint& source = item.from_a ? flow.key.client : flow.key.server;
     const ingest::endpoint& target = item.from_a ? flow.key.server : flow.key.client;
     const traffic_time time = std::max(item.origin.time, duration{0});
-    on_evidence_(*reason, {.key = {.source = ip_address_of(source.host),
-                                   .target = ip_address_of(target.host),
+    on_evidence_(*reason, {.key = {.source = host_address(source.host),
+                                   .target = host_address(target.host),
                                    .source_port = source.port,
                                    .target_port = target.port,
                                    .transport = flow.key.transport},
