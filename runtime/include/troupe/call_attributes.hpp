@@ -80,7 +80,7 @@ struct linked_attributes : call_attributes {
   std::optional<std::stop_callback<forward>> inherited_link;
 };
 
-/// Returns `own`, with the members of `inherited` for those that have their defaults. Both can cancel.
+/// Returns `own`, with the members of `inherited` for those that have their defaults. Both can cancel.  NOLINTNEXTLINE(readability-function-cognitive-complexity): one test for each member
 [[nodiscard]] inline shared_attributes merged(const shared_attributes& own,
                                               const shared_attributes& inherited) {
   if (!own) return inherited;

@@ -84,7 +84,7 @@ class model_registry : public interface {
   template <class Load>
   void serve(const std::string& service, Load load) {
     const auto load_workers = [load = std::move(load)](const model_files& files) {
-      const auto worker = load(files);
+      auto worker = load(files);
       detail::loaded_model out{
           detail::define_service({}, [worker](worker_context&) { return worker; }, {})};
       if constexpr (requires { worker.memory_bytes(); }) {
