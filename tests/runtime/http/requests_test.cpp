@@ -37,7 +37,7 @@ TEST_F(http_requests, the_handler_gets_body_parameters_and_ids_and_the_response_
   EXPECT_EQ(log->lines().back(),
             "info http_request method=POST path=/work status=200 duration_us=1000000 "
             "client=10.0.0.1 request=42 trace=" +
-                trace);
+                trace + " span=00f067aa0ba902b7");
 }
 
 TEST_F(http_requests, an_absolute_target_gives_the_path_and_replaces_the_host_header) {

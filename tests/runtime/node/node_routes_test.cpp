@@ -145,7 +145,8 @@ class deep_health : public node_pages {
  protected:
   json report() {
     auto page = get_json("/health", {{"deep", "true"}});
-    for (const auto* key : {"node", "status", "components"}) EXPECT_EQ(page.erase(key), 1U);
+    for (const auto* key : {"node", "status", "score", "components"})
+      EXPECT_EQ(page.erase(key), 1U);
     return page;
   }
 };

@@ -43,8 +43,11 @@ TEST_F(service_workers, each_incarnation_has_its_context_and_its_own_random_numb
 
 TEST_F(service_workers, a_handler_reaches_clock_log_cost_and_stop_token_of_its_node) {
   std::stop_token stop;
+  std::string ids;
   const auto remaining = services_.add_function("a", [&](const int&, call_context& context) {
     context.simulated_cost(3ms);
+    ids.append(" request=").append(std::to_string(context.id().value));
+    ids.append(" trace=").append(to_string(context.trace()));
     context.log().info("handled");
     stop = context.stop();
     return context.remaining();
@@ -52,7 +55,7 @@ TEST_F(service_workers, a_handler_reaches_clock_log_cost_and_stop_token_of_its_n
   EXPECT_EQ(*remaining.call(1, 7s), 7s);
   EXPECT_EQ(host_->total_cost, 3ms);
   EXPECT_EQ(host_->begun_requests, 1);
-  EXPECT_EQ(log_->lines(), texts{"info handled"});
+  EXPECT_EQ(log_->lines(), texts{"info handled" + ids});
   services_.remove("a");
   EXPECT_TRUE(stop.stop_requested());
 }
