@@ -80,7 +80,7 @@ std::optional<text_records> find_text_records(std::span<const scope> messages,
   const auto count_of = [&](char character) {
     return counts[static_cast<std::uint8_t>(character)];
   };
-  out.separator = std::ranges::max({',', ';', '|'}, {}, count_of);
+  out.separator = std::ranges::max(std::string_view(",;|"), {}, count_of);
   const bool has_separators =
       count_of(out.separator) >= std::max(messages.size(), 2 * count_of(' '));
   const auto checksum = find_checksum(messages, work, checksum_extent::trailer);

@@ -88,7 +88,7 @@ std::optional<masked_text> find_xor_key(std::span<const scope> scopes) {
            return is_printable(plain(scope.bytes, out.begin - 1));
          }))
     --out.begin;
-  std::ranges::rotate(out.key, out.key.begin() + out.begin % std::ssize(key));
+  std::rotate(out.key.begin(), out.key.begin() + out.begin % std::ssize(key), out.key.end());
   for (auto offset = out.begin; offset < first.size(); ++offset)
     out.example += plain(first, offset);
   return out;
