@@ -1,14 +1,13 @@
 """Configures users' projects against this tree and against an installed copy, with and without optional packages."""
-import os
 import re
 import subprocess
 import tempfile
 import unittest
 from pathlib import Path
 
+from user_builds import BUILD, DEVELOPMENT, ROOT
+
 HERE = Path(__file__).resolve().parent
-ROOT = HERE.parents[1]
-BUILD = Path(os.environ.get("TROUPE_BINARY_DIR", ROOT / "build/release"))
 
 # What each component needs beside the packages of the runtime. Curl is always there, since prometheus-cpp needs it.
 STORE = {"SQLite3", "SQLiteCpp", "PostgreSQL"}
@@ -23,24 +22,29 @@ def run(*command):
     return subprocess.run(command, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
 
-class Headers(unittest.TestCase):
-    def setUp(self):
-        stable, experimental = (ROOT / "docs/headers.md").read_text().split("## Stable")[1].split("## Experimental")
-        self.stable, self.experimental = (re.findall(r"`(\S+\.hpp)`", text) for text in (stable, experimental))
+def components_by_needs():
+    """Components with the same needs are tried together, since each run of CMake takes seconds."""
+    groups = {}
+    for component, needs in NEEDS.items():
+        groups.setdefault(frozenset(needs), []).append(component)
+    return groups.items()
 
+
+class Headers(unittest.TestCase):
     def test_each_public_header_is_listed_once(self):
         folder = ROOT / "runtime/include/troupe"
         present = {str(file.relative_to(folder)) for file in folder.rglob("*") if file.is_file()}
-        listed = self.stable + self.experimental
-        problems = [f'add `{name}` below "Stable" or "Experimental"' for name in sorted(present - set(listed))]
-        problems += [f"`{name}` is listed, but missing; a stable header must stay" for name in set(listed) - present]
+        listed = re.findall(r"`(\S+\.hpp)`", (ROOT / "docs/headers.md").read_text().split("## Headers")[1])
+        problems = [f'add `{name}` below "Headers"' for name in sorted(present - set(listed))]
+        problems += [f"`{name}` is listed, but missing; a released header must stay" for name in set(listed) - present]
         problems += [f"`{name}` is listed twice" for name in set(listed) if listed.count(name) > 1]
         self.assertFalse(problems, "docs/headers.md:\n" + "\n".join(problems))
 
 
 class Project(unittest.TestCase):
-    def setUp(self):
-        self.build = Path(self.enterContext(tempfile.TemporaryDirectory()))
+    @classmethod
+    def setUpClass(cls):
+        cls.build = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
 
     def configure(self, project, without, **variables):
         # The build folder is used again, so that CMake examines the compiler only once.
@@ -82,9 +86,9 @@ class Subproject(Project):
         self.assert_works(self.link(installed))
 
     def test_each_component_needs_only_its_own_packages(self):
-        for component, needs in NEEDS.items():
-            with self.subTest(component):
-                self.assert_works(self.link([component], OPTIONAL - needs))
+        for needs, components in components_by_needs():
+            with self.subTest(components):
+                self.assert_works(self.link(components, OPTIONAL - needs))
         self.assert_works(self.link(["runtime"], OPTIONAL | {"CLI11"}))
 
     def test_a_missing_package_is_named(self):
@@ -93,20 +97,27 @@ class Subproject(Project):
 
 
 class Installed(Project):
-    @classmethod
-    def setUpClass(cls):
-        cls.prefix = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        subprocess.run(["cmake", "--install", BUILD, "--prefix", cls.prefix, "--component", "development"], check=True,
-                       stdout=subprocess.DEVNULL)
-
     def find(self, wanted, linked="runtime", without=()):
-        return self.configure("installed", without, CMAKE_PREFIX_PATH=self.prefix, WANTED=wanted.replace(" ", ";"),
-                              LINKED=f"troupe::{linked}")
+        return self.configure("installed", without, CMAKE_PREFIX_PATH=DEVELOPMENT, WANTED=wanted.replace(" ", ";"),
+                              LINKED=";".join(f"troupe::{name}" for name in linked.split()))
+
+    def test_each_header_and_target_of_a_release_is_still_installed(self):
+        headers = DEVELOPMENT / "include/troupe"
+        scripts = "".join(file.read_text() for file in DEVELOPMENT.rglob("*.cmake"))
+        installed = {"headers": {str(file.relative_to(headers)) for file in headers.rglob("*")},
+                     "targets": set(re.findall(r"^add_library\((troupe::\w+)", scripts, re.MULTILINE))}
+        for kind, names in installed.items():
+            lists = ROOT.glob(f"tests/released/*/installed/{kind}.txt")
+            released = {name for file in lists for name in file.read_text().split()}
+            self.assertTrue(released, kind)
+            self.assertEqual(released - names, set(), f"these {kind} were released, and must stay")
 
     def test_each_component_needs_only_its_own_packages(self):
-        for component, needs in NEEDS.items():
-            with self.subTest(component):
-                self.assert_works(self.find(f"COMPONENTS {component}", component, OPTIONAL - needs | {"CLI11"}))
+        for needs, components in components_by_needs():
+            with self.subTest(components):
+                names = " ".join(components)
+                self.assert_works(self.find(f"COMPONENTS {names}", names, OPTIONAL - needs | {"CLI11"}))
+        self.assert_works(self.find("0.2 COMPONENTS runtime", without=OPTIONAL | {"CLI11"}))
         self.assert_works(self.find("", without=OPTIONAL))
 
     def test_naming_one_component_defines_the_others_whose_packages_are_there(self):
@@ -121,14 +132,16 @@ class Installed(Project):
         self.assert_works(self.find("OPTIONAL_COMPONENTS cluster", without={"xxhash"}))
 
     def test_a_version_accepts_every_later_release_and_no_earlier_one(self):
-        file = next(self.prefix.rglob("troupeConfigVersion.cmake"))
-        text = file.read_text()
-        self.addCleanup(file.write_text, text)
+        text = next(DEVELOPMENT.rglob("troupeConfigVersion.cmake")).read_text()
         version = re.findall(r'set\(PACKAGE_VERSION "(.+)"\)', text)[0]
+        package = Path(self.enterContext(tempfile.TemporaryDirectory()))  # Other tests read the installed copy.
+        (package / "troupeConfig.cmake").touch()
+        (package / "find.cmake").write_text(f'find_package(troupe ${{WANTED}} REQUIRED PATHS "{package}" NO_DEFAULT_PATH)')
         for release in "0.2.0", "0.3.0", "1.0.0", "2.1.3":
-            file.write_text(text.replace(version, release))
-            self.assert_works(self.find("0.2 COMPONENTS runtime"))
-        self.assert_refused(self.find("2.2"), 'compatible with requested version "2.2"')
+            (package / "troupeConfigVersion.cmake").write_text(text.replace(version, release))
+            self.assert_works(run("cmake", "-DWANTED=0.2", "-P", package / "find.cmake"))
+        self.assert_refused(run("cmake", "-DWANTED=2.2", "-P", package / "find.cmake"),
+                            'compatible with requested version "2.2"')
 
 
 if __name__ == "__main__":

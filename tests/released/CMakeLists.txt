@@ -1,10 +1,13 @@
 # Files and programs of released versions, which every later version must open and run.
 # Programs of users are built without sanitizers, so they cannot be linked with libraries that need them.
 if(NOT TROUPE_SANITIZE)
-  foreach(subject Files Sources)
-    string(TOLOWER ${subject} name)
-    add_test(NAME released.${name} COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/released_test.py ${subject})
-    set_tests_properties(released.${name} PROPERTIES LABELS integration TIMEOUT 900
-      ENVIRONMENT "TROUPE_BINARY_DIR=${PROJECT_BINARY_DIR};CXX=${CMAKE_CXX_COMPILER}")
-  endforeach()
+  add_test(NAME released.files COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/released_test.py Files)
+  add_test(NAME released.sources COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/released_test.py Sources)
+  add_test(NAME released.state COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/state_test.py)
+  set(tests ${PROJECT_SOURCE_DIR}/tests)
+  set(environment TROUPE_BINARY_DIR=${PROJECT_BINARY_DIR} CXX=${CMAKE_CXX_COMPILER}
+    PYTHONPATH=${tests}/packaging:${tests}/runtime/kafka)
+  set_tests_properties(released.files released.sources released.state PROPERTIES LABELS integration TIMEOUT 900
+    ENVIRONMENT "${environment}")
+  set_tests_properties(released.sources PROPERTIES FIXTURES_REQUIRED installed_copy)
 endif()

@@ -1,12 +1,13 @@
 """Runs a cluster of one node of the last release and one of this tree on one store, as during an upgrade."""
 import argparse
 import json
+import os
 import tempfile
 from pathlib import Path
 
 from programs import ROOT, Node, Programs, run, wait_for
 
-RELEASE = "6f3ceb9"
+RELEASE = "8acc372"
 CAPTURES = sorted((ROOT / "tests/captures").glob("*.pcap"))
 
 
@@ -14,6 +15,7 @@ def build_release(work):
     """Returns the folder of the programs. A second call finds the build as it was left."""
     source = work / RELEASE
     if not source.exists():
+        work.mkdir(parents=True, exist_ok=True)
         run("git", "-C", ROOT, "archive", "--output", work / "source.tar", f"--prefix={RELEASE}/", RELEASE)
         run("tar", "-xf", "source.tar", cwd=work)
     print(f"building commit {RELEASE} in {source}", flush=True)
@@ -61,10 +63,11 @@ def play(first, second):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--new", type=Path, required=True, help="the folder with the programs of this tree")
-    parser.add_argument("--work", type=Path, required=True, help="a folder that keeps the build of the release")
-    parser.add_argument("--old", type=Path, help="the folder with the programs of the release; they are not built then")
+    parser.add_argument("--work", type=Path, default=ROOT / "build/released",
+                        help="a folder that keeps the build of the release")
+    parser.add_argument("--old", type=Path, default=os.environ.get("TROUPE_RELEASED_BIN") or None,
+                        help="the folder with the programs of the release (TROUPE_RELEASED_BIN); they are not built then")
     arguments = parser.parse_args()
-    arguments.work.mkdir(parents=True, exist_ok=True)
     binaries = {"old": arguments.old or build_release(arguments.work.resolve()), "new": arguments.new}
     for first_name, second_name in (("old", "new"), ("new", "old")):
         with tempfile.TemporaryDirectory() as home:

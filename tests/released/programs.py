@@ -83,8 +83,8 @@ class Node:
         assert found, f"{self.name} has ended without {pattern}:\n{self.output()}"
         return found[1]
 
-    def request(self, method, path, body=None):
-        """Returns the status, the headers and the text."""
+    def request(self, method, path, body=None, decodes=True):
+        """Returns the status, the headers and the text or the bytes."""
         headers = {"Content-Type": "application/vnd.tcpdump.pcap"} if body else {}
         token = self.home / "troupe/token"
         if token.exists():
@@ -95,13 +95,14 @@ class Node:
         except urllib.error.HTTPError as rejection:
             response = rejection
         with response:
-            return response.status, response.headers, response.read().decode(errors="replace")
+            content = response.read()
+            return response.status, response.headers, content.decode(errors="replace") if decodes else content
 
     def get(self, path):
         return json.loads(self.request("GET", path)[2])
 
-    def discover(self, capture):
-        return self.request("POST", "/v1/discover?mode=fast&deadline_ms=30000", capture.read_bytes())
+    def discover(self, capture, mode="fast"):
+        return self.request("POST", f"/v1/discover?mode={mode}&deadline_ms=30000", capture.read_bytes())
 
     def metrics(self):
         return set(re.findall(r"^# TYPE (\S+)", self.request("GET", "/metrics")[2], re.M))

@@ -1,13 +1,10 @@
 """What releases have stored still opens, and what was written for them still builds and runs."""
 import contextlib
-import filecmp
-import glob
+import gzip
 import json
 import lzma
-import os
 import random
 import re
-import shutil
 import socket
 import subprocess
 import tempfile
@@ -15,9 +12,11 @@ import unittest
 from pathlib import Path
 
 from programs import HERE, MAX_SECONDS, ROOT, Node, Programs, run
+from servers import postgresql, redis
+from user_builds import BUILD, build
 
-BUILD = Path(os.environ["TROUPE_BINARY_DIR"])
-FIRST, SECOND = HERE / "a11a076", HERE / "6f3ceb9"
+FIRST, SECOND, THIRD = HERE / "a11a076", HERE / "6f3ceb9", HERE / "8acc372"
+EXAMPLES = ROOT / "docs/examples"
 CAPTURES = ROOT / "tests/captures"
 
 
@@ -38,8 +37,9 @@ class InFolder(unittest.TestCase):
 
     def copy(self, file):
         """Unpacks it if it is compressed."""
-        copy = self.folder / file.name.removesuffix(".xz")
-        copy.write_bytes(lzma.decompress(file.read_bytes()) if file.suffix == ".xz" else file.read_bytes())
+        unpack = {".xz": lzma.decompress, ".gz": gzip.decompress}.get(file.suffix)
+        copy = self.folder / (file.stem if unpack else file.name)
+        copy.write_bytes(unpack(file.read_bytes()) if unpack else file.read_bytes())
         return copy
 
     def troupe(self, *arguments, codes=(0,)):
@@ -54,9 +54,15 @@ def formats_in(text):
 
 
 class Files(InFolder):
-    def test_the_files_and_names_of_0_2_pass_its_own_check(self):
+    def check(self, release):
         options = self.programs.options | {"env": self.programs.options["env"] | {"CHECK_PORT": str(free_ports())}}
-        self.assertRegex(run(SECOND / "check", BUILD / "bin", **options).stdout, r"(\d+) of \1 open")
+        self.assertRegex(run(release / "check", BUILD / "bin", **options).stdout, r"(\d+) of \1 open")
+
+    def test_the_files_and_names_of_0_2_pass_its_own_check(self):
+        self.check(SECOND)
+
+    def test_the_files_and_names_of_0_3_pass_its_own_check(self):
+        self.check(THIRD)
 
     def test_each_element_and_each_checksum_has_the_identity_that_0_2_gave_it(self):
         stored = self.copy(SECOND / "all_elements.json.xz")
@@ -132,43 +138,60 @@ class Files(InFolder):
             self.assertEqual(missing, set(), kind)
 
 
+def equals_example(project, name):
+    """Whether docs/examples has this file and all that it includes from its folder. A schema may have further messages."""
+    if not (EXAMPLES / name).exists():
+        return False
+    released, example = (project / name).read_text(), (EXAMPLES / name).read_text()
+    if name.endswith(".proto"):
+        return example.startswith(released)
+    included = (Path(name).parent / each.replace(".pb.h", ".proto") for each in re.findall(r'#include "(.+)"', released))
+    return released == example and all(equals_example(project, str(each)) for each in included)
+
+
 class Sources(InFolder):
     """The programs are built against one installed copy."""
 
-    @classmethod
-    def setUpClass(cls):
-        cls.work = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        run("cmake", "--install", BUILD, "--prefix", cls.work / "prefix")
-
     def build(self, project, *targets):
-        folder = self.work / project.name
-        run("cmake", "-G", "Ninja", "-S", project, "-B", folder, f"-DCMAKE_PREFIX_PATH={self.work / 'prefix'}")
-        run("cmake", "--build", folder, "--parallel", "2", "--target", *targets)
-        return Programs(folder, self.folder)
+        return Programs(build(project, *targets), self.folder)
+
+    def build_each(self, project, names):
+        """Returns the programs by name. A copy that still equals its example is taken from the build of docs/examples."""
+        shared = [name for name in names if equals_example(project, name + ".cpp")]
+        own = [name for name in names if name not in shared]
+        return dict.fromkeys(own, self.build(project, *own)) | dict.fromkeys(shared, self.build(EXAMPLES, *shared))
 
     def test_the_embedding_program_of_0_1_runs(self):
         self.assertRegex(self.build(FIRST / "embed", "embed").run("embed").stdout, r"protocol: Modbus\nmessage types: [1-9]")
 
     def test_the_programs_of_0_2_run(self):
-        """A copy that still equals its example is left to the test of docs/examples, which builds and runs that."""
-        def has_changed(name):
-            example = ROOT / "docs/examples" / name
-            return not example.exists() or not filecmp.cmp(SECOND / "programs" / name, example, shallow=False)
-
         calls = {"tour": ("done", "device.pcap", free_ports()), "stored_files": ("done", "read"),
                  "first_service": ("two teas cost 5",), "nested_calls": ("coffee is sold out",),
                  "caf_actors": ("sum after the restart: 6",), "module": ("troupe has 6 letters",),
                  "pricing_test": ("PASSED",), "discovery": ("UDP/9999: ", "device.pcap"), "cluster": ()}
-        targets = [name for name in calls if any(map(has_changed, (name + ".cpp", "pricing.hpp", "shop.proto")))]
-        built = self.build(SECOND / "programs", *targets)
         for name in ("device.pcap", "filled.sqlite", "filled.outbox"):
             self.copy(SECOND / name)
-        for name in targets:
+        for name, built in self.build_each(SECOND / "programs", calls).items():
             with self.subTest(name):
                 if name == "cluster":
                     self.call_cluster(built)
                 else:
                     self.assertIn(calls[name][0], built.run(name, *calls[name][1:]).stdout)
+
+    def test_the_programs_of_0_3_run(self):
+        built = self.build_each(THIRD / "programs", ("tour", "jobs", "orders", "orders_test"))
+        for text, name, *arguments in (("done", "tour"), ("PASSED", "orders_test"),
+                                       ("succeeded: the first report", "jobs", "jobs.sqlite"),
+                                       ("succeeded: another report", "jobs", "jobs.sqlite")):
+            with self.subTest(name):
+                self.assertIn(text, built[name].run(name, *arguments).stdout)
+
+    def test_the_module_of_0_3_runs(self):
+        project = THIRD / "programs"
+        is_shared = all(equals_example(project, f"stock/{file.name}") for file in (project / "stock").iterdir())
+        built = self.build((EXAMPLES if is_shared else project) / "stock")
+        self.assertIn("PASSED", built.run("stock_test").stdout)
+        self.assertIn("Sells what is in stock", built.run("shop", "--help").stdout)
 
     def call_cluster(self, built):
         with subprocess.Popen([built.binaries / "cluster", "serve", "127.0.0.1:0"], stdin=subprocess.PIPE,
@@ -183,18 +206,26 @@ class Sources(InFolder):
 
     def test_a_postgresql_database_of_0_2_is_migrated_with_all_its_content(self):
         built = self.build(SECOND / "state", "state")
-        tools, data = Path(max(glob.glob("/usr/lib/postgresql/*/bin"))), self.folder / "data"
-        options = {"cwd": self.folder}
-        if os.getuid() == 0:  # PostgreSQL does not run as root.
-            shutil.chown(self.folder, "nobody")
-            options["user"] = "nobody"
-        run(tools / "initdb", "--no-sync", "--no-locale", "-E", "UTF8", "--auth=trust", "-U", "troupe", data, **options)
-        run(tools / "pg_ctl", "-D", data, "-l", "log", "-o", f"-h '' -k {self.folder}", "start", **options)
-        self.addCleanup(run, tools / "pg_ctl", "-D", data, "-m", "immediate", "stop", **options)
-        address = f"user=troupe dbname=postgres host={self.folder}"
-        run(tools / "psql", "-X", "-v", "ON_ERROR_STOP=1", "-f", SECOND / "state/postgresql.sql", address)
+        address = self.enterContext(postgresql(SECOND / "state/postgresql.sql"))
         self.troupe("store", "migrate", "--set", "store.postgresql=" + address)
         self.assertEqual(built.run("state", "read", "postgresql", address).stdout, "done\n")
+
+    def state_of_0_3(self, *arguments):
+        self.assertEqual(self.build(THIRD / "state").run("state", *arguments).stdout, "done\n")
+
+    def test_the_timers_of_keys_that_0_3_has_stored_in_sqlite_fire(self):
+        self.state_of_0_3("read", "sqlite", self.copy(THIRD / "state/node.sqlite.xz"))
+
+    def test_the_timers_of_keys_that_0_3_has_stored_in_postgresql_fire(self):
+        with postgresql(self.copy(THIRD / "state/postgresql.sql.xz")) as address:
+            self.state_of_0_3("read", "postgresql", address)
+
+    def test_a_response_that_0_3_has_cached_in_redis_is_returned(self):
+        with redis(self.copy(THIRD / "state/redis.rdb"), free_ports()) as port:
+            self.state_of_0_3("read", "redis", port)
+
+    def test_a_program_of_0_3_calls_a_service_over_the_bridge(self):
+        self.state_of_0_3("call", "bridge", free_ports())
 
 
 if __name__ == "__main__":

@@ -7,7 +7,7 @@ if(TARGET troupe_runtime AND NOT TROUPE_SANITIZE)
             -DCOMPILER=${CMAKE_CXX_COMPILER}
             -P ${CMAKE_CURRENT_SOURCE_DIR}/embed_test.cmake)
   set_tests_properties(embed.the_examples_build_against_an_installed_copy_and_run PROPERTIES
-    LABELS integration TIMEOUT 900)
+    FIXTURES_REQUIRED installed_copy LABELS integration TIMEOUT 900)
 endif()
 
 # Forbidden names and circles between folders, found by Universal Ctags.

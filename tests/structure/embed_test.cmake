@@ -1,6 +1,10 @@
-# Installs the build into an empty folder, builds docs/examples against that copy and runs them.
+# Builds docs/examples against the installed copy of tests/packaging/user_builds.py, and runs them.
+set(ENV{TROUPE_BINARY_DIR} ${BINARY_DIR})
+set(ENV{CXX} ${COMPILER})
+set(prefix ${BINARY_DIR}/user_builds/prefix)
 set(work ${BINARY_DIR}/embed_test)
 file(REMOVE_RECURSE ${work})
+file(MAKE_DIRECTORY ${work})
 
 function(step)
   execute_process(COMMAND ${ARGN} RESULT_VARIABLE failed OUTPUT_VARIABLE output ERROR_VARIABLE output)
@@ -20,11 +24,13 @@ function(expect text)
   endif()
 endfunction()
 
-step(${CMAKE_COMMAND} --install ${BINARY_DIR} --prefix ${work}/prefix)
-step(${CMAKE_COMMAND} -S ${SOURCE_DIR}/docs/examples -B ${work}/build -G Ninja
-  -DCMAKE_PREFIX_PATH=${work}/prefix -DCMAKE_CXX_COMPILER=${COMPILER})
-step(${CMAKE_COMMAND} --build ${work}/build)
+# build(PROJECT NAME): the programs of the project are then in ${work}/NAME.
+function(build project name)
+  step(python3 -B ${SOURCE_DIR}/tests/packaging/user_builds.py build ${SOURCE_DIR}/${project})
+  file(CREATE_LINK ${output} ${work}/${name} SYMBOLIC)
+endfunction()
 
+build(docs/examples build)
 expect("two teas cost 5" ${work}/build/first_service)
 expect("tea is on its way\ncoffee is sold out" ${work}/build/nested_calls)
 # CAF writes "unhandled exception" to the same stream from a thread of its own, at times within a line.
@@ -39,14 +45,12 @@ expect("Modbus, [1-9]" ${work}/build/discovery ${SOURCE_DIR}/tests/captures/modb
 expect("asks 5, and alice owes 5" sh -c "cd ${work} && mkfifo ended && build/cluster serve 127.0.0.1:0 <>ended |
   (read -r _ _ address && build/cluster call $address 2>&1 | tee ended)")
 
-step(${CMAKE_COMMAND} -S ${SOURCE_DIR}/docs/examples/stock -B ${work}/stock -G Ninja
-  -DCMAKE_PREFIX_PATH=${work}/prefix -DCMAKE_CXX_COMPILER=${COMPILER})
-step(${CMAKE_COMMAND} --build ${work}/stock)
+build(docs/examples/stock stock)
 expect("PASSED  . 2 tests" ${work}/stock/stock_test)
 step(python3 -B ${SOURCE_DIR}/tests/structure/stock_example.py ${work}/stock/shop)
 
 step(${CMAKE_COMMAND} -S ${SOURCE_DIR}/tests/mutants/program -B ${work}/shop -G Ninja
-  -DCMAKE_PREFIX_PATH=${work}/prefix -DCMAKE_CXX_COMPILER=${COMPILER})
+  -DCMAKE_PREFIX_PATH=${prefix} -DCMAKE_CXX_COMPILER=${COMPILER})
 expect("discount.hpp:4: not noticed: [^\n]*10.*notices 3 of 4 mutants"
   ${CMAKE_COMMAND} --build ${work}/shop --target discount_test_mutants)
 
@@ -57,7 +61,9 @@ if(output MATCHES "(libre2|pcap|protobuf|tcmalloc|curl|hiredis|xxhash|sqlite3|pq
 endif()
 
 # The same without CMake. pkg-config finds the private libraries of the package by its own files.
-set(ENV{PKG_CONFIG_PATH} "${work}/prefix/lib/pkgconfig:${work}/prefix/lib/x86_64-linux-gnu/pkgconfig")
-step(sh -c "${COMPILER} ${SOURCE_DIR}/docs/examples/first_service.cpp -o ${work}/without_cmake $(pkg-config --cflags --libs troupe)")
+set(ENV{PKG_CONFIG_PATH} "${prefix}/lib/pkgconfig:${prefix}/lib/x86_64-linux-gnu/pkgconfig")
+step(sh -c "${COMPILER} -fsyntax-only ${SOURCE_DIR}/docs/examples/first_service.cpp $(pkg-config --cflags troupe)")
+set(object ${work}/build/CMakeFiles/first_service.dir/first_service.cpp.o)
+step(sh -c "${COMPILER} ${object} -o ${work}/without_cmake $(pkg-config --libs troupe)")
 expect("two teas cost 5" ${work}/without_cmake)
 file(REMOVE_RECURSE ${work})
