@@ -121,7 +121,7 @@ void copy_sqlite_schema(sql_connection& connection, backup_writer& writer) {
 }
 
 backup_summary copy_store(sql_connection& connection, backup_writer& writer,
-                          const table_progress& progress) {
+                          const table_set& declared, const table_progress& progress) {
   connection.begin_snapshot();
   backup_summary out{.time_ms = database_time_ms(connection)};
   writer.add({record_kind::head,
@@ -141,9 +141,13 @@ backup_summary copy_store(sql_connection& connection, backup_writer& writer,
         "SET LOCAL DateStyle = ISO; SET LOCAL extra_float_digits = 3; SET LOCAL row_security = "
         "off");
   }
-  out.tables = tables.size();
-  for (const std::string& table : tables)
-    out.rows += copy_table(connection, table, writer, progress);
+  for (const std::string& table : tables) {
+    if (declared.contains(table) || may_read_table(connection, table)) {
+      out.rows_by_table[table] = copy_table(connection, table, writer, progress);
+    } else {
+      out.skipped.emplace(table, unreadable_reason);
+    }
+  }
   connection.execute_script("COMMIT");
   writer.finish();
   return out;
@@ -152,7 +156,7 @@ backup_summary copy_store(sql_connection& connection, backup_writer& writer,
 }  // namespace
 
 result<backup_summary> back_up(const durable_store& source, const std::string& file,
-                               const table_progress& progress) {
+                               const table_set& declared, const table_progress& progress) {
   if (auto problem = require_store(source)) return problem;
   const store_section& settings = source.implementation()->settings;
   if (!may_replace(file, settings.file)) {
@@ -162,7 +166,7 @@ result<backup_summary> back_up(const durable_store& source, const std::string& f
   return database_as_it_is(settings, maintenance_time).query([&](sql_connection& connection) {
     durable_file output(file);
     backup_writer writer([&output](std::string_view bytes) { output.write(bytes); });
-    backup_summary summary = copy_store(connection, writer, progress);
+    backup_summary summary = copy_store(connection, writer, declared, progress);
     output.commit();
     return summary;
   });

@@ -1,5 +1,8 @@
 #pragma once
 
+#include <troupe/sql.hpp>
+#include <troupe/support/number_text.hpp>
+
 #include <cstdint>
 #include <functional>
 #include <iosfwd>
@@ -61,5 +64,16 @@ void read_backup(std::istream& input, const std::function<void(backup_record&)>&
 
 /// The same for the records of one block.
 void read_records(std::string_view block, const std::function<void(backup_record&)>& visit);
+
+inline void require_valid(bool holds) {
+  if (!holds) throw sql_error(errc::bad_input, "the backup has an invalid record");
+}
+
+template <class Number>
+Number number_in(const backup_field& field) {
+  const auto number = parse_number<Number>(field.bytes);
+  require_valid(number.has_value());
+  return *number;
+}
 
 }  // namespace troupe::store

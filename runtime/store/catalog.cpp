@@ -39,6 +39,21 @@ std::vector<std::string> table_names(sql_connection& connection) {
   return first_column(connection.execute(uses_sqlite(connection) ? sqlite : postgresql));
 }
 
+table_set declared_tables(std::span<const module_tables> modules) {
+  table_set out(foundation_tables.begin(), foundation_tables.end());
+  out.insert("troupe_module_migrations");
+  for (const module_tables& module : modules)
+    out.insert(module.tables.begin(), module.tables.end());
+  return out;
+}
+
+bool may_read_table(sql_connection& connection, const std::string& table) {
+  constexpr const char* postgresql = R"(
+      SELECT 1 FROM to_regclass(quote_ident($1)) t
+      WHERE has_table_privilege(t, 'SELECT') AND NOT row_security_active(t))";
+  return uses_sqlite(connection) || !connection.execute(postgresql, {table}).empty();
+}
+
 sql_rows columns_of(sql_connection& connection, const std::string& table) {
   constexpr const char* sqlite = "SELECT name, type FROM pragma_table_info($1) ORDER BY cid";
   constexpr const char* postgresql = R"(

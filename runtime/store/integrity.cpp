@@ -107,6 +107,7 @@ sql_rows count_orphans(sql_connection& connection, const std::string& table) {
         JOIN pg_attribute c ON c.attrelid = conrelid AND c.attnum = child
         JOIN pg_attribute p ON p.attrelid = confrelid AND p.attnum = parent
       WHERE contype = 'f' AND conparentid = 0 AND conrelid = to_regclass($1)
+        AND has_table_privilege(confrelid, 'SELECT') AND NOT row_security_active(confrelid)
       GROUP BY k.oid, conrelid, confrelid)sql",
                                      {quoted_name(table)});
   for (auto& key : keys) key[1] = connection.execute(key[1]).at(0).at(0);
@@ -144,6 +145,20 @@ problem_list check_foundation(sql_connection& connection, std::span<const module
   return out.empty() ? broken_rules(connection) : out;
 }
 
+// A missing right is no damage, but without a declared table the check says nothing about the store.
+std::vector<std::string> tables_to_check(sql_connection& connection, const table_set& declared) {
+  std::vector<std::string> out;
+  for (const std::string& table : table_names(connection)) {
+    if (may_read_table(connection, table)) {
+      out.push_back(table);
+    } else if (declared.contains(table)) {
+      throw sql_error(errc::unavailable,
+                      fmt::format("{} cannot be checked: {}", table, unreadable_reason));
+    }
+  }
+  return out;
+}
+
 error add_audit_problem(database& source, problem_list& all) {
   const result<audit_verdict> verdict = verify_audit(source, {});
   if (!verdict) return all.empty() ? verdict.error() : error{};
@@ -156,7 +171,9 @@ error add_audit_problem(database& source, problem_list& all) {
 result<problem_list> check_integrity(database& source, std::span<const module_tables> modules,
                                      std::optional<std::uint64_t> turn,
                                      const table_progress& progress) try {
-  const auto tables = source.query(&table_names);
+  const auto tables = source.query([&](sql_connection& connection) {
+    return tables_to_check(connection, declared_tables(modules));
+  });
   if (!tables) return tables.error();
   problem_list problems;
   error failure = add_problems(source, "the store", problems, [&](sql_connection& connection) {

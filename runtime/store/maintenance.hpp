@@ -19,23 +19,32 @@ struct backup_summary {
   std::uint32_t version = 0;  // of the store's own tables
   module_versions modules = {};
   std::vector<std::string> sqlite_schema = {};  // empty if it was made from PostgreSQL
-  std::uint64_t tables = 0;
-  std::uint64_t rows = 0;
+  std::map<std::string, std::uint64_t> rows_by_table = {};
+  // The undeclared tables that a backup or a restore has left out, each with the reason.
+  std::map<std::string, std::string> skipped = {};
 };
 
-/// Writes all tables as they are at one moment. An earlier backup of this name is replaced only when the new
-/// one is on the disk, and no other file is ever replaced.
+/// Writes the `declared` tables and all readable others as they are at one moment. An earlier backup of this name
+/// is replaced only when the new one is on the disk, and no other file is ever replaced.
 [[nodiscard]] result<backup_summary> back_up(const durable_store& source, const std::string& file,
+                                             const table_set& declared,
                                              const table_progress& progress);
 
 /// Reads a whole backup, and returns an error unless it is intact.
 [[nodiscard]] result<backup_summary> inspect_backup(const std::string& file);
 
+struct restore_request {
+  std::vector<module_tables> modules;  // They create the tables, unless both engines are SQLite.
+  table_set declared;
+  bool replaces_all_tables =
+      false;  // Otherwise undeclared tables are filled only if they are empty.
+  table_progress progress;
+};
+
 /// Replaces the content of the store in one transaction. Fencing numbers only rise. Returns `fenced` while a
-/// node uses the store. `modules` create the tables, unless both engines are SQLite.
+/// node uses the store.
 [[nodiscard]] result<backup_summary> restore(const durable_store& target, const std::string& file,
-                                             std::span<const module_tables> modules,
-                                             const table_progress& progress);
+                                             const restore_request& request);
 
 /// Returns what is wrong in the store. With a `turn`, see `durable_store::spot_check`.
 [[nodiscard]] result<std::vector<std::string>> check_integrity(

@@ -144,9 +144,27 @@ result<exit_code> report_backup(const result<store::backup_summary>& backup,
     return error{code == errc::cancelled || code == errc::bad_config ? code : errc::unavailable,
                  backup.error().text};
   }
-  io.out << clean_text(event) << ": " << backup->tables << " tables with " << backup->rows
-         << " rows, as of " << time_text(backup->time_ms) << " UTC.\n";
+  std::uint64_t tables = 0;
+  std::uint64_t rows = 0;
+  for (const auto& [table, count] : backup->rows_by_table) {
+    if (backup->skipped.contains(table)) continue;
+    ++tables;
+    rows += count;
+  }
+  io.out << clean_text(event) << ": " << tables << " tables with " << rows << " rows, as of "
+         << time_text(backup->time_ms) << " UTC.\n";
+  if (!backup->skipped.empty()) io.out << "Left out, and declared by no module of this program:\n";
+  for (const auto& [table, reason] : backup->skipped)
+    io.out << "  " << clean_text(table) << ": " << clean_text(reason) << '\n';
   return exit_code::done;
+}
+
+// A module may also declare tables for which it has no migrations.
+store::table_set tables_of_program(const console& io) {
+  store::table_set tables = store::declared_tables({});
+  for (const module_declaration* module : declarations_of(io.modules))
+    tables.insert(module->tables.begin(), module->tables.end());
+  return tables;
 }
 
 result<exit_code> check_store(const durable_store& source, const std::string& backup, console& io) {
@@ -176,7 +194,7 @@ result<exit_code> check_store(const durable_store& source, const std::string& ba
 }
 
 result<exit_code> back_up_store(const durable_store& source, const std::string& file, console& io) {
-  const auto backup = store::back_up(source, file, progress_on(io));
+  const auto backup = store::back_up(source, file, tables_of_program(io), progress_on(io));
   if (backup) {
     record_or_warn(source, io, [&](store::sql_connection& connection) {
       record_maintenance(connection, "backup", backup->time_ms);
@@ -185,10 +203,16 @@ result<exit_code> back_up_store(const durable_store& source, const std::string& 
   return report_backup(backup, "Wrote " + file, io);
 }
 
-result<exit_code> restore_store(const durable_store& target, const std::string& file, console& io) {
-  const auto modules = store::tables_of(declarations_of(io.modules));
-  auto outcome =
-      report_backup(store::restore(target, file, modules, progress_on(io)), "Restored " + file, io);
+result<exit_code> restore_store(const durable_store& target, const std::string& file,
+                                bool replaces_all_tables, console& io) {
+  const auto backup = store::restore(target, file,
+                                     {.modules = store::tables_of(declarations_of(io.modules)),
+                                      .declared = tables_of_program(io),
+                                      .replaces_all_tables = replaces_all_tables,
+                                      .progress = progress_on(io)});
+  auto outcome = report_backup(backup, "Restored " + file, io);
+  if (backup && !backup->skipped.empty())
+    io.out << "They may belong to other programs. --all-tables replaces undeclared tables too.\n";
   if (outcome) io.out << "Repeat the erasures, legal holds and revocations of keys since then.\n";
   return outcome;
 }
@@ -204,12 +228,18 @@ void add_maintenance_commands(CLI::App& parent, chosen_command& chosen) {
   add("check", "Look for damage in all tables, also while nodes run", check_store)
       ->add_option("--backup", *file, "check this backup instead")
       ->type_name("FILE");
-  add("backup", "Write all tables to a file, also while nodes run", back_up_store)
+  add("backup", "Write all readable tables to a file, also while nodes run", back_up_store)
       ->add_option("file", *file, "a new file, or an earlier backup")
       ->required();
-  add("restore", "Replace all tables by a backup; stop the nodes first", restore_store)
-      ->add_option("file", *file, "a backup of either engine")
-      ->required();
+  const auto replaces_all_tables = std::make_shared<bool>(false);
+  auto& restore = add_store_action(
+      parent, "restore", "Replace this program's tables by a backup; stop the nodes first", chosen,
+      [file, replaces_all_tables](const durable_store& target, console& io) {
+        return restore_store(target, *file, *replaces_all_tables, io);
+      });
+  restore.add_option("file", *file, "a backup of either engine")->required();
+  restore.add_flag("--all-tables", *replaces_all_tables,
+                   "also replace undeclared tables that have rows, even those of other programs");
 }
 
 void add_audit_command(CLI::App& program, chosen_command& chosen) {

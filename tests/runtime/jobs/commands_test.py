@@ -19,6 +19,8 @@ import unittest
 import urllib.request
 from pathlib import Path
 
+from undeclared_tables import UndeclaredTables, UndeclaredTablesOfOtherRoles
+
 PROGRAM = os.path.abspath(os.environ['TROUPE'])
 RELEASED = Path(__file__).resolve().parents[2] / 'released/6f3ceb9'
 TOOLS = Path(max(glob.glob('/usr/lib/postgresql/*/bin')))
@@ -57,6 +59,7 @@ def small_disk():
 
 
 class Sqlite:
+    serial = 'INTEGER PRIMARY KEY AUTOINCREMENT'
     unchecked = ''
     blob = "x'{}'"
 
@@ -80,6 +83,7 @@ class Sqlite:
 
 
 class Postgresql:
+    serial = 'SERIAL PRIMARY KEY'
     unchecked = 'SET session_replication_role = replica; '
     blob = "'\\x{}'"
 
@@ -273,7 +277,7 @@ class OnEitherEngine:
         self.assertEqual(content(self.store), before)
 
 
-class OnSqlite(OnEitherEngine, unittest.TestCase):
+class OnSqlite(OnEitherEngine, UndeclaredTables, unittest.TestCase):
     engine, other_engine = Sqlite, Postgresql
 
     def test_a_restore_changes_nothing_beside_any_open_connection_or_on_a_full_disk(self):
@@ -307,7 +311,7 @@ class OnSqlite(OnEitherEngine, unittest.TestCase):
             self.assertIn('move it away', self.command('store restore saved', code=3))
 
 
-class OnPostgresql(OnEitherEngine, unittest.TestCase):
+class OnPostgresql(OnEitherEngine, UndeclaredTablesOfOtherRoles, unittest.TestCase):
     engine, other_engine = Postgresql, Sqlite
 
     def test_a_run_is_repeated_after_the_server_has_crashed_in_it(self):
