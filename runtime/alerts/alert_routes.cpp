@@ -10,6 +10,7 @@
 
 #include "runtime/alerts/alerts_module.hpp"
 #include "runtime/config/units.hpp"
+#include "runtime/privacy/key_fingerprints.hpp"
 
 namespace troupe::alerts {
 namespace {
@@ -179,6 +180,7 @@ result<json> add_silence(alerts_module& module, const http_request& request) {
     rejection = check_silenced_rule(added->rule, local, stored.state);
     if (!rejection) rejection = stored.state.add_silence(*added, stored.now);
     if (rejection) return;
+    privacy::record_key(connection, module.pseudonyms());
     record_silence(connection, stored, "silenced", *added,
                    concat({"for ", duration_text(*time), " by ", added->user,
                            added->reason.empty() ? "" : ": ", added->reason}));

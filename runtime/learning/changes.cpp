@@ -6,6 +6,8 @@
 
 #include <algorithm>
 
+#include "runtime/privacy/key_fingerprints.hpp"
+
 namespace troupe::learning {
 namespace {
 
@@ -157,11 +159,13 @@ error store_feedback(const workspace& team, finding_feedback feedback) {
   }
   if (feedback.verdict > feedback_verdict::not_worth_it)
     return {errc::bad_input, "no such verdict"};
-  return change_finding(
-      team, feedback.finding_id, [&](sql_connection& connection, const finding_row& row) {
-        const error closed = team.check_open(learning_part::feedback, row.project);
-        return closed ? closed : write_feedback(connection, feedback);
-      });
+  return change_finding(team, feedback.finding_id,
+                        [&](sql_connection& connection, const finding_row& row) {
+                          if (error closed = team.check_open(learning_part::feedback, row.project))
+                            return closed;
+                          privacy::record_key(connection, team.pseudonyms);
+                          return write_feedback(connection, feedback);
+                        });
 }
 
 result<bool> remove_feedback(const workspace& team, std::int64_t id, std::string user) {

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "runtime/http/tokens.hpp"
+#include "runtime/privacy/key_fingerprints.hpp"
 
 namespace troupe::learning {
 namespace {
@@ -186,6 +187,7 @@ struct running_import {
     if (batch.findings.empty()) return {};
     intake_counts after = counts;
     error problem = team.database.transaction([&](sql_connection& connection) {
+      privacy::record_key(connection, team.pseudonyms);
       write_batch_once(connection, batch, team.settings.max_findings, after);
       if (after.dropped > 0) throw store::sql_error(errc::too_large, project_is_full().text);
     });
@@ -250,6 +252,7 @@ result<incoming_finding> prepare_finding(const workspace& team, troupe::finding 
 error store_batch(const workspace& team, const finding_batch& batch, intake_counts& counts) {
   intake_counts after = counts;
   error problem = team.database.transaction([&](sql_connection& connection) {
+    privacy::record_key(connection, team.pseudonyms);
     write_batch_once(connection, batch, team.settings.max_findings, after);
   });
   if (!problem) counts = after;

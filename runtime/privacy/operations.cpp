@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "runtime/privacy/key_fingerprints.hpp"
 #include "runtime/privacy/orders.hpp"
 #include "runtime/privacy/row_changes.hpp"
 #include "runtime/privacy/row_export.hpp"
@@ -17,8 +18,9 @@ namespace {
 /// Returns the number of the audit record, which is also that of an erasure or a hold.
 std::int64_t record_request(sql_connection& connection, const privacy_request& request,
                             const std::string& action) {
-  store::append_entry(connection, {clean_text(request.user), concat({"privacy ", action}),
-                                   request.data.pseudonyms().apply(clean_text(request.reason))});
+  const std::string reason = request.data.pseudonyms().apply(clean_text(request.reason));
+  if (reason != clean_text(request.reason)) record_key(connection, request.data.pseudonyms());
+  store::append_entry(connection, {clean_text(request.user), concat({"privacy ", action}), reason});
   return number_in(connection.execute("SELECT sequence FROM troupe_audit_head"));
 }
 
@@ -36,22 +38,35 @@ std::string store_name(const privacy_request& request) {
   return settings.postgresql.empty() ? settings.file : settings.postgresql;
 }
 
-std::string searchable_subject(const privacy_request& request) {
-  std::string subject = value_of(canonical_subject(request.argument));
-  if (!request.database.exists()) return subject;
+/// Rejects a wrong key of pseudonyms. Returns `key_coverage::other_keys`.
+std::vector<std::string> check_key(const privacy_request& request, const std::string& subject) {
+  if (!request.database.exists()) return {};
+  key_coverage coverage;
   throw_if(request.database.with_timeout(search_timeout).read([&](sql_connection& connection) {
-    require_pseudonym_key(connection, request.data, subject);
+    coverage = require_pseudonym_key(connection, request.data, subject);
   }));
-  return subject;
+  // An erasure removes the proof, and must be repeatable.
+  if (coverage.needs_record) {
+    throw_if(request.database.transaction(
+        [&](sql_connection& connection) { record_key(connection, request.data.pseudonyms()); }));
+  }
+  return coverage.other_keys;
 }
 
-json new_report(const privacy_request& request, const std::string& subject) {
+json new_report(const privacy_request& request, const std::string& subject,
+                const std::vector<std::string>& other_keys) {
   json report{{"format", 1},
               {"store", store_name(request)},
               {"store_is_new", !request.database.exists()},
               {"nodes", json::array()},
               {"problems", json::array()},
+              {"other_keys", other_keys},
               {"not_reached", json::array()}};
+  if (!other_keys.empty()) {
+    add_unreached(report, "rows under other keys of pseudonyms",
+                  concat({"their fingerprints are ", join(other_keys, ", ")}),
+                  "run it once with each key that was in use");
+  }
   for (const data_declaration* data : request.data.all()) {
     if (data->medium == data_medium::unreachable)
       add_unreached(report, data->name, data->holds, data->kept);
@@ -100,8 +115,8 @@ void begin_step(const privacy_request& request, std::string_view text) {
 }
 
 json export_subject(const privacy_request& request) {
-  const std::string subject = searchable_subject(request);
-  json report = new_report(request, subject);
+  const std::string subject = value_of(canonical_subject(request.argument));
+  json report = new_report(request, subject, check_key(request, subject));
   report["subject"] = subject;
   report["memory"] = json::array();
   throw_if(request.database.transaction(
@@ -191,8 +206,8 @@ void record_blocked(const privacy_request& request, const std::string& subject, 
 }
 
 json erase_subject(const privacy_request& request) {
-  const std::string subject = searchable_subject(request);
-  json report = new_report(request, subject);
+  const std::string subject = value_of(canonical_subject(request.argument));
+  json report = new_report(request, subject, check_key(request, subject));
   report["caches"] = json::array();
   const std::int64_t number = begin_erasure(request, subject);
   const subject_matcher matcher = request.data.matcher(subject, number);
@@ -229,22 +244,25 @@ json erase_subject(const privacy_request& request) {
   }
   report["erasure"] = number;
   report["tables"] = changed.counts;
+  const char* extent = report["other_keys"].empty() ? "" : " for one key of pseudonyms";
   if (report["problems"].empty())
     throw_if(request.database.audit(
-        {"", "privacy erased", fmt::format("erasure {} is finished", number)}));
+        {"", "privacy erased", fmt::format("erasure {} is finished{}", number, extent)}));
   return report;
 }
 
 json place_hold(const privacy_request& request) {
   constexpr std::int64_t max_holds = 100;
-  const std::string subject = request.argument == "*" ? "" : searchable_subject(request);
+  const std::string subject =
+      request.argument == "*" ? "" : value_of(canonical_subject(request.argument));
+  json out{{"hold", 0}, {"other_keys", json::array()}};
+  if (!subject.empty()) out["other_keys"] = check_key(request, subject);
   if (trimmed(request.reason).empty()) throw_if({errc::bad_input, "a legal hold needs a reason"});
   if (value_of(request.database.schema_version()) == 0) {
     throw_if({errc::bad_input,
               concat({"there is no store at ", store_name(request),
                       "; give the nodes' --config, or create it with `store migrate`"})});
   }
-  json out;
   throw_if(request.database.transaction([&](sql_connection& connection) {
     if (number_in(connection.execute("SELECT count(*) FROM privacy_holds")) >= max_holds)
       throw_if(
@@ -277,7 +295,8 @@ json show_pseudonym(const privacy_request& request) {
     throw_if({errc::bad_input, "privacy.pseudonym_key_file is not set"});
   if (request.data.matcher(address).address_bytes().empty())
     throw_if({errc::bad_input, "only an IP address has a pseudonym"});
-  return {{"pseudonym", request.data.pseudonyms().apply(address)}};
+  return {{"pseudonym", request.data.pseudonyms().apply(address)},
+          {"key_fingerprint", key_fingerprint(request.data.pseudonyms())}};
 }
 
 json list_data(const privacy_request& request) {

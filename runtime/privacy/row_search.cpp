@@ -9,6 +9,7 @@
 #include <sstream>
 
 #include "runtime/privacy/cells.hpp"
+#include "runtime/privacy/key_fingerprints.hpp"
 
 namespace troupe::privacy {
 namespace {
@@ -90,21 +91,42 @@ bool stores_pseudonyms(sql_connection& connection, const catalog& data) {
 void require_key_for_holds(sql_connection& connection, const catalog& data) {
   for (const auto& row :
        connection.execute("SELECT subject FROM privacy_holds WHERE pseudonym = subject")) {
-    if (!data.matcher(row.at(0)).address_bytes().empty())
-      return require_pseudonym_key(connection, data, row[0]);
+    if (data.matcher(row.at(0)).address_bytes().empty()) continue;
+    require_pseudonym_key(connection, data, row[0]);
+    return;
   }
 }
 
 }  // namespace
 
-void require_pseudonym_key(sql_connection& connection, const catalog& data,
-                           const std::string& subject) {
-  if (data.pseudonyms().is_enabled() || data.matcher(subject).address_bytes().empty() ||
-      !stores_pseudonyms(connection, data))
-    return;
-  throw_if({errc::bad_input,
-            "the store has pseudonyms, so the rows of an address cannot be found without their "
-            "key; set privacy.pseudonym_key_file"});
+key_coverage require_pseudonym_key(sql_connection& connection, const catalog& data,
+                                   const std::string& subject) {
+  if (data.matcher(subject).address_bytes().empty()) return {};
+  if (!data.pseudonyms().is_enabled()) {
+    if (!stores_pseudonyms(connection, data)) return {};
+    throw_if({errc::bad_input,
+              "the store has pseudonyms, so the rows of an address cannot be found without their "
+              "key; set privacy.pseudonym_key_file"});
+  }
+  const recorded_keys keys = read_recorded_keys(connection);
+  const std::string fingerprint = key_fingerprint(data.pseudonyms());
+  key_coverage coverage{keys.fingerprints};
+  const bool is_recorded = std::erase(coverage.other_keys, fingerprint) > 0;
+  if (keys.has_older_rows || (keys.fingerprints.empty() && stores_pseudonyms(connection, data))) {
+    coverage.other_keys.emplace_back("unknown");
+    return coverage;
+  }
+  // A node of an earlier release, or a program's own module, writes without recording its key.
+  coverage.needs_record = !is_recorded && !keys.fingerprints.empty();
+  if (coverage.needs_record &&
+      rows_naming(connection, data, {data.pseudonyms().apply(subject)}).empty()) {
+    throw_if({errc::bad_input,
+              fmt::format("the store was written with another key of pseudonyms, so the rows of an "
+                          "address cannot be found; privacy.pseudonym_key_file has the fingerprint "
+                          "{}, and the store knows {}",
+                          fingerprint, join(keys.fingerprints, ", "))});
+  }
+  return coverage;
 }
 
 store::sql_rows execute_on_row(sql_connection& connection, std::string statement,

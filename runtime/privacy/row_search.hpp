@@ -24,9 +24,16 @@ store::sql_rows execute_on_row(sql_connection& connection, std::string statement
 /// Adds the rows that refer to them by a foreign key of one column, such as the feedback on a finding.
 void add_dependents(sql_connection& connection, const catalog& data, selection& rows);
 
-/// Throws if the subject is an address, the store has pseudonyms and the settings have no key.
-void require_pseudonym_key(sql_connection& connection, const catalog& data,
-                           const std::string& subject);
+struct key_coverage {
+  // The fingerprints of the keys under which the subject is not searched, and "unknown" for older rows.
+  std::vector<std::string> other_keys = {};
+  bool needs_record =
+      false;  // Rows of the subject prove that this key has written without a record.
+};
+
+/// Throws if the subject is an address, and the settings have no key for the store's pseudonyms or a wrong one.
+key_coverage require_pseudonym_key(sql_connection& connection, const catalog& data,
+                                   const std::string& subject);
 
 /// The subjects of the legal holds and their pseudonyms, sorted. An empty one stands for everything.
 [[nodiscard]] std::vector<std::string> held_subjects(sql_connection& connection);

@@ -47,6 +47,10 @@ void print_erasure(const json& report, console& io) {
   const auto names = [&](const char* key) {
     return report.at(key).empty() ? "none" : join(report[key], ", ", printable);
   };
+  const char* nothing_found =
+      report.value("other_keys", json::array()).empty()
+          ? "A search of all tables no longer finds the subject.\n"
+          : "Rows under other keys of pseudonyms may still name the subject.\n";
   io.out << "Erasure " << printable(report.at("erasure")) << " in " << printable(report.at("store"))
          << '\n'
          << (report.at("tables").empty()
@@ -56,9 +60,8 @@ void print_erasure(const json& report, console& io) {
     io.out << "  " << clean_text(table.key()) << ": " << printable(table.value()) << '\n';
   io.out << "Nodes that have erased their memory: " << names("nodes")
          << "\nOther caches emptied: " << names("caches") << "\n\n"
-         << (report.at("remaining").empty()
-                 ? "A search of all tables no longer finds the subject.\n"
-                 : "Rows that still name the subject:\n");
+         << (report.at("remaining").empty() ? nothing_found
+                                            : "Rows that still name the subject:\n");
   for (const json& each : report["remaining"])
     io.out << "  " << printable(each.at("table")) << ": " << printable(each.at("rows")) << " ("
            << printable(each.at("reason")) << ")\n";
@@ -86,6 +89,10 @@ exit_code print_response(std::string_view operation, const json& response, bool 
   if (response.value("store_is_new", false) && response.at("nodes").empty())
     print_error(io, concat({"there was no store at ", printable(response.at("store")),
                             "; if the nodes use another, give --config or --node"}));
+  if (const json keys = response.value("other_keys", json::array()); !keys.empty())
+    print_error(io, concat({"this covers one key of pseudonyms; run it once with each other key "
+                            "that was in use (fingerprints: ",
+                            join(keys, ", ", printable), ")"}));
   const json problems = response.value("problems", json::array());
   for (const json& problem : problems) print_error(io, printable(problem));
   if (problems.empty()) return exit_code::done;
@@ -197,7 +204,10 @@ void troupe::privacy_commands(cli::command_table& program) {
       *program.program.add_subcommand("privacy", "Export, erase and hold personal data");
   data.require_subcommand(1);
   data.footer(
-      "Examples:\n  troupe privacy export 192.0.2.7 > data.json\n  troupe privacy erase ann");
+      "Examples:\n  troupe privacy export 192.0.2.7 > data.json\n  troupe privacy erase ann\n\n"
+      "If the store has pseudonyms, an address needs the privacy.pseudonym_key_file that wrote "
+      "them.\n"
+      "After a change of the key, run the command once with each.");
   for (const auto& operation : privacy::privacy_operations())
     privacy::add_operation(data, program.chosen, operation);
   CLI::App& compliance = *program.program.add_subcommand("compliance", "Evidence for an audit");

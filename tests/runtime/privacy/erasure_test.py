@@ -1,5 +1,6 @@
 """After an erasure in a cluster of `troupe`, a search finds the subject nowhere."""
 
+import hashlib
 import json
 import ssl
 import subprocess
@@ -104,6 +105,84 @@ def test_with_a_key_no_address_of_a_finding_is_stored(site):
     import_findings(site)
     assert site.places(HOST) == site.places(HOST_6) == set()
     assert site.privacy('erase', HOST)['tables']['learning_findings'] == 1
+
+
+def use_key(site, name):
+    """Returns its fingerprint."""
+    (site.folder / name).write_text(name * 16)
+    site.settings['privacy.pseudonym_key_file'] = name
+    pseudonym = site.privacy('pseudonym', '192.0.2.0')['pseudonym']
+    return hashlib.sha256(f'troupe key 1:{pseudonym}'.encode()).hexdigest()[:16]
+
+
+def check_wrong_key(site):
+    import_findings(site, 'plain')
+    early = site.privacy('hold', NEIGHBOUR, '--reason', 'before the key')['hold']
+    first = use_key(site, 'first')
+    import_findings(site)
+    site.run('store', 'backup', 'saved')
+    site.sql('DELETE FROM troupe_settings')
+    site.run('store', 'restore', 'saved')
+    second = use_key(site, 'second')
+    for operation in 'erase', 'export', 'hold':
+        assert f'{second}, and the store knows {first}' in site.run('privacy', operation, HOST, '--reason', 'asked', code=3)
+    node = site.node('mistaken')
+    assert 'another key' in site.run('privacy', 'erase', HOST, '--node', node.url, code=3)
+    assert node.stop() == 0
+    site.sql('UPDATE learning_findings SET changed_ms = 0')
+    assert 'another key' in site.run('jobs', 'run', 'retention', code=1)
+    site.privacy('release', early)
+    assert site.privacy('erase', USER)['other_keys'] == []
+    use_key(site, 'first')
+    assert 'no longer finds' in site.run('privacy', 'erase', HOST_6)
+
+    use_key(site, 'second')
+    import_findings(site, 'later')
+    for name, other, rows in ('second', first, 2), ('first', second, 1):
+        use_key(site, name)
+        report = site.privacy('erase', HOST)
+        assert (report['other_keys'], report['tables']['learning_findings']) == ([other], rows), report
+
+
+def check_unrecorded_keys(site):
+    def import_as_earlier_release(name):
+        fingerprint = use_key(site, name)
+        import_findings(site, name)
+        site.sql(f"DELETE FROM troupe_settings WHERE name = ':pseudonym_key_{fingerprint}'")
+
+    import_as_earlier_release('old')
+    new = use_key(site, 'new')
+    assert 'no longer finds' not in site.run('privacy', 'erase', HOST)
+    import_findings(site)
+    use_key(site, 'wrong')
+    assert site.privacy('erase', HOST)['other_keys'] == [new, 'unknown']
+    use_key(site, 'old')
+    assert site.privacy('erase', HOST)['tables']['learning_findings'] == 1
+
+    site.sql("DELETE FROM troupe_settings WHERE name = ':pseudonym_key_unrecorded'")
+    import_as_earlier_release('beside')
+    assert site.privacy('erase', HOST)['tables']['learning_findings'] == 1
+    assert site.privacy('erase', HOST)['other_keys'] == [new]
+
+
+@installed
+def test_a_key_is_rejected_until_it_has_written_with_sqlite(site):
+    check_wrong_key(site)
+
+
+@installed
+def test_a_key_is_rejected_until_it_has_written_with_postgresql(site):
+    check_wrong_key(site)
+
+
+@installed
+def test_a_key_is_taken_for_rows_of_earlier_releases_with_sqlite(site):
+    check_unrecorded_keys(site)
+
+
+@installed
+def test_a_key_is_taken_for_rows_of_earlier_releases_with_postgresql(site):
+    check_unrecorded_keys(site)
 
 
 @installed

@@ -156,6 +156,9 @@ def test_alerts_have_pseudonyms_which_an_erasure_of_the_address_finds(site):
     site.node('only', ALERTS).json('/visit', GUEST.encode())
     history = eventually(lambda: site.sql(f"SELECT record FROM alert_history WHERE record LIKE '%{pseudonym}%'"))
     assert GUEST not in str(history)
+    (site.folder / 'key').write_text('w' * 32)
+    assert 'another key' in site.run('privacy', 'erase', GUEST, code=3)
+    (site.folder / 'key').write_text('k' * 32)
     site.privacy('erase', GUEST)
     assert site.places(pseudonym) == set()
 
