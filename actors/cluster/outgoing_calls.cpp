@@ -15,6 +15,12 @@ constexpr duration first_pause = std::chrono::milliseconds(2);
 constexpr double max_load_ratio = 1.25;
 // Fewer open requests than this differ between members by chance, and are no reason to move a key.
 constexpr double min_load_to_move = 32;
+// Relays of all releases pass this text on, and so do services whose own call has lost a member.
+constexpr std::string_view loss_text = " was lost, and the request may have been executed";
+
+std::size_t max_attempts_of(const wire::Offer& offer) {
+  return offer.repeatable() && !is_keyed(offer) ? std::max(offer.attempts(), 2U) : 1;
+}
 
 }  // namespace
 
@@ -84,7 +90,7 @@ void outgoing_calls::dispatch(open_call& open) {
 }
 
 bool outgoing_calls::try_extra_attempt(open_call& open, extra kind) {
-  if (!open.is_repeatable) return false;
+  if (!open.may_repeat()) return false;
   const auto chosen = choose(open);
   if (!chosen || !budget_.try_take(kind, context_.now)) return false;
   context_.count(kind == extra::hedge ? event::hedge : event::retry);
@@ -104,8 +110,7 @@ error outgoing_calls::send(open_call& open, const route& chosen) {
     return problem;
   }
   if (!chosen.hop->is_self) context_.count(event::call_sent);
-  open.is_repeatable = chosen.target.offer->repeatable() && !is_keyed(*chosen.target.offer) &&
-                       !open.request.has_one_attempt;
+  open.max_attempts = open.request.has_one_attempt ? 1 : max_attempts_of(*chosen.target.offer);
   open.attempts.push_back({chosen.hop->name(), call.target(), span});
   calls_by_hop_[chosen.hop->name()].insert(call.id());
   return {};
@@ -239,26 +244,27 @@ void outgoing_calls::receive(const std::string& name, wire::Reply reply) {
   if (code != errc::unavailable && code != errc::overloaded && code != errc::stopping)
     return finish(open, std::move(reply));
   if (!reply.misrouted()) open.rejected_by.push_back(ended->target);
+  if (!reply.misrouted() && reply.error_text().ends_with(loss_text)) ++open.losses;
   if (!open.attempts.empty()) return;
   if (reply.misrouted()) return pause(open, reply.error_text());
-  if (!try_extra_attempt(open, extra::retry)) finish(open, std::move(reply));
+  if (!try_extra_attempt(open, extra::retry)) give_up(open, std::move(reply));
 }
 
 void outgoing_calls::link_down(const std::string& name) {
-  const auto reason =
-      concat({"the link to ", name, " was lost, and the request may have been executed"});
+  const auto reason = concat({"the link to ", name, loss_text});
   while (calls_by_hop_.contains(name)) {
     auto& open = calls_.at(*calls_by_hop_.at(name).begin());
     const std::uint64_t span = end_attempt(open, name).value().span;
+    ++open.losses;
     if (const auto& observer = open.request.observer)
       observer->end(span, errc::unavailable, false, context_.now);
     if (!open.attempts.empty()) continue;
-    if (open.is_repeatable && budget_.try_take(extra::retry, context_.now)) {
+    if (open.may_repeat() && budget_.try_take(extra::retry, context_.now)) {
       context_.count(event::retry);
       open.frame.mutable_call()->set_extra_attempt(true);
       pause(open, reason);
     } else {
-      finish(open, failure({errc::unavailable, reason}));
+      give_up(open, failure({errc::unavailable, reason}));
     }
   }
 }
@@ -297,6 +303,19 @@ void outgoing_calls::wake() {
                             "the deadline had passed before the call was sent"}));
     }
   }
+}
+
+// The callers of this caller would repeat `unavailable`, and carry the call to further members. A node that is cut
+// off loses members whatever it sends them, but it must not try such a call itself.
+void outgoing_calls::give_up(open_call& open, wire::Reply reply) {
+  const bool may_be_fatal = !members_.is_partitioned() || open.request.cancels_if_local;
+  if (open.max_attempts > 1 && open.losses >= open.max_attempts && may_be_fatal) {
+    reply =
+        failure({errc::poisoned,
+                 concat({"each of ", std::to_string(open.losses), " attempts at this request to '",
+                         open.frame.call().service(), "' has lost a node: ", reply.error_text()})});
+  }
+  finish(open, std::move(reply));
 }
 
 void outgoing_calls::pause(open_call& open, std::string reason) {

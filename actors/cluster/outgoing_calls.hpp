@@ -45,7 +45,8 @@ struct call_request {
 /// - Calls without one go to the less loaded of two members (Mitzenmacher, 2001).
 ///
 /// If only others hear the chosen member, one of them relays the call. If nobody can take it now, it
-/// waits. It is sent again after it may have been executed only if its service allows that.
+/// waits. It is sent again after it may have been executed only if its service allows that. A call may be what
+/// ends a process, so each member that is lost with it, or still has it, uses one of the service's attempts.
 class outgoing_calls {
  public:
   /// Sends a frame to a member, which may be this node. The reply must not come before it has returned.
@@ -80,11 +81,16 @@ class outgoing_calls {
     std::string fixed_target = {};
     std::vector<attempt> attempts = {};         // those without a reply
     std::vector<std::string> rejected_by = {};  // members whose service has rejected it
-    bool is_repeatable = false;
+    std::size_t max_attempts = 1;
+    std::size_t losses = 0;  // members that were lost while they had it
     std::uint32_t pauses = 0;
     std::string wait_reason = {};
     time_point due = {};
     std::unique_ptr<std::stop_callback<std::function<void()>>> on_cancel = {};
+
+    [[nodiscard]] bool may_repeat() const noexcept {
+      return max_attempts > 1 && losses + attempts.size() < max_attempts;
+    }
   };
   struct route {
     const member* hop = nullptr;
@@ -101,6 +107,7 @@ class outgoing_calls {
   [[nodiscard]] provider balance(const std::string& key, std::vector<provider> candidates);
   [[nodiscard]] const member* hop_to(const member& target);
   std::optional<attempt> end_attempt(open_call& open, const std::string& hop);
+  void give_up(open_call& open, wire::Reply reply);
   void pause(open_call& open, std::string reason);
   void set_due(open_call& open, time_point due);
   void finish(open_call& open, wire::Reply reply);

@@ -47,6 +47,7 @@ void add_service(const std::shared_ptr<cluster_hub>& hub, const std::string& pat
       .concurrency = std::uint64_t{options.workers} * (options.blocking ? 1 : options.concurrent)};
   added.offer.set_service(service_name_of(path));
   added.offer.set_repeatable(options.retries.attempts > 1);
+  added.offer.set_attempts(options.retries.attempts);
   if (definition.codecs.is_serializable()) added.offer.set_signature(definition.codecs.signature());
   hub->offer(std::move(added));
 }

@@ -102,7 +102,8 @@ std::string affinity_key_of(const wire::discover_body& body) {
 
 /// Returns `nullopt` if this node should do the work itself.
 std::optional<http_response> http_response_of(result<ForwardedResponse> response) {
-  if (!response && response.error().code == errc::deadline_exceeded)
+  if (!response &&
+      (response.error().code == errc::deadline_exceeded || response.error().code == errc::poisoned))
     return error_response(response.error());
   if (!response) return std::nullopt;
   http_fields headers{{"Troupe-Node", response->node()}};

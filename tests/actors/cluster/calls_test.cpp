@@ -143,6 +143,65 @@ TEST_F(calls, a_node_that_dies_swallows_no_call_and_only_repeatable_ones_are_rep
   EXPECT_EQ(*once, "unavailable");
 }
 
+/// Six members run a service whose handler ends or freezes its process, and node-0 calls it.
+class a_fatal_call : public cluster_fixture {
+ protected:
+  void offer(std::uint32_t attempts) {
+    start(7);
+    wire::Offer service;
+    service.set_service("parse");
+    service.set_repeatable(attempts != 1);
+    service.set_attempts(attempts);
+    for (std::size_t host = 1; host <= 6; ++host) {
+      nodes[host].max_cost = 1h;
+      on(host, [&](cluster_state& state) { state.incoming().offer(service, {}); });
+    }
+    wait(1s);
+    world.on_execution = [this](std::size_t host, const wire::Call&) {
+      ++victims;
+      world.events.after(1ns, [this, host] { freezes ? nodes[host].pause() : nodes.kill(host); });
+      return error{};
+    };
+  }
+
+  int victims = 0;
+  bool freezes = false;
+};
+
+TEST_F(a_fatal_call, ends_as_many_members_as_its_service_has_attempts) {
+  offer(3);
+  EXPECT_EQ(call(0, "parse"), "poisoned");
+  EXPECT_EQ(victims, 3);
+}
+
+TEST_F(a_fatal_call, ends_two_members_of_a_release_that_announces_no_attempts) {
+  offer(0);
+  EXPECT_EQ(call(0, "parse"), "poisoned");
+  EXPECT_EQ(victims, 2);
+}
+
+TEST_F(calls,
+       a_loss_that_a_relay_or_a_handler_passes_on_uses_an_attempt_and_another_error_does_not) {
+  begin_call(0, request_for("once", key));
+  nodes.kill(1);
+  wait(10s);
+  error passed_on = last_error;
+  world.on_execution = [&](auto&&...) { return passed_on; };
+  EXPECT_EQ(call(0, "echo"), "poisoned");
+  passed_on.text = "the store is down";
+  EXPECT_EQ(call(0, "echo"), "unavailable");
+}
+
+TEST_F(a_fatal_call, has_no_further_attempt_through_a_hedge_or_while_its_members_are_suspects) {
+  offer(2);
+  freezes = true;
+  auto request = request_for("parse", {}, 50s);
+  request.hedge_after = 10ms;
+  request.hedge_budget = resilience::retry_budget::extra::retry;
+  EXPECT_EQ(call(0, request), "poisoned");
+  EXPECT_EQ(victims, 2);
+}
+
 TEST_F(calls, a_call_that_waits_for_a_suspect_goes_to_another_member) {
   nodes[1].pause();
   EXPECT_TRUE(call(0, request_for("echo", key, 1500ms)).starts_with("node-"));
