@@ -97,6 +97,26 @@ void require_key_for_holds(sql_connection& connection, const catalog& data) {
   }
 }
 
+// The rows of a held address are known only under the keys of its holds, and under the present key.
+void require_holds_for_all_keys(sql_connection& connection, const catalog& data) {
+  std::vector<std::string> other_keys = read_recorded_keys(connection).fingerprints;
+  if (data.pseudonyms().is_enabled()) std::erase(other_keys, key_fingerprint(data.pseudonyms()));
+  for (const auto& hold : connection.execute("SELECT subject, id FROM privacy_holds")) {
+    const std::string& subject = hold.at(0);
+    if (data.matcher(subject).address_bytes().empty()) continue;
+    const store::sql_rows covered = connection.execute(
+        "SELECT DISTINCT pseudonym FROM privacy_holds WHERE subject = $1 AND pseudonym NOT IN ($1, "
+        "$2)",
+        {subject, data.pseudonyms().apply(subject)});
+    if (covered.size() >= other_keys.size()) continue;
+    throw_if(
+        {errc::bad_input,
+         fmt::format("legal hold {} does not cover all keys of pseudonyms, so nothing is deleted; "
+                     "place it again with each of these: {}",
+                     hold.at(1), join(other_keys, ", "))});
+  }
+}
+
 }  // namespace
 
 key_coverage require_pseudonym_key(sql_connection& connection, const catalog& data,
@@ -191,6 +211,7 @@ selection withhold(sql_connection& connection, const catalog& data, selection& r
   if (subjects.empty() || rows.empty()) return {};
   if (subjects.front().empty()) return std::exchange(rows, {});
   require_key_for_holds(connection, data);
+  require_holds_for_all_keys(connection, data);
   selection held = rows_naming(connection, data, subjects);
   std::vector<reference> references = references_in(connection, data);
   follow(connection, references, held);

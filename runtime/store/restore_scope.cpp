@@ -7,6 +7,21 @@
 #include "runtime/store/sqlite.hpp"
 
 namespace troupe::store {
+namespace {
+
+// The partitions of a table count as one.
+bool table_has_rows(sql_connection& connection, const std::string& table) {
+  std::string source = quoted_name(table);
+  if (!uses_sqlite(connection)) {
+    const sql_rows root = connection.execute(R"(
+        SELECT r::text FROM pg_partition_root(to_regclass($1)) r WHERE has_table_privilege(r, 'SELECT'))",
+                                             {source});
+    source = root.empty() ? fmt::format("ONLY {}", source) : root[0].at(0);
+  }
+  return !connection.execute(fmt::format("SELECT 1 FROM {} LIMIT 1", source)).empty();
+}
+
+}  // namespace
 
 restore_scope::restore_scope(sql_connection& connection, const restore_request& request,
                              backup_summary& backup)
@@ -14,17 +29,15 @@ restore_scope::restore_scope(sql_connection& connection, const restore_request& 
   for (const std::string& table : table_names(connection)) {
     if (!is_optional(table)) continue;
     preserved_.insert(table);
-    const std::string first_row = fmt::format(
-        "SELECT 1 FROM {}{} LIMIT 1", uses_sqlite(connection) ? "" : "ONLY ", quoted_name(table));
     if (!may_read_table(connection, table)) {
       backup.skipped.emplace(table, unreadable_reason);
-    } else if (!connection.execute(first_row).empty()) {
+    } else if (table_has_rows(connection, table)) {
       backup.skipped.emplace(table, "it has rows");
     }
   }
   if (!uses_sqlite(connection) || request.replaces_all_tables) return;
+  if (!preserved_.empty()) check_unknown_modules();
   preserve_views();
-  check_unknown_modules();
 }
 
 bool restore_scope::is_optional(const std::string& table) const {
@@ -37,7 +50,12 @@ void restore_scope::preserve_views() {
   for (const auto& view :
        connection_.execute("SELECT name, sql FROM sqlite_master WHERE type = 'view'")) {
     if (std::ranges::none_of(request_.declared, [&](const std::string& table) {
-          return view[1].find(table) != std::string::npos;
+          return !connection_
+                      .execute(
+                          "SELECT 1 WHERE lower($1) || ' ' GLOB '*[^a-z0-9_]' || lower($2) || "
+                          "'[^a-z0-9_]*'",
+                          {view[1], table})
+                      .empty();
         }))
       preserved_.insert(view[0]);
   }
@@ -52,13 +70,12 @@ void restore_scope::check_unknown_modules() {
   module_versions wanted = backup_.modules;
   for (const auto& [name, version] : read_module_versions(connection_)) {
     if (version <= known[name] || version == wanted[name]) continue;
-    if (backup_.skipped.empty()) return preserved_.clear();
     throw sql_error(
         errc::bad_input,
         fmt::format("the tables of the module '{}' have version {} in the backup and {} in the "
                     "database; restore with a program that has their migrations, or with "
                     "--all-tables, which also replaces undeclared tables such as {}",
-                    name, wanted[name], version, backup_.skipped.begin()->first));
+                    name, wanted[name], version, *preserved_.begin()));
   }
 }
 

@@ -205,15 +205,24 @@ result<exit_code> back_up_store(const durable_store& source, const std::string& 
 
 result<exit_code> restore_store(const durable_store& target, const std::string& file,
                                 bool replaces_all_tables, console& io) {
+  const store::table_set declared = tables_of_program(io);
   const auto backup = store::restore(target, file,
                                      {.modules = store::tables_of(declarations_of(io.modules)),
-                                      .declared = tables_of_program(io),
+                                      .declared = declared,
                                       .replaces_all_tables = replaces_all_tables,
                                       .progress = progress_on(io)});
   auto outcome = report_backup(backup, "Restored " + file, io);
-  if (backup && !backup->skipped.empty())
-    io.out << "They may belong to other programs. --all-tables replaces undeclared tables too.\n";
-  if (outcome) io.out << "Repeat the erasures, legal holds and revocations of keys since then.\n";
+  if (!backup) return outcome;
+  if (!backup->skipped.empty()) {
+    io.out << "They may belong to other programs. --all-tables replaces undeclared tables too, "
+              "and in SQLite drops those that the backup lacks.\n";
+  }
+  for (const auto& [table, rows] : backup->rows_by_table) {
+    if (rows > 0 && !declared.contains(table) && !backup->skipped.contains(table) &&
+        table != "sqlite_sequence")
+      io.out << "Filled the undeclared table " << clean_text(table) << ".\n";
+  }
+  io.out << "Repeat the erasures, legal holds and revocations of keys since then.\n";
   return outcome;
 }
 

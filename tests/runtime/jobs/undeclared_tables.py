@@ -15,7 +15,7 @@ class UndeclaredTables:
         self.command('store backup saved')
         self.execute('INSERT INTO "In voices" (x) VALUES (2), (3)', 'DELETE FROM "In voices" WHERE x = 3', 'DROP INDEX old',
                      'ALTER TABLE "In voices" ADD y INT', 'CREATE TABLE later (x INT)',
-                     'CREATE VIEW seen AS SELECT x FROM later')
+                     'CREATE VIEW seen AS SELECT x AS my_job_history FROM later')
         before = sorted(self.store.dump())
         self.execute("INSERT INTO troupe_settings VALUES ('newer', '')")
         output = self.command('store restore saved')
@@ -46,7 +46,7 @@ class UndeclaredTables:
         self.store = self.other_engine(self.folder)
         self.assertIn('invoices: the database lacks it', self.command('store restore saved'))
         self.execute('CREATE TABLE invoices (x INT)')
-        self.command('store restore saved')
+        self.assertIn('Filled the undeclared table invoices', self.command('store restore saved'))
         self.assertEqual(self.values('invoices'), ['1'])
 
     def test_undeclared_rows_never_lose_the_row_that_they_refer_to(self):
@@ -61,12 +61,20 @@ class UndeclaredTables:
 
     def test_undeclared_tables_of_a_module_do_not_part_from_their_version(self):
         self.command('store backup saved')
-        self.execute('CREATE TABLE shop (x INT)', 'INSERT INTO shop VALUES (1)',
-                     "INSERT INTO troupe_module_migrations VALUES ('shop', 1, 0)")
+        self.execute('CREATE TABLE shop (x INT)', "INSERT INTO troupe_module_migrations VALUES ('shop', 1, 0)")
         self.assertIn("module 'shop'", self.command('store restore saved', code=3))
 
 
 class UndeclaredTablesOfOtherRoles(UndeclaredTables):
+    def test_undeclared_partitions_stay_empty_if_their_table_has_rows(self):
+        self.execute('''CREATE TABLE parted (x INT) PARTITION BY LIST (x);
+            CREATE TABLE ones PARTITION OF parted FOR VALUES IN (1); CREATE TABLE others PARTITION OF parted DEFAULT;
+            INSERT INTO parted VALUES (1), (2)''')
+        self.command('store backup saved')
+        self.execute('DELETE FROM others')
+        self.command('store restore saved')
+        self.assertEqual(self.values('parted'), ['1'])
+
     def test_undeclared_tables_need_no_rights(self):
         self.store = self.engine(self.folder)
         self.execute('''CREATE ROLE modest LOGIN; GRANT ALL ON SCHEMA public TO modest;

@@ -166,6 +166,18 @@ def check_unrecorded_keys(site):
 
 
 @installed
+def test_nothing_expires_while_a_hold_lacks_a_key_with_postgresql(site):
+    for name in 'first', 'second':
+        use_key(site, name)
+        import_findings(site, name)
+    site.privacy('hold', HOST, '--reason', 'asked')
+    site.sql('UPDATE learning_findings SET changed_ms = 0')
+    assert 'does not cover all keys' in site.run('jobs', 'run', 'retention', code=1)
+    use_key(site, 'first')
+    assert '2 held' in site.run('jobs', 'run', 'retention')
+
+
+@installed
 def test_a_key_is_rejected_until_it_has_written_with_sqlite(site):
     check_wrong_key(site)
 
