@@ -6,9 +6,11 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "actors/privacy/subject.hpp"
 #include "runtime/alerts/node_rules.hpp"
 #include "runtime/alerts/rule_settings.hpp"
 #include "runtime/node/node_context.hpp"
+#include "runtime/privacy/key_fingerprints.hpp"
 #include "runtime/service/service_host.hpp"
 #include "runtime/service/supervised_group.hpp"
 #include "runtime/store/shared_state.hpp"
@@ -76,7 +78,7 @@ alerts_module::alerts_module(const module_context& node)
       store_(node.find<durable_store>()),
       pseudonyms_(valid_or_throw(address_pseudonyms::load(node.parts.settings))),
       seed_(node.runtime->tree.new_seed()),
-      channels_(settings_.enabled ? valid_or_throw(channels_in(settings_))
+      channels_(settings_.enabled ? valid_or_throw(channels_in(settings_, node.parts.is_simulated))
                                   : std::vector<channel>()),
       evaluator_(sources_of(node)),
       new_rules_(valid_or_throw(rules_in(settings_, node.runtime->declarations))) {}
@@ -308,6 +310,11 @@ void alerts_module::keep_in_memory(const std::vector<alert>& current) {
 // After its start and after an outage of the store, a node first gives the others time to report.
 void alerts_module::update_ledger(sql_connection& connection, stored_view& stored,
                                   std::vector<alert> own, time_point now) const {
+  const auto has_pseudonym = [](const alert& each) {
+    return privacy::has_pseudonym(concat({labels_text(each.labels), " ", each.detail}));
+  };
+  if (pseudonyms_.is_enabled() && std::ranges::any_of(own, has_pseudonym))
+    privacy::record_key(connection, pseudonyms_);
   const bool drops_reports = task_.store_works && now - task_.store_changed >= node_timeout();
   const store_time oldest =
       drops_reports ? stored.now - std::chrono::ceil<store_time>(node_timeout()) : store_time{0};

@@ -158,7 +158,7 @@ result<channel_access> read_access(const channel& target) {
   return access;
 }
 
-result<std::vector<channel>> channels_in(const alerts_settings& settings) {
+result<std::vector<channel>> channels_in(const alerts_settings& settings, bool is_simulated) {
   const auto named = fields_by_name("alerts.channels", settings.channels);
   if (!named) return named.error();
   if (named->size() > max_channels)
@@ -177,6 +177,7 @@ result<std::vector<channel>> channels_in(const alerts_settings& settings) {
     if (added.kind != channel_kind::log) read_address_fields(fields, added);
     if (auto problem = fields.finish()) return problem;
     if (!is_enabled) continue;
+    if (is_simulated) added.kind = channel_kind::log;
     if (const auto access = read_access(added); !access) return access.error();
     all.push_back(std::move(added));
   }

@@ -32,8 +32,10 @@ struct channel_access {
   bool is_loopback = false;
 };
 
-/// Returns `bad_config` with the key of the first problem, also for one in the files of a channel.
-[[nodiscard]] result<std::vector<channel>> channels_in(const alerts_settings& settings);
+/// Returns `bad_config` with the key of the first problem, also for one in the files of a channel. In a
+/// simulation each channel keeps its route, but writes to the log and needs no files.
+[[nodiscard]] result<std::vector<channel>> channels_in(const alerts_settings& settings,
+                                                       bool is_simulated = false);
 
 /// Reads and checks the files. That is done for each attempt, so a secret can be replaced at any time.
 [[nodiscard]] result<channel_access> read_access(const channel& target);

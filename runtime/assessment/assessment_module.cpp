@@ -22,7 +22,9 @@ class assessing_module : public node_module {
   explicit assessing_module(const module_context& node)
       : node_(node),
         discovery_(node.find_if_present<detail::addition_hook>()),
-        writer_{.settings = node.settings<llm_settings>()} {}
+        writer_{.settings = node.settings<llm_settings>()} {
+    if (node.parts.is_simulated) writer_.settings.url.clear();
+  }
 
   void add_services(group& services) override {
     if (!writer_.settings.url.empty()) writer_.send = add_chat_service(services);

@@ -128,6 +128,7 @@ void threats_module::add_services(group& services) {
   services_ = services;
   if (!is_configured(settings_)) return;
   if (const error problem = start()) throw std::runtime_error(problem.text);
+  if (parts_.is_simulated) return;
   if (!settings_.netflow.empty())
     inputs_.push_back(
         fmt::format("NetFlow on {}", listener_.emplace(settings_.netflow, streams_).endpoint()));

@@ -55,6 +55,7 @@ void add_feed_metrics(metric_registry& metrics, const std::shared_ptr<topic_feed
 }  // namespace
 
 void feeds_module::add_feed(const kafka_feed_options& options, handler_factory make_handler) {
+  if (parts_.is_simulated) return;
   std::unique_lock hold(lock_);
   if (is_stopping_) throw std::runtime_error("the node stops, and takes no further feed");
   for (const auto& other : feeds_) {

@@ -91,6 +91,7 @@ node_core::node_core(options settings, const std::vector<module_factory>& module
       http_(*telemetry_.metrics, telemetry_.log, hooks.simulated) {
   // Actors refer to their metrics without owning the registry.
   tree_.keep_for_actors(telemetry_.metrics);
+  parts_.is_simulated = hooks.simulated.has_value();
   if (!hooks.simulated) parts_.watch = std::make_shared<watchdog>(telemetry_.log);
   parts_.traces = std::make_shared<tracer>(
       tree_.clock(), hooks.simulated ? hooks.simulated->boot : tree_.new_seed(),

@@ -6,8 +6,11 @@
 
 namespace troupe::privacy {
 
-catalog::catalog(options settings, std::span<const module_declaration* const> modules)
-    : settings_(std::move(settings)), pseudonyms_(value_of(address_pseudonyms::load(settings_))) {
+catalog::catalog(options settings, std::span<const module_declaration* const> modules,
+                 bool is_simulated)
+    : settings_(std::move(settings)),
+      is_simulated_(is_simulated),
+      pseudonyms_(value_of(address_pseudonyms::load(settings_))) {
   std::vector<std::string> expiring;
   for (const module_declaration* module : modules) {
     for (const auto& data : module->data) {
@@ -55,6 +58,7 @@ std::vector<std::string> catalog::cache_files() const {
 }
 
 result<bool> catalog::clear(const data_declaration& cache) const try {
+  if (is_simulated_) return false;
   const std::vector<std::string> files =
       cache.files ? cache.files(settings_) : std::vector<std::string>();
   for (const std::string& file : files) {

@@ -36,7 +36,8 @@ T value_of(result<T> outcome) {
 class catalog {
  public:
   /// Throws `sql_error` with `bad_config` if the keys `privacy.*` cannot be used. The modules must outlive it.
-  catalog(options settings, std::span<const module_declaration* const> modules);
+  catalog(options settings, std::span<const module_declaration* const> modules,
+          bool is_simulated = false);
 
   [[nodiscard]] const options& settings() const noexcept { return settings_; }
   [[nodiscard]] const address_pseudonyms& pseudonyms() const noexcept { return pseudonyms_; }
@@ -55,11 +56,12 @@ class catalog {
   }
 
   [[nodiscard]] std::vector<std::string> cache_files() const;
-  /// Empties a cache outside of the process. Returns whether the settings have it.
+  /// Empties a cache outside of the process. Returns whether the settings have it, which those of a simulation do not.
   [[nodiscard]] result<bool> clear(const data_declaration& cache) const;
 
  private:
   options settings_;
+  bool is_simulated_;
   address_pseudonyms pseudonyms_;
   std::vector<const data_declaration*> all_;
   std::vector<std::string> undeclared_;

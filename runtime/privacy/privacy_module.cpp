@@ -40,9 +40,9 @@ class privacy_node final : public node_module, public personal_data_holder {
   explicit privacy_node(const module_context& node)
       : node_(node),
         database_(node.find<durable_store>()),
-        data_(node.parts.settings, node.runtime->declarations),
+        data_(node.parts.settings, node.runtime->declarations, node.parts.is_simulated),
         settings_(node.parts.settings) {
-    if (node.runtime->parts.watch && !is_node_of_command(settings_))
+    if (!node.parts.is_simulated && !is_node_of_command(settings_))
       follower_.emplace(database_, data_, hex_number(node.runtime->tree.new_seed(), 16));
     if (auto* jobs = node.find_if_present<jobs_handle>()) {
       jobs->schedule(

@@ -6,7 +6,6 @@
 #include <troupe/support/token_file.hpp>
 
 #include <stdexcept>
-#include <typeinfo>
 #include <utility>
 
 namespace troupe {
@@ -16,12 +15,10 @@ namespace {
 class redis_connector final : public node_module {
  public:
   explicit redis_connector(const module_context& node) {
-    // Only a simulation has a clock of its own. No thread may take part in it.
-    const thread_clock& clock = *node.actors.clock();
-    const bool is_simulated = typeid(clock) != typeid(thread_clock);
     node.parts.interceptors->connect_cache =
-        [is_simulated, server = cache::redis_options_of(node.parts.settings.cache,
-                                                        node.settings<cache::redis_settings>())](
+        [is_simulated = node.parts.is_simulated,
+         server = cache::redis_options_of(node.parts.settings.cache,
+                                          node.settings<cache::redis_settings>())](
             const std::string& key_prefix) -> std::unique_ptr<store_io> {
       if (is_simulated) return nullptr;
       cache::redis_options connection = server;

@@ -80,18 +80,18 @@ class tracing_module final : public node_module,
             .log = parts_.log,
             .exporter = setup_.exporter,
             .memory_bytes = node.settings<tracing_settings>().memory_bytes,
-            .is_simulated = is_simulated()})) {
+            .is_simulated = parts_.is_simulated})) {
     for (const std::string& problem : setup_.problems)
       parts_.log.warn("tracing_setting_ignored", {{"reason", problem}});
     collector_->configure(node.settings<tracing_settings>(), setup_.sampling);
-    if (!is_simulated()) return;
+    if (!parts_.is_simulated) return;
     parts_.traces->collect_by([collector = std::weak_ptr(collector_)] {
       if (const auto alive = collector.lock()) alive->collect_if_due();
     });
   }
 
   void add_services(group& services) override {
-    if (is_simulated()) return;
+    if (parts_.is_simulated) return;
     cluster_ = *services.implementation()->environment().observer;
     resource process = setup_.process;
     if (process.program.empty()) process.program = parts_.settings.node.name;
@@ -168,12 +168,10 @@ class tracing_module final : public node_module,
   }
 
  private:
-  [[nodiscard]] bool is_simulated() const noexcept { return !parts_.watch; }
-
   [[nodiscard]] tracing_setup setup_of(tracing_settings settings) const {
-    if (is_simulated()) settings.endpoint.clear();
+    if (parts_.is_simulated) settings.endpoint.clear();
     return make_setup(settings, [this](const std::string& name) -> std::string {
-      const char* const value = is_simulated() ? nullptr : secure_getenv(name.c_str());
+      const char* const value = parts_.is_simulated ? nullptr : secure_getenv(name.c_str());
       return value != nullptr ? value : "";
     });
   }

@@ -23,6 +23,9 @@ troupe_test(simulation_kit_test
 troupe_test(simulated_cluster_test SOURCES simulated_cluster_test.cpp operated_cluster_test.cpp
   LIBRARIES troupe_simulation troupe_cluster nlohmann_json::nlohmann_json LABELS chaos)
 
+troupe_test(confinement_test SOURCES confinement_test.cpp
+  LIBRARIES troupe_simulation troupe_alerts troupe_assessment troupe_detection troupe_privacy troupe_tracing LABELS chaos)
+
 troupe_test(cluster_rounds_test SOURCES cluster_rounds_test.cpp LIBRARIES troupe_cluster_simulation TIMEOUT 600)
 add_test(NAME chaos.a_hundred_simulated_clusters_keep_all_rules COMMAND troupe-chaos cluster)
 add_test(NAME chaos.a_simulated_cluster_of_a_hundred_nodes_agrees COMMAND troupe-chaos cluster --scale 100)

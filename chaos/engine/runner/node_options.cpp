@@ -16,6 +16,7 @@ options simulated_node_options(const scenario& scenario) {
   if (!loaded) throw std::runtime_error(loaded.error().text);
   auto out = std::move(loaded->values);
   out.compute.priority = "normal";  // a simulation has only one thread
+  out.cache.save_to.clear();
   return out;
 }
 

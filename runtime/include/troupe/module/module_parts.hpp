@@ -31,6 +31,8 @@ struct module_parts {
   logger log;
   std::shared_ptr<node_interceptors> interceptors = std::make_shared<node_interceptors>();
   std::shared_ptr<detail::tracer> traces = {};  // for `start_span`; null records nothing
+  // A simulation may have the settings of production. A module then opens no socket and starts no thread.
+  bool is_simulated = false;
 };
 
 namespace interceptors {
