@@ -29,6 +29,7 @@ endif()
 if(TROUPE_BUILD_FUZZERS)
   add_subdirectory(tests/fuzz)
 endif()
+include(cmake/units.cmake)          # units, optimization and precompiled headers of all targets
 include(cmake/aliases.cmake)
 if(PROJECT_IS_TOP_LEVEL)
   include(cmake/install.cmake)

@@ -1,9 +1,10 @@
 option(TROUPE_WARNINGS_AS_ERRORS "Warnings stop the build" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
-option(TROUPE_BUILD_CORE_TESTS "With the tests, also build the unit tests of the core" ON)
+option(TROUPE_BUILD_CORE_TESTS "With the tests, also build those that .ci/run runs with sanitizers" ON)
 option(TROUPE_BUILD_BENCH "Build the benchmarks" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_BUILD_FUZZERS "Build the libFuzzer targets (clang)" OFF)
-option(TROUPE_UNITY_BUILD "Compile the files of a library in groups" ON)
+option(TROUPE_UNITY_BUILD "Compile the files of a library together" ON)
+set(TROUPE_TEST_COMPILER "" CACHE STRING "A clang that compiles the tests, with its lld; empty for none")
 set(TROUPE_SANITIZE "" CACHE STRING "Value of -fsanitize=, for example address,undefined; empty for none")
 
 set(CMAKE_CXX_STANDARD 20)
@@ -16,9 +17,24 @@ add_library(troupe_warnings INTERFACE)
 target_compile_options(troupe_warnings INTERFACE
   -Wall -Wextra -Wpedantic -Wconversion -Wsign-conversion -Wshadow -Wold-style-cast -Wnon-virtual-dtor
   -Woverloaded-virtual $<$<BOOL:${TROUPE_WARNINGS_AS_ERRORS}>:-Werror>)
+# GCC 12 suspects overlaps, overflows and uninitialized values inside of std::string, std::optional and std::variant,
+# depending on what it inlines (its bug 105651, among others). It also warns that ThreadSanitizer ignores Asio's fences.
+set(gcc_exceptions -Wno-restrict -Wno-tsan -Wno-error=maybe-uninitialized -Wno-error=stringop-overflow -Wno-error=array-bounds)
+set(clang_exceptions -Wno-deprecated-declarations)  # libstdc++ 12 uses its own get_temporary_buffer.
+# In a shared unit, variables would seem to shadow the constants of other files.
+set(is_shared_unit $<BOOL:$<TARGET_PROPERTY:UNITY_BUILD>>)
+list(APPEND gcc_exceptions $<${is_shared_unit}:-Wno-shadow> $<${is_shared_unit}:-Wshadow=local>)
+list(APPEND clang_exceptions $<${is_shared_unit}:-Wno-shadow>)
+target_compile_options(troupe_warnings INTERFACE
+  "$<IF:$<OR:$<CXX_COMPILER_ID:Clang>,$<BOOL:$<TARGET_PROPERTY:TROUPE_USES_CLANG>>>,${clang_exceptions},${gcc_exceptions}>")
 
+if(TROUPE_BUILD_FUZZERS)
+  set(TROUPE_SANITIZE address,undefined,fuzzer-no-link)
+endif()
 if(TROUPE_SANITIZE)
   add_compile_options(-fsanitize=${TROUPE_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all -g1)
+  add_compile_options($<$<CXX_COMPILER_ID:Clang>:-fsanitize-ignorelist=${CMAKE_CURRENT_LIST_DIR}/sanitizer_exceptions.txt>
+                      $<$<CXX_COMPILER_ID:GNU>:-fno-sanitize=null>)
   add_link_options(-fsanitize=${TROUPE_SANITIZE})
 endif()
 

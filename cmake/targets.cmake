@@ -1,21 +1,5 @@
 include(${CMAKE_CURRENT_LIST_DIR}/test_groups.cmake)
 
-# The command line, the reading of settings, reports and self-tests run for moments only, and are on the path of no call.
-# They get -O1, which compiles faster. With -O0 the linker could pick their slow copy of a template for all callers.
-function(troupe_optimize_less target)
-  # With less analysis, GCC suspects uninitialized values inside of std::optional and std::variant.
-  target_compile_options(${target} PRIVATE
-    "$<$<CONFIG:Release>:-O1;$<$<CXX_COMPILER_ID:GNU>:-Wno-error=maybe-uninitialized>>")
-endfunction()
-
-function(troupe_optimize_by_folder target)
-  file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
-  if(folder MATCHES "^(runtime|chaos)/(.*/)?(app|cli|config|models|page|report|sla_report|selftest)(/|$)"
-     OR folder MATCHES "^chaos/(live|discovery|services)$")
-    troupe_optimize_less(${target})
-  endif()
-endfunction()
-
 # troupe_library(NAME SOURCES a.cpp ... LIBRARIES x ...)
 # A static library with our warnings. Its headers are included by their path from the root of the tree.
 function(troupe_library name)
@@ -26,9 +10,7 @@ function(troupe_library name)
     $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
   target_link_libraries(${name} PUBLIC ${arg_LIBRARIES} PRIVATE $<BUILD_INTERFACE:troupe_warnings>)
   target_compile_features(${name} PUBLIC cxx_std_20)
-  troupe_optimize_by_folder(${name})
-  # Four files at a time share the headers that they include: a first build takes about half the time.
-  set_target_properties(${name} PROPERTIES UNITY_BUILD ${TROUPE_UNITY_BUILD} UNITY_BUILD_BATCH_SIZE 4)
+  set_property(GLOBAL APPEND PROPERTY TROUPE_COMPILED_TARGETS ${name})  # for units.cmake
 endfunction()
 
 # troupe_core_library(FOLDER SOURCES a.cpp ... LIBRARIES x ...)
@@ -37,9 +19,24 @@ function(troupe_core_library folder)
   troupe_library(troupe_core_${folder} ${ARGN})
   target_link_libraries(troupe_core_${folder} PUBLIC troupe_messages)
   target_link_libraries(troupe_core INTERFACE troupe_core_${folder})
-  if(TROUPE_SANITIZE)  # The presets for sanitizers do not optimize, but tests spend their time in these classes.
-    target_compile_options(troupe_core_${folder} PRIVATE -O1)
-  endif()
+endfunction()
+
+# Coroutines work around faults of GCC 12, so their tests are compiled by the compiler of the product.
+function(troupe_note_coroutines target)
+  foreach(file IN LISTS ARGN)
+    get_source_file_property(is_generated ${file} GENERATED)
+    if(NOT is_generated)
+      file(STRINGS ${file} lines REGEX "co_await" LIMIT_COUNT 1)
+      if(lines)
+        set_target_properties(${target} PROPERTIES TROUPE_HAS_COROUTINES TRUE)
+      endif()
+    endif()
+  endforeach()
+endfunction()
+
+# troupe_own_units(FILE...): these files cannot share the unit of their library, because their local names clash.
+function(troupe_own_units)
+  set_source_files_properties(${ARGN} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endfunction()
 
 # troupe_executable(NAME SOURCES a.cpp ... LIBRARIES x ...)
@@ -48,14 +45,8 @@ function(troupe_executable name)
   add_executable(${name} ${arg_SOURCES})
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/runtime/include)
   target_link_libraries(${name} PRIVATE ${arg_LIBRARIES} troupe_warnings)
-  troupe_optimize_by_folder(${name})
-  if(TROUPE_SANITIZE)
-    # GCC 12 sees overflows that are none in code that the sanitizers instrument; plain builds still judge them.
-    target_compile_options(${name} PRIVATE -Wno-error=stringop-overflow -Wno-error=array-bounds
-                                           -Wno-error=maybe-uninitialized -Wno-error=restrict)
-    # CAF 0.17 dereferences an empty pointer to no arguments when a lambda is spawned, as tests do (init_fun_factory).
-    target_compile_options(${name} PRIVATE -fno-sanitize=null)
-  endif()
+  set_property(GLOBAL APPEND PROPERTY TROUPE_COMPILED_TARGETS ${name})
+  troupe_note_coroutines(${name} ${arg_SOURCES})
 endfunction()
 
 # troupe_program(NAME SOURCES a.cpp ... LIBRARIES x ...)
@@ -79,21 +70,22 @@ function(troupe_test name)
   endif()
   troupe_group_tests(sources ${name} ${arg_SOURCES})
   troupe_executable(${name} SOURCES ${sources} LIBRARIES ${arg_LIBRARIES} GTest::gtest_main)
-  target_precompile_headers(${name} REUSE_FROM troupe_test_packets)
+  troupe_note_coroutines(${name} ${arg_SOURCES})
   target_compile_definitions(${name} PRIVATE TROUPE_SOURCE_DIR="${PROJECT_SOURCE_DIR}"
     TROUPE_BINARY_DIR="${PROJECT_BINARY_DIR}")
-  # .ci/run builds the unit tests of these folders only once, with sanitizers. `ctest -L unit` includes them.
-  set(core "actors/(base|resilience|sla|discovery/(breaker|cache|coordinator|deadlines))"
-           "runtime/(http|interceptors|modules|node|routing|service|supervision)")
-  list(JOIN core "|" core)
+  # .ci/run runs the unit tests of the product with sanitizers, and also the tests that put a module into a node.
+  # Those of the command line would need the whole program.
+  file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR}/tests ${CMAKE_CURRENT_SOURCE_DIR})
   set(label ${arg_LABELS})
-  if(label STREQUAL unit AND CMAKE_CURRENT_SOURCE_DIR MATCHES "/tests/(${core})$")
-    if(NOT TROUPE_BUILD_CORE_TESTS)
+  if((label STREQUAL unit AND folder MATCHES "^(messages|actors|runtime)" AND NOT folder STREQUAL runtime/cli)
+     OR folder MATCHES "^runtime/(alerts|anomalies|assessment|jobs|learning|rollouts|tracing)")
+    get_target_property(has_coroutines ${name} TROUPE_HAS_COROUTINES)
+    if(NOT TROUPE_BUILD_CORE_TESTS AND NOT has_coroutines)
       set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL TRUE)
       return()
     endif()
     list(APPEND arg_LABELS core)
-    set(label unit-core)
+    string(APPEND label -core)
   endif()
   if(TROUPE_SANITIZE)
     math(EXPR arg_TIMEOUT "${arg_TIMEOUT} * 5")
@@ -109,11 +101,10 @@ function(troupe_test name)
 endfunction()
 
 # troupe_actor_library(NAME SOURCES a.cpp ... LIBRARIES x ...)
-# A library that sees CAF; all of these share one precompiled header (7 s to make, saves 1.3 s a file).
+# A library that sees CAF.
 function(troupe_actor_library name)
   troupe_library(${name} ${ARGN})
   target_link_libraries(${name} PUBLIC troupe_conversations)
-  target_precompile_headers(${name} REUSE_FROM troupe_conversations)
 endfunction()
 
 # troupe_embed(TARGET FUNCTION FILE...)
@@ -142,7 +133,7 @@ function(troupe_proto_library name path)
     VERBATIM)
   add_library(${name} STATIC ${generated}.cc ${generated}.h)
   target_include_directories(${name} SYSTEM PUBLIC $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/generated>)
-  target_compile_options(${name} PRIVATE -w)
+  target_compile_options(${name} PRIVATE -w $<$<CONFIG:Release>:-O2>)
   target_link_libraries(${name} PUBLIC protobuf::libprotobuf)
   set_target_properties(${name} PROPERTIES CXX_CLANG_TIDY "" TROUPE_TOOLS protobuf::protoc)
 endfunction()

@@ -18,7 +18,6 @@ troupe_library(troupe_discovery_messages
   LIBRARIES troupe_messages troupe_xxhash)
 
 troupe_library(troupe_conversations SOURCES caf.cpp LIBRARIES troupe_messages CAF::core)
-target_precompile_headers(troupe_conversations PRIVATE <caf/all.hpp>)  # shared, see troupe_actor_library
 
 troupe_library(troupe_protobuf_limits SOURCES protobuf_limits.cpp LIBRARIES troupe_messages protobuf::libprotobuf)
 troupe_proto_library(troupe_proto messages/discovery)

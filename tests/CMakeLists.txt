@@ -1,6 +1,3 @@
-# Optimizing the code of the tests would take half of the time of a build, and saves them next to nothing.
-add_compile_options(-O0)
-
 # The folders mirror those of the product. support/ and captures/ are used by the others.
 add_subdirectory(support)
 add_subdirectory(structure)

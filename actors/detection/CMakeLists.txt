@@ -6,8 +6,6 @@ troupe_core_library(detection
           features/domain_history.cpp features/pair_history.cpp features/traffic_history.cpp
           statistics/statistics.cpp vote.cpp pipeline.cpp
   LIBRARIES troupe_core_detection_base spdlog::spdlog)
-set_target_properties(troupe_core_detection PROPERTIES UNITY_BUILD_BATCH_SIZE 7)
-target_compile_options(troupe_core_detection PRIVATE -fno-semantic-interposition)
 
 add_subdirectory(records)
 add_subdirectory(rules)

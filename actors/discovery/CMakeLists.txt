@@ -23,16 +23,3 @@ add_subdirectory(breaker)
 add_subdirectory(cache)
 add_subdirectory(coordinator)
 add_subdirectory(deadlines)
-
-# Inference calls many small functions. Position-independent code may otherwise not inline them.
-foreach(folder statistics grammar parser)
-  target_compile_options(troupe_core_${folder} PRIVATE -fno-semantic-interposition)
-endforeach()
-
-# GCC clears and copies small tables with `rep stos` and `rep movs`, which start slowly. With memset and memcpy
-# instead, bench_inference_cost takes 3 to 8 % less time.
-if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND NOT CMAKE_CXX_CLANG_TIDY)
-  foreach(folder grammar parser statistics)
-    target_compile_options(troupe_core_${folder} PRIVATE -mstringop-strategy=libcall)
-  endforeach()
-endif()

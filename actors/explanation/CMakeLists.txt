@@ -4,4 +4,3 @@ troupe_core_library(explanation
           evidence_names.cpp explain_group.cpp integrated_gradients.cpp network_questions.cpp network_terms.cpp
           question_explainer.cpp
   LIBRARIES troupe_core_classifier troupe_core_formats troupe_core_trees)
-set_target_properties(troupe_core_explanation PROPERTIES UNITY_BUILD_BATCH_SIZE 6)

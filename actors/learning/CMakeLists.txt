@@ -4,5 +4,3 @@ troupe_core_library(learning
 troupe_core_library(learning_import
   SOURCES import/json_record.cpp import/json_splitter.cpp import/sarif.cpp import/document.cpp import/finding_file.cpp
   LIBRARIES troupe_core_learning nlohmann_json::nlohmann_json ZLIB::ZLIB)
-set_target_properties(troupe_core_learning troupe_core_learning_import PROPERTIES UNITY_BUILD_BATCH_SIZE 8)
-troupe_optimize_less(troupe_core_learning_import)

@@ -3,4 +3,3 @@ troupe_core_library(tracing
   SOURCES trace_tree.cpp waterfall.cpp latency.cpp service_map.cpp origins.cpp root_cause.cpp tail_sampler.cpp trace_store.cpp
           export_queue.cpp
   LIBRARIES troupe_spans)
-set_target_properties(troupe_core_tracing PROPERTIES UNITY_BUILD_BATCH_SIZE 5)

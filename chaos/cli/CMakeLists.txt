@@ -4,3 +4,4 @@ troupe_program(troupe-chaos
           swarm_command.cpp table_command.cpp cluster_command.cpp
   LIBRARIES troupe_chaos troupe_chaos_services troupe_selftest troupe_cluster_simulation troupe_report CLI11::CLI11
             nlohmann_json::nlohmann_json)
+troupe_own_units(request_timeline.cpp)

@@ -9,10 +9,9 @@ troupe_actor_library(troupe_chaos
           simulator/simulated_stages.cpp workload.cpp world/clients.cpp world/discovery_invariants.cpp
           world/discovery_messages.cpp world/lasting_damage.cpp
   LIBRARIES troupe_chaos_live troupe_discovery troupe_wire troupe_proto nlohmann_json::nlohmann_json)
-# Their local names are also those of other files, so they are not compiled in a group with them.
-set_source_files_properties(live/own_process_node.cpp simulator/cost_table.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+troupe_own_units(live/own_process_node.cpp simulator/cost_table.cpp)
 
-# The operator and the HTTP clients of simulations. Their code runs for moments only, and would take minutes to optimize.
+# The operator and the HTTP clients of simulations.
 add_library(troupe_operations OBJECT
   drills/operations.cpp drills/node_session.cpp drills/http_requests.cpp drills/visitors.cpp drills/inspection.cpp
   drills/cache_drills.cpp drills/stage_drills.cpp drills/node_drills.cpp drills/http_drills.cpp
@@ -24,9 +23,5 @@ add_library(troupe_operations OBJECT
   drills/cache_count_drills.cpp drills/breaker_window_drill.cpp drills/admission_drills.cpp drills/rate_limit_drill.cpp
   drills/route_request_checks.cpp drills/route_connection_checks.cpp)
 target_link_libraries(troupe_operations PRIVATE troupe_discovery nlohmann_json::nlohmann_json troupe_warnings)
-if(NOT TROUPE_SANITIZE)  # Those presets have -O0, like the precompiled header.
-  target_compile_options(troupe_operations PRIVATE $<$<NOT:$<CONFIG:Debug>>:-Og>)
-endif()
-target_precompile_headers(troupe_operations REUSE_FROM troupe_conversations)
-set_target_properties(troupe_operations PROPERTIES UNITY_BUILD ${TROUPE_UNITY_BUILD} UNITY_BUILD_BATCH_SIZE 5)
+set_property(GLOBAL APPEND PROPERTY TROUPE_COMPILED_TARGETS troupe_operations)
 target_sources(troupe_chaos PRIVATE $<TARGET_OBJECTS:troupe_operations>)

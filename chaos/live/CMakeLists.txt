@@ -2,5 +2,4 @@
 troupe_actor_library(troupe_chaos_live
   SOURCES event_loop.cpp http_client.cpp live_machine.cpp node_process.cpp small_disk.cpp watchdog.cpp
   LIBRARIES troupe_chaos_engine CURL::libcurl)
-# Its local names are also those of other files, so it is not compiled in a group with them.
-set_source_files_properties(http_client.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+troupe_own_units(http_client.cpp)

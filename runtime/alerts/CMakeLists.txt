@@ -1,12 +1,9 @@
 # What needs no node: the settings, what a notification looks like in each channel, and how it gets there.
 troupe_library(troupe_alert_channels SOURCES fields.cpp rule_settings.cpp event_table.cpp channel.cpp payloads.cpp transport.cpp
   LIBRARIES troupe_core_alerts troupe_config troupe_http_get OpenSSL::Crypto nlohmann_json::nlohmann_json)
-troupe_optimize_less(troupe_alert_channels)
 
 troupe_actor_library(troupe_alerts
   SOURCES node_rules.cpp evaluator.cpp alert_tables.cpp channel_sender.cpp alerts_module.cpp alert_routes.cpp
   LIBRARIES troupe_alert_channels troupe_store troupe_pseudonyms troupe_runtime)
-troupe_optimize_less(troupe_alerts)
-set_target_properties(troupe_alert_channels troupe_alerts PROPERTIES UNITY_BUILD_BATCH_SIZE 7)
 troupe_embed(troupe_alerts troupe::alerts::page_files page/alerts.html page/alerts.css page/alerts.js)
 add_subdirectory(cli)

@@ -3,12 +3,9 @@ troupe_actor_library(troupe_anomalies
   SOURCES anomalies_module.cpp incident_book.cpp incident_forms.cpp incident_route.cpp learned_table.cpp series_feed.cpp
           shard.cpp signals.cpp
   LIBRARIES troupe_core_anomalies troupe_store nlohmann_json::nlohmann_json)
-troupe_optimize_less(troupe_anomalies)
-set_target_properties(troupe_anomalies PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 
 # Reads saved series and tables, and writes reports on them.
 troupe_library(troupe_anomaly_files
   SOURCES files/number_table.cpp files/range_query.cpp files/replay_report.cpp files/saved_series.cpp
   LIBRARIES troupe_core_anomalies troupe_tables troupe_report spdlog::spdlog nlohmann_json::nlohmann_json)
-troupe_optimize_less(troupe_anomaly_files)
 add_subdirectory(cli)

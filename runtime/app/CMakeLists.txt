@@ -1,7 +1,19 @@
 # The program `troupe`. troupe_cli contains everything but main(), so that tests can run it.
-set(modules discovery detection assessment learning models rollouts tracing anomalies alerts jobs privacy cluster store)
-list(TRANSFORM modules REPLACE ".+" "troupe_\\0_commands")
-troupe_library(troupe_cli SOURCES troupe_program.cpp LIBRARIES ${modules} troupe_retraining)
+troupe_library(troupe_cli SOURCES troupe_program.cpp LIBRARIES troupe_discovery_commands troupe_retraining)
+
+# CLI11 costs a unit more than the few commands of a module do. So the program has these sources in one unit of its own,
+# and their libraries are built only for other programs.
+set(merged detection detection_model assessment learning models rollouts tracing anomalies alerts jobs privacy cluster store)
+list(TRANSFORM merged REPLACE ".+" "troupe_\\0_commands")
+foreach(library IN LISTS merged)
+  get_target_property(folder ${library} SOURCE_DIR)
+  get_target_property(sources ${library} SOURCES)
+  get_target_property(linked ${library} LINK_LIBRARIES)
+  list(TRANSFORM sources PREPEND ${folder}/)
+  list(FILTER linked EXCLUDE REGEX "_commands$|troupe_warnings")
+  target_sources(troupe_cli PRIVATE ${sources})
+  target_link_libraries(troupe_cli PUBLIC ${linked})
+endforeach()
 
 set(topics alerts anomalies assessment cluster configuration detection detection_node detection_rules explanations formats
            gates http inputs jobs kafka learning metrics models operations privacy ranking retraining rollouts store

@@ -2,9 +2,7 @@
 troupe_library(troupe_assessment_reports SOURCES chat.cpp controls.cpp json_report.cpp summary.cpp
   LIBRARIES troupe_core_assessment yaml-cpp nlohmann_json::nlohmann_json)
 troupe_embed(troupe_assessment_reports troupe::assessment::shipped_files ../../config/controls.yaml)
-troupe_optimize_less(troupe_assessment_reports)
 
 troupe_actor_library(troupe_assessment SOURCES assessment_module.cpp chat_client.cpp chat_server.cpp steps.cpp
   LIBRARIES troupe_assessment_reports troupe_discovery troupe_http_get)
-troupe_optimize_less(troupe_assessment)
 add_subdirectory(cli)

@@ -5,3 +5,4 @@ troupe_library(troupe_config
           ../store/settings.cpp ../cluster/settings.cpp ../discovery/settings.cpp ../rollouts/settings.cpp
           ../models/settings.cpp
   LIBRARIES troupe_messages troupe_tables troupe_core_sla yaml-cpp)
+troupe_own_units(service_keys.cpp)

@@ -13,9 +13,5 @@ troupe_actor_library(troupe_detection
   LIBRARIES troupe_detection_streams troupe_core_detection_rules troupe_detection_feedback troupe_discovery)
 troupe_embed(troupe_detection troupe::detection::page_files page/threats.html page/threats.css page/threats.js)
 
-troupe_optimize_less(troupe_detection_streams)
-troupe_optimize_less(troupe_detection)
-set_target_properties(troupe_detection_streams troupe_detection PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
-
 add_subdirectory(cli)
 add_subdirectory(model_cli)

@@ -6,12 +6,7 @@ troupe_library(troupe_http_rules
 troupe_library(troupe_http
   SOURCES client_socket.cpp handler_runner.cpp http_server.cpp server_config.cpp
   LIBRARIES troupe_http_rules OpenSSL::SSL)
-# Asio uses fences, of which GCC warns that ThreadSanitizer does not know them.
-target_compile_options(troupe_http PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-tsan>)
 # Routes whose bodies are Protobuf messages. Programs without such routes do not link Protobuf.
 troupe_library(troupe_protobuf SOURCES protobuf_api.cpp LIBRARIES troupe_http_rules protobuf::libprotobuf troupe_protobuf_limits)
 # The client that reads from another node.
 troupe_library(troupe_http_get SOURCES http_get.cpp LIBRARIES troupe_http_rules CURL::libcurl)
-foreach(library troupe_http_rules troupe_http_get)
-  target_compile_options(${library} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>)  # GCC bug 105651
-endforeach()

@@ -3,12 +3,9 @@ troupe_library(troupe_learning_store
   SOURCES schema.cpp rows.cpp workspace.cpp intake.cpp backlog.cpp changes.cpp
           ranked_pages.cpp views.cpp upkeep.cpp documents.cpp
   LIBRARIES troupe_core_learning_import troupe_store_core troupe_pseudonyms nlohmann_json::nlohmann_json)
-troupe_optimize_less(troupe_learning_store)
-set_target_properties(troupe_learning_store PROPERTIES UNITY_BUILD_BATCH_SIZE 6)
 
 troupe_actor_library(troupe_learning SOURCES learning_module.cpp learning_routes.cpp
   LIBRARIES troupe_learning_store troupe_jobs)
-troupe_optimize_less(troupe_learning)
 troupe_embed(troupe_learning troupe::learning::page_files
   page/findings.html page/findings.css page/findings.js page/insights.html page/insights.css page/insights.js)
 add_subdirectory(cli)

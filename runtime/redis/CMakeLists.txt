@@ -2,6 +2,6 @@
 troupe_library(troupe_redis_io SOURCES redis_client.cpp redis_io.cpp
   LIBRARIES troupe_messages troupe_hiredis Threads::Threads)
 # Only this file may see the names and macros of hiredis.
-set_source_files_properties(redis_io.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+troupe_own_units(redis_io.cpp)
 
 troupe_actor_library(troupe_redis SOURCES redis_module.cpp key_removal.cpp LIBRARIES troupe_redis_io troupe_runtime)

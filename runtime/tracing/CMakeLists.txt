@@ -3,8 +3,6 @@ troupe_actor_library(troupe_tracing
   SOURCES otlp_writer.cpp otlp_reader.cpp otlp_json.cpp trace_reports.cpp trace_routes.cpp tracing_setup.cpp otlp_exporter.cpp
           trace_collector.cpp tracing_module.cpp
   LIBRARIES troupe_core_tracing troupe_runtime troupe_otlp_proto CURL::libcurl nlohmann_json::nlohmann_json)
-troupe_optimize_less(troupe_tracing)
-set_target_properties(troupe_tracing PROPERTIES UNITY_BUILD_BATCH_SIZE 5)
 target_compile_definitions(troupe_tracing PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 troupe_embed(troupe_tracing troupe::tracing::page_files page/traces.html page/traces.css page/traces.js)
 add_subdirectory(cli)

@@ -370,7 +370,7 @@ TEST(simulation_kit, a_group_takes_members_at_once_although_its_parent_pauses_fo
   simulation world;
   auto parent = world.node("a").add_group("parent", {.strategy = group_strategy::one_for_all});
   const auto echo = [](const int& number) { return number; };
-  const auto cannot_start = [echo](worker_context&) -> std::remove_const_t<decltype(echo)> {
+  const auto cannot_start = [&](worker_context&) -> std::remove_const_t<decltype(echo)> {
     throw std::runtime_error("this worker cannot start");
   };
   EXPECT_THROW(static_cast<void>(parent.add_workers("broken", cannot_start, {.direct = true})),

@@ -1,32 +1,12 @@
 # libFuzzer targets, built with the preset `fuzz` (clang). Each takes a folder of seeds and, for
 # example, -max_total_time=120.
 
-# Instruments a library of this project and those that it depends on, so that the fuzzer sees their branches and errors.
-function(troupe_instrument library)
-  get_target_property(type ${library} TYPE)
-  if(NOT type STREQUAL INTERFACE_LIBRARY)
-    target_compile_options(${library} PRIVATE
-      -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -g1)
-  endif()
-  get_target_property(linked ${library} INTERFACE_LINK_LIBRARIES)  # NOTFOUND if there are none
-  foreach(other IN LISTS linked)
-    if(TARGET ${other} AND other MATCHES "^troupe_")
-      troupe_instrument(${other})
-    endif()
-  endforeach()
-endfunction()
-
 # troupe_fuzzer(NAME SOURCES a.cpp ... LIBRARIES x ...)
 function(troupe_fuzzer name)
   cmake_parse_arguments(arg "" "" "SOURCES;LIBRARIES" ${ARGN})
   troupe_executable(${name} SOURCES ${arg_SOURCES} LIBRARIES ${arg_LIBRARIES})
   target_compile_definitions(${name} PRIVATE TROUPE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
-  target_link_options(${name} PRIVATE -fsanitize=fuzzer,address,undefined)
-  foreach(library ${name} ${arg_LIBRARIES})
-    if(library MATCHES "^(troupe|fuzz)_")
-      troupe_instrument(${library})
-    endif()
-  endforeach()
+  target_link_options(${name} PRIVATE -fsanitize=fuzzer)
 endfunction()
 
 troupe_fuzzer(fuzz_capture SOURCES fuzz_capture.cpp LIBRARIES troupe_core_ingest)

@@ -10,7 +10,8 @@ from tidy import Tidy, flags_of
 
 CPP = (".cpp", ".hpp")
 ENDINGS = {"clang-format": CPP, "flake8": (".py",), "mypy": (".py",), "eslint": (".js", ".mjs"), "clang-tidy": CPP}
-CLANG_VERSION = os.environ.get("TROUPE_CLANG_VERSION", "14")
+CLANG_VERSION = "22"
+FORMATTER_VERSION = os.environ.get("TROUPE_FORMATTER_VERSION", "14")
 
 
 def passes(linter: str, files: list[str], tree: Path, build: Path) -> bool:
@@ -20,7 +21,7 @@ def passes(linter: str, files: list[str], tree: Path, build: Path) -> bool:
         print(*findings, sep="\n", end="\n" if findings else "")
         return not findings
     commands = {
-        "clang-format": [[f"clang-format-{CLANG_VERSION}", "--dry-run", "-Werror", *files]],
+        "clang-format": [[f"clang-format-{FORMATTER_VERSION}", "--dry-run", "-Werror", *files]],
         "flake8": [["flake8", *files]],
         # Scripts of different folders may have the same name, which one run of mypy rejects.
         "mypy": [["mypy", "--strict", "--follow-imports=silent", "--no-error-summary", "--cache-dir=build/mypy", file]

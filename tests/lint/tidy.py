@@ -24,7 +24,7 @@ def flags_of(database: Path) -> list[str]:
         for word in shlex.split(entry["command"].replace(" -isystem ", " -isystem")):
             if word.startswith(("-I", "-isystem", "-D")):
                 flags.setdefault(word.removeprefix("-D").split("=")[0], word)
-    return ["-std=c++20", *flags.values()]
+    return ["-std=c++20", "-w", "-ferror-limit=0", *flags.values()]
 
 
 def batches_of(files: list[str]) -> list[list[str]]:
@@ -56,18 +56,21 @@ class Tidy:
         return source
 
     def compiling_parts(self, batch: list[str]) -> list[list[str]]:
-        """Takes out files until the others compile together: two may use the same local name, or one has an error."""
+        """Takes out files until the declarations of the others compile together: two may use the same local name."""
         kept = batch
         while len(kept) > 1:
             with self.source_of(kept) as source:
-                process = self.run(f"clang++-{self.version}", "-fsyntax-only", "-w", "-ferror-limit=0", source.name)
+                process = self.run(f"clang++-{self.version}", "-fsyntax-only", "-Xclang", "-skip-function-bodies", source.name)
             if process.returncode == 0:
                 break
-            blamed = {match[1].removeprefix(f"{self.tree}/") for match in ERROR.finditer(process.stdout)}
-            others = [file for file in kept if file not in blamed]
-            kept = others if 0 < len(others) < len(kept) else kept[:len(kept) // 2]
+            kept = self.without_blamed(kept, process.stdout)
         rest = [file for file in batch if file not in kept]
         return [kept, *self.compiling_parts(rest)] if rest else [kept]
+
+    def without_blamed(self, batch: list[str], errors: str) -> list[str]:
+        blamed = {match[1].removeprefix(f"{self.tree}/") for match in ERROR.finditer(errors)}
+        others = [file for file in batch if file not in blamed]
+        return others if 0 < len(others) < len(batch) else batch[:len(batch) // 2]
 
     def check(self, batch: list[str]) -> list[str]:
         settings = "tests/.clang-tidy" if batch[0].startswith("tests/") else ".clang-tidy"
@@ -75,6 +78,11 @@ class Tidy:
         with self.source_of(batch) as source:
             process = self.run(f"clang-tidy-{self.version}", "--quiet", f"--config-file={settings}", "--header-filter=.*",
                                f"--line-filter={only_new}", source.name, "--", *SHALLOW_ANALYSIS)
+        errors = "\n".join(line for line in process.stdout.splitlines() if line.endswith("[clang-diagnostic-error]"))
+        if errors and len(batch) > 1:  # A function has an error, or uses a name that is ambiguous in this batch.
+            print(f"lint: clang-tidy reads {len(batch)} files again in parts, because of\n{errors}", flush=True)
+            kept = self.without_blamed(batch, errors)
+            return self.check(kept) + self.check([file for file in batch if file not in kept])
         print(f"lint: clang-tidy has read {batch[0]} and {len(batch) - 1} more", flush=True)
         findings = [match[0].removeprefix(f"{self.tree}/") for match in FINDING.finditer(process.stdout)]
         if process.returncode != 0 and not findings:

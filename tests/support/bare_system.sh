@@ -18,19 +18,25 @@ fresh() { # [PART] [RELEASE]
   [[ $sources ]] || fail "apt on this machine has no source for Debian 12 or 13; fresh uses no other mirror"
   [[ -z $(git -C "$root" status --porcelain) ]] || say "changes that are not committed are left out"
 
-  fresh_root=$(mktemp -d "${TMPDIR:-/var/tmp}/troupe-fresh.XXXXXX")
-  chmod 755 "$fresh_root" # it becomes /
-  trap 'rm -rf --one-file-system "$fresh_root"' EXIT
+  fresh_root=$(realpath -m "${TROUPE_FRESH_ROOT:-$(mktemp -d "${TMPDIR:-/var/tmp}/troupe-fresh.XXXXXX")}")
+  [[ ${TROUPE_FRESH_ROOT:-} ]] || trap 'rm -rf --one-file-system "$fresh_root"' EXIT
   trap 'exit 1' INT TERM HUP
   local archives=${XDG_CACHE_HOME:-$HOME/.cache}/troupe-fresh begun=$SECONDS
-  mkdir -p "$archives"/{base,packages}
-  say "making a bare Debian $release"
-  debootstrap --variant=minbase --include=git,ca-certificates --cache-dir="$archives/base" "${suites[$release]}" \
-    "$fresh_root" "${sources%% *}" >"$archives/debootstrap.log" 2>&1 ||
-    fail "debootstrap failed: $(tail -n 3 "$archives/debootstrap.log")"
-  prepare_root "$sources"
-  git clone -q --no-hardlinks "$root" "$fresh_root/troupe"
-  say "the bare system took $((SECONDS - begun)) s"
+  mkdir -p "$archives"/{base,packages} "$fresh_root"
+  if [[ -e $fresh_root/etc/ssl/certs/machine.crt ]]; then
+    say "going on in $fresh_root"
+    git -C "$fresh_root/troupe" pull -q --ff-only
+  else
+    [[ -z $(ls -A "$fresh_root") ]] || fail "$fresh_root is neither empty nor a system that fresh has made"
+    chmod 755 "$fresh_root" # it becomes /
+    say "making a bare Debian $release"
+    debootstrap --variant=minbase --include=git,ca-certificates --cache-dir="$archives/base" "${suites[$release]}" \
+      "$fresh_root" "${sources%% *}" >"$archives/debootstrap.log" 2>&1 ||
+      fail "debootstrap failed: $(tail -n 3 "$archives/debootstrap.log")"
+    prepare_root "$sources"
+    git clone -q --no-hardlinks "$root" "$fresh_root/troupe"
+    say "the bare system took $((SECONDS - begun)) s"
+  fi
   npm_registry=$(npm config get registry 2>/dev/null || true) archives=$archives fresh_root=$fresh_root part=$part \
     unshare --mount --pid --fork --kill-child --propagation private "$root/dev" fresh-inside ||
     fail "the proof failed; the first error is above"

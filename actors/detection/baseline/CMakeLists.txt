@@ -1,4 +1,3 @@
 troupe_core_library(detection_baseline
   SOURCES baseline_monitor.cpp field_profile.cpp learned_protocol.cpp message_stream.cpp
   LIBRARIES troupe_core_detection_base troupe_core_grammar troupe_core_ingest troupe_core_validator spdlog::spdlog)
-troupe_optimize_less(troupe_core_detection_baseline)

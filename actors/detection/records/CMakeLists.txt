@@ -2,4 +2,3 @@
 troupe_core_library(detection_records
   SOURCES log_fields.cpp flow_log.cpp flow_pairing.cpp netflow_record.cpp netflow_reader.cpp record_file.cpp
   LIBRARIES troupe_core_detection_base troupe_tables nlohmann_json::nlohmann_json)
-set_target_properties(troupe_core_detection_records PROPERTIES UNITY_BUILD_BATCH_SIZE 6)

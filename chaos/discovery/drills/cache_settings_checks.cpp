@@ -246,7 +246,7 @@ void check_store_errors(node_session& node) {
   ledger.compare("with errors of the store");
 }
 
-void check_broken_connections(node_session& node) {
+void check_broken_store_connections(node_session& node) {
   auto& store = node.world().store();
   metric_ledger ledger(node);
   watch_store_calls(ledger);
@@ -370,7 +370,7 @@ void check_store_limits(node_session& node) {
     auto restarted = restart_with_cache(node, {{rules}});
     check_full_pipeline(restarted);
     check_store_errors(restarted);
-    check_broken_connections(restarted);
+    check_broken_store_connections(restarted);
     check_orders_during_outage(restarted);
   }
   if (!node.rng.chance(0.3)) return;  // Large values take long to copy.

@@ -1,4 +1,3 @@
 troupe_commands(troupe_detection_commands
   SOURCES detect_commands.cpp input_session.cpp incident_report.cpp run_detect.cpp run_features.cpp run_train_forest.cpp
   LIBRARIES troupe_detection troupe_detection_model_commands troupe_discovery_commands)
-set_target_properties(troupe_detection_commands PROPERTIES UNITY_BUILD_BATCH_SIZE 0)

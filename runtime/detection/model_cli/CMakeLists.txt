@@ -1,5 +1,3 @@
 troupe_commands(troupe_detection_model_commands
   SOURCES labelled_flows.cpp model_commands.cpp predict_rows.cpp train_detector.cpp
   LIBRARIES troupe_core_detection troupe_core_detection_models troupe_core_ingest troupe_detection_input troupe_detection_feedback)
-troupe_optimize_less(troupe_detection_model_commands)
-set_target_properties(troupe_detection_model_commands PROPERTIES UNITY_BUILD_BATCH_SIZE 0)

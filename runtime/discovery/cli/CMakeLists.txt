@@ -10,3 +10,4 @@ troupe_commands(troupe_discovery_commands
           evaluate_models.cpp confusion_picture.cpp labelled_captures.cpp report/explanation_report.cpp
   LIBRARIES troupe_discovery troupe_wire troupe_core_ingest troupe_core_parser troupe_core_grammar troupe_core_formats
             troupe_core_classifier_members troupe_core_questions troupe_core_grammar_training troupe_cache_io)
+troupe_own_units(report/formatting.cpp)

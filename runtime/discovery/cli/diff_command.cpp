@@ -69,7 +69,7 @@ std::vector<group_changes> compare(const format_list& before, const format_list&
   return out;
 }
 
-std::string as_text(const std::vector<group_changes>& compared_groups) {
+std::string changes_text(const std::vector<group_changes>& compared_groups) {
   std::string text;
   for (const auto& group : compared_groups) {
     text += clean_text(group.name) + ": ";
@@ -109,7 +109,7 @@ exit_code diff(const diff_request& request, console& io) {
     return exit_code::bad_input;
   }
   const auto compared_groups = compare(*before, *after);
-  io.out << (request.format == "json" ? as_json(compared_groups) : as_text(compared_groups))
+  io.out << (request.format == "json" ? as_json(compared_groups) : changes_text(compared_groups))
          << std::flush;
   const bool same = std::all_of(compared_groups.begin(), compared_groups.end(),
                                 [](const auto& group) { return group.changes.empty(); });

@@ -8,5 +8,3 @@ troupe_test(resilience_test
   LIBRARIES troupe_core_resilience)
 # Millions of events, which take minutes with sanitizers.
 troupe_test(overload_simulation_test SOURCES overload_simulation_test.cpp LIBRARIES troupe_core_resilience LABELS chaos)
-target_compile_options(overload_simulation_test PRIVATE -O1)
-set_target_properties(overload_simulation_test PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)

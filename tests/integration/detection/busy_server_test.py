@@ -66,10 +66,17 @@ def scan_and_flood():
             raw.sendto(tcp(SPOOFED + i, SERVER, 40000, 80), (TARGET, 0))
 
 
+def wait_until(condition):
+    deadline = time.monotonic() + 60
+    while not condition():
+        assert time.monotonic() < deadline, "the condition did not come true"
+        time.sleep(0.01)
+
+
 def record(path, meanwhile):
     recorder = start("listening", "tcpdump", "-ni", "near", "-s", "128", "-B", "65536", "-Z", "root", "-w", path)
     clients = [load(), load("-H", "Connection: close")]
-    time.sleep(0.5)
+    wait_until(lambda: os.path.getsize(path) > 100_000)
     meanwhile()
     assert [client.wait() for client in clients] == [0, 0]
     time.sleep(1.1)  # tcpdump takes packets from the kernel once a second.

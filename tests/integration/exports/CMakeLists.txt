@@ -1,9 +1,8 @@
 # Checks exported formats with the real tools: the Kaitai Struct compiler (npm), tshark, Scapy and Graphviz.
-add_library(troupe_export_tools STATIC device_cases.cpp export_case.cpp kaitai_tool.cpp scapy_tool.cpp tools.cpp tshark_tool.cpp
-  ${PROJECT_SOURCE_DIR}/tests/actors/discovery/pipeline/parser/random_formats.cpp)
-target_link_libraries(troupe_export_tools
-  PUBLIC troupe_core_ingest troupe_core_formats troupe_core_grammar troupe_core_parser troupe_core_statistics nlohmann_json::nlohmann_json
-  PRIVATE GTest::gtest troupe_warnings)
+troupe_library(troupe_export_tools SOURCES device_cases.cpp export_case.cpp kaitai_tool.cpp scapy_tool.cpp tools.cpp tshark_tool.cpp
+  ${PROJECT_SOURCE_DIR}/tests/actors/discovery/pipeline/parser/random_formats.cpp
+  LIBRARIES troupe_core_ingest troupe_core_formats troupe_core_grammar troupe_core_parser troupe_core_statistics nlohmann_json::nlohmann_json
+            GTest::gtest)
 target_compile_definitions(troupe_export_tools PRIVATE TROUPE_SOURCE_DIR="${PROJECT_SOURCE_DIR}"
   TROUPE_BINARY_DIR="${PROJECT_BINARY_DIR}")
 

@@ -1,5 +1,5 @@
 # The names in its traffic clash with those of the packet builder.
-set_source_files_properties(stored_format_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+troupe_own_units(stored_format_test.cpp)
 
 troupe_test(cli_report_test SOURCES report_test.cpp exit_deadline_test.cpp example_group.cpp LIBRARIES troupe_cli)
 troupe_test(cli_command_line_test SOURCES command_line_test.cpp output_test.cpp questions_test.cpp cli_run.cpp LIBRARIES troupe_cli)

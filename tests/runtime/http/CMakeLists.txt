@@ -3,7 +3,6 @@ troupe_test(http_rules_test
   SOURCES http_rules_test.cpp requests_test.cpp limits_test.cpp access_test.cpp tables_test.cpp
           changes_test.cpp
   LIBRARIES troupe_http_rules ZLIB::ZLIB)
-target_compile_options(http_rules_test PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>)  # GCC bug 105651
 troupe_test(http_server_test SOURCES http_server_test.cpp LIBRARIES troupe_http)
 # It replaces operator new, so it is a program of its own.
 troupe_test(http_memory_test SOURCES memory_test.cpp LIBRARIES troupe_http)

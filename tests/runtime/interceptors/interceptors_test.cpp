@@ -248,13 +248,10 @@ TEST_F(intercepted_service, a_caller_has_at_most_256_bytes_and_a_routing_key_512
             "too_large: a routing key has at most 512 bytes");
 }
 
-// Clang 14 takes neither std::string nor std::vector of GCC's library in constant expressions.
-#if !defined(__clang__)
 TEST(options_of_services, can_be_constant_expressions) {
   constexpr service_options options{.workers = 4};
   EXPECT_EQ(options.workers, 4U);
 }
-#endif
 
 }  // namespace
 }  // namespace troupe::test

@@ -18,9 +18,10 @@ PROGRAM = os.path.abspath(os.environ['TROUPE'])
 
 def eventually(condition, seconds=60):
     deadline = time.monotonic() + seconds
+    pause = 0.01
     while not (value := condition()):
         assert time.monotonic() < deadline, 'the condition did not come true'
-        time.sleep(0.2)
+        time.sleep(pause := min(1.5 * pause, 0.2))
     return value
 
 

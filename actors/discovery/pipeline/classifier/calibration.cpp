@@ -10,39 +10,36 @@
 namespace troupe::classifier {
 namespace {
 
-using vector = Eigen::VectorXd;
-using matrix = Eigen::MatrixXd;
-
 constexpr double ridge_penalty = 3;  // for standardised inputs; keeps rare ones from dominating
 constexpr int newton_steps = 25;
 
 double logistic(double x) { return 1 / (1 + std::exp(-x)); }
 
 struct regression {
-  matrix inputs;  // one row per example; the last column is 1
-  vector targets;
-  vector weights;
+  Eigen::MatrixXd inputs;  // one row per example; the last column is 1
+  Eigen::VectorXd targets;
+  Eigen::VectorXd weights;
 };
 
 // Fits a logistic regression: penalised maximum likelihood by Newton's method (Hastie, Tibshirani,
 // Friedman, "The Elements of Statistical Learning", section 4.4.1).
-vector fit(const regression& data) {
+Eigen::VectorXd fit(const regression& data) {
   const Eigen::Index size = data.inputs.cols();
-  vector solution = vector::Zero(size);
-  vector penalties = vector::Constant(size, ridge_penalty);
+  Eigen::VectorXd solution = Eigen::VectorXd::Zero(size);
+  Eigen::VectorXd penalties = Eigen::VectorXd::Constant(size, ridge_penalty);
   penalties[size - 1] = 1e-6;
   for (int step = 0; step < newton_steps; ++step) {
-    const vector probability =
+    const Eigen::VectorXd probability =
         (data.inputs * solution).unaryExpr([](double x) { return logistic(x); });
-    const vector curvature =
+    const Eigen::VectorXd curvature =
         (data.weights.array() * probability.array() * (1 - probability.array())).max(1e-9).matrix();
-    const vector gradient =
+    const Eigen::VectorXd gradient =
         data.inputs.transpose() *
             (data.weights.array() * (data.targets - probability).array()).matrix() -
         penalties.asDiagonal() * solution;
-    matrix hessian = data.inputs.transpose() * curvature.asDiagonal() * data.inputs;
+    Eigen::MatrixXd hessian = data.inputs.transpose() * curvature.asDiagonal() * data.inputs;
     hessian.diagonal() += penalties;
-    const vector delta = hessian.ldlt().solve(gradient);
+    const Eigen::VectorXd delta = hessian.ldlt().solve(gradient);
     solution += delta;
     if (delta.cwiseAbs().maxCoeff() < 1e-9) break;
   }
@@ -58,15 +55,16 @@ double calibration::confidence(std::span<const double> inputs) const {
 calibration learn_calibration(std::span<const calibration_example> examples) {
   const auto rows = std::ssize(examples);
   const auto columns = std::ssize(examples.front().inputs);
-  regression data{matrix::Ones(rows, columns + 1), vector(rows), vector(rows)};
+  regression data{Eigen::MatrixXd::Ones(rows, columns + 1), Eigen::VectorXd(rows),
+                  Eigen::VectorXd(rows)};
   for (Eigen::Index row = 0; const auto& example : examples) {
     for (Eigen::Index column = 0; const double input : example.inputs)
       data.inputs(row, column++) = input;
     data.targets[row] = example.right ? 1 : 0;
     data.weights[row++] = example.weight;
   }
-  vector means(columns);
-  vector deviations(columns);
+  Eigen::VectorXd means(columns);
+  Eigen::VectorXd deviations(columns);
   for (Eigen::Index column = 0; column < columns; ++column) {
     auto values = data.inputs.col(column).array();
     means[column] = values.mean();
@@ -74,8 +72,8 @@ calibration learn_calibration(std::span<const calibration_example> examples) {
     deviations[column] = std::max(std::sqrt(values.square().mean()), 1e-3);
     values /= deviations[column];
   }
-  const vector solution = fit(data);
-  const vector weights = solution.head(columns).cwiseQuotient(deviations);
+  const Eigen::VectorXd solution = fit(data);
+  const Eigen::VectorXd weights = solution.head(columns).cwiseQuotient(deviations);
   return {{weights.begin(), weights.end()}, solution[columns] - weights.dot(means)};
 }
 

@@ -9,6 +9,4 @@ troupe_discovery_core(grammar
     checksum_ranking.cpp rare_checksums.cpp type_checksums.cpp format_fitting.cpp effort_limits.cpp
   LIBRARIES troupe_core_statistics troupe_core_parser troupe_xxhash Eigen3::Eigen protobuf::libprotobuf
     nlohmann_json::nlohmann_json ZLIB::ZLIB)
-# Their local names are also those of other files, so they are not compiled in a group with them.
-set_source_files_properties(text_shape.cpp ber_shape.cpp record_lists.cpp item_lists.cpp choices.cpp opaque_tail.cpp network.cpp
-  matrix_product.cpp predictor.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+troupe_own_units(ber_shape.cpp record_lists.cpp choices.cpp opaque_tail.cpp)

@@ -3,6 +3,4 @@ troupe_discovery_core(parser
     kaitai_checksum.cpp kaitai_export.cpp kaitai_parts.cpp kaitai_selection.cpp lua_export.cpp lua_registration.cpp
     lua_runtime.cpp lua_values.cpp message_reader.cpp message_reader_parts.cpp numbers.cpp parse_all.cpp
     parse_tree.cpp parser.cpp scapy_export.cpp scapy_parts.cpp scapy_runtime.cpp selection.cpp)
-# Their local names are also those of other files, so they are not compiled in a group with them.
-set_source_files_properties(scapy_export.cpp lua_export.cpp
-  PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+troupe_own_units(scapy_export.cpp)

@@ -24,7 +24,7 @@ using checksum_encoding = checksum_relation::encoding;
 std::string hex_literal(std::uint32_t value) { return concat({"0x", hex_number(value)}); }
 
 void add_value(kaitai_type& type, std::string_view name, const std::string& expression) {
-  type.instance(name, {"value: " + quoted(expression)});
+  type.instance(name, {"value: " + parser::quoted(expression)});
 }
 
 /// Returns the number of bytes on the wire for one byte of the stored checksum.
@@ -179,7 +179,7 @@ std::string add_stored_value(kaitai_type& verifier, const field& checksum) {
   }
   const auto hex_digit = [&](std::uint32_t index) {
     return verifier.instance("digit_" + std::to_string(index),
-                             {"value: " + quoted(hex_digit_value(digit(index)))});
+                             {"value: " + parser::quoted(hex_digit_value(digit(index)))});
   };
   std::string value;
   std::string is_valid = "true";
@@ -215,11 +215,11 @@ std::string add_fold(kaitai_type& verifier, const checksum_relation& rule,
   add_value(verifier, "range_begin", concat({"range_end > ", from, " ? ", from, " : range_end"}));
   verifier.attribute("uncovered", {"size: range_begin"});
   verifier.attribute(
-      "steps",
-      {"type: " + quoted(concat({step_type, "(_index, offset - _io.pos, _index == 0 ? ", initial,
-                                 " : steps[_index - 1].sum, _index == 0 ? 0 : steps[_index - 1]"
-                                 ".second_sum, _index == 0 or steps[_index - 1].is_valid)"})),
-       "repeat: expr", "repeat-expr: (range_end - range_begin) / " + unit});
+      "steps", {"type: " + parser::quoted(concat(
+                               {step_type, "(_index, offset - _io.pos, _index == 0 ? ", initial,
+                                " : steps[_index - 1].sum, _index == 0 ? 0 : steps[_index - 1]"
+                                ".second_sum, _index == 0 or steps[_index - 1].is_valid)"})),
+                "repeat: expr", "repeat-expr: (range_end - range_begin) / " + unit});
   add_value(verifier, "sum", concat({"steps.size == 0 ? ", initial, " : steps.last.sum"}));
   add_value(verifier, "second_sum", "steps.size == 0 ? 0 : steps.last.second_sum");
   return concat(

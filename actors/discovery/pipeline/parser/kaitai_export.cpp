@@ -106,7 +106,7 @@ std::string kaitai_type::instance(std::string_view preferred_name,
 
 void kaitai_writer::finish(const kaitai_type& type) {
   std::string text = type.name + ":\n";
-  if (!type.doc.empty()) text += "  doc: " + quoted(type.doc) + '\n';
+  if (!type.doc.empty()) text += "  doc: " + parser::quoted(type.doc) + '\n';
   if (!type.params.empty()) text += "  params:\n";
   for (const auto& param : type.params) {
     const auto colon = param.find(':');
@@ -129,12 +129,13 @@ std::string kaitai_writer::write(const format& format, std::string_view protocol
   write_selector(format, types, root);
 
   std::string text = "meta:\n  id: " + unique_names().take(protocol_name) + '\n';
-  text += "  title: " + quoted(protocol_name) + '\n';
+  text += "  title: " + parser::quoted(protocol_name) + '\n';
   // Expressions cannot join bytes, so only code in the target language could replace escapes.
   const auto escapes =
       format.escapes ? "Replace escapes before parsing: " + describe(*format.escapes) + ". " : "";
   text +=
-      "doc: " + quoted("Inferred from traffic. " + escapes + join(format.evidence, "; ")) + '\n';
+      "doc: " + parser::quoted("Inferred from traffic. " + escapes + join(format.evidence, "; ")) +
+      '\n';
   text += "params:\n- id: server_to_client\n  type: bool\n  doc: who sent the message\n";
   text += "seq:\n" + root.seq + "instances:\n" + root.instances + "types:\n";
   for (const auto& type : written_) text += indented(type);
@@ -158,7 +159,7 @@ std::string kaitai_writer::body_type(std::string_view preferred_name, const body
 
 std::string kaitai_writer::write_node(const field& f, body_context& context) {
   auto lines = field_lines(f, context);
-  lines.push_back("doc: " + quoted(join(describe(f), "; ")));
+  lines.push_back("doc: " + parser::quoted(join(describe(f), "; ")));
   const bool is_verified = context.is_message && can_verify_in_kaitai(f);
   const auto mark =
       is_verified ? context.type.attribute(f.name + "_begin", {"type: " + mark_type()}) : "";
@@ -181,7 +182,7 @@ std::vector<std::string> kaitai_writer::field_lines(const field& f, body_context
   const auto element_index = static_cast<std::uint32_t>(context.ids.size());
   const auto is_referenced = context.referenced.contains(element_index);
   if (is_referenced && is_integer(f)) return {primitive('u', f)};
-  yaml_lines sized{"size: " + quoted(size_expression(f.size, context))};
+  yaml_lines sized{"size: " + parser::quoted(size_expression(f.size, context))};
   if (is_referenced) return sized;
   const auto is_fixed = f.size.kind == size_kind::fixed;
   const auto is_wide = f.size.bytes == 8;
@@ -200,7 +201,7 @@ std::vector<std::string> kaitai_writer::until_lines(const field& f, body_context
             "eos-error: false"};
   const auto probe = context.type.instance(
       f.name + "_probe", {"pos: _io.pos", "type: " + until_type(f.size.delimiter)});
-  return {"size: " + quoted("_io.eof ? 0 : " + probe + ".size")};
+  return {"size: " + parser::quoted("_io.eof ? 0 : " + probe + ".size")};
 }
 
 std::string kaitai_writer::number_expression(std::uint32_t element_index,
@@ -238,7 +239,8 @@ std::vector<std::string> kaitai_writer::list_lines(const list& l, std::string_vi
   const auto item_type = body_type(name + "_item", l.item, join(l.evidence, "; "));
   if (!l.end_mark) {
     if (l.count_field)
-      return {"type: " + item_type + "(_io.pos)", "repeat: expr", "repeat-expr: " + quoted(count)};
+      return {"type: " + item_type + "(_io.pos)", "repeat: expr",
+              "repeat-expr: " + parser::quoted(count)};
     return {"type: " + item_type + "(_io.pos)", "repeat: eos"};
   }
   kaitai_type entry(type_names_.take(name + "_entry"));
@@ -259,7 +261,7 @@ std::string kaitai_writer::write_node(const list& l, body_context& context) {
   scope.attribute("items", list_lines(l, context.type.name, "how_many"));
   finish(scope);
   return context.type.attribute(
-      l.name, {"size: " + quoted(size_expression(l.size, context)),
+      l.name, {"size: " + parser::quoted(size_expression(l.size, context)),
                "type: " + scope.name + '(' + (count.empty() ? "0" : count) + ')'});
 }
 
@@ -284,9 +286,9 @@ std::string kaitai_writer::write_node(const choice& c, body_context& context) {
   const std::string start = has_own_scope ? "(0)" : "(_io.pos)";
   const auto name = context.type.name + '_' + c.name;
   yaml_lines lines;
-  if (has_own_scope) lines.push_back("size: " + quoted(size_expression(c.size, context)));
-  lines.insert(lines.end(),
-               {"type:", "  switch-on: " + quoted(case_expression(c, context)), "  cases:"});
+  if (has_own_scope) lines.push_back("size: " + parser::quoted(size_expression(c.size, context)));
+  lines.insert(lines.end(), {"type:", "  switch-on: " + parser::quoted(case_expression(c, context)),
+                             "  cases:"});
   int case_index = 0;
   for (const auto& [key, case_body] : c.cases) {
     const auto doc = "for " + shown_bytes(key);

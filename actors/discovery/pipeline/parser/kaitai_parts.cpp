@@ -44,7 +44,7 @@ std::string kaitai_writer::until_type(std::string_view delimiter) {
     found += " and bytes[bytes.size - " + std::to_string(back) +
              "] == " + std::to_string(static_cast<std::uint8_t>(delimiter[count - back]));
   probe.attribute("bytes", {"type: u1", "repeat: until",
-                            "repeat-until: " + quoted("_io.eof or (" + found + ')')});
+                            "repeat-until: " + parser::quoted("_io.eof or (" + found + ')')});
   probe.instance("size", {"value: bytes.size"});
   finish(probe);
   return name;
@@ -60,7 +60,7 @@ std::string kaitai_writer::name_type() {
   if (!is_first_use("helper_name")) return "helper_name";
   kaitai_type label("helper_label");
   label.attribute("head", {"type: u1"});
-  label.attribute("text", {"size: " + quoted("head >= 192 ? 1 : head")});
+  label.attribute("text", {"size: " + parser::quoted("head >= 192 ? 1 : head")});
   finish(label);
   kaitai_type name("helper_name");
   name.attribute("begin", {"type: " + mark_type()});
@@ -105,7 +105,7 @@ void cut_line(kaitai_type& line, const std::string& content) {
   line.instance("has_end", {"value: probe[probe.length - 1] == 10"});
   line.instance("has_return",
                 {"value: probe.length > 1 and probe[probe.length - 2] == 13 and has_end"});
-  line.instance("ending_size", {"value: " + quoted("has_return ? 2 : has_end ? 1 : 0")});
+  line.instance("ending_size", {"value: " + parser::quoted("has_return ? 2 : has_end ? 1 : 0")});
   line.attribute("content", {"size: probe.length - ending_size", "type: " + content});
   line.attribute("ending", {"size: ending_size"});
 }
@@ -121,9 +121,9 @@ std::string kaitai_writer::run_type(std::string_view set, bool inside) {
     return (inside ? "not " : "") + is_one_of(set, byte);
   };
   run.attribute("bytes", {"type: u1", "repeat: until",
-                          "repeat-until: " + quoted("_io.eof or " + stops("_"))});
-  run.instance("size",
-               {"value: " + quoted(stops("bytes.last") + " ? bytes.size - 1 : bytes.size")});
+                          "repeat-until: " + parser::quoted("_io.eof or " + stops("_"))});
+  run.instance(
+      "size", {"value: " + parser::quoted(stops("bytes.last") + " ? bytes.size - 1 : bytes.size")});
   finish(run);
   return name;
 }
@@ -133,8 +133,8 @@ std::string kaitai_writer::word_line_type() {
   kaitai_type words("helper_words");
   words.instance("word_probe", {"pos: _io.pos", "type: " + run_type(" \t", false)});
   words.instance("space_probe", {"pos: _io.pos", "type: " + run_type(" \t", true)});
-  words.attribute("word", {"size: " + quoted("_io.eof ? 0 : word_probe.size")});
-  words.attribute("space", {"size: " + quoted("_io.eof ? 0 : space_probe.size")});
+  words.attribute("word", {"size: " + parser::quoted("_io.eof ? 0 : word_probe.size")});
+  words.attribute("space", {"size: " + parser::quoted("_io.eof ? 0 : space_probe.size")});
   words.attribute("rest", {"size-eos: true"});
   finish(words);
   kaitai_type line("helper_word_line");
@@ -156,10 +156,11 @@ std::string kaitai_writer::token_line_type(const text_lines& t) {
            " and not " + is_separator + "))";
   };
   kaitai_type run("helper_run_" + suffix);
-  run.attribute("bytes", {"type: u1", "repeat: until",
-                          "repeat-until: " + quoted("_io.eof or " + differs_from_first("_"))});
-  run.instance("size", {"value: " + quoted(differs_from_first("bytes.last") +
-                                           " ? bytes.size - 1 : bytes.size")});
+  run.attribute("bytes",
+                {"type: u1", "repeat: until",
+                 "repeat-until: " + parser::quoted("_io.eof or " + differs_from_first("_"))});
+  run.instance("size", {"value: " + parser::quoted(differs_from_first("bytes.last") +
+                                                   " ? bytes.size - 1 : bytes.size")});
   finish(run);
   kaitai_type token("helper_token_" + suffix);
   token.instance("probe", {"pos: _io.pos", "type: " + run.name});
@@ -179,18 +180,18 @@ std::string kaitai_writer::named_step_type(std::string_view separators, const st
   const auto outside = run_type(separators, false);
   kaitai_type ahead("helper_name_ahead" + suffix);
   ahead.instance("probe", {"pos: _io.pos", "type: " + outside, "if: not _io.eof"});
-  ahead.instance("is_name",
-                 {"value: " + quoted("_io.eof ? false : probe.size > 0 and "
-                                     "probe.size < probe.bytes.size and "
-                                     "(probe.bytes.last == 58 or probe.bytes.last == 61)")});
-  ahead.instance("size", {"value: " + quoted("is_name ? probe.size : 0")});
+  ahead.instance("is_name", {"value: " +
+                             parser::quoted("_io.eof ? false : probe.size > 0 and "
+                                            "probe.size < probe.bytes.size and "
+                                            "(probe.bytes.last == 58 or probe.bytes.last == 61)")});
+  ahead.instance("size", {"value: " + parser::quoted("is_name ? probe.size : 0")});
   finish(ahead);
   kaitai_type step("helper_named_step" + suffix);
   step.instance("name_ahead", {"pos: _io.pos", "type: " + ahead.name});
   step.attribute("name", {"size: name_ahead.size"});
   step.instance("run_ahead",
                 {"pos: _io.pos", "type: " + run_type(separators, true), "if: not _io.eof"});
-  step.attribute("separators", {"size: " + quoted("_io.eof ? 0 : run_ahead.size")});
+  step.attribute("separators", {"size: " + parser::quoted("_io.eof ? 0 : run_ahead.size")});
   step.attribute("next", {"type: " + ahead.name});
   step.instance("goes_on", {"value: next.is_name"});
   finish(step);
@@ -210,7 +211,7 @@ std::string kaitai_writer::parameters_type(std::string_view separators, const st
   parameter.attribute("separator", {"size: between.size"});
   parameter.instance("value_ahead",
                      {"pos: _io.pos", "type: " + run_type(separators, false), "if: not _io.eof"});
-  parameter.attribute("token", {"size: " + quoted("_io.eof ? 0 : value_ahead.size")});
+  parameter.attribute("token", {"size: " + parser::quoted("_io.eof ? 0 : value_ahead.size")});
   finish(parameter);
   kaitai_type parameters("helper_parameters" + suffix);
   parameters.attribute("parameters", {"type: " + parameter.name, "repeat: eos"});
@@ -271,13 +272,13 @@ std::string kaitai_writer::ber_type() {
     size.append("length == ").append(std::to_string(128 + width));
     size.append(" ? ").append(sum).append(" : ");
   }
-  element.instance("value_size", {"value: " + quoted(size + '0')});
+  element.instance("value_size", {"value: " + parser::quoted(size + '0')});
   element.attribute("tag", {"size: probe.size"});
   element.attribute("length", {"type: u1"});
   element.attribute("length_number", {"size: length & 127", "if: length >= 128"});
   element.attribute("children", {"size: value_size", "type: helper_ber", "if: is_constructed"});
   element.attribute("unused_bits", {"type: u1", "if: is_bits"});
-  element.attribute("value", {"size: " + quoted("is_bits ? value_size - 1 : value_size"),
+  element.attribute("value", {"size: " + parser::quoted("is_bits ? value_size - 1 : value_size"),
                               "if: not is_constructed"});
   finish(element);
 

@@ -12,7 +12,8 @@ std::string chain(const std::vector<std::string>& steps, std::string fallback,
     const auto from = remaining > max_steps ? remaining - max_steps : 0;
     std::string expression;
     for (auto i = from; i < remaining; ++i) expression.append(steps[i]).append(" : ");
-    fallback = type.instance(preferred_name, {"value: " + quoted(expression.append(fallback))});
+    fallback =
+        type.instance(preferred_name, {"value: " + parser::quoted(expression.append(fallback))});
     remaining = from;
   }
   return fallback;
@@ -36,7 +37,8 @@ void kaitai_writer::write_selector(const format& format, const std::vector<std::
   }
   const auto type_expression =
       chain(steps, std::to_string(selector.fallback), "message_type", root);
-  std::vector<std::string> lines{"type:", "  switch-on: " + quoted(type_expression), "  cases:"};
+  std::vector<std::string> lines{"type:", "  switch-on: " + parser::quoted(type_expression),
+                                 "  cases:"};
   for (std::size_t i = 0; i < types.size(); ++i)
     lines.push_back("    " + std::to_string(i) + ": " + types[i] + "(0)");
   root.attribute("message", lines);
@@ -59,7 +61,7 @@ std::string kaitai_writer::ber_enter_type(std::uint32_t depth) {
   const auto inner = "helper_ber_enter_length_" + std::to_string(depth);
   tag.attribute("goes_on", {"type: " + flag_type() + "((first & 32) != 0 and not _io.eof)"});
   tag.attribute("inner", {"type: " + inner, "if: goes_on.on"});
-  tag.instance("found", {"value: " + quoted("goes_on.on ? inner.found : -1")});
+  tag.instance("found", {"value: " + parser::quoted("goes_on.on ? inner.found : -1")});
   finish(tag);
 
   kaitai_type length(inner);
@@ -70,7 +72,7 @@ std::string kaitai_writer::ber_enter_type(std::uint32_t depth) {
   length.attribute("number", {"size: length - 128", "if: fits.on and length > 128"});
   length.attribute("goes_on", {"type: " + flag_type() + "(fits.on and not _io.eof)"});
   length.attribute("inner", {"type: " + ber_enter_type(depth - 1), "if: goes_on.on"});
-  length.instance("found", {"value: " + quoted("goes_on.on ? inner.found : -1")});
+  length.instance("found", {"value: " + parser::quoted("goes_on.on ? inner.found : -1")});
   finish(length);
   return name;
 }
@@ -81,8 +83,8 @@ std::string kaitai_writer::words_type() {
   kaitai_type word("helper_message_word");
   word.instance("blank_probe", {"pos: _io.pos", "type: " + run_type(blanks, true)});
   word.instance("text_probe", {"pos: _io.pos", "type: " + run_type(blanks, false)});
-  word.attribute("blanks", {"size: " + quoted("_io.eof ? 0 : blank_probe.size")});
-  word.attribute("text", {"size: " + quoted("_io.eof ? 0 : text_probe.size")});
+  word.attribute("blanks", {"size: " + parser::quoted("_io.eof ? 0 : blank_probe.size")});
+  word.attribute("text", {"size: " + parser::quoted("_io.eof ? 0 : text_probe.size")});
   finish(word);
   kaitai_type words("helper_message_words");
   words.attribute("words", {"type: helper_message_word", "repeat: eos"});

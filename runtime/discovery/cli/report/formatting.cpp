@@ -140,7 +140,7 @@ std::string value_text(std::span<const std::uint8_t> bytes, field_kind kind, byt
   if (bytes.empty()) return "empty";
   if (number.written == number_format::digits::hex && kind != field_kind::number &&
       kind != field_kind::real)
-    return quoted(as_text(bytes), 32);
+    return cli::quoted(as_text(bytes), 32);
   if (kind == field_kind::real || number != number_format{}) {
     if (const auto quantity = parser::read_quantity(bytes, kind, order, number))
       return troupe::short_number(*quantity, kind == field_kind::real ? 6 : 15);
@@ -150,10 +150,10 @@ std::string value_text(std::span<const std::uint8_t> bytes, field_kind kind, byt
     return join(bytes, ".", [](int byte) { return std::to_string(byte); });
   if (kind == field_kind::mac && bytes.size() == 6) return to_hex(bytes, ":");
   if (kind == field_kind::ipv6 && bytes.size() == 16) return ipv6_text(bytes);
-  if (kind == field_kind::text) return quoted(as_text(bytes), 32);
+  if (kind == field_kind::text) return cli::quoted(as_text(bytes), 32);
   const bool small = bytes.size() <= 8;
   const bool may_be_text = kind == field_kind::constant || kind == field_kind::enumeration;
-  if (may_be_text && bytes.size() > 2 && is_readable(bytes)) return quoted(as_text(bytes), 32);
+  if (may_be_text && bytes.size() > 2 && is_readable(bytes)) return cli::quoted(as_text(bytes), 32);
   if (small && is_number(kind)) return std::to_string(parser::read_number(bytes, order));
   if (small && reads_as_hex_number(kind)) {
     return "0x" + hex_number(parser::read_number(bytes, order), bytes.size() * 2);

@@ -47,13 +47,13 @@ std::string value_of(const keyword& word, std::string_view value) {
     case keyword::source::direction: return first_byte(value) == 0 ? "to server" : "to client";
     case keyword::source::length: return std::to_string(first_byte(value));
     case keyword::source::size: return length_class(value);
-    case keyword::source::word: return quoted(value, 16);
+    case keyword::source::word: return cli::quoted(value, 16);
     default: break;
   }
   if (value.empty()) return "missing";
   const auto is_visible = [](char c) { return is_printable(c) && c != ' '; };
   if (value.size() > 1 && std::all_of(value.begin(), value.end(), is_visible)) {
-    return quoted(value, 16);
+    return cli::quoted(value, 16);
   }
   return (value.size() == 1 ? "0x" : "") + hex_bytes(value, 8);
 }
