@@ -59,6 +59,7 @@ std::string format_sentence(const findings& found) {
 
 std::string security_sentence(const group_assessment& report) {
   std::vector<std::string> titles;
+  titles.reserve(report.points.size());
   for (const point& each : report.points) titles.emplace_back(definition_of(each.check).title);
   const std::string weaknesses =
       titles.empty() ? "No weakness was seen"

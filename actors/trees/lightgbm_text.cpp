@@ -134,6 +134,7 @@ std::vector<node> read_text_nodes(const text_section& lines, std::size_t& catego
     return static_cast<std::uint32_t>(child < 0 ? first_leaf - child - 1 : child);
   };
   std::vector<node> nodes;
+  nodes.reserve(splits + values.size());
   for (std::size_t index = 0; index < splits; ++index) {
     nodes.push_back({.left = index_of(left[index]),
                      .right = index_of(right[index]),

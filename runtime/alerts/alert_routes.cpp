@@ -197,7 +197,7 @@ result<json> end_silence(alerts_module& module, const http_request& request) {
     std::vector<silence>& all = stored.state.silences;
     const auto found = std::ranges::find(all, parameter_in(request, "id"), &silence::id);
     if (found == all.end()) return;
-    const silence ended = *found;
+    const silence ended = std::move(*found);
     all.erase(found);
     record_silence(connection, stored, "unsilenced", ended,
                    concat({"by ", bounded_label(request.user)}));

@@ -39,7 +39,7 @@ class scheduling_module final : public node_module, public jobs_handle {
     if (const auto times = calendar::parse("@daily", node.settings<job_settings>().time_zone);
         !times)
       throw std::runtime_error(concat({"jobs.time_zone: ", times.error().text}));
-    const durable_store store = node.find<durable_store>();
+    const durable_store& store = node.find<durable_store>();
     jobs_->schedule("41 * * * *", "store-check",
                     [store](const job_run& run) { return spot_check_store(store, run); },
                     {.description = "Spot checks of the store's integrity",

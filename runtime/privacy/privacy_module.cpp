@@ -165,6 +165,7 @@ class privacy_node final : public node_module, public personal_data_holder {
     const changed_rows changed = expire_rows(database_.with_timeout(search_timeout), data_,
                                              [&] { return run.should_stop(); });
     std::vector<std::string> notes;
+    notes.reserve(changed.counts.size() + changed.held.size());
     for (const auto& [table, rows] : changed.counts)
       notes.push_back(concat({table, ": ", std::to_string(rows), " deleted"}));
     for (const auto& [table, keys] : changed.held)

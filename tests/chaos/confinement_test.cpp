@@ -108,7 +108,7 @@ TEST_F(a_simulation_with_the_settings_of_production, has_no_feed_listener_export
   std::string metrics;
   world.at(9s, [&] { metrics = world.request("shop", {.path = "/metrics"})->body; });
   EXPECT_TRUE(world.run(10s).passed());
-  EXPECT_PRED2(contains, metrics, "troupe_detection");
+  EXPECT_PRED2(contains, metrics, "detection_rules");
   EXPECT_FALSE(contains(metrics, "troupe_kafka") || contains(metrics, "troupe_llm")) << metrics;
 }
 

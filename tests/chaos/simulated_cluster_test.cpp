@@ -175,7 +175,7 @@ struct ledger {
   result<phrase> operator()(const phrase& /*request*/) const {
     const auto before = held.get("count");
     if (!before) return before.error();
-    const phrase next{std::to_string(std::stoi(before->value_or("0")) + 1)};
+    phrase next{std::to_string(std::stoi(before->value_or("0")) + 1)};
     if (auto problem = held.put("count", next.text)) return problem;
     return next;
   }

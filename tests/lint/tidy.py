@@ -60,7 +60,8 @@ class Tidy:
         kept = batch
         while len(kept) > 1:
             with self.source_of(kept) as source:
-                process = self.run(f"clang++-{self.version}", "-fsyntax-only", "-Xclang", "-skip-function-bodies", source.name)
+                process = self.run(f"clang++-{self.version}", "-fsyntax-only", "-Xclang", "-skip-function-bodies",
+                                   source.name)
             if process.returncode == 0:
                 break
             kept = self.without_blamed(kept, process.stdout)

@@ -31,8 +31,7 @@ TEST_F(trace_analysis, the_critical_path_leaves_out_the_faster_of_parallel_calls
           {3, 1, "fast", 20, 50},
           {4, 1, "last", 85, 95}});
   std::vector<duration> critical;
-  for (const trace_tree whole = tree(); const tree_span& each : whole.spans)
-    critical.push_back(each.critical);
+  std::ranges::transform(tree().spans, std::back_inserter(critical), &tree_span::critical);
   EXPECT_EQ(critical, (std::vector<duration>{20ms, 70ms, 0ms, 10ms}));
   EXPECT_EQ(tree().spans[0].own, 20ms);
 }

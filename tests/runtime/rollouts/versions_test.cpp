@@ -16,7 +16,8 @@ class a_service_with_versions : public simulated_shop {
   template <class Function>
   void add_third(Function function, const service_options& options = {}) {
     node_.add_version_workers(
-        "pricing", "3.0", [function](worker_context&) { return function; }, options);
+        "pricing", "3.0", [function = std::move(function)](worker_context&) { return function; },
+        options);
   }
 
   service<int, int> prices_ =
