@@ -1,6 +1,6 @@
 """Compares two builds of `troupe` by their results and by the instructions that valgrind counts.
 
-    python3 bench/instructions.py OLD/troupe build/release/bin/troupe tests/captures/*.pcap
+    ./dev bench instructions OLD/troupe build/release/bin/troupe tests/captures/*.pcap
 """
 import argparse
 import json

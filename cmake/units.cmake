@@ -2,14 +2,14 @@
 # chooses these. docs/decisions/0027-build-and-checks-that-can-grow.md has the reasons.
 
 # The patterns match FOLDER/TARGET. What none of them matches gets -O2.
-set(troupe_O3 "actors/trees/" "actors/detection/(records/|models/)?troupe" "bench/")
+set(troupe_O3 "actors/trees/" "actors/detection/(records/|models/)?troupe" "bench/(bench_|forecast|suite|support)")
 # The runtime gets -O1, except for what a call, a request or a packet passes. With -O0 the linker could pick the slow
 # copy of a template for all callers.
 set(troupe_O2
   "runtime/(supervision|routing|interceptors|service|node|telemetry|http|redis|bridge|cluster|discovery(/wire)?)/troupe"
   "runtime/.*/troupe_(traffic_split|detection_input)$" "chaos/(engine|cluster)/")
-set(troupe_O1 "runtime/" "chaos/" "actors/(alerts|assessment|jobs|models|detection/(baseline|rules))/"
-  "actors/learning/.*_import$" "actors/discovery/pipeline/formats/" "tests/.*/overload_simulation_test$")
+set(troupe_O1 "runtime/" "chaos/" "bench/load/" "actors/(alerts|assessment|jobs|models|detection/(baseline|rules))/"
+  "actors/learning/.*_import$" "actors/discovery/pipeline/formats/" "tests/.*/(overload_simulation|structure_rules)_test$")
 set(troupe_Og "chaos/.*/troupe(_operations|_selftest|-chaos)$")
 set(troupe_O0 "tests/")
 # Sanitized code takes longer to optimize than its tests take to run, except for this, which gets -O1.
@@ -92,7 +92,7 @@ function(troupe_choose_compilation target)
   endif()
   troupe_optimization_of(level ${path} ${has_actors})
   target_compile_options(${target} PRIVATE ${troupe_code_options} $<$<BOOL:${level}>:-${level}>)
-  if(NOT path MATCHES "^(tests|bench)/")  # test_groups.cmake groups the tests.
+  if(NOT path MATCHES "^(tests|bench)/" OR target STREQUAL troupe_load)  # test_groups.cmake groups the tests.
     troupe_choose_units(${target} "${level}")
   endif()
 

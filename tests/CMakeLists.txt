@@ -22,3 +22,4 @@ add_subdirectory(mutants)
 add_subdirectory(integration)
 add_subdirectory(packaging)
 add_subdirectory(released)
+add_subdirectory(order)  # the last, since it names tests of the others

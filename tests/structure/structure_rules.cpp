@@ -201,7 +201,7 @@ violations include_directions(const source_tree& tree) {
   violations found;
   for_each_include(tree, [&](const std::string& path, const include_line& include) {
     const bool is_example = path.starts_with("docs/");  // built by users, outside of this tree
-    if (!include.quoted || is_example) return;
+    if (!include.quoted || is_example || path.starts_with("cmake/precompiled/")) return;
     const auto from = folder_of(path);
     const auto to = folder_of(include.target);
     if (to != "tests" && to != "bench" && !in_product(include.target)) {

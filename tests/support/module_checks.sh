@@ -27,6 +27,12 @@ check_rollouts() { # the full counts of what the tests sample
     TROUPE_ACTIVATIONS=1000 "$root/build/release/bin/rollouts_test" --gtest_filter='a_real_node.*'
 }
 
+check_exports() {
+  configure release TROUPE_BUILD_TESTS
+  build release exports_data_test
+  TROUPE_ALL_PROTOCOLS=1 ctest --test-dir "$root/build/release" --verbose --no-tests=error -R '^all_protocols\.'
+}
+
 check_store() {
   configure release TROUPE_BUILD_TESTS
   build release store_test

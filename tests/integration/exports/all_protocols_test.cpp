@@ -1,9 +1,11 @@
 // Exports a format for every labelled protocol and checks that the real tools read the same fields
-// as the parser. The messages are not in the repository.
+// as the parser. The messages are not in the repository. Without TROUPE_ALL_PROTOCOLS, which
+// `./dev check exports` sets, every fifth protocol is taken.
 
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 
 #include "actors/discovery/pipeline/grammar/grammar.hpp"
@@ -27,7 +29,9 @@ std::vector<export_case> labelled_cases() {
         files.push_back(entry.path());
   std::sort(files.begin(), files.end());
   std::vector<export_case> cases;
-  for (const auto& file : files) {
+  const std::size_t step = std::getenv("TROUPE_ALL_PROTOCOLS") != nullptr ? 1 : 5;
+  for (std::size_t index = 0; index < files.size(); index += step) {
+    const auto& file = files[index];
     const auto group = test::read_labelled(file).traffic;
     const work_context work{quality_mode::accurate, 1, {}};
     export_case test_case{

@@ -1,0 +1,38 @@
+# shellcheck shell=bash
+# The steps of `./dev check` that break the product, or that show what the tests would notice.
+# ./dev reads this file and provides its variables and helpers.
+
+check_swarm() { # a fixed set of seeds; failures are left, shrunk, in build/swarm
+  configure release
+  build release troupe-chaos
+  "$root/build/release/bin/troupe-chaos" swarm --seeds 300 --jobs "$jobs" --output "$root/build/swarm" &&
+    "$root/build/release/bin/troupe-chaos" swarm --services --seeds 1000 &&
+    "$root/build/release/bin/troupe-chaos" cluster --seeds 300
+}
+
+check_planted() { # each bug of the list is planted into a copy of the tree, and has to be found
+  python3 "$root/tests/chaos/planted_bugs.py" --tree "$root" --work "$root/build/planted" --jobs "$jobs"
+}
+
+check_mutants() { # a fixed sample of small changes by rule, all in one build
+  python3 -B "$root/tests/mutants/mutants.py" --tree "$root" --work "$root/build/mutants" --jobs "$jobs" \
+    --count "${TROUPE_MUTANTS:-40}" --seed "${TROUPE_MUTANTS_SEED:-1}" --without-headers --swarm-seeds 20 \
+    --minimum 0.9 &&
+    python3 -B "$root/tests/mutants/mutants.py" --tree "$root" --work "$root/build/mutants" --jobs "$jobs" \
+      --count "${TROUPE_MUTANTS:-200}" --seed "${TROUPE_MUTANTS_SEED:-122701}" --without-headers --swarm-seeds 16 \
+      --only actors/cluster runtime/cluster runtime/store --finders tests,cluster --minimum 0.55
+}
+
+check_live() { # every shipped scenario that can be: about half an hour, for it plays in real time
+  configure release
+  build release troupe-chaos troupe
+  local file name status ok=yes
+  local -A meaning=([0]=PASS [1]=FAIL [2]="only in a simulation" [3]=INCONCLUSIVE)
+  for file in "$root"/chaos/scenarios/*.yaml; do
+    name=$(basename "$file" .yaml) status=0
+    "$root/build/release/bin/troupe-chaos" run "$file" >"$root/build/live.log" 2>&1 || status=$?
+    say "$name: ${meaning[$status]:-exit code $status}"
+    case $status in 0 | 2) ;; *) cat "$root/build/live.log" >&2 && ok=no ;; esac
+  done
+  [[ $ok == yes ]]
+}
