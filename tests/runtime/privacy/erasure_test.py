@@ -171,10 +171,12 @@ def test_nothing_expires_while_a_hold_lacks_a_key_with_postgresql(site):
         use_key(site, name)
         import_findings(site, name)
     site.privacy('hold', HOST, '--reason', 'asked')
+    site.sql('DELETE FROM learning_feedback')  # Each comment names the host, which would hold its finding.
     site.sql('UPDATE learning_findings SET changed_ms = 0')
     assert 'does not cover all keys' in site.run('jobs', 'run', 'retention', code=1)
     use_key(site, 'first')
-    assert '2 held' in site.run('jobs', 'run', 'retention')
+    outcome = site.run('jobs', 'run', 'retention')
+    assert '2 held' in outcome and '4 deleted' in outcome, outcome
 
 
 @installed
