@@ -16,8 +16,8 @@ set(troupe_O0 "tests/")
 set(troupe_arithmetic
   "^actors/(anomalies|explanation|resilience|rollouts|tracing|trees|discovery/pipeline/(classifier|grammar|parser|statistics))")
 # These files are units of their own, with -O3.
-set(troupe_kernels
-  "/pipeline/(grammar/(matrix_product|network|predictor|checksum_screen|crc_algebra)|parser/checksums|classifier/ensemble)\\.cpp$")
+string(JOIN | troupe_kernels "grammar/(matrix_product|network|predictor|checksum_screen|crc_algebra)" parser/checksums
+  classifier/ensemble "ingest/(link_layer|pcap_file)")
 
 # Sets `result` to the level, such as O2, or to nothing if the build type decides.
 function(troupe_optimization_of result path has_actors)
@@ -51,7 +51,7 @@ function(troupe_choose_units target level)
   get_target_property(folder ${target} SOURCE_DIR)
   get_target_property(kernels ${target} SOURCES)
   list(TRANSFORM kernels PREPEND ${folder}/)
-  list(FILTER kernels INCLUDE REGEX ${troupe_kernels})
+  list(FILTER kernels INCLUDE REGEX "/(${troupe_kernels})\\.cpp$")
   set_property(SOURCE ${kernels} TARGET_DIRECTORY ${target} PROPERTY SKIP_UNITY_BUILD_INCLUSION ON)
   if(level STREQUAL O2)
     set_property(SOURCE ${kernels} TARGET_DIRECTORY ${target} PROPERTY COMPILE_OPTIONS -O3)
@@ -85,7 +85,8 @@ endfunction()
 function(troupe_choose_compilation target)
   get_target_property(folder ${target} SOURCE_DIR)
   file(RELATIVE_PATH path ${PROJECT_SOURCE_DIR} ${folder}/${target})
-  troupe_closure(linked ${target})
+  get_property(libraries TARGET ${target} PROPERTY LINK_LIBRARIES)
+  troupe_closure(linked ${libraries})
   set(has_actors FALSE)
   if(CAF::core IN_LIST linked)
     set(has_actors TRUE)

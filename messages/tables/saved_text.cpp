@@ -128,7 +128,12 @@ result<std::string> decode_text(std::string_view bytes) {
   rest = rest.substr(0, rest.find_last_not_of("\0\x1a"sv) + 1);
   std::string text;
   text.reserve(rest.size());
-  while (!rest.empty()) {
+  const auto is_plain = [](char c) { return c != 0 && c != '\r' && c != utf8_mark.front(); };
+  while (true) {
+    const std::string_view plain(rest.begin(), std::ranges::find_if_not(rest, is_plain));
+    text += plain;
+    rest.remove_prefix(plain.size());
+    if (rest.empty()) return text;
     if (rest.front() == 0)
       return error{errc::bad_input,
                    concat({"line ", std::to_string(std::ranges::count(text, '\n') + 1),
@@ -137,7 +142,6 @@ result<std::string> decode_text(std::string_view bytes) {
     if (!is_mark && !rest.starts_with("\r\n")) text += rest.front() == '\r' ? '\n' : rest.front();
     rest.remove_prefix(is_mark ? utf8_mark.size() : 1);
   }
-  return text;
 }
 
 result<std::string> read_file(const std::string& path, std::size_t max_bytes,
