@@ -53,9 +53,12 @@ class reloaded_node {
       task();
       is_done = true;
     });
-    for (world_.settle(); !is_done; world_.settle())
+    world_.settle();
+    while (!is_done) {
       if (!world_.step(time_point::max()))
         throw std::runtime_error("a task of the node never ends");
+      world_.settle();
+    }
   }
 
   /// Sends a request whose handler does not have to wait.

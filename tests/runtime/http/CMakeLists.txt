@@ -6,3 +6,6 @@ troupe_test(http_rules_test
 troupe_test(http_server_test SOURCES http_server_test.cpp LIBRARIES troupe_http)
 # It replaces operator new, so it is a program of its own.
 troupe_test(http_memory_test SOURCES memory_test.cpp LIBRARIES troupe_http)
+if(TROUPE_SANITIZE STREQUAL thread)  # The test has an operator new of its own, and so has this part of clang's sanitizer.
+  target_link_options(http_memory_test PRIVATE $<$<CXX_COMPILER_ID:Clang>:-fno-sanitize-link-c++-runtime>)
+endif()
