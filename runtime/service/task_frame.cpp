@@ -2,6 +2,7 @@
 #include <troupe/task_frame.hpp>
 
 #include <algorithm>
+#include <atomic>
 #include <utility>
 
 namespace troupe::detail {
@@ -39,6 +40,52 @@ struct sleep_triggers {
   std::stop_callback<std::function<void()>> cancellation;
 };
 
+/// Resumes the frame at `end`. A cancellation or an earlier deadline interrupts it.
+void wait_until(time_point end, const std::shared_ptr<suspension::state>& wait,
+                const char* late_reason) {
+  const call_context& context = wait->frame->context();
+  const std::uint64_t key = context.open_request_key();
+  const auto ring = [wait, late_reason, is_late = end >= context.deadline()](call_context&) {
+    if (is_late) return interrupt(*wait, errc::deadline_exceeded, late_reason);
+    if (auto* sleeper = std::exchange(wait->frame, nullptr)) sleeper->resume();
+  };
+  const auto cancel = [wait, scope = context.scope(), key] {
+    scope->post(key, [wait] { interrupt(*wait, errc::cancelled, "the call was cancelled"); });
+  };
+  const auto id = context.scope()->start_timer(
+      {.due = std::min(end, context.deadline()), .open_request_key = key, .call = ring});
+  wait->cleanup = std::make_shared<sleep_triggers>(worker_timer(context.scope(), id),
+                                                   context.attributes().cancel, cancel);
+}
+
+/// The result may be called once, on any thread.
+std::function<void(any_result)> resumer_of(std::shared_ptr<suspension::state> wait) {
+  const call_context& context = wait->frame->context();
+  return [wait = std::move(wait), scope = context.scope(),
+          key = context.open_request_key()](any_result response) mutable {
+    scope->post(key, [wait = std::move(wait), response = std::move(response)]() mutable {
+      wait->response = std::move(response);
+      if (auto* caller = std::exchange(wait->frame, nullptr)) caller->resume();
+    });
+  };
+}
+
+class callback_response final : public late_response {
+ public:
+  explicit callback_response(std::function<void(any_result)> resume) : resume_(std::move(resume)) {}
+  ~callback_response() override {
+    if (!delivered_) resume_(error{errc::unavailable, "the callback was dropped without a call"});
+  }
+
+  void deliver(any_result response) override {
+    if (!delivered_.exchange(true)) resume_(std::move(response));
+  }
+
+ private:
+  std::function<void(any_result)> resume_;
+  std::atomic<bool> delivered_ = false;
+};
+
 }  // namespace
 
 bool task_frame::start(const call_context& inherited, std::function<void()> on_end) {
@@ -74,35 +121,22 @@ void task_frame::interrupt(error reason) {
 
 void awaited_sleep::begin(task_frame& frame) {
   state_ = std::make_shared<state>(state{.frame = &frame});
-  const call_context& context = frame.context();
-  const std::uint64_t key = context.open_request_key();
-  const time_point end = context.now() + std::max(time_, duration{1});
-  const auto ring = [wait = state_, is_late = end >= context.deadline()](call_context&) {
-    if (is_late) return interrupt(*wait, errc::deadline_exceeded, "the deadline ended a sleep");
-    if (auto* sleeper = std::exchange(wait->frame, nullptr)) sleeper->resume();
-  };
-  const auto cancel = [wait = state_, scope = context.scope(), key] {
-    scope->post(key, [wait] { interrupt(*wait, errc::cancelled, "the call was cancelled"); });
-  };
-  const auto id = context.scope()->start_timer(
-      {.due = std::min(end, context.deadline()), .open_request_key = key, .call = ring});
-  state_->cleanup = std::make_shared<sleep_triggers>(worker_timer(context.scope(), id),
-                                                     context.attributes().cancel, cancel);
+  wait_until(frame.context().now() + std::max(time_, duration{1}), state_,
+             "the deadline ended a sleep");
 }
 
 void awaited_call::begin(task_frame& frame) {
   state_ = std::make_shared<state>(state{.frame = &frame});
+  client_->send(nested_request(std::move(request_), frame.context(), attributes_),
+                resumer_of(state_));
+}
+
+void awaited_reply::begin(task_frame& frame) {
+  state_ = std::make_shared<state>(state{.frame = &frame});
   const call_context& context = frame.context();
-  client_->send(nested_request(std::move(request_), context, attributes_),
-                [wait = state_, scope = context.scope(),
-                 key = context.open_request_key()](any_result response) mutable {
-                  scope->post(key,
-                              [wait = std::move(wait), response = std::move(response)]() mutable {
-                                wait->response = std::move(response);
-                                if (auto* caller = std::exchange(wait->frame, nullptr))
-                                  caller->resume();
-                              });
-                });
+  wait_until(time_point::max(), state_, "no callback before the deadline");
+  if (!context.cancelled() && context.now() < context.deadline())
+    start_(std::make_shared<callback_response>(resumer_of(state_)));
 }
 
 bool task_join::begin(task_frame& parent) {

@@ -136,6 +136,23 @@ class awaited_call : public suspension {
   shared_attributes attributes_;
 };
 
+/// Waits until another library responds. `start` hands it the means.
+class awaited_reply : public suspension {
+ public:
+  explicit awaited_reply(std::function<void(std::shared_ptr<late_response>)> start)
+      : start_(std::move(start)) {}
+  template <class Promise>
+  void await_suspend(std::coroutine_handle<Promise> awaiting) {
+    begin(awaiting.promise());
+  }
+  any_result await_resume() { return std::move(state_->response).value(); }
+
+ private:
+  void begin(task_frame& frame);
+
+  std::function<void(std::shared_ptr<late_response>)> start_;
+};
+
 /// Waits for several tasks: until all have ended, one has thrown, or one has won the race.
 class task_join : public awaitable {
  public:

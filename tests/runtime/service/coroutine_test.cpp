@@ -1,4 +1,5 @@
 #include <troupe/blocking_pool.hpp>
+#include <troupe/foreign_tasks.hpp>
 #include <troupe/task.hpp>
 
 #include "tests/runtime/service/virtual_node.hpp"
@@ -89,6 +90,65 @@ TEST_F(a_coroutine, sleeps_for_its_time_and_ends_where_the_deadline_finds_it) {
   EXPECT_TRUE(endless->starts_with("deadline_exceeded")) << *endless;
   EXPECT_EQ(rounds, 5);
   EXPECT_EQ(frames_, 0);
+}
+
+TEST_F(a_coroutine, awaits_a_callback_until_it_is_called_dropped_cancelled_or_late) {
+  std::vector<troupe::reply<int>> callbacks;
+  const auto start = [&](const troupe::reply<int>& done) { callbacks.push_back(done); };
+  const auto outer = add([&](const int& /*value*/) -> task<int> {
+    const frame_mark mark(frames_);
+    co_return co_await from_callback<int>(start).within(1s);
+  });
+  std::stop_source source;
+  const auto called = send(outer, 0);
+  const auto late = send(outer, 0);
+  const auto cancelled = send(outer.with_attributes({.cancel = source.get_token()}), 0);
+  const auto dropped = send(outer, 0);
+  callbacks.at(0)(7);
+  callbacks.at(0)(8);
+  callbacks.pop_back();
+  source.request_stop();
+  advance(1s - 1ns);
+  EXPECT_EQ(*called + " " + *late, "7 open");
+  EXPECT_EQ(*dropped, "unavailable: the callback was dropped without a call");
+  EXPECT_EQ(*cancelled, "cancelled: the call was cancelled");
+  EXPECT_EQ(frames_, 1);
+  advance(1ns);
+  for (const auto& done : callbacks) done(9);
+  settle();
+  EXPECT_EQ(*late, "deadline_exceeded: no callback before the deadline");
+  EXPECT_EQ(frames_, 0);
+}
+
+struct foreign_number {
+  [[nodiscard]] bool await_ready() const { return text == "0"; }
+  void await_suspend(std::coroutine_handle<> handle) const { waiting->push_back(handle); }
+  [[nodiscard]] int await_resume() const { return std::stoi(text); }
+
+  std::string text;
+  std::vector<std::coroutine_handle<>>* waiting;
+};
+
+TEST_F(a_coroutine, awaits_a_foreign_object_that_may_throw_or_outlive_it) {
+  std::vector<std::coroutine_handle<>> waiting;
+  const auto outer = add([&](const int& value) -> task<int> {
+    const foreign_number number{value < 0 ? std::string(99, 'x') : std::to_string(value), &waiting};
+    try {
+      co_return co_await from_awaitable<int>(number);
+    } catch (const std::invalid_argument&) {
+      co_return -100;
+    }
+  });
+  EXPECT_EQ(*send(outer, 0), "0");
+  const auto good = send(outer, 5);
+  const auto thrown = send(outer, -1);
+  const auto late = send(outer, -1, 1s);
+  advance(2s);
+  ASSERT_EQ(waiting.size(), 3U);
+  for (const auto handle : waiting) handle.resume();
+  settle();
+  EXPECT_EQ(*good + " " + *thrown, "5 -100");
+  EXPECT_TRUE(late->starts_with("deadline_exceeded")) << *late;
 }
 
 TEST_F(a_coroutine, waits_for_all_calls_at_once) {
