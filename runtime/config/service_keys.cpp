@@ -79,6 +79,8 @@ std::vector<service_key> make_keys() {
       key("deadline", slot_of<&o::deadline>, time, 1, hour, "for requests that name none"),
       key("hang_time", slot_of<&o::hang_time>, time, 0, year,
           "a blocking worker is replaced this long after its deadline; 0: never"),
+      key("start_time", slot_of<&o::start_time>, time, 0, hour,
+          "for the constructors of blocking workers, while the node is not ready; 0: 10s"),
       key("objective.latency", slot_in<&o::objective, &service_objective::latency>, time, 0, hour,
           "promised response time; 0: there is no objective"),
       key("objective.target", slot_in<&o::objective, &service_objective::target>, count, 0.01,

@@ -1,7 +1,7 @@
 # The HTTP server. troupe_http_rules contains its decisions, which need no socket and no thread.
 troupe_library(troupe_http_rules
   SOURCES http_api.cpp http_rules.cpp tokens.cpp access_policy.cpp request_reader.cpp responses.cpp route_table.cpp
-          openapi.cpp connection.cpp connection_table.cpp server_state.cpp
+          path_pattern.cpp openapi.cpp connection.cpp connection_table.cpp server_state.cpp
   LIBRARIES troupe_telemetry OpenSSL::Crypto ZLIB::ZLIB nlohmann_json::nlohmann_json $<BUILD_INTERFACE:Boost::headers>)
 troupe_library(troupe_http
   SOURCES client_socket.cpp handler_runner.cpp http_server.cpp server_config.cpp

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "runtime/http/http_rules.hpp"
+#include "runtime/http/path_pattern.hpp"
 #include "runtime/http/responses.hpp"
 #include "runtime/telemetry/trace_state.hpp"
 #include "runtime/telemetry/tracer.hpp"
@@ -202,6 +203,8 @@ void connection::dispatch(time_point now) {
   request.user = summary().user;
   request.attributes = std::move(request_->attributes);
   request.stop = request_->stop.get_token();
+  if (route->cancels_calls) request.attributes.cancel = request.stop;
+  request.path_parameters = match_path(route->path, request.path).value();
   enter(phase::handling, now);
   server_.io.execute(id_, route, std::move(request));
   // Only by reading does the server learn that the client has left. One that has announced the end of the

@@ -93,6 +93,8 @@ class handler_runner::exchange final : public detail::http_exchange,
   void respond(http_response response) override {
     if (has_response_.exchange(true)) return;
     if (const auto defect = check_response(response)) return fail(defect.text);
+    if (const std::string& reason = response.hidden_reason; !reason.empty())
+      log_.warn("http_call_failed", {{"path", route_->path}, {"reason", reason}}, ids_);
     if (!compresses_ || !is_compressible(response)) return deliver(std::move(response));
     resume([this, response = std::move(response)]() mutable {
       compress(response);

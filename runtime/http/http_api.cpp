@@ -21,6 +21,13 @@ std::optional<std::string_view> http_request::parameter(std::string_view name) c
   return std::nullopt;
 }
 
+std::optional<std::string_view> http_request::path_parameter(std::string_view name) const {
+  for (const auto& [key, value] : path_parameters) {
+    if (key == name) return value;
+  }
+  return std::nullopt;
+}
+
 int http_status_of(errc code) noexcept {
   switch (code) {
     case errc::none: return 200;
@@ -52,14 +59,16 @@ int http_status_of(errc code) noexcept {
 }
 
 http_response error_response(const error& error) {
+  const bool is_hidden = error.code == errc::crashed || error.code == errc::poisoned;
   std::string json = R"({"error":{"code":)";
   telemetry::append_json(json, to_string(error.code));
   json += ",\"what\":";
-  telemetry::append_json(json, error.text);
+  telemetry::append_json(json, is_hidden ? "the handler has failed; the log says why" : error.text);
   json += "}}\n";
   return {.status = http_status_of(error.code),
           .body = std::move(json),
-          .retry_after = error.retry_after};
+          .retry_after = error.retry_after,
+          .hidden_reason = is_hidden ? error.text : ""};
 }
 
 std::string_view to_string(http_access access) noexcept {

@@ -23,11 +23,13 @@ std::optional<std::uint64_t> parse_lower_hex(std::string_view text) {
   return parse_number<std::uint64_t>(text, 16);
 }
 
-std::optional<std::string> decode_form_text(std::string_view text) {
+}  // namespace
+
+std::optional<std::string> percent_decoded(std::string_view text, char for_plus) {
   std::string decoded;
   for (std::size_t offset = 0; offset < text.size(); ++offset) {
     if (text[offset] != '%') {
-      decoded += text[offset] == '+' ? ' ' : text[offset];
+      decoded += text[offset] == '+' ? for_plus : text[offset];
       continue;
     }
     const auto code = text.size() - offset > 2
@@ -40,8 +42,6 @@ std::optional<std::string> decode_form_text(std::string_view text) {
   return decoded;
 }
 
-}  // namespace
-
 std::optional<http_fields> parse_query(std::string_view query) {
   http_fields parameters;
   while (!query.empty()) {
@@ -49,8 +49,8 @@ std::optional<http_fields> parse_query(std::string_view query) {
     query.remove_prefix(std::min(query.size(), part.size() + 1));
     if (part.empty()) continue;
     const auto split = std::min(part.find('='), part.size());
-    auto name = decode_form_text(part.substr(0, split));
-    auto value = decode_form_text(part.substr(std::min(split + 1, part.size())));
+    auto name = percent_decoded(part.substr(0, split), ' ');
+    auto value = percent_decoded(part.substr(std::min(split + 1, part.size())), ' ');
     if (!name || !value) return std::nullopt;
     parameters.emplace_back(std::move(*name), std::move(*value));
   }

@@ -13,6 +13,9 @@ namespace troupe::http {
 
 // Reads and writes the small texts of HTTP: queries, ids, addresses and secrets.
 
+/// Returns `nullopt` if a percent sign lacks its two digits.
+[[nodiscard]] std::optional<std::string> percent_decoded(std::string_view text, char for_plus);
+
 /// Decodes the parameters of a query string (application/x-www-form-urlencoded). Returns `nullopt`
 /// if a percent sign is not followed by two hexadecimal digits.
 [[nodiscard]] std::optional<http_fields> parse_query(std::string_view query);

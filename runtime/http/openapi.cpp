@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <cctype>
 
+#include "runtime/http/path_pattern.hpp"
+
 namespace troupe::http {
 namespace {
 
@@ -61,8 +63,7 @@ json operation_of(const http_route& route) {
            {"x-access", to_string(route.access)}};
   for (const auto& parameter : route.parameters)
     out["parameters"].push_back(parameter_of(parameter));
-  if (const std::string_view fixed = fixed_part_of(route.path); fixed != route.path) {
-    const auto name = route.path.substr(fixed.size() + 1, route.path.size() - fixed.size() - 2);
+  for (const auto& [name, part] : match_path(route.path, route.path).value_or(http_fields{})) {
     out["parameters"].push_back(
         {{"name", name}, {"in", "path"}, {"required", true}, {"schema", {{"type", "string"}}}});
   }

@@ -9,12 +9,6 @@
 
 namespace troupe::http {
 
-/// "/flags/" for the path "/flags/{key}", and any other path as it is.
-[[nodiscard]] inline std::string_view fixed_part_of(std::string_view path) {
-  const std::size_t last = path.rfind('/') + 1;
-  return path.ends_with('}') && path[last] == '{' ? path.substr(0, last) : path;
-}
-
 /// Describes the routes as an OpenAPI 3.1 document in JSON. Each must have passed `check_schemas`.
 [[nodiscard]] std::string openapi_document(
     std::span<const std::shared_ptr<const http_route>> routes, std::string_view version);

@@ -107,6 +107,14 @@ result<duration> allowed_time(const http_request& request, duration max_time) {
   return std::min<duration>(std::chrono::milliseconds(milliseconds), max_time);
 }
 
+std::shared_ptr<detail::service_client> client_for(const detail::protobuf_service& target,
+                                                   const http_request& request) {
+  if (!target.client_of_key || target.is_missing) return target.client;
+  if (request.path_parameters.size() != 1)
+    throw std::logic_error("the path of a keyed_route needs exactly one part such as {key}");
+  return target.client_of_key(request.path_parameters.front().second);
+}
+
 void call_service(const detail::protobuf_service& target, duration max_time,
                   const http_request& request, const http_responder& respond) {
   const auto content_type = request.header("Content-Type").value_or("");
@@ -131,17 +139,17 @@ void call_service(const detail::protobuf_service& target, duration max_time,
       response.headers.emplace_back("Troupe-Version", receipt->version);
     return response;
   };
-  target.client->send(
-      {.content = target.take_request(*message),
-       .deadline = deadline,
-       .id = request.id,
-       .trace = request.trace,
-       .attributes = detail::merged(target.attributes, attributes)},
-      [respond, is_json, labelled,
-       view = target.view_response](const detail::any_result& response) {
-        if (!response) return respond(labelled(error_response(response.error())));
-        respond.resume([=] { respond(labelled(encode(view(*response), is_json))); });
-      });
+  const auto client = client_for(target, request);
+  client->send({.content = target.take_request(*message),
+                .deadline = deadline,
+                .id = request.id,
+                .trace = request.trace,
+                .attributes = detail::merged(target.attributes, attributes)},
+               [respond, is_json, labelled,
+                view = target.view_response](const detail::any_result& response) {
+                 if (!response) return respond(labelled(error_response(response.error())));
+                 respond.resume([=] { respond(labelled(encode(view(*response), is_json))); });
+               });
 }
 
 }  // namespace
@@ -158,7 +166,7 @@ http_route detail::protobuf_route(const std::string& name, const protobuf_servic
   auto schemas = json_schemas_of(request_type);
   add_schemas(*target.response_type, schemas);
   return {.method = "POST",
-          .path = "/v1/services/" + name,
+          .path = concat({"/v1/services/", name, target.client_of_key ? "/{key}" : ""}),
           .name = "services/" + name,
           .description = concat({"Calls the service ", name, "."}),
           .parameters = {{.name = "deadline_ms",
@@ -168,7 +176,9 @@ http_route detail::protobuf_route(const std::string& name, const protobuf_servic
           .response_body = {{json_type, target.response_type->full_name()}, {binary_type}},
           .schemas = std::move(schemas),
           .handler = std::bind_front(call_service, target, max_time),
-          .on_overload = [client = target.client] { client->count_rejection(); }};
+          .on_overload = [client = target.client] { client->count_rejection(); },
+          .awaits_services = target.is_missing,
+          .cancels_calls = true};
 }
 
 }  // namespace troupe

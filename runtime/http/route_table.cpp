@@ -4,26 +4,18 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <set>
 
 #include "runtime/http/openapi.hpp"
+#include "runtime/http/path_pattern.hpp"
 #include "runtime/http/responses.hpp"
 
 namespace troupe::http {
 namespace {
 
-// Other characters would need percent-encoding (RFC 3986, section 2.3).
-bool is_path_character(char c) {
-  return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
-         std::string_view("/-._~").find(c) != std::string_view::npos;
-}
-
 bool matches(const http_route& route, std::string_view path) {
-  if (!route.path.ends_with('}')) return route.path == path;
-  const std::string_view fixed = fixed_part_of(route.path);
-  return path.size() > fixed.size() && path.starts_with(fixed) &&
-         path.find('/', fixed.size()) == std::string_view::npos;
+  if (route.path.find('{') == std::string::npos) return route.path == path;
+  return match_path(route.path, path).has_value();
 }
 
 std::string parameter_names(const http_route& route) {
@@ -38,9 +30,9 @@ std::string defect_of(const http_route& route) {
   if (std::ranges::find(methods, route.method) == methods.end()) {
     return "the method must be one of " + join(methods, ", ");
   }
-  if (!route.path.starts_with('/') ||
-      !std::ranges::all_of(fixed_part_of(route.path), is_path_character)) {
-    return "a path begins with / and consists of letters, digits and /-._~";
+  if (!is_path_pattern(route.path)) {
+    return "a path begins with / and consists of letters, digits and /-._~, and of different parts "
+           "such as /{id}";
   }
   if (route.name.empty() || !route.handler) return "it needs a name and a handler";
   if (route.max_time <= duration{0}) return "max_time must be above 0";

@@ -11,6 +11,7 @@
 #include "runtime/node/health.hpp"
 #include "runtime/node/node_metrics.hpp"
 #include "runtime/node/node_routes.hpp"
+#include "runtime/node/scheduler.hpp"
 #include "runtime/node/sla_branch.hpp"
 #include "runtime/node/watchdog.hpp"
 #include "runtime/page/page_routes.hpp"
@@ -92,7 +93,10 @@ node_core::node_core(options settings, const std::vector<module_factory>& module
   // Actors refer to their metrics without owning the registry.
   tree_.keep_for_actors(telemetry_.metrics);
   parts_.is_simulated = hooks.simulated.has_value();
-  if (!hooks.simulated) parts_.watch = std::make_shared<watchdog>(telemetry_.log);
+  if (!hooks.simulated) {
+    parts_.watch = std::make_shared<watchdog>(
+        telemetry_.log, std::bind_front(run_on_pool, std::ref(tree_.system())));
+  }
   parts_.traces = std::make_shared<tracer>(
       tree_.clock(), hooks.simulated ? hooks.simulated->boot : tree_.new_seed(),
       tracing::resource{.program = "troupe", .node = parts_.settings.node.name});
@@ -141,6 +145,7 @@ void node_core::start(tree_hooks hooks) {
   if (auto* services = find_module_if_present<group>(modules_)) {
     for (auto* module : by_start_) module->add_services(*services);
   }
+  renew_routes();
   has_started_ = true;
   telemetry_.log.info("node_ready", {{"name", parts_.settings.node.name}});
 }
@@ -173,6 +178,7 @@ void node_core::start_http() {
   for (std::size_t position = 0; position < by_start_.size(); ++position) {
     const auto& declaration = factories_[plan_.start_order[position]].declaration;
     for (auto& route : by_start_[position]->routes()) {
+      if (route.awaits_services) make_renewable(route, position);
       if (declaration && route.handler) route.handler = once_started(std::move(route.handler));
       try {
         add_route(std::move(route));
@@ -185,12 +191,34 @@ void node_core::start_http() {
   http_.start(parts_.settings.http, parts_.traces);
 }
 
+// The server reads the latest route only once the node has started.
+void node_core::make_renewable(http_route& route, std::size_t position) {
+  const auto latest = renewable_routes_[position].emplace_back(std::make_shared<http_route>(route));
+  route.handler = once_started([latest](http_request request, http_responder respond) {
+    latest->handler(std::move(request), std::move(respond));
+  });
+  route.on_overload = [this, latest] {
+    if (has_started_ && latest->on_overload) latest->on_overload();
+  };
+}
+
+void node_core::renew_routes() {
+  for (const auto& [position, routes] : std::exchange(renewable_routes_, {})) {
+    for (const http_route& renewed : by_start_[position]->routes()) {
+      for (const auto& route : routes)
+        if (route->method == renewed.method && route->path == renewed.path) *route = renewed;
+    }
+  }
+}
+
 http_handler node_core::once_started(http_handler handler) const {
   return [this, handler = std::move(handler)](http_request request, http_responder respond) {
     if (!has_started_) return respond(error_response(still_starting()));
     handler(std::move(request), std::move(respond));
   };
 }
+
+bool node_core::is_stalled() const noexcept { return parts_.watch && parts_.watch->is_stalled(); }
 
 bool node_core::live() const noexcept {
   return tree_.lifecycle().live() &&
@@ -201,6 +229,7 @@ error node_core::check_readiness() const {
   if (is_draining_) return {errc::stopping, "the node is stopping"};
   if (const auto permit = tree_.lifecycle().enter(); !permit) return permit.error();
   if (!has_started_) return still_starting();
+  if (is_stalled()) return {errc::unavailable, watchdog::stall_reason};
   for (const auto& module : modules_) {
     if (auto reason = module->check_readiness()) return reason;
   }
@@ -280,6 +309,7 @@ result<reload_report> node_core::apply(const options& wanted) {
 }
 
 std::vector<component_health> node_core::health_report() const {
+  if (is_stalled()) return {{"threads", health::unhealthy, watchdog::stall_reason}};
   auto report = evaluate_node({.tree = snapshot(),
                                .ready = ready(),
                                .live = tree_.lifecycle().live(),

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -40,6 +41,8 @@ class node_core {
 
   [[nodiscard]] bool ready() const noexcept { return tree_.lifecycle().ready(); }
   [[nodiscard]] bool live() const noexcept;
+  /// See `watchdog::is_stalled`.
+  [[nodiscard]] bool is_stalled() const noexcept;
   /// Returns why clients should not send requests to this node, if there is a reason. Never blocks.
   [[nodiscard]] error check_readiness() const;
   [[nodiscard]] std::uint64_t open_requests() const;
@@ -84,6 +87,8 @@ class node_core {
   void construct_modules();
   void start(tree_hooks hooks);
   void start_http();
+  void make_renewable(http_route& route, std::size_t position);
+  void renew_routes();
   void start_tree(tree_hooks hooks);
   [[nodiscard]] http_handler once_started(http_handler handler) const;
   void end();
@@ -97,6 +102,8 @@ class node_core {
   mutable supervision_counters supervision_;
   module_list modules_;                 // in the order of their stop
   std::vector<node_module*> by_start_;  // the same in the order of their start
+  // See `http_route::awaits_services`. The keys are positions in `by_start_`.
+  std::map<std::size_t, std::vector<std::shared_ptr<http_route>>> renewable_routes_;
   const node_context context_{.parts = parts_,
                               .tree = tree_,
                               .modules = &modules_,

@@ -12,6 +12,7 @@
 #include "runtime/node/health.hpp"
 #include "runtime/node/node_core.hpp"
 #include "runtime/node/process_identity.hpp"
+#include "runtime/node/watchdog.hpp"
 #include "runtime/sla_report/status_json.hpp"
 #include "runtime/telemetry/open_metrics.hpp"
 #include "runtime/telemetry/tracer.hpp"
@@ -32,6 +33,7 @@ http_response json_response(const json& body) {
 }
 
 http_response liveness(node_core& node, const http_request&) {
+  if (node.is_stalled()) return error_response({errc::unavailable, watchdog::stall_reason});
   if (node.live()) return {.body = "{\"status\":\"live\"}\n"};
   if (node.tree().lifecycle().live())
     return error_response({errc::unavailable, "too many threads of workers hang"});
@@ -71,7 +73,8 @@ json held_json(const held_by_path& actors) {
 
 http_response health_page(node_core& node, const http_request& request) {
   const auto components = node.health_report();
-  const health_scores scores = score_health(components, node.objectives());
+  const health_scores scores = node.is_stalled() ? score_health(components, {})
+                                                 : score_health(components, node.objectives());
   const auto rounded = [](double score) { return std::round(score * 1000) / 1000; };
   json body{{"node", node.parts().settings.node.name},
             {"status", to_string(overall(components))},

@@ -112,9 +112,12 @@ void mark_thread_as_links(caf::actor_system& system) noexcept {
 
 void run_off_links(std::function<void()> function) {
   if (system_of_links == nullptr) return function();
+  run_on_pool(*system_of_links, std::move(function));
+}
+
+void run_on_pool(caf::actor_system& system, std::function<void()> function) {
   // The scheduler takes over the reference.
-  system_of_links->scheduler().enqueue(
-      caf::make_counted<function_job>(std::move(function)).release());
+  system.scheduler().enqueue(caf::make_counted<function_job>(std::move(function)).release());
 }
 
 }  // namespace troupe::detail

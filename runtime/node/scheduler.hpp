@@ -24,4 +24,7 @@ void mark_thread_as_links(caf::actor_system& system) noexcept;
 /// not throw.
 void run_off_links(std::function<void()> function);
 
+/// Calls the function exactly once, on the pool. It must not throw.
+void run_on_pool(caf::actor_system& system, std::function<void()> function);
+
 }  // namespace troupe::detail

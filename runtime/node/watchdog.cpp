@@ -67,7 +67,21 @@ void watchdog::add_worker(const std::shared_ptr<const worker_activity>& added) {
   new_workers_.push_back({added});
 }
 
+// A probe also finds threads that a callback or an actor of the program holds.
+void watchdog::check_pool(time_point now) {
+  constexpr duration probe_pause = std::chrono::seconds(1);
+  const bool is_waiting = *is_probe_waiting_;
+  const bool stalls = is_waiting && now - probe_sent_ >= stall_time;
+  if (!is_stalled_.exchange(stalls) && stalls)
+    log_.error("node_stalled", {{"reason", stall_reason}});
+  if (is_waiting || now - probe_sent_ < probe_pause) return;
+  probe_sent_ = now;
+  *is_probe_waiting_ = true;
+  pool_([flag = is_probe_waiting_] { *flag = false; });
+}
+
 time_point watchdog::check(time_point now) {
+  if (pool_) check_pool(now);
   const duration grace = check_workers(now) ? held_grace : period;
   const time_point next_deadline =
       end_calls(now - grace, {errc::deadline_exceeded,

@@ -43,8 +43,14 @@ class watchdog {
   static constexpr duration held_grace = std::chrono::milliseconds(10);
   /// and else after this time. A handler that runs this long is named in the log.
   static constexpr duration period = std::chrono::milliseconds(100);
+  static constexpr duration stall_time = std::chrono::seconds(20);
+  static constexpr const char* stall_reason = "all shared threads have been held for 20 s";
 
-  explicit watchdog(logger log) : log_(std::move(log)) {}
+  using executor = std::function<void(std::function<void()>)>;
+
+  /// `pool` runs a function on a shared thread. It is not used after `stop`.
+  explicit watchdog(logger log, executor pool = {})
+      : log_(std::move(log)), pool_(std::move(pool)) {}
   ~watchdog() { stop(); }
   watchdog(const watchdog&) = delete;
   watchdog& operator=(const watchdog&) = delete;
@@ -65,6 +71,8 @@ class watchdog {
   /// Does what is due, and returns when to call it again. Only one thread calls it.
   time_point check(time_point now);
 
+  /// Whether a job has waited `stall_time` for a shared thread, and still waits.
+  [[nodiscard]] bool is_stalled() const noexcept { return is_stalled_; }
   /// The threads that were given up, or would have been, and have not come back.
   [[nodiscard]] std::uint32_t hung_threads() const noexcept { return hung_threads_; }
   [[nodiscard]] std::uint64_t workers_given_up() const noexcept { return workers_given_up_; }
@@ -83,6 +91,7 @@ class watchdog {
   };
 
   void run();
+  void check_pool(time_point now);
   /// Returns whether a handler holds a shared thread.
   [[nodiscard]] bool check_workers(time_point now);
   [[nodiscard]] bool holds_thread(watched_worker& worker, const worker_activity& activity,
@@ -92,6 +101,7 @@ class watchdog {
   time_point end_calls(time_point latest_deadline, const error& reason);
 
   const logger log_;
+  const executor pool_;
   std::mutex lock_;
   std::condition_variable changed_;
   std::vector<open_call> calls_;
@@ -102,6 +112,10 @@ class watchdog {
   std::thread thread_;
 
   std::vector<watched_worker> workers_;  // only `check` uses them
+  time_point probe_sent_ = {};
+  const std::shared_ptr<std::atomic<bool>> is_probe_waiting_ =
+      std::make_shared<std::atomic<bool>>();
+  std::atomic<bool> is_stalled_ = false;
   std::atomic<std::uint32_t> hung_threads_ = 0;
   std::atomic<std::uint64_t> workers_given_up_ = 0;
 };

@@ -91,12 +91,13 @@ void version_table::member_removed(const std::string& path) {
 void version_table::add_version(const std::string& path, detail::service_definition definition) {
   const std::string name = name_of(path);
   const std::string version = definition.options.version.value_or("");
+  duration own_start_time{0};
   wait_for_removal(name, version);
   with_service(name, [&](versioned_service& versions) {
-    versions.add(std::move(definition));
+    own_start_time = std::min<duration>(versions.add(std::move(definition)), 1h);
     has_versions_of_program_ = true;
   });
-  wait_for_branches(name);
+  wait_for_branches(name, own_start_time);
   const std::lock_guard hold(lock_);
   versioned_service& versions = row_of(name).versions;
   const version_report outcome = versions.report().versions.at(version);
@@ -145,14 +146,15 @@ void version_table::with_service(const std::string& name,
   use(row_of(name).versions);
 }
 
-void version_table::wait_for_branches(const std::string& name) {
+void version_table::wait_for_branches(const std::string& name, duration min_time) {
+  const duration max_time = std::max<duration>(start_time + 1s, min_time);
   for (bool is_on_time = true; is_on_time;) {
     std::shared_ptr<detail::start_outcome> awaited;
     with_service(name, [&](const versioned_service& versions) {
       apply_locked();
       awaited = versions.awaited();
     });
-    is_on_time = awaited && detail::wait_for(*host_, *awaited, host_->now() + start_time + 1s);
+    is_on_time = awaited && detail::wait_for(*host_, *awaited, host_->now() + max_time);
   }
 }
 

@@ -62,7 +62,7 @@ class version_table final : public detail::version_keeper {
   /// Calls `use` under the lock. Throws std::invalid_argument if there is no such service.
   void with_service(const std::string& name, const std::function<void(versioned_service&)>& use);
   /// Blocks until no branch of the service starts any more, for some seconds at most.
-  void wait_for_branches(const std::string& name);
+  void wait_for_branches(const std::string& name, duration min_time = {});
 
   void set_state(known_state state);
   [[nodiscard]] known_state state() const;

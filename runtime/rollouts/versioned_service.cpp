@@ -121,7 +121,7 @@ service_definition versioned_service::completed(service_definition definition) c
   return definition;
 }
 
-void versioned_service::add(service_definition definition) {
+duration versioned_service::add(service_definition definition) {
   const std::string version = definition.options.version.value_or("");
   if (!is_version_name(version))
     throw std::invalid_argument(concat({"'", version, "' cannot be a version: ", plain_name_rule}));
@@ -129,6 +129,7 @@ void versioned_service::add(service_definition definition) {
   begin_use();
   if (!versions_.try_emplace(version, entry{completed(std::move(definition))}).second)
     throw std::invalid_argument(concat({"'", deps_.name, "' has a version ", version, " already"}));
+  return versions_.at(version).definition.value().options.start_time;
 }
 
 void versioned_service::remove(const std::string& version, const plan& current) {

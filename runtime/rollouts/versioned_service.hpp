@@ -49,8 +49,8 @@ class versioned_service {
   void begin_use();
   [[nodiscard]] bool is_in_use() const noexcept { return is_in_use_; }
 
-  /// These two throw std::invalid_argument, see `group`.
-  void add(detail::service_definition definition);
+  /// These two throw std::invalid_argument, see `group`. `add` returns the version's `start_time`.
+  duration add(detail::service_definition definition);
   void remove(const std::string& version, const plan& current);
   [[nodiscard]] bool is_ending(const std::string& version) const {
     return versions_.contains(version) && versions_.at(version).is_removed;

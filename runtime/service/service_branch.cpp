@@ -160,6 +160,10 @@ error check(const service_options& options) {
   if (options.deadline <= duration{0}) return reject("deadline: more than 0");
   if (options.hang_time < duration{0} || options.hang_time > std::chrono::years(1))
     return reject("hang_time: 0 to one year");
+  if (options.start_time < duration{0} || options.start_time > std::chrono::hours(1))
+    return reject("start_time: 0 to one hour");
+  if (options.start_time > duration{0} && !options.blocking)
+    return reject("start_time: only with blocking, since other workers start on a shared thread");
   const auto& objective = options.objective;
   if (objective.latency < duration{0}) return reject("objective.latency: not negative");
   if (!(objective.target > 0 && objective.target < 1)) {

@@ -277,6 +277,9 @@ any_result hosted_client::call(outgoing_request request) {
   return error{errc::deadline_exceeded, "no response before the deadline: the node is stuck"};
 }
 
-std::shared_ptr<service_client> missing_service() { return std::make_shared<missing_client>(); }
+std::shared_ptr<service_client> missing_service() {
+  static const auto client = std::make_shared<missing_client>();
+  return client;
+}
 
 }  // namespace troupe::detail

@@ -21,6 +21,10 @@ class service_module final : public node_module, public group {
   void add_health_check(std::string name, std::function<error()> check);
 
   [[nodiscard]] module_children children() override;
+  [[nodiscard]] error check_readiness() const override {
+    if (*root_->environment().slow_starts == 0) return {};
+    return {errc::unavailable, "the workers of a service are starting"};
+  }
   [[nodiscard]] std::vector<component_health> health_report() const override;
   [[nodiscard]] std::vector<breaker_report> breakers() const override;
   [[nodiscard]] std::optional<error> order_breaker(std::string_view dependency,

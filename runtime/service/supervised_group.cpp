@@ -91,7 +91,7 @@ void supervised_group::reserve(const std::string& name) {
   }
 }
 
-void supervised_group::start(member added, const start_outcome& outcome) {
+void supervised_group::start(member added, const start_outcome& outcome, duration start_time) {
   const auto child = added.group ? added.group->supervisor() : added.child;
   const auto name = child.spec.id;
   {
@@ -99,11 +99,14 @@ void supervised_group::start(member added, const start_outcome& outcome) {
     members_[name] = std::move(added);
   }
   auto& host = *environment_.host;
+  const bool is_slow = start_time > duration{0};
+  if (is_slow) ++*environment_.slow_starts;
   auto problem = send_order(host, supervisor_->get(), supervision::start_child{child});
   if (!problem) {
-    auto started = wait_for(host, outcome, host.now() + start_timeout);
+    auto started = wait_for(host, outcome, host.now() + (is_slow ? start_time : start_timeout));
     problem = started ? *std::move(started) : error{errc::deadline_exceeded, "it takes too long"};
   }
+  if (is_slow) --*environment_.slow_starts;
   if (!problem) return;
   if (stop_member(name)) {  // its supervisor does not run, so there is nothing to stop
     const std::lock_guard hold(lock_);
@@ -119,7 +122,7 @@ std::shared_ptr<service_client> supervised_group::add_service(service_definition
   auto [added, branch] =
       prepare(definition, {definition.name, path, path, environment_.open_requests});
   reserve(definition.name);
-  start(std::move(added), *branch.started);
+  start(std::move(added), *branch.started, definition.options.start_time);
   if (const auto versions = environment_.versions->lock())
     versions->service_added(shared_from_this(), path, definition, branch.client);
   if (const auto& notify = environment_.observer->service_added)

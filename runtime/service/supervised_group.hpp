@@ -51,6 +51,8 @@ struct service_environment {
   // It is set like the observer, and stays empty in a node without the module for rollouts.
   std::shared_ptr<std::weak_ptr<version_keeper>> versions =
       std::make_shared<std::weak_ptr<version_keeper>>();
+  // The services with a `start_time` that are being added.
+  std::shared_ptr<std::atomic<int>> slow_starts = std::make_shared<std::atomic<int>>();
 };
 
 /// Whether the first incarnations of a new member's actors have started: no error, or the reason why
@@ -137,7 +139,7 @@ class supervised_group : public interface, public std::enable_shared_from_this<s
   [[nodiscard]] std::shared_ptr<service_client> fallback_service_of(
       const service_definition& definition) const;
   void reserve(const std::string& name);
-  void start(member added, const start_outcome& outcome);
+  void start(member added, const start_outcome& outcome, duration start_time = {});
   [[nodiscard]] error stop_member(const std::string& name);
 
   const std::string path_;

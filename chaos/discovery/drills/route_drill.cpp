@@ -120,7 +120,9 @@ void route_drill::check_responses() {
   for (const auto& [code, status] : statuses) {
     const auto reply = exchange(error_response({code, "a \"text\""}));
     const auto described = nlohmann::json::parse(reply.body).at("error");
-    node_.expect(reply.status == status && described.at("what") == "a \"text\"" &&
+    const bool is_hidden = code == errc::crashed || code == errc::poisoned;
+    node_.expect(log_.take("http_call_failed").empty() != is_hidden, "hidden texts are logged");
+    node_.expect(reply.status == status && (described.at("what") == "a \"text\"") != is_hidden &&
                      described.at("code").get<std::string>() == to_string(code),
                  concat({"the error ", to_string(code), " has its status, code and text"}));
   }

@@ -49,11 +49,13 @@ struct http_request {
   // client's address. The others are from the headers X-Routing-Key, Troupe-Priority, Troupe-Version and
   // tracestate.
   call_attributes attributes = {};
+  http_fields path_parameters = {};  // the parts such as {id} in the path of the route, decoded
 
   /// Return the first value with this name, which refers to the request. The case of a header's
   /// name does not matter.
   [[nodiscard]] std::optional<std::string_view> header(std::string_view name) const;
   [[nodiscard]] std::optional<std::string_view> parameter(std::string_view name) const;
+  [[nodiscard]] std::optional<std::string_view> path_parameter(std::string_view name) const;
 };
 
 struct http_response {
@@ -62,12 +64,14 @@ struct http_response {
   std::string body = {};
   http_fields headers = {};  // in addition to those of the server
   duration retry_after{0};   // sent with status 429 and 503, rounded up to at least one second
+  std::string hidden_reason = {};  // is logged with the ids of the request, and never sent
 };
 
 /// Returns the HTTP status that tells a client how to react to this error.
 [[nodiscard]] int http_status_of(errc code) noexcept;
 
 /// Returns the response to a request that failed: `{"error":{"code":"bad_input","what":"..."}}`.
+/// The text of `crashed` and `poisoned` may be an exception's, so it becomes the `hidden_reason`.
 [[nodiscard]] http_response error_response(const error& error);
 
 namespace detail {
@@ -150,8 +154,8 @@ using http_handler = std::function<void(http_request, http_responder)>;
 /// One row of the table from which a node serves requests and writes its OpenAPI document.
 struct http_route {
   std::string method = "GET";  // GET, POST, PUT, PATCH or DELETE; a GET route also answers HEAD
-  std::string path;  // is matched exactly, but a last part such as {key} matches any one part
-  std::string name;  // the label `endpoint` of its metrics; routes may share one
+  std::string path;            // is matched exactly, but a part such as {key} matches any one part
+  std::string name;            // the label `endpoint` of its metrics; routes may share one
   std::string description;
   http_access access = http_access::operator_;
   http_executor executor = http_executor::work;
@@ -168,6 +172,11 @@ struct http_route {
   std::function<void()> on_overload = {};
   // Whether its requests are spans. Those of the executors `metrics` and `status` never are.
   bool is_traced = true;
+  // For a module whose route copies the handle of a service that it has not added yet. The node calls
+  // `routes` again after `add_services`, and takes the handler from there. `service_route` sets it.
+  bool awaits_services = false;
+  // Whether the request's `stop` cancels the calls with its `attributes`. `service_route` sets it.
+  bool cancels_calls = false;
 };
 
 }  // namespace troupe

@@ -33,10 +33,26 @@ struct protobuf_service {
   any_value (*take_request)(google::protobuf::Message&) = nullptr;
   const google::protobuf::Message& (*view_response)(const any_value&) = nullptr;
   shared_attributes attributes = {};  // of the handle; they win over those of the request
+  bool is_missing = false;            // The handle has no service yet.
+  std::function<std::shared_ptr<service_client>(std::string key)> client_of_key = {};
 };
 
 [[nodiscard]] http_route protobuf_route(const std::string& name, const protobuf_service& target,
                                         duration max_time);
+
+template <class Request, class Response>
+[[nodiscard]] protobuf_service protobuf_service_of(const service<Request, Response>& target) {
+  using google::protobuf::Message;
+  return {.client = target.client(),
+          .request_prototype = &Request::default_instance(),
+          .response_type = Response::descriptor(),
+          .take_request = [](Message& request) { return to_any(static_cast<Request&&>(request)); },
+          .view_response = [](const any_value& response) -> const Message& {
+            return *static_cast<const Response*>(response.get());
+          },
+          .attributes = target.attributes(),
+          .is_missing = target.client() == missing_service()};
+}
 
 }  // namespace detail
 
@@ -52,19 +68,19 @@ template <class Request, class Response>
 [[nodiscard]] http_route service_route(const std::string& name,
                                        const service<Request, Response>& target,
                                        time_limit max_time) {
-  using google::protobuf::Message;
-  return detail::protobuf_route(
-      name,
-      {.client = target.client(),
-       .request_prototype = &Request::default_instance(),
-       .response_type = Response::descriptor(),
-       .take_request =
-           [](Message& request) { return detail::to_any(static_cast<Request&&>(request)); },
-       .view_response = [](const detail::any_value& response) -> const Message& {
-         return *static_cast<const Response*>(response.get());
-       },
-       .attributes = target.attributes()},
-      max_time.value);
+  return detail::protobuf_route(name, detail::protobuf_service_of(target), max_time.value);
+}
+
+/// The same for a keyed `cluster_service`: `POST /v1/services/<name>/{key}`. The `path` may be changed
+/// to any other with exactly one parameter, such as `/accounts/{id}/score`.
+template <class KeyedService>
+[[nodiscard]] http_route keyed_route(const std::string& name, const KeyedService& target,
+                                     time_limit max_time) {
+  detail::protobuf_service keyed = detail::protobuf_service_of(target);
+  keyed.client_of_key = [target](std::string key) {
+    return target.for_key(std::move(key)).client();
+  };
+  return detail::protobuf_route(name, keyed, max_time.value);
 }
 
 }  // namespace troupe

@@ -46,7 +46,7 @@ class service_client : public interface {
   }
 };
 
-/// Answers every call with `unavailable`, at once.
+/// Answers every call with `unavailable`, at once. It is always the same object.
 [[nodiscard]] std::shared_ptr<service_client> missing_service();
 
 /// A year at most, so that a caller may pass `duration::max()`.

@@ -149,13 +149,16 @@ struct service_options {
   // A `blocking` worker that still runs this long after the deadline of its request is given up and
   // replaced. After half of this time it is told to stop. 0: never.
   duration hang_time = std::chrono::seconds(4);
-  // The rest is for versions (docs/rollouts.md), and has no keys in the configuration.
+  // The next four are for versions (docs/rollouts.md), and have no keys in the configuration.
   std::optional<std::string> version = {};  // `nullopt` and an empty text stand for "1.0"
   // Calls that ask for the version "best" get the one with the highest quality that is fast enough. They
   // choose among the active version, for which the default is 0, and those that have a quality.
   std::optional<double> quality = {};
   std::optional<service_shadow> shadow = {};  // Without it, the service must not be shadowed.
   service_warm_up warm_up = {};
+  // How long `add` waits for the constructors of `blocking` workers. The node is not ready meanwhile.
+  // 0: it waits 10 s, and the node stays ready.
+  duration start_time{0};
 };
 
 }  // namespace troupe

@@ -46,6 +46,21 @@ TEST_F(the_watchdog, ends_a_call_10_ms_after_its_deadline_if_a_handler_holds_a_s
   EXPECT_EQ(stopped_, 0);
 }
 
+TEST_F(the_watchdog, reports_a_stall_while_a_job_has_waited_20_s_for_the_pool) {
+  std::vector<std::function<void()>> jobs;
+  watchdog watch(logger(), [&](std::function<void()> job) { jobs.push_back(std::move(job)); });
+  watch.check(deadline_);
+  watch.check(deadline_ + 20s - 1ns);
+  EXPECT_FALSE(watch.is_stalled());
+  watch.check(deadline_ + 20s);
+  EXPECT_TRUE(watch.is_stalled());
+  ASSERT_EQ(jobs.size(), 1U);
+  jobs.front()();
+  watch.check(deadline_ + 21s);
+  EXPECT_FALSE(watch.is_stalled());
+  EXPECT_EQ(jobs.size(), 2U);
+}
+
 TEST_F(the_watchdog, gives_the_router_100_ms_otherwise_and_ends_what_a_stop_leaves) {
   static_cast<void>(add_call());
   watch_.check(deadline_ + 100ms - 1ns);

@@ -97,13 +97,38 @@ TEST_F(operated_node, a_node_whose_port_is_in_use_leaves_no_actor_system_behind)
   EXPECT_EQ(log->lines(), (texts{"info node_stopping open_requests=0", "info node_stopped"}));
 }
 
+TEST_F(operated_node, is_live_and_not_ready_while_a_worker_with_a_start_time_starts) {
+  std::vector<int> probes;
+  const auto load = [&](worker_context& /*context*/) {
+    probes = {get("/health/live").status, get("/health/ready").status};
+    return doubler();
+  };
+  EXPECT_THROW(node_.add_workers("model", load, {.start_time = 1min}), std::invalid_argument);
+  node_.add_workers("model", load, {.blocking = true, .start_time = 1h});
+  EXPECT_EQ(probes, (std::vector{200, 503}));
+  EXPECT_TRUE(node_.ready());
+}
+
+TEST_F(operated_node, gives_up_a_worker_after_its_start_time_and_is_ready_again) {
+  const auto load = [](worker_context& context) {
+    std::promise<void> stopped;
+    const std::stop_callback on_stop(context.stop, [&] { stopped.set_value(); });
+    stopped.get_future().wait_for(5s);  // The default time would be enough for this.
+    return doubler();
+  };
+  EXPECT_THROW(node_.add_workers("model", load, {.blocking = true, .start_time = 1ms}),
+               std::runtime_error);
+  EXPECT_TRUE(node_.ready());
+}
+
 TEST_F(operated_node, health_checks_of_the_program_are_components) {
   node_.add_health_check("disk", [] { return error{}; });
   node_.add_health_check("database", [] { return error{errc::unavailable, "no connection"}; });
   node_.add_health_check("queue", []() -> error { throw std::runtime_error("oops"); });
   const auto body = get("/health").body;
   EXPECT_TRUE(contains(body, R"({"name":"disk","score":1.0,"status":"healthy")")) << body;
-  EXPECT_TRUE(contains(body, R"({"name":"database","score":0.0,"status":"unhealthy","why":"no connection"})"));
+  EXPECT_TRUE(contains(
+      body, R"({"name":"database","score":0.0,"status":"unhealthy","why":"no connection"})"));
   EXPECT_TRUE(contains(body, "its check threw: oops"));
 }
 

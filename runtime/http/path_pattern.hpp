@@ -1,0 +1,19 @@
+#pragma once
+
+#include <troupe/http.hpp>
+
+#include <optional>
+#include <string_view>
+
+// A pattern is the path of a route. A part such as {id} stands for any one part that is not empty.
+
+namespace troupe::http {
+
+[[nodiscard]] bool is_path_pattern(std::string_view pattern);
+
+/// Returns the parameters with their decoded values, or `nullopt` if the path does not match. Each
+/// pattern matches itself.
+[[nodiscard]] std::optional<http_fields> match_path(std::string_view pattern,
+                                                    std::string_view path);
+
+}  // namespace troupe::http
