@@ -4,7 +4,7 @@
 check_fuzz() {
   local seconds=${TROUPE_FUZZ_SECONDS:-120} folder=$root/build/fuzz targets target
   configure fuzz TROUPE_BUILD_FUZZERS
-  mapfile -t targets < <(ninja -C "$folder" -t targets all | sed -n 's/^\(fuzz_[a-z_]*\): phony$/\1/p')
+  mapfile -t targets < <(ninja -C "$folder" -t targets all | sed -n 's/^\(fuzz_[a-z0-9_]*\): phony$/\1/p')
   [[ ${#targets[@]} -gt 0 ]] || fail "no fuzz target was found; see tests/fuzz/CMakeLists.txt"
   build fuzz "${targets[@]}"
   say "${#targets[@]} targets, $seconds s each, $jobs at a time"

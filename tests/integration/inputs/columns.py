@@ -92,6 +92,12 @@ class Columns(Log):
         self.assertIn("its length does not count its bytes", self.remarks)
         self.assertIn("line 6", self.remarks)
 
+    def test_a_length_beyond_64_bits_costs_only_its_line(self):
+        self.messages("".join(f"Timestamp: {index}.0    ID: 0122    S Rx    DL:  {length}    55 0{index}\n"
+                              for index, length in enumerate([2] * 5 + [2 ** 64 + 2] + [2] * 4)), code=1)
+        self.assertIn("its length does not count its bytes", self.remarks)
+        self.assertIn("line 6", self.remarks)
+
     def test_a_doubt_gives_exit_code_1_and_names_the_option_that_settles_it(self):
         values = [23, 87, 45, 61, 38, 92, 17, 74, 56, 29, 83, 41]
         decimals = [bytes(values[index:] + values[:index]) for index in range(12)]
