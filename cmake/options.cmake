@@ -58,6 +58,12 @@ endif()
 # __FILE__ is the same in every checkout, so that they can share ccache's objects.
 add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
 
+# GNU ld takes longer to link debug information than an edit takes to compile.
+find_program(TROUPE_MOLD mold)
+if(TROUPE_MOLD AND CMAKE_BUILD_TYPE STREQUAL Debug AND NOT TROUPE_TEST_COMPILER)
+  add_link_options(-fuse-ld=mold)
+endif()
+
 # ccache makes every build after the first one cheap; it is used where it is found.
 find_program(TROUPE_CCACHE ccache)
 if(TROUPE_CCACHE)
