@@ -82,6 +82,14 @@ char ascii_form(char32_t code) {
   return 0;
 }
 
+// Takes the characters up to the first that `decode_text` may drop, replace or reject.
+std::string_view take_unchanged(std::string_view& text) {
+  const auto may_change = [](char c) { return c == 0 || c == '\r' || c == utf8_mark.front(); };
+  const std::string_view taken(text.begin(), std::ranges::find_if(text, may_change));
+  text.remove_prefix(taken.size());
+  return taken;
+}
+
 }  // namespace
 
 text_encoding encoding_of(std::string_view head) {
@@ -128,12 +136,7 @@ result<std::string> decode_text(std::string_view bytes) {
   rest = rest.substr(0, rest.find_last_not_of("\0\x1a"sv) + 1);
   std::string text;
   text.reserve(rest.size());
-  const auto is_plain = [](char c) { return c != 0 && c != '\r' && c != utf8_mark.front(); };
-  while (true) {
-    const std::string_view plain(rest.begin(), std::ranges::find_if_not(rest, is_plain));
-    text += plain;
-    rest.remove_prefix(plain.size());
-    if (rest.empty()) return text;
+  while (!rest.empty()) {
     if (rest.front() == 0)
       return error{errc::bad_input,
                    concat({"line ", std::to_string(std::ranges::count(text, '\n') + 1),
@@ -141,7 +144,9 @@ result<std::string> decode_text(std::string_view bytes) {
     const bool is_mark = rest.starts_with(utf8_mark);  // Joined files have several.
     if (!is_mark && !rest.starts_with("\r\n")) text += rest.front() == '\r' ? '\n' : rest.front();
     rest.remove_prefix(is_mark ? utf8_mark.size() : 1);
+    text += take_unchanged(rest);
   }
+  return text;
 }
 
 result<std::string> read_file(const std::string& path, std::size_t max_bytes,
