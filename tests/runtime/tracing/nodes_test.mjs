@@ -54,7 +54,10 @@ async function startCollector(context, tls) {
     (collector.answers.shift() ?? (() => response.end()))(response);
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  context.after(() => server.close().closeAllConnections());
+  context.after(() => {
+    server.close(); // returns nothing in Node.js 18
+    server.closeAllConnections();
+  });
   return Object.assign(collector, { url: `http${tls ? 's' : ''}://127.0.0.1:${server.address().port}` });
 }
 
