@@ -11,7 +11,9 @@ constexpr std::uint32_t max_unpublished_updates = 60;
 }  // namespace
 
 objective_monitor_state::objective_monitor_state(handle::pointer self, dependencies deps)
-    : self_(self), deps_(std::move(deps)), published_state_(deps_.monitor->state()) {}
+    : self_(self), deps_(std::move(deps)), published_state_(deps_.monitor->state()) {
+  publish_status();  // A node that is ready lists all of its objectives.
+}
 
 void objective_monitor_state::publish_status() {
   auto status = std::make_shared<const objective_status>(deps_.monitor->status());
@@ -25,7 +27,6 @@ void objective_monitor_state::publish_status() {
 }
 
 objective_monitor_state::handle::behavior_type objective_monitor_state::make_behavior() {
-  publish_status();
   return {
       [this](const metric_update& update) {
         const bool is_new = deps_.monitor->add_sample(update.sample, deps_.time.now(self_));
