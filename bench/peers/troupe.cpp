@@ -1,0 +1,170 @@
+// The workloads of README.md as services of Troupe, with their default protections.
+
+#include <troupe/cluster.hpp>
+#include <troupe/future.hpp>
+
+#include <google/protobuf/wrappers.pb.h>
+
+#include "bench/peers/workload.hpp"
+
+namespace troupe::bench::peers::services {
+
+using number_service = service<std::int64_t, std::int64_t>;
+using number_message = google::protobuf::Int64Value;
+
+struct server {
+  std::int64_t operator()(const std::int64_t& number) const { return number + 1; }
+};
+
+struct crashing_server {
+  int requests = 0;
+
+  std::int64_t operator()(const std::int64_t& number) {
+    if (++requests == crash_period) throw std::runtime_error("planned crash");
+    return number + 1;
+  }
+};
+
+struct aggregator {
+  std::vector<number_service> servers;
+
+  task<std::int64_t> operator()(const std::int64_t& number) {
+    std::vector<task<std::int64_t>> calls;
+    calls.reserve(servers.size());
+    for (const number_service& target : servers) calls.push_back(target.call(number));
+    const std::vector<result<std::int64_t>> responses = co_await when_all(std::move(calls));
+    std::int64_t sum = 0;
+    for (const result<std::int64_t>& response : responses) {
+      if (!response) co_return response.error();
+      sum += *response;
+    }
+    co_return sum;
+  }
+};
+
+struct stage {
+  number_service next;
+
+  task<std::int64_t> operator()(const std::int64_t& number) {
+    const result<std::int64_t> response = co_await next.call(number);
+    if (!response) co_return response.error();
+    co_return *response + 1;
+  }
+};
+
+struct counter {
+  number_message count;
+
+  number_message operator()(const number_message&) {
+    count.set_value(count.value() + 1);
+    return count;
+  }
+  [[nodiscard]] number_message save() const { return count; }
+  void restore(const number_message& saved) { count = saved; }
+};
+
+/// One call of it is one round. It is a worker, so that responses go to an actor as in the other systems.
+struct client {
+  number_service target;
+
+  task<bool> operator()(client_progress* const& progress) {
+    while (progress->begin_request()) {
+      result<std::int64_t> response =
+          co_await target.call(progress->number).within(request_timeout);
+      while (!response) {
+        if (!progress->may_retry()) co_return response.error();
+        response = co_await target.call(progress->number).within(request_timeout);
+      }
+      progress->end_request(*response);
+    }
+    co_return true;
+  }
+};
+
+struct keyed_client {
+  cluster_service<number_message, number_message> counters;
+
+  task<bool> operator()(client_progress* const& progress) {
+    number_message request;
+    while (progress->begin_request()) {
+      request.set_value(progress->number);
+      const service<number_message, number_message> target = counters.for_key(progress->key());
+      const result<number_message> response = co_await target.call(request).within(request_timeout);
+      if (!response) co_return response.error();
+      progress->end_request(response->value());
+    }
+    co_return true;
+  }
+};
+
+template <class Worker>
+auto add_copy(node& host, const std::string& name, const Worker& worker) {
+  return host.add_workers(name, [worker](worker_context&) { return worker; });
+}
+
+number_service add_fan(node& host, const std::string& prefix) {
+  aggregator root;
+  for (int i = 0; i < fan_width; ++i) {
+    root.servers.push_back(host.add<server>(prefix + "_server" + std::to_string(i)));
+  }
+  return add_copy(host, prefix + "_aggregator", root);
+}
+
+number_service add_chain(node& host, const std::string& prefix) {
+  number_service head = host.add<server>(prefix + "_server");
+  for (int i = 1; i < chain_length; ++i) {
+    head = add_copy(host, prefix + "_stage" + std::to_string(i), stage{head});
+  }
+  return head;
+}
+
+template <class MakeClient>
+[[noreturn]] void measure(node& host, const run_plan& plan, const MakeClient& make_client) {
+  std::vector<service<client_progress*, bool>> clients;
+  for (int i = 0; i < client_count; ++i) {
+    const std::string name = "client" + std::to_string(i);
+    clients.push_back(add_copy(host, name, make_client(name)));
+  }
+  run_rounds(plan, [&](std::vector<client_progress>& progress) {
+    std::vector<std::future<result<bool>>> calls(clients.size());
+    for (std::size_t i = 0; i < clients.size(); ++i) {
+      calls[i] = call_async(clients[i], &progress[i], std::chrono::minutes(1));
+    }
+    for (std::future<result<bool>>& call : calls) {
+      if (const result<bool> outcome = call.get(); !outcome) fail(outcome.error().text);
+    }
+  });
+}
+
+[[noreturn]] void run(const run_plan& plan) {
+  options settings;
+  settings.log.level = "off";
+  settings.node.scheduler_threads = plan.threads;
+  if (plan.kind == workload::keys) {
+    cluster_node host(settings);
+    keyed_client caller{
+        host.add_keyed<counter>("counters", {.service = {.workers = plan.threads}})};
+    measure(host, plan, [&](const std::string&) { return caller; });
+  }
+  node host(settings);
+  if (plan.kind == workload::fan_out || plan.kind == workload::chain) {
+    const auto add_target = plan.kind == workload::fan_out ? add_fan : add_chain;
+    measure(host, plan, [&](const std::string& name) { return client{add_target(host, name)}; });
+  }
+  const service_restarts restarts{.max_restarts = 1'000'000, .period = std::chrono::seconds(1)};
+  const number_service target = plan.kind == workload::crash
+                                    ? host.add<crashing_server>("server", {.restarts = restarts})
+                                    : host.add<server>("server");
+  measure(host, plan, [&](const std::string&) { return client{target}; });
+}
+
+}  // namespace troupe::bench::peers::services
+
+int main(int argc, char** argv) {
+  namespace peers = troupe::bench::peers;
+  try {
+    peers::services::run(peers::parse_plan(argc, argv));
+  } catch (const std::exception& error) {
+    peers::fail(error.what());
+  }
+}
