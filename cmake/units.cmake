@@ -10,7 +10,8 @@ set(troupe_O2
   "runtime/.*/troupe_(traffic_split|detection_input)$" "chaos/(engine|cluster)/")
 set(troupe_O1 "runtime/" "chaos/" "bench/load/" "actors/(alerts|assessment|jobs|models|detection/(baseline|rules))/"
   "actors/learning/.*_import$" "actors/discovery/pipeline/formats/" "tests/.*/(overload_simulation|structure_rules)_test$")
-set(troupe_Og "chaos/.*/troupe(_operations|_selftest|-chaos)$")
+set(troupe_Og "chaos/.*/troupe(_operations|_selftest|-chaos)$" "runtime/app/troupe_cli$" "runtime/assessment/"
+  "runtime/(alerts|anomalies|cluster|jobs|learning|models|privacy|rollouts|store|tracing)/.*_commands$")
 set(troupe_O0 "tests/")
 # Sanitized code takes longer to optimize than its tests take to run, except for this, which gets -O1.
 set(troupe_arithmetic
@@ -22,7 +23,7 @@ string(JOIN | troupe_kernels "grammar/(matrix_product|network|predictor|checksum
 # Sets `result` to the level, such as O2, or to nothing if the build type decides.
 function(troupe_optimization_of result path has_actors)
   set(level O2)
-  foreach(candidate O3 O2 Og O1 O0)
+  foreach(candidate Og O3 O2 O1 O0)
     list(JOIN troupe_${candidate} "|^" pattern)
     if(path MATCHES "^${pattern}")
       set(level ${candidate})
