@@ -13,6 +13,7 @@ troupe_bench(scheduler)
 troupe_bench(service)
 troupe_bench(service_crashes)
 troupe_bench(idle_keys)
+troupe_program(bench_call_cost SOURCES bench_call_cost.cpp LIBRARIES troupe_runtime)
 troupe_program(bench_rollouts SOURCES bench_rollouts.cpp LIBRARIES troupe_rollouts)
 troupe_program(bench_tracing SOURCES bench_tracing.cpp LIBRARIES troupe_tracing)
 troupe_bench(remote_call)
@@ -31,4 +32,5 @@ troupe_program(bench_ranking SOURCES bench_ranking.cpp LIBRARIES troupe_core_lea
 troupe_program(bench_baseline SOURCES bench_baseline.cpp LIBRARIES troupe_core_detection_baseline)
 troupe_program(bench_false_positives SOURCES bench_false_positives.cpp LIBRARIES troupe_core_grammar)
 
+add_subdirectory(peers)
 add_subdirectory(suite)

@@ -51,6 +51,7 @@ struct call_control {
   std::stop_token cancel = {};
   // Lets the next requests of the key run. This one then changes nothing. It may be empty.
   std::function<void()> release_key = {};
+  std::uint64_t hold = 0;  // see `KeyHold.serial`
 };
 
 class local_services : public interface {

@@ -5,6 +5,19 @@
 #include <algorithm>
 
 namespace troupe::cluster {
+namespace {
+
+bool can_execute(const wire::Order& order, const wire::Offer& offer) {
+  switch (order.kind()) {
+    case wire::Order::INVALIDATE:
+    case wire::Order::INVALIDATE_ALL: return offer.kind() == wire::Offer::STATELESS;
+    case wire::Order::RESET_KEY: return is_keyed(offer);
+    case wire::Order::FIND_CIRCLE: return is_keyed(offer) && order.path_size() > 1;
+    default: return false;
+  }
+}
+
+}  // namespace
 
 void incoming_calls::offer(wire::Offer added, key_limits limits) {
   const auto& name = added.service();
@@ -12,7 +25,7 @@ void incoming_calls::offer(wire::Offer added, key_limits limits) {
   const bool is_singleton = added.kind() == wire::Offer::SINGLETON;
   added.set_standby(is_singleton);
   if (is_keyed(added))
-    key_tables_.try_emplace(name, parts_, name).first->second.configure(added, limits);
+    key_tables_.try_emplace(name, parts_, name, slots_).first->second.configure(added, limits);
   if (is_singleton) singletons_.try_emplace(name, parts_, name);
   parts_.members.update_self([&](wire::Member& record) { *record.add_offers() = added; });
   if (is_singleton || added.kind() == wire::Offer::KEYED_IN_STORE) announce_store();
@@ -52,7 +65,11 @@ std::optional<wire::Reply> incoming_calls::check(const wire::Call& call) {
       (offer->kind() == wire::Offer::SINGLETON && !singletons_.at(call.service()).is_active())) {
     return misrouted(concat({"the service no longer runs on ", self.name()}));
   }
-  if (offer->signature() != call.signature() && call.handover_version() == 0) {
+  if (call.has_order() && !can_execute(call.order(), *offer)) {
+    return failure({errc::bad_input,
+                    concat({"'", call.service(), "' is not the kind of service for this order"})});
+  }
+  if (offer->signature() != call.signature() && call.handover_version() == 0 && !call.has_order()) {
     return failure(
         {errc::bad_input,
          concat({"the service '", call.service(), "' on ", self.name(), " has the types ",
@@ -114,6 +131,12 @@ std::size_t incoming_calls::keys() const {
   std::size_t total = 0;
   for (const auto& [name, table] : key_tables_) total += table.size();
   return total;
+}
+
+std::map<std::string, std::vector<key_report>> incoming_calls::worst_keys(std::size_t count) const {
+  std::map<std::string, std::vector<key_report>> out;
+  for (const auto& [name, table] : key_tables_) out[name] = table.worst(count);
+  return out;
 }
 
 bool incoming_calls::has_handed_over() const {

@@ -28,6 +28,8 @@ class incoming_calls {
 
   [[nodiscard]] std::size_t size() const noexcept { return slots_.size(); }
   [[nodiscard]] std::size_t keys() const;
+  /// By service.
+  [[nodiscard]] std::map<std::string, std::vector<key_report>> worst_keys(std::size_t count) const;
   /// Whether the node has no lease and no key that another node can take.
   [[nodiscard]] bool has_handed_over() const;
 

@@ -11,11 +11,6 @@
 namespace troupe::cluster {
 namespace {
 
-// Up to 128 small keys are on their way at once, or one large one.
-constexpr std::size_t max_handover_bytes = 1U << 20U;
-constexpr std::size_t min_key_bytes = max_handover_bytes / 128;
-constexpr duration handover_time_per_byte = std::chrono::microseconds(1);
-constexpr int handover_intervals = 10;
 constexpr duration timer_time = std::chrono::seconds(10);  // the deadline of a timer's request
 constexpr duration timer_pause = std::chrono::seconds(1);  // after a failure; it doubles
 constexpr duration max_timer_pause = std::chrono::minutes(1);
@@ -64,6 +59,10 @@ bool key_table::make_room() {
 
 void key_table::submit(wire::Call call, time_point deadline, std::stop_token cancel,
                        reply_callback done) {
+  if (call.order().kind() == wire::Order::FIND_CIRCLE) {
+    find_circle(call.order());
+    return done({});
+  }
   const bool is_handover = call.handover_version() != 0;
   // The limit does not hold for a handover, or its state would be lost. The cluster as a whole stays bounded.
   if (!is_handover && !entries_.contains(call.key()) && !make_room()) {
@@ -74,7 +73,7 @@ void key_table::submit(wire::Call call, time_point deadline, std::stop_token can
   if (is_handover) {
     done(adopt(*key, call));
   } else {
-    key->waiting.push_back({std::move(call), deadline, std::move(done), std::move(cancel)});
+    enqueue(*key, {std::move(call), deadline, std::move(done), std::move(cancel)});
   }
   advance(key);
 }
@@ -96,15 +95,16 @@ wire::Reply key_table::adopt(entry& key, wire::Call& call) {
 void key_table::advance(const entry_ptr& key) {
   if (key->is_busy || key->is_dropped) return;
   const auto problem = check_serving(*key);
-  for (; !key->waiting.empty(); key->waiting.pop_front()) {
-    const auto& next = key->waiting.front();
-    if (!problem && next.deadline > parts_.context.now) {
+  while (!key->waiting.empty()) {
+    if (!problem && key->waiting.front().deadline > parts_.context.now) {
       key->is_busy = true;
       return is_stored_ && key->fencing == 0 ? claim(key) : execute(key);
     }
-    next.done(
-        problem ? misrouted(problem.text)
-                : failure({errc::deadline_exceeded, "earlier requests for the key took too long"}));
+    if (!problem) count_failure(key->name, errc::deadline_exceeded);
+    dequeue(*key, key->waiting.begin())
+        .done(problem ? misrouted(problem.text)
+                      : failure({errc::deadline_exceeded,
+                                 "earlier requests for the key took too long"}));
   }
   if (key->state.bytes && !(is_stored_ && problem)) return;
   // Until the others have settled, one of them may repeat a handover of the state that was erased.
@@ -125,8 +125,9 @@ void key_table::claim(const entry_ptr& key) {
       key->state = {.bytes = std::move(response->value), .timers = *std::move(timers)};
       schedule_timers(*key);
     } else {
-      for (const auto& request : std::exchange(key->waiting, {}))
-        request.done(failure(response.error()));
+      count_failure(key->name, response.error().code);
+      while (!key->waiting.empty())
+        dequeue(*key, key->waiting.begin()).done(failure(response.error()));
     }
     key->is_busy = false;
     advance(key);
@@ -139,9 +140,12 @@ void key_table::claim(const entry_ptr& key) {
 
 // The worker leaves with the request, so one that fails or is late is never used again.
 void key_table::execute(const entry_ptr& key) {
-  auto request = std::move(key->waiting.front());
-  key->waiting.pop_front();
+  auto request = dequeue(*key, key->waiting.begin());
   key->may_have_moved = false;
+  if (request.call.has_order()) {
+    failing_.erase(key->name);
+    return commit(key, {}, {.bytes = std::string(), .is_erased = true}, request.done);
+  }
   key_state state{key->state.bytes, nullptr, key->state.timers};
   const auto is_free = std::make_shared<bool>(false);  // The request no longer holds the key.
   call_control control{.cancel = request.cancel};
@@ -160,15 +164,21 @@ void key_table::execute(const entry_ptr& key) {
   } else {
     control.release_key = [this, key, is_free] {
       if (std::exchange(*is_free, true)) return;
+      key->hold = 0;
       key->is_busy = false;
       advance(key);
     };
   }
   state.worker = std::move(key->state.worker);
+  control.hold = key->hold = ++last_hold_;
   parts_.context.services.execute(
       std::move(request.call), request.deadline, std::move(state), std::move(control),
-      [this, key, is_free, done = std::move(request.done)](wire::Reply reply, key_state changed) {
+      [this, key, is_free, start = parts_.context.now, done = std::move(request.done)](
+          wire::Reply reply, key_state changed) {
+        count_failure(key->name, error_in(reply).code);
         if (std::exchange(*is_free, true)) return done(std::move(reply));
+        key->hold = 0;
+        key->busy_time += parts_.context.now - start;
         commit(key, std::move(reply), std::move(changed), done);
       });
 }
@@ -245,56 +255,8 @@ void key_table::apply_placement() {
   continue_handovers();
 }
 
-void key_table::hand_over(const entry_ptr& key, const member& successor, std::size_t bytes) {
-  wire::Call call;
-  call.set_service(service_);
-  call.set_key(key->name);
-  call.set_payload(*key->state.bytes);
-  call.set_handover_timers(encode_timers(key->state.timers, parts_.context));
-  call.set_handover_version(key->version);
-  call.set_handover_repeated(std::exchange(key->may_have_moved, true));
-  call.set_target(successor.name());
-  call.set_priority(wire::Call::URGENT);
-  key->is_busy = true;
-  handover_bytes_ += bytes;
-  const auto finish = [this, key, bytes](const wire::Reply& reply) {
-    handover_bytes_ -= bytes;
-    key->is_busy = false;
-    if (error_in(reply) || key->is_dropped) return advance(key);
-    parts_.context.count(event::key_moved);
-    drop(key);
-    continue_handovers();
-  };
-  const auto max_time = handover_intervals * parts_.context.interval +
-                        static_cast<std::int64_t>(handover_bytes_) * handover_time_per_byte;
-  parts_.calls.start({.call = std::move(call),
-                      .deadline = parts_.context.now + max_time,
-                      .done = finish,
-                      .has_one_attempt = true});
-}
-
-void key_table::continue_handovers() {
-  const auto* offer = parts_.directory.own_offer(service_);
-  if (offer == nullptr || is_stored_) return;
-  // A handover that fails at once counts as well, so that one turn stays short.
-  for (auto spent = handover_bytes_, turns = leaving_.size();
-       spent < max_handover_bytes && turns > 0; --turns) {
-    const auto next = leaving_.upper_bound(last_handover_);
-    last_handover_ = next == leaving_.end() ? *leaving_.begin() : *next;
-    const auto key = entries_.at(last_handover_);
-    const auto* successor = key->is_busy ? nullptr : owner(key->name);
-    if (successor == nullptr) continue;
-    const auto bytes = std::max(min_key_bytes, key->state.bytes->size());
-    spent += bytes;
-    hand_over(key, *successor, bytes);
-  }
-  const auto settled = leaving_.empty() ? placement_hash_ : 0;
-  if (offer->settled_placement() == settled) return;
-  parts_.directory.update_own_offer(service_,
-                                    [&](wire::Offer& own) { own.set_settled_placement(settled); });
-}
-
 void key_table::tick() {
+  forget_old_failures();
   while (limits_.idle_time > duration{0} && !by_use_.empty() && !by_use_.front()->is_busy &&
          parts_.context.now - by_use_.front()->used >= limits_.idle_time) {
     const entry_ptr key = by_use_.front();

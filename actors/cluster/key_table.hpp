@@ -17,6 +17,15 @@ struct key_limits {
   std::uint32_t max_timers = 0;
 };
 
+struct key_report {
+  std::string key;
+  std::uint64_t failures = 0;  // without those that the caller caused
+  errc last_error = errc::none;
+  time_point last_failure = {};
+  std::size_t waiting = 0;
+  duration busy_time{0};  // since the key came into memory
+};
+
 /// The keys of one keyed service on this node. The requests of a key are executed one at a time, and only
 /// a success changes its state.
 ///
@@ -30,8 +39,8 @@ struct key_limits {
 /// Timers are a part of the state. The request of one removes it, so it comes again until it succeeds.
 class key_table {
  public:
-  key_table(cluster_parts parts, std::string service)
-      : parts_(parts), service_(std::move(service)) {}
+  key_table(cluster_parts parts, std::string service, const call_slots& slots)
+      : parts_(parts), service_(std::move(service)), slots_(slots) {}
 
   /// Drops all keys, and follows this offer from now on.
   void configure(const wire::Offer& offer, key_limits limits);
@@ -41,6 +50,8 @@ class key_table {
   /// Drops idle keys, runs timers and repeats handovers that have failed.
   void tick();
 
+  /// By their failures and waiting requests, and then by their busy time.
+  [[nodiscard]] std::vector<key_report> worst(std::size_t count) const;
   [[nodiscard]] std::size_t size() const noexcept { return entries_.size(); }
   [[nodiscard]] bool has_settled() const noexcept { return leaving_.empty(); }
 
@@ -58,6 +69,9 @@ class key_table {
     std::uint64_t version = 0;  // counts the changes of the state
     std::uint64_t fencing = 0;  // 0: not claimed in the store
     std::list<waiting_request> waiting = {};
+    std::size_t waiting_bytes = 0;
+    std::uint64_t hold = 0;  // of the request that runs; 0 if none does
+    duration busy_time{0};
     bool is_busy = false;         // with a request, the store or a handover
     bool may_have_moved = false;  // A handover has begun, so another node may have a newer state.
     bool is_dropped = false;
@@ -87,8 +101,21 @@ class key_table {
   void drop(entry_ptr key);
   void drop_all();
 
+  // key_troubles.cpp
+  void enqueue(entry& key, waiting_request request);
+  [[nodiscard]] static waiting_request dequeue(entry& key,
+                                               std::list<waiting_request>::iterator position);
+  void count_failure(const std::string& key, errc code);
+  void forget_old_failures();
+  void send_search(wire::Order search, const wire::KeyHold& next);
+  void find_circle(const wire::Order& search);
+
   cluster_parts parts_;
   std::string service_;
+  const call_slots& slots_;
+  std::uint64_t last_hold_ = 0;
+  std::map<std::string, key_report>
+      failing_;  // A key without a state has no entry between its requests.
   bool is_stored_ = false;
   key_limits limits_;
   std::map<std::string, entry_ptr> entries_;

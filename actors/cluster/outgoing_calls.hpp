@@ -57,6 +57,8 @@ class outgoing_calls {
 
   /// May call `done` before it returns.
   void start(call_request request);
+  /// Sends this order to each other member that offers its service, and logs those that do not confirm it.
+  void invalidate(wire::Call order);
   void receive(const std::string& name, wire::Reply reply);
   void link_down(const std::string& name);
   /// Gives calls that wait for a suspect another attempt elsewhere.
@@ -97,6 +99,12 @@ class outgoing_calls {
     provider target;
   };
 
+  struct invalidations {
+    std::uint32_t open = 0;
+    bool has_overflow = false;  // One order for all responses follows the open ones.
+  };
+
+  void send_invalidation(const wire::Call& order);
   void cancel(std::uint64_t id);
   void dispatch(open_call& open);
   bool try_extra_attempt(open_call& open, resilience::retry_budget::extra kind);
@@ -122,6 +130,8 @@ class outgoing_calls {
   std::map<std::uint64_t, open_call> calls_;
   std::set<std::pair<time_point, std::uint64_t>> due_;
   std::map<std::string, std::set<std::uint64_t>> calls_by_hop_;
+  std::map<std::pair<std::string, std::string>, invalidations>
+      invalidations_;  // by member and service
 };
 
 }  // namespace troupe::cluster

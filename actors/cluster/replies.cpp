@@ -25,6 +25,16 @@ error error_in(const wire::Reply& reply) {
   return {code, reply.error_text(), duration(reply.retry_after_ns())};
 }
 
+wire::Call order_call(wire::Order::Kind kind, const std::string& service, const std::string& key) {
+  wire::Call call;
+  call.set_service(service);
+  call.set_key(key);
+  call.set_signature("order");
+  call.set_priority(kind == wire::Order::FIND_CIRCLE ? wire::Call::BACKGROUND : wire::Call::URGENT);
+  call.mutable_order()->set_kind(kind);
+  return call;
+}
+
 error call_slots::acquire(const wire::Call& call) {
   std::uint64_t tenths = 9;
   if (call.priority() == wire::Call::BACKGROUND) tenths = 5;

@@ -20,6 +20,9 @@ using reply_callback = std::function<void(wire::Reply)>;
 /// A code of a newer version becomes `internal`, and keeps its text.
 [[nodiscard]] error error_in(const wire::Reply& reply);
 
+[[nodiscard]] wire::Call order_call(wire::Order::Kind kind, const std::string& service,
+                                    const std::string& key = {});
+
 /// The ratio is Finagle's. The reserve is larger than that of a service, because a node that fails takes
 /// all calls with it that are on their way.
 inline constexpr resilience::retry_budget::options call_retry_budget{
@@ -35,6 +38,11 @@ class call_slots {
   /// Returns `overloaded`, or takes a slot for the call and its payload.
   [[nodiscard]] error acquire(const wire::Call& call);
   void release(std::size_t payload_bytes);
+  /// Whether a queue of this size leaves as much to normal calls as it has taken itself (Choudhury and Hahne,
+  /// "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998).
+  [[nodiscard]] bool is_fair(std::uint64_t calls, std::uint64_t bytes) const noexcept {
+    return 10 * (calls + calls_) <= 9 * max_calls_ && 10 * (bytes + bytes_) <= 9 * max_bytes_;
+  }
   [[nodiscard]] std::uint64_t size() const noexcept { return calls_; }
 
  private:

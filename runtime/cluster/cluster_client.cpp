@@ -3,6 +3,7 @@
 #include <troupe/support/text.hpp>
 
 #include "runtime/cluster/hop_spans.hpp"
+#include "runtime/cluster/key_runner.hpp"
 
 namespace troupe::cluster {
 namespace {
@@ -37,6 +38,8 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
   if (!payload) return detail::deliver_response(std::move(done), payload.error(), target->hub->log);
   auto call = make_call(target->service, target->codecs, request);
   call.set_key(key);
+  if (auto held = take_awaiting_key(); held && !key.empty())
+    *call.mutable_awaited_by() = *std::move(held);
   call.set_target(target->calls.member);
   call.set_payload(*std::move(payload));
   auto spans = hop_spans::start(target->hub->traces, request.trace, call);
@@ -119,7 +122,21 @@ error cluster_client::invalidate(const detail::any_value& request) {
   const auto* local = desired->find(target_->service);
   const bool is_local =
       local != nullptr && local->client && have_same_types(local->codecs, target_->codecs);
-  return is_local ? local->client->invalidate(request) : service_client::invalidate(request);
+  return is_local ? local->client->invalidate(request)
+                  : invalidate_elsewhere(*target_->hub, target_->service, target_->codecs, request);
+}
+
+error invalidate_elsewhere(const cluster_hub& hub, const std::string& service,
+                           const detail::service_codecs& codecs, const detail::any_value& request) {
+  if (!codecs.is_serializable()) return {};
+  auto payload = request ? encode(codecs.request, request) : std::string();
+  if (!payload) return payload.error();
+  auto call = order_call(request ? wire::Order::INVALIDATE : wire::Order::INVALIDATE_ALL, service);
+  call.set_payload(*std::move(payload));
+  call.mutable_order()->set_signature(codecs.signature());
+  const bool is_posted = hub.post(
+      {[call = std::move(call)](cluster_state& state) { state.outgoing().invalidate(call); }});
+  return is_posted ? error{} : error{errc::unavailable, "the links of this node do not run"};
 }
 
 void cluster_client::count_rejection() {

@@ -34,6 +34,11 @@ class cluster_client final : public detail::hosted_client {
   const std::string key_;
 };
 
+/// Sends an invalidation to the other members that offer the service, without waiting for them.
+[[nodiscard]] error invalidate_elsewhere(const cluster_hub& hub, const std::string& service,
+                                         const detail::service_codecs& codecs,
+                                         const detail::any_value& request);
+
 [[nodiscard]] bool have_same_types(const detail::service_codecs& a,
                                    const detail::service_codecs& b);
 

@@ -61,6 +61,14 @@ void withdraw_services(const std::shared_ptr<cluster_hub>& hub, const std::strin
   });
 }
 
+error pass_invalidation(const std::shared_ptr<cluster_hub>& hub, const std::string& path,
+                        const detail::any_value& request) {
+  const auto desired = hub->desired.get();
+  const local_service* local = desired->find(service_name_of(path));
+  if (local == nullptr) return {};
+  return invalidate_elsewhere(*hub, local->offer.service(), local->codecs, request);
+}
+
 std::shared_ptr<detail::service_client> client_of(const std::shared_ptr<cluster_hub>& hub,
                                                   const std::string& name,
                                                   const detail::service_codecs& codecs,
@@ -157,7 +165,8 @@ void cluster_module::add_services(group& root) {
             return client_of(hub, name, codecs, {});
           },
       .view = [hub] { return *hub->view->get(); },
-      .member_client = std::bind_front(client_of, hub)};
+      .member_client = std::bind_front(client_of, hub),
+      .invalidated = std::bind_front(pass_invalidation, hub)};
   if (socket_)
     hub->log.info("cluster_listening",
                   {{"name", hub->identity.name},
@@ -166,7 +175,7 @@ void cluster_module::add_services(group& root) {
                                                              : "certificates of its CA"}});
 }
 
-std::vector<http_route> cluster_module::routes() { return cluster_routes(hub_); }
+std::vector<http_route> cluster_module::routes() { return cluster_routes(hub_, is_enabled_); }
 
 void cluster_module::reload(const options&) {
   if (const auto problem = socket_ ? read_certificate(*hub_, *parts_.readable_metrics) : error{}) {

@@ -56,6 +56,27 @@ http_response view_response(const cluster_view& view) {
   return {.body = concat({page.dump(-1, ' ', false, json::error_handler_t::replace), "\n"})};
 }
 
+void list_keys(const std::shared_ptr<cluster_hub>& hub, const http_request& /*request*/,
+               const http_responder& respond) {
+  constexpr std::size_t keys_per_service = 20;
+  const bool is_posted = hub->post({[respond](cluster_state& state) {
+    using json = nlohmann::ordered_json;
+    json page{{"keys", json::array()}};
+    for (const auto& [service, keys] : state.incoming().worst_keys(keys_per_service)) {
+      for (const key_report& each : keys) {
+        page["keys"].push_back({{"service", service},
+                                {"key", each.key},
+                                {"failures", each.failures},
+                                {"last_error", to_string(each.last_error)},
+                                {"waiting", each.waiting},
+                                {"busy_ms", in_milliseconds(each.busy_time)}});
+      }
+    }
+    respond({.body = concat({page.dump(-1, ' ', false, json::error_handler_t::replace), "\n"})});
+  }});
+  if (!is_posted) respond(error_response({errc::unavailable, "the links of this node do not run"}));
+}
+
 class order_handler {
  public:
   explicit order_handler(std::shared_ptr<cluster_hub> hub) : hub_(std::move(hub)) {}
@@ -80,6 +101,20 @@ class order_handler {
       respond(error_response({errc::unavailable, "the links of this node do not run"}));
   }
 
+  // The audit log does not get the key, which may name a person.
+  void reset_key(const http_request& request, const http_responder& respond) {
+    const std::string service(request.parameter("service").value_or(""));
+    if (const auto problem = admit({request.user, "cluster reset key", service}))
+      return respond(error_response(problem));
+    hub_->call({.call = order_call(wire::Order::RESET_KEY, service,
+                                   std::string(request.parameter("key").value_or(""))),
+                .deadline = hub_->host->now() + std::chrono::seconds(10),
+                .done = [respond](const wire::Reply& reply) {
+                  const error problem = error_in(reply);
+                  respond(problem ? error_response(problem) : http_response{.body = "{}\n"});
+                }});
+  }
+
  private:
   error admit(const audit_entry& entry) {
     {
@@ -101,7 +136,7 @@ class order_handler {
 
 }  // namespace
 
-std::vector<http_route> cluster_routes(const std::shared_ptr<cluster_hub>& hub) {
+std::vector<http_route> cluster_routes(const std::shared_ptr<cluster_hub>& hub, bool has_keys) {
   std::vector<http_route> routes{
       {.path = "/v1/cluster",
        .name = "cluster",
@@ -114,8 +149,26 @@ std::vector<http_route> cluster_routes(const std::shared_ptr<cluster_hub>& hub) 
        .handler = [view = hub->view](const http_request&, const http_responder& respond) {
          respond(view_response(*view->get()));
        }}};
-  if (!hub->settings.enabled()) return routes;
   const auto handler = std::make_shared<order_handler>(hub);
+  if (has_keys) {
+    routes.push_back({.path = "/v1/cluster/keys",
+                      .name = "cluster_keys",
+                      .description = "Returns the worst keys of each keyed service on this node.",
+                      .access = http_access::operator_,
+                      .executor = http_executor::status,
+                      .handler = std::bind_front(list_keys, hub)});
+    routes.push_back({.method = "POST",
+                      .path = "/v1/cluster/keys/reset",
+                      .name = "cluster_order",
+                      .description = "Deletes the state and the timers of a key, on any node.",
+                      .access = http_access::admin,
+                      .executor = http_executor::control,
+                      .handler = std::bind_front(&order_handler::reset_key, handler)});
+    routes.back().parameters = {
+        {.name = "service", .description = "The name of the service.", .required = true},
+        {.name = "key", .description = "The key.", .required = true}};
+  }
+  if (!hub->settings.enabled()) return routes;
   const auto add = [&](const std::string& order, http_access access, const char* description) {
     routes.push_back({.method = "POST",
                       .path = concat({"/v1/cluster/", order}),

@@ -12,6 +12,14 @@ using detail::any_keyed_worker;
 using detail::any_result;
 using detail::any_value;
 
+const keyed_request& job_in(const any_value& content) {
+  return static_cast<const keyed_request&>(*detail::envelope_of<detail::key_envelope>(content));
+}
+
+struct running_session : detail::key_session {
+  std::weak_ptr<const void> content;  // The program may keep the session for any time.
+};
+
 /// Brings a response from any thread to a function on the runner, where the state can be saved.
 class posted_response final : public detail::late_response {
  public:
@@ -34,19 +42,32 @@ class posted_response final : public detail::late_response {
   std::atomic<bool> delivered_ = false;
 };
 
-class key_runner final : public detail::any_worker {
+class key_runner final : public detail::isolating_worker {
  public:
   explicit key_runner(key_runner_setup setup) : setup_(std::move(setup)) {}
 
   [[nodiscard]] std::optional<any_result> handle(const any_value& content, call_context& context,
                                                  const make_late_response& later) override {
-    const keyed_request& job = *envelope_of<keyed_request>(content);
+    const keyed_request& job = job_in(content);
     const attempt current{content, worker_for(job), session_for(content)};
     context.set_key(current.session);
     const auto keep_open = [&] { return keep(current, later(), context); };
-    auto response = current.worker->handle(job.request, context, keep_open);
-    if (!response) return std::nullopt;
-    return conclude(current, *std::move(response));
+    try {
+      auto response = current.worker->handle(job.request, context, keep_open);
+      if (!response) return std::nullopt;
+      return conclude(current, *std::move(response));
+    } catch (...) {
+      current.session->is_over = true;
+      throw;
+    }
+  }
+
+  void discard(std::uint64_t open_request_key) override {
+    const auto found = open_.find(open_request_key);
+    if (found == open_.end()) return;
+    found->second.expiry.cancel();
+    found->second.session->is_over = true;
+    open_.erase(found);
   }
 
  private:
@@ -70,14 +91,13 @@ class key_runner final : public detail::any_worker {
   }
 
   [[nodiscard]] std::shared_ptr<detail::key_session> session_for(const any_value& content) const {
-    const keyed_request& job = *envelope_of<keyed_request>(content);
-    auto session = std::make_shared<detail::key_session>(
-        detail::key_session{{}, job.key, setup_.request_type, setup_.max_timers, job.state.timers});
+    const keyed_request& job = job_in(content);
+    auto session = std::make_shared<running_session>(running_session{
+        {{}, job.key, setup_.request_type, setup_.max_timers, job.state.timers}, content});
     if (!job.release) return session;
-    // The program may keep the session for any time.
-    session->release = [weak = std::weak_ptr(content)] {
+    session->release = [weak = session->content] {
       const any_value alive = weak.lock();
-      const auto* request = alive ? envelope_of<keyed_request>(alive) : nullptr;
+      const auto* request = alive ? &job_in(alive) : nullptr;
       if (request != nullptr && !request->is_released.exchange(true)) request->release();
     };
     return session;
@@ -99,16 +119,14 @@ class key_runner final : public detail::any_worker {
     return std::make_shared<posted_response>(context, [this, id](any_result outcome) {
       const auto found = open_.find(id);
       if (found == open_.end()) return;
-      found->second.expiry.cancel();
-      found->second.session->is_over = true;
       found->second.response->deliver(conclude(found->second, std::move(outcome)));
-      open_.erase(found);
+      discard(id);
     });
   }
 
   static any_result conclude(const attempt& ended, any_result response) {
     if (!response) return response;
-    const keyed_request& job = *envelope_of<keyed_request>(ended.content);
+    const keyed_request& job = job_in(ended.content);
     if (job.is_released && !ended.session->is_released)
       return error{errc::unavailable, "an earlier attempt at the request has released its key"};
     key_state state;
@@ -117,8 +135,8 @@ class key_runner final : public detail::any_worker {
     } else if (!job.is_released) {
       state = {ended.worker->save(), ended.worker, std::move(ended.session->timers)};
     }
-    return enclose(*response, std::make_shared<const keyed_response>(
-                                  keyed_response{*response, std::move(state), job.request}));
+    return detail::enclose(*response, std::make_shared<const keyed_response>(keyed_response{
+                                          *response, std::move(state), job.request}));
   }
 
   const key_runner_setup setup_;
@@ -126,6 +144,18 @@ class key_runner final : public detail::any_worker {
 };
 
 }  // namespace
+
+std::optional<wire::KeyHold> take_awaiting_key() {
+  const auto* session =
+      static_cast<const running_session*>(std::exchange(detail::awaiting_key::of_thread, nullptr));
+  const any_value content = session == nullptr ? nullptr : session->content.lock();
+  if (!content || session->is_released) return std::nullopt;
+  wire::KeyHold out;
+  out.set_service(job_in(content).service);
+  out.set_key(session->key);
+  out.set_serial(job_in(content).hold);
+  return out;
+}
 
 std::unique_ptr<detail::any_worker> make_key_runner(key_runner_setup setup) {
   return std::make_unique<key_runner>(std::move(setup));

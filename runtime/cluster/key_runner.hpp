@@ -7,12 +7,14 @@
 #include <string>
 
 #include "actors/cluster/cluster_context.hpp"
+#include "runtime/service/keyed_work.hpp"
 
 namespace troupe::cluster {
 
 /// A request to a keyed service, with all that its key has.
-struct keyed_request {
-  std::string key;
+struct keyed_request : detail::key_envelope {
+  std::string service;
+  std::uint64_t hold = 0;  // see `KeyHold.serial`
   detail::any_value request;
   mutable key_state
       state;  // The first attempt takes the worker: one that has crashed may have changed it.
@@ -27,26 +29,8 @@ struct keyed_response {
   detail::any_value request = {};  // that it responds to
 };
 
-/// Interceptors see the program's own request and response. What the cluster adds to them travels in
-/// the deleter of their pointer.
-template <class Envelope>
-struct envelope_holder {
-  std::shared_ptr<const Envelope> envelope;
-  void operator()(const void* /*content*/) const noexcept {}
-};
-
-template <class Envelope>
-detail::any_value enclose(const detail::any_value& content,
-                          std::shared_ptr<const Envelope> envelope) {
-  return {content.get(), envelope_holder<Envelope>{std::move(envelope)}};
-}
-
-/// Returns null for a value that an interceptor has made.
-template <class Envelope>
-const Envelope* envelope_of(const detail::any_value& content) {
-  const auto* holder = std::get_deleter<envelope_holder<Envelope>>(content);
-  return holder == nullptr ? nullptr : holder->envelope.get();
-}
+/// The key that the coroutine holds whose call this thread sends, if any.
+[[nodiscard]] std::optional<wire::KeyHold> take_awaiting_key();
 
 struct key_runner_setup {
   detail::keyed_factory make;

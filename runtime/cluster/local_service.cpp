@@ -25,6 +25,16 @@ detail::shared_attributes attributes_of(const wire::Call& call, const std::stop_
                                   : std::make_shared<const call_attributes>(std::move(out));
 }
 
+// A request that this node cannot read stands for all. A service without a cache has nothing to forget.
+wire::Reply invalidate(const local_service& service, const wire::Call& call) {
+  const bool is_single = call.order().kind() == wire::Order::INVALIDATE &&
+                         call.order().signature() == service.offer.signature();
+  const any_result request =
+      is_single ? decode(service.codecs.request, call.payload()) : any_value();
+  const error problem = service.client->invalidate_locally(request ? *request : nullptr);
+  return problem && problem.code != errc::bad_input ? failure(problem) : wire::Reply();
+}
+
 /// A null request only makes it look at the lease. Without the lease, its response is null.
 class singleton_runner final : public detail::any_worker {
  public:
@@ -80,15 +90,18 @@ any_result decode(const detail::codec& type, const std::string& bytes) try {
 void local_service::execute(wire::Call call, time_point deadline, key_state state,
                             call_control control, local_services::callback done) const {
   if (!client) return done(failure({errc::bad_input, "a periodic task cannot be called"}), {});
+  if (call.has_order()) return done(invalidate(*this, call), {});
   auto content = decode(codecs.request, call.payload());
   if (!content) return done(failure(content.error()), {});
   if (is_keyed(offer)) {
     auto job = std::make_shared<keyed_request>();
     job->key = std::move(*call.mutable_key());
+    job->service = std::move(*call.mutable_service());
+    job->hold = control.hold;
     job->request = *content;
     job->state = std::move(state);
     job->release = std::move(control.release_key);
-    content = enclose<keyed_request>(*content, std::move(job));
+    content = detail::enclose<detail::key_envelope>(*content, std::move(job));
   }
   auto attributes = attributes_of(call, control.cancel);
   if (call.wants_version()) {
@@ -103,7 +116,7 @@ void local_service::execute(wire::Call call, time_point deadline, key_state stat
                         done = std::move(done)](const any_result& response) {
     if (!response) return done(failure(response.error()), {});
     if (!*response) return done(misrouted("the singleton is moving to another node"), {});
-    const auto* keyed = envelope_of<keyed_response>(*response);
+    const auto* keyed = detail::envelope_of<keyed_response>(*response);
     if (has_keys && (keyed == nullptr || keyed->request.get() != request)) {
       return done(failure({errc::crashed, "an interceptor cannot respond for a keyed service"}),
                   {});

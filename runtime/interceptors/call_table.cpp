@@ -25,8 +25,8 @@ call_table::call_table(std::shared_ptr<const chain> interceptors, detail::resume
       resume_(std::make_shared<const detail::resume_function>(std::move(resume))),
       links_(chain_->links.size()) {}
 
-call_table::step call_table::open(request_id id, time_point deadline, detail::call_content content,
-                                  time_point now) {
+call_table::step call_table::open(request_id id, time_point deadline,
+                                  detail::call_content&& content, time_point now) {
   if (free_.empty()) {
     free_.push_back(static_cast<std::uint32_t>(calls_.size()));
     calls_.emplace_back().response.type_ = chain_->context.target.response_type;

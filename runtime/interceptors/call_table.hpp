@@ -48,7 +48,11 @@ class call_table {
 
   [[nodiscard]] bool has_interceptors() const noexcept { return !chain_->links.empty(); }
 
-  [[nodiscard]] step open(request_id id, time_point deadline, detail::call_content content,
+  /// The index that `open` gives to the next call.
+  [[nodiscard]] std::uint32_t next_index() const noexcept {
+    return free_.empty() ? static_cast<std::uint32_t>(calls_.size()) : free_.back();
+  }
+  [[nodiscard]] step open(request_id id, time_point deadline, detail::call_content&& content,
                           time_point now);
   /// Returns `nullopt` if the call is not held at that interceptor any more.
   [[nodiscard]] std::optional<step> resume(detail::held_call_key key, interception decision,
@@ -69,6 +73,9 @@ class call_table {
   }
   [[nodiscard]] const std::vector<visit>& visits(std::uint32_t index) const {
     return calls_[index].visits;
+  }
+  [[nodiscard]] detail::any_value take_value(std::uint32_t index) {
+    return std::move(calls_[index].response.value_);
   }
   void close(std::uint32_t index);
 

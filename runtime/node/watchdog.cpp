@@ -38,7 +38,8 @@ void watchdog::run() {
   }
 }
 
-std::uint32_t watchdog::add_call(time_point deadline, callback done) {
+std::uint32_t watchdog::add_call(time_point deadline, callback&& done,
+                                 const std::shared_ptr<callback_guard>* guard) {
   const std::lock_guard hold(lock_);
   if (free_.empty()) {
     free_.push_back(static_cast<std::uint32_t>(calls_.size()));
@@ -52,14 +53,19 @@ std::uint32_t watchdog::add_call(time_point deadline, callback done) {
     next_check_ = std::min(next_check_, deadline + held_grace);
     changed_.notify_one();
   }
-  calls_[index] = {deadline, std::move(done)};
+  calls_[index].deadline = deadline;
+  calls_[index].done.swap(done);
+  calls_[index].guard = guard;
   return index;
 }
 
 watchdog::callback watchdog::take(std::uint32_t index) {
   const std::lock_guard hold(lock_);
   free_.push_back(index);
-  return std::exchange(calls_[index], {}).done;
+  calls_[index].deadline = time_point::max();
+  callback out;
+  out.swap(calls_[index].done);
+  return out;
 }
 
 void watchdog::add_worker(const std::shared_ptr<const worker_activity>& added) {
@@ -91,21 +97,26 @@ time_point watchdog::check(time_point now) {
 
 // Returns the earliest deadline of the calls that stay open.
 time_point watchdog::end_calls(time_point latest_deadline, const error& reason) {
-  std::vector<callback> ended;
+  std::vector<std::pair<callback, std::shared_ptr<callback_guard>>> ended;
   time_point next_deadline = time_point::max();
   std::unique_lock hold(lock_);
   for (open_call& call : calls_) {
-    if (call.done && call.deadline <= latest_deadline)
-      ended.push_back(std::exchange(call, {}).done);
+    if (call.done && call.deadline <= latest_deadline) {
+      ended.emplace_back(std::move(call.done), call.guard == nullptr ? nullptr : *call.guard);
+      call = {};
+    }
     next_deadline = std::min(next_deadline, call.deadline);
   }
   hold.unlock();
-  for (const callback& done : ended) {
-    try {
-      done(reason);
-    } catch (...) {
-      log_.error("callback_threw", {{"reason", text_of(std::current_exception())}});
-    }
+  for (const auto& [caller, guard] : ended) {
+    const auto respond = [&, &done = caller] {
+      try {
+        done(reason);
+      } catch (...) {
+        log_.error("callback_threw", {{"reason", text_of(std::current_exception())}});
+      }
+    };
+    guard ? guard->run_alone(respond) : respond();
   }
   return next_deadline;
 }

@@ -30,6 +30,13 @@ struct worker_activity {
   std::atomic<time_point> deadline = idle;
 };
 
+/// Keeps a callback that the watchdog calls apart from the others of its service.
+class callback_guard : public interface {
+ public:
+  /// `function` must not throw.
+  virtual void run_alone(const std::function<void()>& function) = 0;
+};
+
 /// A thread beside the actors of a node that keeps the promises which they cannot keep while code of the
 /// program holds their thread. It ends calls whose router cannot run, and gives up workers that hang.
 /// Thread-safe.
@@ -60,8 +67,10 @@ class watchdog {
   /// Ends the thread, and the calls that are left with `stopping`.
   void stop();
 
-  /// Keeps the callback of a call. `take` must follow exactly once, with the returned index.
-  [[nodiscard]] std::uint32_t add_call(time_point deadline, callback done);
+  /// Keeps the callback of a call. `take` must follow exactly once, with the returned index. `guard` must
+  /// exist until then.
+  [[nodiscard]] std::uint32_t add_call(time_point deadline, callback&& done,
+                                       const std::shared_ptr<callback_guard>* guard = nullptr);
   /// Returns the callback, which is empty if the watchdog has called it.
   [[nodiscard]] callback take(std::uint32_t index);
 
@@ -81,6 +90,7 @@ class watchdog {
   struct open_call {
     time_point deadline = time_point::max();
     callback done = {};
+    const std::shared_ptr<callback_guard>* guard = nullptr;
   };
   struct watched_worker {
     enum class phase : std::uint8_t { running, told_to_stop, given_up };

@@ -15,6 +15,7 @@ using detail::any_value;
 // A shadow has a low priority, so the deadline of the caller would say nothing about it.
 constexpr duration copy_time = std::chrono::seconds(10);
 constexpr std::size_t max_example_bytes = 1000;
+constexpr std::size_t max_suspended_copies = 4096;
 
 errc code_in(const any_result& response) { return response ? errc::none : response.error().code; }
 
@@ -84,7 +85,10 @@ void split_router::finish(const traffic_split::ticket& chosen, const any_result&
 
 void split_router::send_copy(const traffic_split::ticket& chosen, detail::outgoing_request copy,
                              const any_result& primary) {
-  if (++open_copies_ > max_open_copies) {
+  // A copy that waits for something else is no backlog of the shadow.
+  const auto* const local = chosen.shadow->local;
+  const std::size_t suspended = local == nullptr ? 0 : local->suspended_requests();
+  if (++open_copies_ > max_open_copies + std::min(suspended, max_suspended_copies)) {
     --open_copies_;
     return split_.count_copy(chosen, [](shadow_tally& copies) { ++copies.dropped; });
   }
@@ -144,7 +148,7 @@ error split_router::invalidate(const any_value& request) {
   error outcome{errc::bad_input, "the service has no cache on this node"};
   for (const slot_ptr& slot : split_.ready_slots()) {
     if (slot->local == nullptr) continue;
-    error problem = slot->local->invalidate(request);
+    error problem = slot->local->invalidate_locally(request);
     // One version with a cache is enough, and each other error counts.
     if (problem.code != errc::bad_input && (problem || outcome.code == errc::bad_input))
       outcome = std::move(problem);

@@ -2,5 +2,5 @@
 troupe_library(troupe_routing_core SOURCES routing_table.cpp job_table.cpp worker_set.cpp worker_slots.cpp
   LIBRARIES troupe_messages troupe_core_resilience)
 
-troupe_actor_library(troupe_routing SOURCES router_core.cpp call_spans.cpp
+troupe_actor_library(troupe_routing SOURCES router_core.cpp job_router.cpp call_spans.cpp
   LIBRARIES troupe_tracer troupe_routing_core troupe_interceptors troupe_base)

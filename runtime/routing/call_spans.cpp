@@ -66,10 +66,8 @@ const tracing::operation& call_operation(const span_target& target) {
       });
 }
 
-call_spans::call_spans(span_target target, const detail::router_sender& sender,
-                       const interceptors::chain* gate)
+call_spans::call_spans(span_target target, const interceptors::chain* gate)
     : target_(std::move(target)),
-      sender_(sender),
       gate_(gate),
       has_cache_(gate != nullptr && std::ranges::count(gate->links, cache_name,
                                                        &interceptors::chain::link::name) > 0) {}
@@ -93,41 +91,34 @@ call_spans::operations call_spans::describe() const {
       .cache_miss = operation_of(target_, "miss", cache(false))};
 }
 
-std::optional<span> call_spans::begin_traced(caf::message& job, time_point now) {
-  auto way = sender_.trace_of(job);
-  if (!way || way->trace == trace_id{} || !target_.traces->wants(way->trace)) return std::nullopt;
+bool call_spans::begin(std::uint32_t call, trace_id& trace, time_point start) {
+  if (trace == trace_id{} || !target_.traces->wants(trace)) return false;
   if (!operations_) operations_.emplace(describe());
-  const bool is_served = way->trace.position.origin != trace_position::source::node;
-  auto begun = target_.traces->begin(is_served ? operations_->served_call : operations_->call,
-                                     way->trace, std::min(way->sent.value_or(now), now));
-  sender_.set_trace(job, way->trace);
-  return begun;
+  const bool is_served = trace.position.origin != trace_position::source::node;
+  const tracing::operation& source = is_served ? operations_->served_call : operations_->call;
+  if (auto begun = target_.traces->begin(source, trace, start)) {
+    if (call >= calls_.size()) calls_.resize(call + 1);
+    calls_[call].spans.push_back(*std::move(begun));
+  }
+  return true;
 }
 
-void call_spans::open(std::uint32_t call, span begun) {
-  if (call >= calls_.size()) calls_.resize(call + 1);
-  calls_[call].spans.push_back(std::move(begun));
-}
-
-void call_spans::begin_attempt(std::uint32_t call, const attempt& sent, caf::message& job,
-                               time_point now) {
+trace_id call_spans::begin_attempt(std::uint32_t call, const attempt& sent, time_point now) {
   auto& [spans, running] = calls_[call];
   span begun =
       target_.traces->child_of(spans.front(), operations_->attempt, now.time_since_epoch());
   begun.attempt = static_cast<std::uint8_t>(std::min<std::size_t>(spans.size(), UINT8_MAX));
   begun.is_hedge = !running.empty();
-  sender_.set_trace(job, begun.trace);
-  running.push_back({sent.sequence, spans.size(), job});
-  spans.push_back(std::move(begun));
+  running.push_back({sent.sequence, spans.size()});
+  return spans.emplace_back(std::move(begun)).trace;
 }
 
 // An attempt begins when its worker does. Until then the job has waited in a mailbox.
-void call_spans::stop(open_call& call, const running_attempt& stopped, errc code,
-                      time_point now) const {
+void call_spans::stop(open_call& call, const running_attempt& stopped, errc code, time_point now) {
   span& ended = call.spans[stopped.span_index];
   ended.end = std::max(ended.start, now.time_since_epoch());
   ended.code = code;
-  if (const auto begun = sender_.trace_of(stopped.job).value().begun)
+  if (const auto begun = stopped.start())
     ended.start = std::clamp(begun->time_since_epoch(), ended.start, ended.end);
 }
 

@@ -14,23 +14,27 @@ namespace troupe::routing {
 /// are recorded together when the call ends. Calls are known by their index in the `call_table`.
 class call_spans {
  public:
-  /// `sender` must outlive it. `gate` may be null.
-  call_spans(span_target target, const detail::router_sender& sender,
-             const interceptors::chain* gate);
+  using start_reader = std::function<std::optional<time_point>()>;
 
-  /// Moves the trace of the job to the span of its call, and returns that if it is recorded.
-  [[nodiscard]] std::optional<tracing::span> begin(caf::message& job, time_point now) {
-    return target_.traces && target_.traces->is_on() ? begin_traced(job, now) : std::nullopt;
-  }
-  void open(std::uint32_t call, tracing::span begun);
+  /// `gate` may be null.
+  call_spans(span_target target, const interceptors::chain* gate);
+
+  [[nodiscard]] bool is_on() const { return target_.traces && target_.traces->is_on(); }
+  /// Moves the trace to the span of its call, and opens the call if that is recorded. Returns false if the
+  /// trace stays as it is. Requires `is_on`.
+  bool begin(std::uint32_t call, trace_id& trace, time_point start);
   [[nodiscard]] bool is_open(std::uint32_t call) const noexcept {
     return call < calls_.size() && !calls_[call].spans.empty();
   }
 
   // The rest is for calls that are open.
 
-  /// Moves the trace of the job to the span of this attempt.
-  void begin_attempt(std::uint32_t call, const attempt& sent, caf::message& job, time_point now);
+  /// Returns the trace at the span of this attempt.
+  [[nodiscard]] trace_id begin_attempt(std::uint32_t call, const attempt& sent, time_point now);
+  /// Must follow `begin_attempt`. The function returns `job_trace::begun`.
+  void read_start_by(std::uint32_t call, start_reader read) {
+    calls_[call].running.back().start = std::move(read);
+  }
   /// A worker may also return `crashed` for a service that it has called.
   void end_attempt(std::uint32_t call, const attempt& sent, errc code, bool has_crashed,
                    time_point now);
@@ -40,7 +44,7 @@ class call_spans {
   struct running_attempt {
     std::uint64_t sequence = 0;
     std::size_t span_index = 0;
-    caf::message job;
+    start_reader start = {};
   };
   struct open_call {
     std::vector<tracing::span> spans;  // The first is that of the call.
@@ -54,14 +58,12 @@ class call_spans {
     const tracing::operation& cache_miss;
   };
 
-  [[nodiscard]] std::optional<tracing::span> begin_traced(caf::message& job, time_point now);
   [[nodiscard]] operations describe() const;
-  void stop(open_call& call, const running_attempt& stopped, errc code, time_point now) const;
+  static void stop(open_call& call, const running_attempt& stopped, errc code, time_point now);
   void add_cache(open_call& call, const std::vector<interceptors::call_table::visit>& visits,
                  bool was_accepted) const;
 
   const span_target target_;
-  const detail::router_sender& sender_;
   const interceptors::chain* gate_;
   const bool has_cache_;
   std::optional<operations> operations_;  // from the first span on

@@ -38,9 +38,14 @@ class router_metrics {
 
   void publish(const total_values& incarnation_totals,
                const level_values& current_levels) noexcept {
+#pragma GCC unroll 16
     for (std::size_t i = 0; i < totals; ++i)
       put(totals_[i], previous_totals_[i] + incarnation_totals[i]);
     for (std::size_t i = 0; i < levels; ++i) put(levels_[i], current_levels[i]);
+  }
+
+  void publish(total metric, std::uint64_t of_incarnation) noexcept {
+    put(totals_[metric], previous_totals_[metric] + of_incarnation);
   }
 
   /// Ends an incarnation: sets the levels to 0 and lets the next incarnation continue the totals.

@@ -33,6 +33,21 @@ routing_table::admission_result routing_table::admit(const job_spec& spec, time_
   return {verdict, job.key};
 }
 
+void routing_table::count_unlisted_answer(time_point now) {
+  retry_budget_.first_attempt(now);
+  ++counters_.accepted;
+  ++counters_.answered;
+}
+
+dispatch routing_table::adopt(const job_spec& spec, worker_index worker, time_point now) {
+  auto& job = jobs_.add(spec, placement::pool);
+  job.spec.hedge = false;
+  jobs_.start(job, {.worker = worker, .sequence = UINT64_MAX}, now);  // of no incarnation
+  retry_budget_.first_attempt(now);
+  ++counters_.accepted;
+  return {job.key, job.primary};
+}
+
 placement routing_table::lane_of(const job_spec& spec) const {
   return spec.cost < settings_.pool_cost ? placement::pool : placement::detached;
 }

@@ -116,6 +116,18 @@ class routing_table {
                                           bool will_restart);
   [[nodiscard]] std::vector<job_key> supervisor_gone(std::string_view supervisor_path);
 
+  // A worker may run a job that was never admitted, and so has no record, if nothing would hold it back.
+  [[nodiscard]] bool may_skip(const content_hash& content, time_point now) const {
+    return !stopping_ && jobs_.waiting() == 0 && !quarantine_.holds(content, now);
+  }
+  void count_unlisted_answer(time_point now);
+  /// Gives such a job its record, for `answered` or `lost`. Its attempt has no slot.
+  [[nodiscard]] dispatch adopt(const job_spec& spec, worker_index worker, time_point now);
+
+  // See `worker_set`.
+  void prefer(worker_index worker) noexcept { workers_.prefer(worker); }
+  void end_pause(const attempt& lost) { workers_.end_pause(lost); }
+
   /// Rejects all jobs from now on. Ends all open jobs and returns their keys.
   [[nodiscard]] std::vector<job_key> stop();
 

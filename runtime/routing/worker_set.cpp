@@ -79,6 +79,10 @@ bool worker_set::all_gone() const {
 }
 
 std::optional<worker_index> worker_set::least_loaded(placement lane, time_point now) const {
+  if (preferred_ < workers_.size() && workers_[preferred_].is_ready(lane, now) &&
+      !workers_[preferred_].slots.full()) {
+    return preferred_;
+  }
   if (!has_workers(lane)) lane = lane == placement::pool ? placement::detached : placement::pool;
   std::optional<worker_index> best;
   for (worker_index index = 0; index < workers_.size(); ++index) {
@@ -134,6 +138,10 @@ bool worker_set::record_loss(const attempt& lost, time_point now) {
   worker->pause_end =
       now + resilience::exponential_backoff(first_pause, max_pause, ++worker->losses);
   return lost_before;
+}
+
+void worker_set::end_pause(const attempt& lost) {
+  if (auto* worker = find(lost)) worker->pause_end = {};
 }
 
 worker_set::worker_record* worker_set::find(const attempt& sent) {

@@ -15,6 +15,8 @@
 
 namespace troupe::routing {
 
+inline constexpr worker_index no_worker = UINT32_MAX;
+
 /// The workers of a router, as their supervisors announce them, and the slots that attempts take.
 /// Announcements and attempts of an earlier incarnation than the latest are ignored.
 class worker_set {
@@ -43,6 +45,8 @@ class worker_set {
   /// Returns the worker with the fewest jobs in flight for a job of this lane. If the lane has no
   /// workers, the other lane serves it. `nullopt` means that no worker has a free slot.
   [[nodiscard]] std::optional<worker_index> least_loaded(placement lane, time_point now) const;
+  /// `least_loaded` returns this worker while it has a free slot. An index of no worker ends that.
+  void prefer(worker_index worker) noexcept { preferred_ = worker; }
   /// Returns another worker of the same lane that has no job in flight.
   [[nodiscard]] std::optional<worker_index> idle_besides(worker_index busy, time_point now) const;
 
@@ -60,6 +64,8 @@ class worker_set {
   /// gets no jobs for a pause that grows with each loss. Returns whether it had lost an attempt
   /// before: then it was most likely dead already when this one was sent.
   bool record_loss(const attempt& lost, time_point now);
+  /// The worker is known to have survived its loss.
+  void end_pause(const attempt& lost);
 
  private:
   enum class worker_state : std::uint8_t { running, restarting, gone };
@@ -85,6 +91,7 @@ class worker_set {
   depths max_in_flight_;
   std::vector<worker_record> workers_;
   std::uint64_t last_sequence_ = 0;
+  worker_index preferred_ = no_worker;
 };
 
 }  // namespace troupe::routing

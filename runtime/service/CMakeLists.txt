@@ -1,7 +1,8 @@
 # The public interface of a node, and the services of the program that embeds it.
 troupe_actor_library(troupe_runtime
   SOURCES node_api.cpp group_api.cpp caf_api.cpp service_module.cpp supervised_group.cpp service_branch.cpp
-          service_client.cpp breaker_gate.cpp service_worker_actor.cpp blocking_pool.cpp
+          service_client.cpp dispatcher.cpp dispatcher_transport.cpp breaker_gate.cpp service_worker_actor.cpp
+          service_worker_turns.cpp blocking_pool.cpp
           service_policies.cpp service_metrics.cpp service_fallback.cpp task_frame.cpp worker_api.cpp group_services.cpp
   LIBRARIES troupe_node)
 target_compile_features(troupe_runtime PUBLIC cxx_std_20)  # for programs that link an installed copy

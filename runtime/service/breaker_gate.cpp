@@ -3,6 +3,7 @@
 #include <chrono>
 #include <utility>
 
+#include "runtime/service/keyed_work.hpp"
 #include "runtime/service/service_metrics.hpp"
 #include "runtime/service/short_deadline.hpp"
 
@@ -27,37 +28,21 @@ struct permit_note {
   time_point entered;
 };
 
-class lenient_gate final : public interceptor {
- public:
-  lenient_gate(std::shared_ptr<breaker_gate> breaker, duration promised_latency)
-      : breaker_(std::move(breaker)), promised_latency_(promised_latency) {}
-
-  interception before(intercepted_call& call) override { return breaker_->before(call); }
-  interception after(const intercepted_call& call, const call_response& response) override {
-    if (!has_missed_short_deadline(call, response, promised_latency_))
-      return breaker_->after(call, response);
-    const auto note = call.note<permit_note>();
-    breaker_->leave(note.permit, errc::cancelled, call.now() - note.entered, call.now());
-    return interception::pass();
-  }
-
- private:
-  std::shared_ptr<breaker_gate> breaker_;
-  duration promised_latency_;
-};
-
 }  // namespace
 
-std::shared_ptr<interceptor> ignoring_short_deadlines(const std::shared_ptr<breaker_gate>& breaker,
-                                                      duration promised_latency) {
-  if (!breaker || promised_latency <= duration{0}) return breaker;
-  return std::make_shared<lenient_gate>(breaker, promised_latency);
-}
-
-breaker_gate::breaker_gate(std::string service, const service_breaker& rules, logger log)
-    : service_(std::move(service)), log_(std::move(log)), breaker_(breaker_options(rules)) {}
+breaker_gate::breaker_gate(std::string service, const service_breaker& rules, logger log,
+                           duration promised_latency)
+    : service_(std::move(service)),
+      log_(std::move(log)),
+      rules_(rules),
+      promised_latency_(promised_latency),
+      breaker_(breaker_options(rules)) {}
 
 interception breaker_gate::before(intercepted_call& call) {
+  if (const std::uint64_t generation = closed_generation_) {
+    call.set_note(permit_note{{generation}, call.now()});
+    return interception::pass();
+  }
   auto permit = enter(call.deadline(), call.now());
   if (!permit) return interception::reject(std::move(permit).error());
   call.set_note(permit_note{*permit, call.now()});
@@ -67,15 +52,35 @@ interception breaker_gate::before(intercepted_call& call) {
 // A call that was not accepted says nothing about the workers.
 interception breaker_gate::after(const intercepted_call& call, const call_response& response) {
   const auto note = call.note<permit_note>();
-  leave(note.permit, response.was_accepted() ? response.failure().code : errc::cancelled,
+  const bool counts =
+      response.was_accepted() && !has_missed_short_deadline(call, response, promised_latency_);
+  count(note.permit, call.shared_request(), counts ? response.failure().code : errc::cancelled,
         call.now() - note.entered, call.now());
   return interception::pass();
+}
+
+void breaker_gate::count(const breaker_permit& permit, const any_value& request, errc outcome,
+                         duration elapsed, time_point now) {
+  const bool is_good =
+      outcome == errc::none && (rules_.slow_call == duration{0} || elapsed <= rules_.slow_call);
+  const bool counts =
+      is_good || (outcome_of(outcome) != call_outcome::ignored && !is_repeated(request));
+  if (counts) ++counted_calls_;
+  if (!is_good || !is_flawless_) leave(permit, counts ? outcome : errc::cancelled, elapsed, now);
+}
+
+bool breaker_gate::is_repeated(const any_value& request) {
+  const auto* keyed = envelope_of<key_envelope>(request);
+  if (keyed == nullptr) return false;
+  std::erase_if(bad_keys_,
+                [this](const auto& bad) { return bad.second + rules_.calls <= counted_calls_; });
+  return !bad_keys_.emplace(std::hash<std::string>()(keyed->key), counted_calls_).second;
 }
 
 result<breaker_permit> breaker_gate::enter(time_point deadline, time_point now) {
   const std::lock_guard hold(lock_);
   const auto decision = breaker_.try_acquire(now, deadline);
-  log_change(decision.changed);
+  publish(decision.changed);
   if (decision.granted) {
     return breaker_permit{decision.granted->generation, decision.granted->probe.value};
   }
@@ -89,7 +94,8 @@ void breaker_gate::leave(const breaker_permit& permit, errc outcome, duration el
                          time_point now) {
   const auto evidence = outcome_of(outcome);
   const std::lock_guard hold(lock_);
-  log_change(breaker_.record({permit.generation, {permit.probe}}, evidence, elapsed, now));
+  publish(breaker_.record({permit.generation, {permit.probe}}, evidence, elapsed, now));
+  is_flawless_ = breaker_.tally(now) == resilience::call_window::tally{.calls = rules_.calls};
 }
 
 breaker_status breaker_gate::status(time_point now) {
@@ -99,11 +105,13 @@ breaker_status breaker_gate::status(time_point now) {
 
 void breaker_gate::apply(breaker_order order, time_point now) {
   const std::lock_guard hold(lock_);
-  log_change(breaker_.apply(order, now));
+  is_flawless_ = false;
+  publish(breaker_.apply(order, now));
 }
 
-void breaker_gate::log_change(
-    const std::optional<resilience::circuit_breaker::change>& change) const {
+void breaker_gate::publish(const std::optional<resilience::circuit_breaker::change>& change) {
+  const bool is_closed = breaker_.current_state() == breaker_state::closed;
+  closed_generation_.store(is_closed ? breaker_.generation() : 0, std::memory_order_relaxed);
   if (!change) return;
   log_.warn("breaker_changed", {{"dependency", service_},
                                 {"from", std::string(to_string(change->from))},

@@ -115,8 +115,9 @@ result<caf::message> call_actor(const group& caller, const caf::actor& target, d
 
 void waiting_sender::respond(caf::message response) const {
   if (!sender || !id.is_request()) return;
-  sender->enqueue(nullptr, id.response_id(), std::move(response),
-                  current_unit(*sender->home_system));
+  sender->get()->enqueue(
+      caf::make_mailbox_element(nullptr, id.response_id(), {}, std::move(response)),
+      current_unit(*sender->home_system));
 }
 
 caf::strong_actor_ptr make_address(
@@ -127,7 +128,7 @@ caf::strong_actor_ptr make_address(
   if (!permit) throw std::runtime_error(permit.error().text);
   return make(host.system(), [receive = std::move(receive)](caf::mailbox_element_ptr message,
                                                             caf::execution_unit*) {
-    receive(message->content(), {message->sender, message->mid});
+    receive(message->content(), {std::move(message->sender), message->mid});
   });
 }
 

@@ -6,6 +6,7 @@
 
 #include "messages/versions.hpp"
 #include "runtime/config/service_keys.hpp"
+#include "runtime/service/dispatcher.hpp"
 #include "runtime/service/group_orders.hpp"
 #include "runtime/service/service_branch.hpp"
 
@@ -89,13 +90,16 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
   // Spans call "services/shop/pricing" what a cluster calls it: "shop/pricing".
   const routing::span_target spans{parts.traces, place.service.substr(place.service.find('/') + 1),
                                    version};
-  const service_connections connections{.path = place.branch,
-                                        .host = environment_.host,
-                                        .router = std::make_shared<actor_slot>(),
-                                        .chain = policies.chain,
-                                        .started = std::make_shared<start_outcome>(),
-                                        .caller = place.service,
-                                        .spans = spans};
+  const service_connections connections{
+      .path = place.branch,
+      .host = environment_.host,
+      .router = std::make_shared<actor_slot>(),
+      .chain = policies.chain,
+      .started = std::make_shared<start_outcome>(),
+      .caller = place.service,
+      .spans = spans,
+      .calls = options.direct ? nullptr : std::make_shared<dispatcher>(policies),
+      .requests_per_thread = place.requests_per_thread};
   service_definition in_tree = definition;
   in_tree.name = place.name;
   if (place.name != definition.name) in_tree.options.objective = {};  // The service watches it.
@@ -119,7 +123,12 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
       .version = version,
       .traces = parts.traces,
       .span_name = spans.service,
-      .is_direct = options.direct});
+      .calls = connections.calls,
+      .on_invalidation = [observer = std::weak_ptr(environment_.observer),
+                          path = place.service](const any_value& request) {
+        const auto alive = observer.lock();
+        return alive && alive->invalidated ? alive->invalidated(path, request) : error{};
+      }});
   const bool has_objective = in_tree.options.objective.latency > duration{0};
   return {{.child = std::move(child),
            .actor = connections.router,
@@ -142,8 +151,10 @@ result<version_branch> supervised_group::begin_branch(const std::string& name,
   service_place place{name, branch_path, concat({owner.path_, "/", definition.name}),
                       environment_.open_requests};
   if (is_shadow) {
-    definition.options = shadow_options(definition.options);
     place = {name, branch_path, branch_path, std::make_shared<open_request_count>()};
+    if (!definition.options.blocking)
+      place.requests_per_thread = UINT32_MAX;  // Copies have a limit.
+    definition.options = shadow_options(definition.options);
   }
   prepared_service prepared = owner.prepare(definition, place);
   const supervision::start_child order{prepared.added.child};

@@ -14,15 +14,12 @@
 #include "messages/versions.hpp"
 #include "runtime/node/sla_branch.hpp"
 #include "runtime/service/service_policies.hpp"
+#include "runtime/service/service_router_actor.hpp"
 #include "runtime/service/service_worker_actor.hpp"
 
 namespace troupe::detail {
 
 namespace {
-
-// Each worker with a thread of its own gets one request at a time, so that no request waits behind a
-// slow one while another worker is free.
-constexpr std::uint32_t requests_per_thread = 1;
 
 constexpr duration quarantine_time = std::chrono::minutes(5);  // as in `compute_section`
 constexpr duration failed_start_pause = std::chrono::milliseconds(10);
@@ -31,7 +28,6 @@ routing::routing_options routing_rules(const service_options& options) {
   routing::routing_options rules;
   rules.waiting_limit = options.waiting_limit;
   rules.pool_depth = options.concurrent;
-  rules.detached_depth = requests_per_thread;
   rules.kills_limit = options.retries.attempts;
   rules.quarantine_time = quarantine_time;
   rules.retries = {options.retries.ratio, options.retries.hedge_ratio, options.retries.reserve};
@@ -90,13 +86,16 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
                               const std::shared_ptr<worker_factory>& factory) {
   const bool blocks = definition.options.blocking;
   const auto runs_on = blocks ? placement::detached : placement::pool;
+  std::optional<duration> quick_time;
+  if (!blocks)
+    quick_time = std::chrono::microseconds(parts.settings.node.scheduler_threads == 1 ? 50 : 2);
   auto child = leaf_child(
       parts, id,
       [factory, host = connections.host, log = parts.log, traces = parts.traces, runs_on,
        as_caller = std::make_shared<const call_attributes>(call_attributes{connections.caller}),
        timer_time = std::min<duration>(definition.options.deadline, std::chrono::years(1)),
        hang_time = definition.options.direct ? duration{0} : definition.options.hang_time,
-       on_hang = definition.on_hang,
+       on_hang = definition.on_hang, calls = connections.calls, quick_time,
        repeats = definition.options.retries.attempts > 1](spawn_context& context) {
         const bool has_own_thread =
             runs_on == placement::detached && !context.environment->single_threaded;
@@ -120,7 +119,9 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
                 .hang_time = hang_time,
                 .on_hang = on_hang,
                 .supervisor = context.parent,
-                .traces = traces});
+                .traces = traces,
+                .calls = calls,
+                .quick_time = quick_time});
       },
       runs_on);
   auto& backoff = child.spec.restart_backoff;
@@ -139,11 +140,16 @@ supervised_child router_child(const tree_parts& parts, const service_definition&
   const auto& options = definition.options;
   setup.rules.reclaims_slots =
       !parts.watch || !options.blocking || options.hang_time == duration{0};
-  auto child = leaf_child(parts, "router", [setup](spawn_context& context) {
-    return caf::actor_cast<caf::actor>(routing::spawn_router<service_job, service_response>(
-        context.system, for_incarnation(setup, context)));
-  });
-  child.publish = [slot = connections.router](const caf::actor& handle) { slot->set(handle); };
+  setup.rules.detached_depth = connections.requests_per_thread;
+  auto child =
+      leaf_child(parts, "router", [setup, calls = connections.calls](spawn_context& context) {
+        return spawn_worker<actor_base<service_router_state>>(context, placement::pool, calls,
+                                                              for_incarnation(setup, context));
+      });
+  child.publish = [slot = connections.router, calls = connections.calls](const caf::actor& handle) {
+    slot->set(handle);
+    calls->publish(handle);
+  };
   return child;
 }
 

@@ -21,6 +21,9 @@ struct service_connections {
   std::shared_ptr<start_outcome> started;
   std::string caller = path;  // of its nested calls; the same for all versions of a service
   routing::span_target spans = {};
+  std::shared_ptr<dispatcher> calls = {};  // null for a direct service
+  // With one, no request waits behind a slow one while another `blocking` worker is free.
+  std::uint32_t requests_per_thread = 1;
 };
 
 /// Returns `bad_config` with the reason if the options cannot hold.

@@ -9,7 +9,8 @@
 
 #include "messages/versions.hpp"
 #include "runtime/routing/call_spans.hpp"
-#include "runtime/service/service_job.hpp"
+#include "runtime/service/dispatcher.hpp"
+#include "runtime/service/fault_seam.hpp"
 
 namespace troupe::detail {
 
@@ -44,15 +45,14 @@ class missing_client final : public service_client {
 /// Responses that arrive while this thread sends a request, because the request was rejected at once.
 /// They are delivered when the permit of the node has been released. A callback may send further
 /// requests, so they wait for their turn instead of filling the stack.
-struct early_responses {
-  bool sending = false;
-  std::deque<std::function<void()>> waiting;
-};
-thread_local early_responses early;
+thread_local std::deque<std::function<void()>> early_responses;
+// These need no construction, which each use would have to check.
+thread_local bool is_sending = false;
+thread_local bool has_early_responses = false;
 
 // The callback belongs to the embedding program. If it throws, that must not end the router that
 // delivers the response.
-void invoke(const std::function<void(any_result)>& done, any_result response, const logger& log) {
+void invoke(const std::function<void(any_result)>& done, any_result&& response, const logger& log) {
   try {
     if (done) done(std::move(response));
   } catch (...) {
@@ -62,8 +62,9 @@ void invoke(const std::function<void(any_result)>& done, any_result response, co
 
 template <class Delivery>
 void deliver(Delivery delivery) {
-  if (early.sending) {
-    early.waiting.emplace_back(std::move(delivery));
+  if (is_sending) {
+    early_responses.emplace_back(std::move(delivery));
+    has_early_responses = true;
   } else {
     delivery();
   }
@@ -102,23 +103,29 @@ shared_attributes passed_on(const shared_attributes& attributes) {
 }
 
 void hosted_client::send(outgoing_request request, std::function<void(any_result)> done) {
-  const bool is_outermost = !std::exchange(early.sending, true);
+  const bool is_outermost = !std::exchange(is_sending, true);
   if (auto problem = try_send(request, done)) {
     deliver_response(std::move(done), std::move(problem), log_);
   }
   if (!is_outermost) return;
-  while (!early.waiting.empty()) {
-    const auto delivery = std::move(early.waiting.front());
-    early.waiting.pop_front();
+  while (has_early_responses) {
+    const auto delivery = std::move(early_responses.front());
+    early_responses.pop_front();
+    has_early_responses = !early_responses.empty();
     delivery();
   }
-  early.sending = false;
+  is_sending = false;
 }
 
 void deliver_response(std::function<void(any_result)> done, any_result response, logger log) {
   deliver([done = std::move(done), response = std::move(response), log = std::move(log)] {
-    invoke(done, response, log);
+    invoke(done, any_result(response), log);
   });
+}
+
+routed_service_client::routed_service_client(dependencies deps)
+    : hosted_client(deps.host, deps.deadline, deps.log), deps_(std::move(deps)) {
+  account_->guard = deps_.calls;
 }
 
 error routed_service_client::try_send(outgoing_request& request,
@@ -162,12 +169,21 @@ std::shared_ptr<routed_service_client> routed_service_client::twin() const {
   return out;
 }
 
+std::size_t routed_service_client::suspended_requests() const {
+  return deps_.calls ? deps_.calls->suspended_requests() : 0;
+}
+
 void routed_service_client::route_by(std::shared_ptr<version_router> versions) {
   owned_versions_ = std::move(versions);
   versions_.store(owned_versions_.get(), std::memory_order_release);
 }
 
 error routed_service_client::invalidate(const any_value& request) {
+  if (auto problem = invalidate_locally(request)) return problem;
+  return deps_.on_invalidation(request);
+}
+
+error routed_service_client::invalidate_locally(const any_value& request) {
   if (auto* versions = versions_.load(std::memory_order_acquire))
     return versions->invalidate(request);
   const auto permit = deps_.host->enter_nested();
@@ -182,13 +198,44 @@ error routed_service_client::invalidate(const any_value& request) {
   return {};
 }
 
+class routed_service_client::open_call final : public service_call {
+ public:
+  template <class Make>
+  open_call(Make make, const std::shared_ptr<account>& counted,
+            std::function<void(any_result)>&& done)
+      : service_call(make),
+        account_(counted),
+        caller_(counted->watch.get(), job.deadline, std::move(done), &counted->guard) {
+    account_->in_node->add();
+    account_->in_service.add();
+  }
+
+  void respond(any_result&& response) override {
+    if (!is_sending) return finish(*account_, caller_.take(), std::move(response));
+    deliver([open = account_, done = caller_.take(), response]() mutable {
+      finish(*open, done, std::move(response));
+    });
+  }
+
+ private:
+  static void finish(account& open, const watchdog::callback& done, any_result&& response) {
+    open.in_service.remove();  // first, because the caller may send its next request at once
+    invoke(done, std::move(response), open.log);
+    open.in_node->remove();
+  }
+
+  const std::shared_ptr<account> account_;
+  watched_callback caller_;
+};
+
 error routed_service_client::send_to_router(outgoing_request& request,
                                             std::function<void(any_result)>& done, bool is_nested) {
   auto& host = *deps_.host;
   const auto permit = is_nested ? host.enter_nested() : host.enter();
   if (!permit) return permit.error();
-  const auto router = deps_.router->get();
-  if (!router) {
+  std::optional<caf::actor> receiver;  // the worker of a direct service, or a `fault_seam`
+  if (!deps_.calls || !deps_.calls->is_open()) receiver = deps_.router->get();
+  if (receiver && !*receiver) {
     return reject(request, {errc::unavailable, "the service '" + deps_.name + "' does not run"});
   }
   if (account_->in_service.value() >= deps_.max_open) {
@@ -204,30 +251,31 @@ error routed_service_client::send_to_router(outgoing_request& request,
   }
   host.assign_ids(request.id, request.trace);
   const bool is_traced = deps_.traces && deps_.traces->wants(request.trace);
-  if (is_traced && deps_.is_direct) trace_call(request, done);
-  account_->in_node->add();
-  account_->in_service.add();
-  // It is called once, so it passes on what it holds.
-  auto finish = [open = account_, caller = watched_callback(account_->watch.get(), request.deadline,
-                                                            std::move(done))](
-                    caf::type_erased_tuple* content) mutable {
-    deliver(
-        [done = caller.take(), open = std::move(open), response = response_in(content)]() mutable {
-          open->in_service.remove();  // first, because the caller may send its next request at once
-          invoke(done, std::move(response), open->log);
-          open->in_node->remove();
-        });
+  if (is_traced && !deps_.calls) trace_call(request, done);
+  const bool is_plain =
+      !is_traced && !(request.attributes && request.attributes->cancel.stop_possible());
+  const auto make_job = [&] {
+    return service_job{.id = request.id,
+                       .trace = request.trace,
+                       .deadline = request.deadline,
+                       .cost = deps_.cost,
+                       .content = {work_id, work_id},
+                       .hedge = deps_.hedges,
+                       .request = std::move(request.content),
+                       .attributes = std::move(request.attributes),
+                       .sent = now()};
   };
-  send_request(host.system(), router, std::move(finish),
-               service_job{.id = request.id,
-                           .trace = request.trace,
-                           .deadline = request.deadline,
-                           .cost = deps_.cost,
-                           .content = {work_id, work_id},
-                           .hedge = deps_.hedges,
-                           .request = std::move(request.content),
-                           .attributes = std::move(request.attributes),
-                           .sent = is_traced ? std::optional(now()) : std::nullopt});
+  std::shared_ptr<service_call> call =
+      std::make_shared<open_call>(make_job, account_, std::move(done));
+  call->is_plain = is_plain;
+  if (!receiver || (deps_.calls && !needs_messages(*receiver))) {
+    deps_.calls->submit(std::move(call));
+    return {};
+  }
+  send_request(
+      host.system(), *receiver,
+      [call](caf::type_erased_tuple* content) { call->respond(response_in(content)); },
+      std::move(call->job));
   return {};
 }
 
@@ -268,10 +316,10 @@ any_result hosted_client::call(outgoing_request request) {
   std::function<void(any_result)> done = [response](any_result value) {
     response->set(std::move(value));
   };
-  const bool was_sending = std::exchange(early.sending, false);
+  const bool was_sending = std::exchange(is_sending, false);
   auto problem = try_send(request, done);
   auto value = problem ? std::nullopt : wait_for(*host_, *response, deadline + router_grace);
-  early.sending = was_sending;
+  is_sending = was_sending;
   if (problem) return problem;
   if (value) return *std::move(value);
   return error{errc::deadline_exceeded, "no response before the deadline: the node is stuck"};

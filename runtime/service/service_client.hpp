@@ -15,6 +15,8 @@
 
 namespace troupe::detail {
 
+class dispatcher;
+
 /// The current actor of one part of the tree. It is a weak reference, so that an actor that has ended
 /// is destroyed and its heir gets its state. Thread-safe.
 class actor_slot {
@@ -59,11 +61,13 @@ class version_router : public interface {
 class watched_callback {
  public:
   /// `watch` may be null, and must outlive the call of `take`.
-  watched_callback(watchdog* watch, time_point deadline, watchdog::callback done) : watch_(watch) {
+  watched_callback(watchdog* watch, time_point deadline, watchdog::callback&& done,
+                   const std::shared_ptr<callback_guard>* guard = nullptr)
+      : watch_(watch) {
     if (watch == nullptr) {
       done_ = std::move(done);
     } else {
-      index_ = watch->add_call(deadline, std::move(done));
+      index_ = watch->add_call(deadline, std::move(done), guard);
     }
   }
 
@@ -122,22 +126,26 @@ class routed_service_client final : public hosted_client {
     std::string version = {};
     std::shared_ptr<tracer> traces = {};
     std::string span_name = {};
-    bool is_direct = false;
+    std::shared_ptr<dispatcher> calls = {};  // null for a direct service
+    std::function<error(const any_value& request)> on_invalidation = {};
   };
 
-  explicit routed_service_client(dependencies deps)
-      : hosted_client(deps.host, deps.deadline, deps.log), deps_(std::move(deps)) {}
+  explicit routed_service_client(dependencies deps);
 
   void count_rejection() override {
     if (const auto permit = deps_.host->enter()) count_failure();
   }
 
   [[nodiscard]] error invalidate(const any_value& request) override;
+  [[nodiscard]] error invalidate_locally(const any_value& request);
 
   [[nodiscard]] std::uint64_t open_requests() const {
     const version_router* versions = versions_.load(std::memory_order_acquire);
     return versions != nullptr ? versions->open_requests() : account_->in_service.value();
   }
+
+  /// Those open requests that a worker has begun, and responds to later.
+  [[nodiscard]] std::size_t suspended_requests() const;
 
   /// Returns a client that reaches the workers of this one also after `route_by`.
   [[nodiscard]] std::shared_ptr<routed_service_client> twin() const;
@@ -152,6 +160,8 @@ class routed_service_client final : public hosted_client {
                                      std::function<void(any_result)>& done, bool is_nested);
 
  private:
+  class open_call;
+
   /// What each open call needs at its end.
   struct account {
     account(std::shared_ptr<open_request_count> node_count, std::shared_ptr<watchdog> node_watch,
@@ -162,6 +172,7 @@ class routed_service_client final : public hosted_client {
     const std::shared_ptr<open_request_count> in_node;
     const std::shared_ptr<watchdog> watch;
     const logger log;
+    std::shared_ptr<callback_guard> guard;
   };
 
   // The metrics belong to the node, so this needs a permit.

@@ -54,7 +54,9 @@ void fallback_path::fall_back(outgoing_request request, error failure, callback 
   try {
     if (const auto cache = stale_.lock()) stale = cache->find_stale(request.content);
   } catch (...) {
-    failure.text.append("; cache_key threw: ").append(interceptors::current_exception_text());
+    context_.log.error("cache_key_threw", {{"service", context_.target.name},
+                                           {"reason", interceptors::current_exception_text()}});
+    failure.text.append("; cache_key threw");
   }
   if (stale) {
     stale_responses_.Increment();
@@ -68,7 +70,11 @@ void fallback_path::fall_back(outgoing_request request, error failure, callback 
                                     done = std::move(done)](any_result response) mutable {
     (response ? self->other_responses_ : self->failures_).Increment();
     if (response) return done(std::move(response));
-    failure.text.append("; its fallback failed, too: ").append(response.error().text);
+    // Under another code, the text of an exception would reach outside callers.
+    const error& second = response.error();
+    const bool has_thrown = second.code == errc::crashed || second.code == errc::poisoned;
+    failure.text.append("; its fallback failed, too: ")
+        .append(has_thrown ? to_string(second.code) : second.text);
     done(std::move(failure));
   });
 }

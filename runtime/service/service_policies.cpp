@@ -7,7 +7,6 @@
 
 #include "runtime/interceptors/call_table.hpp"
 #include "runtime/interceptors/limits.hpp"
-#include "runtime/service/short_deadline.hpp"
 
 namespace troupe::detail {
 
@@ -139,15 +138,15 @@ service_policies make_policies(const std::string& path, const std::string& branc
   if (keeps_responses(options)) out.cache = make_cache(context, definition, host);
   if (out.cache) parts.caches->add(out.cache);
   if (options.breaker.enabled) {
-    out.breaker = std::make_shared<breaker_gate>(branch, options.breaker, parts.log);
+    out.breaker = std::make_shared<breaker_gate>(branch, options.breaker, parts.log,
+                                                 options.objective.latency);
   }
   out.metrics =
       std::make_shared<service_metrics>(path, options.objective.latency, *parts.readable_metrics);
   std::vector<interceptor_definition> own = interceptors::limits_of(options);
   own.push_back(definition_of("metrics", position::metrics, out.metrics));
   own.push_back(definition_of("cache", position::cache, out.cache));
-  own.push_back(definition_of("breaker", position::breaker,
-                              ignoring_short_deadlines(out.breaker, options.objective.latency)));
+  own.push_back(definition_of("breaker", position::breaker, out.breaker));
   own.insert(own.end(), options.interceptors.begin(), options.interceptors.end());
   out.chain = interceptors::chain_for(parts, context.target, own);
   const std::size_t never_holding = out.breaker ? 2 : 1;  // metrics and breaker

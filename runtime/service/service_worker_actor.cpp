@@ -1,18 +1,22 @@
 #include "runtime/service/service_worker_actor.hpp"
 
 #include <troupe/module/actor_base.hpp>
+#include <troupe/module/external_request.hpp>
 
+#include <algorithm>
 #include <atomic>
 #include <utility>
+
+#include "runtime/service/keyed_work.hpp"
 
 namespace troupe::detail {
 
 /// Keeps a weak reference to the worker, because the program may keep contexts for any time.
-class service_worker_state::scope final : public worker_scope {
+class service_worker_state::scope final : public task_scope {
  public:
   scope(service_worker_state& state, const worker_context& context,
         std::shared_ptr<service_host> host)
-      : worker_scope(context.seed + context.incarnation, state.stop_.get_token(), context.log),
+      : task_scope(context.seed + context.incarnation, state.stop_.get_token(), context.log),
         owner(&state),
         worker_(state.self_->address()),
         host_(std::move(host)) {}
@@ -38,7 +42,10 @@ class service_worker_state::scope final : public worker_scope {
   template <class Message>
   void send(Message message) const {
     const auto worker = caf::actor_cast<caf::strong_actor_ptr>(worker_);
-    if (worker) caf::anon_send(caf::actor_cast<caf::actor>(worker), std::move(message));
+    if (!worker) return;
+    worker->enqueue(
+        caf::make_mailbox_element(nullptr, caf::make_message_id(), {}, std::move(message)),
+        current_unit(*worker->home_system));
   }
 
   service_worker_state* owner;  // null once the worker has ended
@@ -53,6 +60,7 @@ class service_worker_state::running_handler {
  public:
   running_handler(service_worker_state& worker, time_point now, time_point deadline)
       : worker_(worker) {
+    worker_.queue_->is_free.store(false, std::memory_order_relaxed);
     if (!worker_.activity_) return;
     worker_.activity_->begun.store(now, std::memory_order_relaxed);
     worker_.activity_->deadline.store(deadline, std::memory_order_relaxed);
@@ -60,6 +68,7 @@ class service_worker_state::running_handler {
   running_handler(const running_handler&) = delete;
   running_handler& operator=(const running_handler&) = delete;
   ~running_handler() {
+    worker_.queue_->is_free.store(true, std::memory_order_relaxed);
     if (!worker_.activity_) return;
     worker_.activity_->begun.store(worker_activity::idle, std::memory_order_relaxed);
     worker_.activity_->deadline.store(worker_activity::idle, std::memory_order_relaxed);
@@ -70,12 +79,6 @@ class service_worker_state::running_handler {
 };
 
 namespace {
-
-// CAF would take an error without a code for a success without a value.
-caf::error failure(error reason) {
-  if (!reason) reason = {errc::internal, "the worker responded with an error without a code"};
-  return make_error(reason);
-}
 
 template <class Scope>
 class response_message final : public late_response {
@@ -99,13 +102,13 @@ class response_message final : public late_response {
 
   void deliver(any_result response) override {
     if (delivered_.exchange(true)) return;
-    scope_->send(finished_request{key_, std::move(request_), std::move(response)});
+    scope_->send(finished_request{key_, std::move(response)});
   }
 
  private:
   std::shared_ptr<Scope> scope_;
   std::uint64_t key_;
-  any_value request_;
+  any_value request_;  // Whoever has the `reply` may still read it.
   std::atomic<bool> delivered_ = false;
   std::optional<std::stop_callback<std::function<void()>>> on_cancel_;
 };
@@ -119,6 +122,10 @@ service_worker_state::service_worker_state(handle::pointer self, dependencies de
       scope_(std::make_shared<scope>(*this, deps.context, host_)),
       timer_time_(deps.timer_time),
       repeats_begun_requests_(deps.repeats_begun_requests),
+      calls_(std::move(deps.calls)),
+      queue_(std::make_shared<worker_queue>(deps.context, self->address(), !deps.has_own_thread)),
+      max_quick_time_(deps.quick_time.value_or(duration::min())),
+      drain_time_(deps.hang_time > duration{0} ? deps.hang_time : std::chrono::years(1)),
       time_(std::move(deps.time)) {
   scope_->as_caller = std::move(deps.as_caller);
   scope_->traces = std::move(deps.traces);
@@ -128,16 +135,17 @@ service_worker_state::service_worker_state(handle::pointer self, dependencies de
   auto create = [this, make = std::move(deps.make_worker), context = deps.context]() mutable {
     worker_ = make(context);
   };
-  if (deps.has_own_thread) {
-    create_ = std::move(create);
-    return;
-  }
   try {
-    create();
+    if (deps.has_own_thread) {
+      create_ = std::move(create);
+    } else {
+      create();
+    }
   } catch (...) {
     scope_->owner = nullptr;
     throw;
   }
+  if (calls_) calls_->add(queue_);
 }
 
 // No message reaches an actor whose handler hangs. So its supervisor is told that it has ended, and it gets
@@ -168,7 +176,8 @@ void service_worker_state::watch(dependencies& deps) {
 // A request that the worker answers later may never be answered.
 void service_worker_state::set_timer() {
   constexpr duration min_delay = std::chrono::milliseconds(1);
-  const auto due = std::min(open_.next_due().value_or(time_point::max()), timers_.next_due());
+  const auto due =
+      std::min({open_.next_due().value_or(time_point::max()), timers_.next_due(), drain_end_});
   if (due == time_point::max() || !has_started_) return;
   if (const auto delay = alarm_.set(due, time_.now(self_), min_delay)) {
     time_.send_after(self_, *delay, tick_atom::value);
@@ -179,54 +188,74 @@ void service_worker_state::set_timer() {
 // router sends requests again that get `request_receiver_down`.
 service_worker_state::~service_worker_state() {
   scope_->owner = nullptr;
-  if (repeats_begun_requests_) return;
-  while (const auto key = open_.first_due(time_point::max())) {
-    open_.answer(*key, make_error(errc::unavailable, "the worker ended before it responded"));
-  }
+  const caf::error reason =
+      repeats_begun_requests_
+          ? caf::make_error(caf::sec::request_receiver_down)
+          : make_error(errc::unavailable, "the worker ended before it responded");
+  while (const auto key = open_.first_due(time_point::max())) open_.answer(*key, reason);
+  std::ranges::move(batch_, std::back_inserter(queue_->taken));
+  if (calls_) calls_->remove(*queue_);
+  queue_->taken.clear();
 }
 
-// An exception ends the worker. The request with this key gets the error by which the router knows
-// which request ended the worker. All other open requests get `request_receiver_down`.
-void service_worker_state::blame(std::uint64_t key, request_id request) {
-  if (!open_.contains(key)) return;
-  open_.answer(key, crash_error(std::current_exception(), request, true));
+// Handles the current exception. The request with this key gets the error by which the router knows the culprit.
+void service_worker_state::fail(std::uint64_t key, request_id request, bool is_of_request) {
+  const std::exception_ptr thrown = std::current_exception();
+  const bool drains = std::exchange(scope_->has_failed_task, false) && calls_;
+  auto* const isolating = is_of_request ? dynamic_cast<isolating_worker*>(worker_.get()) : nullptr;
+  if (isolating != nullptr || crash_) {  // The supervisor logs only the reason of an end.
+    scope_->log.error("handler_threw", {{"worker", queue_->path}, {"reason", text_of(thrown)}},
+                      {request, {}});
+  }
+  open_.answer(key, crash_error(thrown, request, true));
+  if (isolating != nullptr) return isolating->discard(key);
+  if (!crash_) crash_ = crash_error(thrown, request, static_cast<bool>(request));
+  drain_end_ = std::min(drain_end_, time_.now(self_) + (drains ? drain_time_ : duration{0}));
+  if (end_if_due()) return;
+  calls_->retire(*queue_);
+  set_timer();
 }
 
-caf::result<service_response> service_worker_state::handle_request(const service_job& job) {
-  const auto now = host_->now();
-  if (now >= job.deadline) {
-    return make_error(errc::deadline_exceeded, "the deadline had passed when the worker was free");
+bool service_worker_state::end_if_due() {
+  if (!crash_ || (!open_.empty() && time_.now(self_) < drain_end_)) return false;
+  self_->quit(*crash_);
+  return true;
+}
+
+std::optional<any_result> service_worker_state::handle_request(const service_job& job,
+                                                               const attempt_ticket* ticket,
+                                                               time_point now) {
+  if (crash_) {
+    target_of(job, ticket).deliver(caf::make_error(caf::sec::request_receiver_down));
+    return std::nullopt;
   }
+  if (now >= job.deadline)
+    return error{errc::deadline_exceeded, "the deadline had passed when the worker was free"};
   call_context context(job.id, job.trace, job.deadline, scope_, job.attributes);
-  if (context.cancelled()) return make_error(errc::cancelled, "the call was cancelled");
-  job.begun.set(now);
+  if (context.cancelled()) return error{errc::cancelled, "the call was cancelled"};
+  if (job.begun) *job.begun = now;
   running_call call{{job.id, job.trace}, scope_->traces.get()};
   const call_scope in_call(call);
-  host_->begin_request();
   std::uint64_t key = 0;
-  caf::typed_response_promise<service_response> promise;
   const auto later = [&] {
-    promise = self_->make_response_promise<service_response>();
-    key = open_.add(promise, job.deadline);
+    key = open_.add(target_of(job, ticket), job.deadline);
     context.set_open_request_key(key);
+    queue_->suspended.store(open_.size(), std::memory_order_relaxed);
+    set_timer();
     return std::make_shared<response_message<scope>>(scope_, key, job);
   };
-  std::optional<any_result> response;
+  bool has_begun = false;
   try {
+    host_->begin_request();
+    has_begun = true;
     // The notice that makes or destroys a singleton may wait for long, but not work for long.
     const running_handler running(*this, now,
                                   job.request ? job.deadline : now + std::chrono::minutes(1));
-    response = worker_->handle(job.request, context, later);
+    return worker_->handle(job.request, context, std::cref(later));
   } catch (...) {
-    blame(key, job.id);
-    throw;
+    fail(key != 0 ? key : open_.add(target_of(job, ticket), job.deadline), job.id, has_begun);
+    return std::nullopt;
   }
-  if (!response) {
-    set_timer();
-    return promise;
-  }
-  if (!*response) return failure(response->error());
-  return service_response{job.request, **std::move(response)};
 }
 
 void service_worker_state::run_later_work(std::uint64_t key, const std::function<void()>& work) {
@@ -236,8 +265,7 @@ void service_worker_state::run_later_work(std::uint64_t key, const std::function
         *this, now, std::max(open_.deadline_of(key).value_or(now), now + timer_time_));
     work();
   } catch (...) {
-    blame(key, {});
-    throw;
+    fail(key, {}, key != 0);
   }
 }
 
@@ -251,26 +279,30 @@ void service_worker_state::run_timers() {
     running_call call = context.as_running();
     const call_scope in_call(call);
     run_later_work(order->open_request_key, [&] { order->call(context); });
+    if (end_if_due()) return;
   }
 }
 
 service_worker_state::handle::behavior_type service_worker_state::make_behavior() {
   if (create_) std::exchange(create_, {})();
   has_started_ = true;
+  queue_->is_free = true;
   set_timer();
   return {
-      [this](const service_job& job) { return handle_request(job); },
+      [this](wake_atom) { take_turn(); },
+      [this](const service_job& job) { return handle_message(job); },
       [this](const posted_function& function) {
         run_later_work(function.open_request_key, function.call);
+        hand_in();
       },
       [this](finished_request& finished) {
         if (!open_.contains(finished.key)) return;  // its deadline has passed
         if (finished.response) {
-          open_.answer(finished.key, service_response{std::move(finished.request),
-                                                      *std::move(finished.response)});
+          open_.answer(finished.key, *std::move(finished.response));
         } else {
           open_.answer(finished.key, failure(finished.response.error()));
         }
+        hand_in();
       },
       [this](tick_atom) {
         const auto now = time_.now(self_);
@@ -278,6 +310,7 @@ service_worker_state::handle::behavior_type service_worker_state::make_behavior(
         run_timers();
         open_.sweep(now);
         set_timer();
+        hand_in();
       },
   };
 }

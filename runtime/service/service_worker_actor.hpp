@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "runtime/node/watchdog.hpp"
+#include "runtime/service/dispatcher.hpp"
 #include "runtime/service/service_host.hpp"
 #include "runtime/service/service_job.hpp"
 #include "runtime/service/timer_table.hpp"
@@ -18,9 +19,19 @@ namespace troupe::detail {
 using service_worker_actor =
     caf::typed_actor<caf::replies_to<service_job>::with<service_response>,
                      caf::reacts_to<posted_function>, caf::reacts_to<finished_request>,
-                     caf::reacts_to<tick_atom>>;
+                     caf::reacts_to<tick_atom>, caf::reacts_to<wake_atom>>;
+
+/// The scope of a worker, as its coroutines know it.
+class task_scope : public worker_scope {
+ public:
+  using worker_scope::worker_scope;
+
+  bool has_failed_task = false;  // The exception that is on its way has ended a coroutine.
+};
 
 /// One worker of a service. It passes requests to the worker object of the embedding program.
+///
+/// An exception ends it. After that of a coroutine it first finishes its other open requests, and begins none.
 class service_worker_state {
  public:
   using handle = service_worker_actor;
@@ -40,6 +51,9 @@ class service_worker_state {
     std::function<void()> on_hang = {};
     caf::actor_addr supervisor = {};
     std::shared_ptr<tracer> traces = {};
+    std::shared_ptr<dispatcher> calls = {};  // null for a direct service
+    // Up to this time for a request, another worker would be of no use. `nullopt` for `blocking` ones.
+    std::optional<duration> quick_time = {};
   };
 
   service_worker_state(handle::pointer self, dependencies deps);
@@ -54,12 +68,33 @@ class service_worker_state {
   class scope;
   class running_handler;
 
-  caf::result<service_response> handle_request(const service_job& job);
+  /// Where the response to a request goes: to the dispatcher, or else to the sender of its message.
+  struct response_target {
+    service_worker_state* worker = nullptr;
+    attempt_ticket ticket = {};
+    caf::response_promise promise = {};
+    any_value request = {};
+
+    void deliver(any_value value);
+    void deliver(caf::error reason);
+  };
+
+  [[nodiscard]] static caf::error failure(error reason);
+  void take_turn();
+  void hand_in();
+  [[nodiscard]] duration run_attempt(const service_job& job, const attempt_ticket& ticket);
+  caf::result<service_response> handle_message(const service_job& job);
+  /// `ticket` is null for a message. Returns `nullopt` if the request gets its response in another way.
+  std::optional<any_result> handle_request(const service_job& job, const attempt_ticket* ticket,
+                                           time_point now);
+  [[nodiscard]] response_target target_of(const service_job& job, const attempt_ticket* ticket);
   void run_later_work(std::uint64_t key, const std::function<void()>& work);
   void run_timers();
   void watch(dependencies& deps);
   void set_timer();
-  void blame(std::uint64_t key, request_id request);
+  void fail(std::uint64_t key, request_id request, bool is_of_request);
+  /// Ends a worker that has failed and need not wait any more. Returns whether it has ended.
+  bool end_if_due();
 
   handle::pointer self_;
   std::shared_ptr<service_host> host_;
@@ -74,7 +109,15 @@ class service_worker_state {
   std::unique_ptr<any_worker> worker_;
   std::function<void()> create_;  // until the thread of the worker runs
   bool repeats_begun_requests_;
-  open_requests<caf::typed_response_promise<service_response>> open_;  // answered later
+  open_requests<response_target> open_;  // answered later
+  const std::shared_ptr<dispatcher> calls_;
+  std::shared_ptr<worker_queue> queue_;
+  std::vector<assigned_attempt> batch_;  // from `queue_->taken`; the next one is the last
+  const duration max_quick_time_;
+  std::uint64_t quick_requests_ = 0;  // in a row
+  const duration drain_time_;
+  std::optional<caf::error> crash_;
+  time_point drain_end_ = time_point::max();
   actor_clock time_;
   alarm alarm_;
 };

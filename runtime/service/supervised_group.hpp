@@ -28,6 +28,8 @@ struct group_observer {
   std::function<std::shared_ptr<service_client>(const std::string& name, const service_codecs&,
                                                 const std::string& member)>
       member_client = {};
+  // Passes `service::invalidate` on to the other nodes.
+  std::function<error(const std::string& path, const any_value& request)> invalidated = {};
 };
 
 /// Keeps the versions of a node's services. It is called like a `group_observer`, and its functions throw
@@ -126,6 +128,7 @@ class supervised_group : public interface, public std::enable_shared_from_this<s
     std::string branch;
     std::string service;  // the path by which its metrics and interceptors know it
     std::shared_ptr<open_request_count> open_requests;
+    std::uint32_t requests_per_thread = 1;
   };
   struct prepared_service {
     member added;

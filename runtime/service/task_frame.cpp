@@ -5,6 +5,9 @@
 #include <atomic>
 #include <utility>
 
+#include "runtime/service/keyed_work.hpp"
+#include "runtime/service/service_worker_actor.hpp"
+
 namespace troupe::detail {
 
 namespace {
@@ -127,6 +130,7 @@ void awaited_sleep::begin(task_frame& frame) {
 
 void awaited_call::begin(task_frame& frame) {
   state_ = std::make_shared<state>(state{.frame = &frame});
+  const awaiting_key awaiting(frame.context().key().get());
   client_->send(nested_request(std::move(request_), frame.context(), attributes_),
                 resumer_of(state_));
 }
@@ -183,6 +187,10 @@ void task_set::start(position added) {
 
 // After an exception the handler stays, so that nothing responds before the worker has ended.
 void task_set::finish(position ended) {
+  if (ended->frame->thrown) {
+    if (auto* scope = dynamic_cast<task_scope*>(ended->context.scope().get()))
+      scope->has_failed_task = true;
+  }
   any_result response = ended->take(*ended->frame);
   const auto target = std::move(ended->response);
   open_.erase(ended);

@@ -20,8 +20,9 @@ troupe_test(simulation_kit_test
   SOURCES simulation_kit_test.cpp simulated_modules_test.cpp
   LIBRARIES troupe_simulation troupe_store LABELS chaos)
 
-troupe_test(simulated_cluster_test SOURCES simulated_cluster_test.cpp operated_cluster_test.cpp
-  LIBRARIES troupe_simulation troupe_cluster nlohmann_json::nlohmann_json LABELS chaos)
+troupe_test(simulated_cluster_test SOURCES simulated_cluster_test.cpp operated_cluster_test.cpp troubled_keys_test.cpp
+  drawn_services_test.cpp
+  LIBRARIES troupe_simulation troupe_cluster troupe_rollouts nlohmann_json::nlohmann_json LABELS chaos)
 
 troupe_test(confinement_test SOURCES confinement_test.cpp
   LIBRARIES troupe_simulation troupe_alerts troupe_assessment troupe_detection troupe_privacy troupe_tracing LABELS chaos)
@@ -38,3 +39,8 @@ add_test(NAME chaos.random_scenarios_of_plain_services_keep_all_rules
 add_test(NAME chaos.random_services_and_groups_behave_as_their_models_say COMMAND troupe-chaos swarm --services --seeds 90)
 set_tests_properties(chaos.forty_random_scenarios_keep_all_rules chaos.random_services_and_groups_behave_as_their_models_say
   chaos.random_scenarios_of_plain_services_keep_all_rules PROPERTIES LABELS chaos)
+
+add_test(NAME chaos.random_scenarios_keep_all_rules_with_the_production_loop
+  COMMAND troupe-chaos swarm --workload services --seeds 40 --stop-at-failure)
+set_tests_properties(chaos.random_scenarios_keep_all_rules_with_the_production_loop
+  PROPERTIES LABELS chaos ENVIRONMENT TROUPE_PRODUCTION_LOOP=1)

@@ -19,6 +19,7 @@ class service_gate final : public job_gate, public std::enable_shared_from_this<
 
   void accept(caf::mailbox_element_ptr job, bool must_crash) override;
   void hang(bool on) override;
+  [[nodiscard]] bool takes_time() const override { return busy_until_ != time_point{}; }
   void filter_costs(const cost_filter& filter) override { filter_ = filter; }
   /// How long this work takes under the faults that are on.
   [[nodiscard]] duration with_faults(duration cost) const { return filter_ ? filter_(cost) : cost; }

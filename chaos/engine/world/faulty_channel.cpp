@@ -2,6 +2,7 @@
 
 #include <troupe/module/actor_base.hpp>
 
+#include <cstdlib>
 #include <stdexcept>
 #include <utility>
 
@@ -80,6 +81,12 @@ void faulty_channel::pass(const caf::strong_actor_ptr& receiver, caf::mailbox_el
     return dispatch(gate_, receiver, std::move(message), context);
   }
   apply_faults(receiver, std::move(message), context);
+}
+
+bool faulty_channel::needs_messages() const {
+  static const bool has_production_loop = std::getenv("TROUPE_PRODUCTION_LOOP") != nullptr;
+  return !has_production_loop || (gate_ && gate_->takes_time()) ||
+         (world_.faults().any_on() && !world_.faults().faults_at(target_).empty());
 }
 
 void faulty_channel::apply_faults(const caf::strong_actor_ptr& receiver,

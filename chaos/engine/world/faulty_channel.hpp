@@ -20,6 +20,7 @@ class faulty_channel final : public message_channel {
 
   void pass(const caf::strong_actor_ptr& receiver, caf::mailbox_element_ptr message,
             caf::execution_unit* context) override;
+  [[nodiscard]] bool needs_messages() const override;
 
  private:
   void apply_faults(const caf::strong_actor_ptr& receiver, caf::mailbox_element_ptr message,

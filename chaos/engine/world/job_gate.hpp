@@ -17,6 +17,8 @@ class job_gate : public interface {
   virtual void accept(caf::mailbox_element_ptr job, bool must_crash) = 0;
   /// While the worker hangs, its responses are not delivered.
   virtual void hang(bool on) = 0;
+  /// Whether work has taken virtual time here.
+  [[nodiscard]] virtual bool takes_time() const { return true; }
 
   /// Shows a computation to the faults, and returns how long it then takes.
   using cost_filter = std::function<duration(duration cost)>;

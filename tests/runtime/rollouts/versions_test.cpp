@@ -170,6 +170,19 @@ TEST_F(a_service_with_versions, drops_the_copies_for_a_shadow_that_hangs) {
   EXPECT_EQ(status().reason, "it does not answer its copies in time");
 }
 
+TEST_F(a_service_with_versions, has_a_shadow_that_keeps_up_if_it_is_a_coroutine) {
+  add_third([](const int& number, call_context& context) -> task<int> {
+    co_await context.sleep(500ms);
+    co_return number;
+  });
+  ASSERT_FALSE(rollouts().start("pricing", {"3.0"}, {.kind = rollout_kind::shadow}));
+  pass(1s);
+  EXPECT_EQ(call_often(prices_, 100), (counts{{"1", 100}}));
+  pass(1s);
+  EXPECT_EQ(status().reason,
+            "100 responses were the same, 0 different, 0 errors; 0 copies were dropped");
+}
+
 TEST_F(a_service_with_versions, must_say_that_it_is_safe_to_shadow) {
   node_.add<times<1>>("payments");
   node_.add_version<times<2>>("payments", "2.0");

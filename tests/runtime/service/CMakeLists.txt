@@ -1,8 +1,9 @@
 troupe_test(service_test SOURCES service_test.cpp service_failures_test.cpp group_test.cpp module_test.cpp caf_test.cpp service_worker_actor_test.cpp
-  service_node_test.cpp guarantees_test.cpp
+  service_node_test.cpp guarantees_test.cpp call_threads_test.cpp
   LIBRARIES troupe_runtime)
 troupe_test(operated_node_test SOURCES operated_node_test.cpp service_routes_test.cpp
   LIBRARIES troupe_cluster troupe_protobuf troupe_proto)
 troupe_test(virtual_service_test SOURCES service_parts_test.cpp service_requests_test.cpp group_members_test.cpp
   service_workers_test.cpp tasks_and_actors_test.cpp service_combinations_test.cpp coroutine_test.cpp cancellation_test.cpp
+  call_path_test.cpp
   LIBRARIES troupe_runtime)

@@ -1,0 +1,140 @@
+// The part of `key_table` that finds hot keys, failing keys, and circles of keys that wait for each other.
+
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/cluster/key_table.hpp"
+
+namespace troupe::cluster {
+namespace {
+
+constexpr std::size_t max_failing_keys = 100;
+constexpr duration failure_memory = std::chrono::minutes(10);
+constexpr int max_circle_keys = 16;
+constexpr int max_search_branches = 8;
+
+bool is_same_hold(const wire::KeyHold& a, const wire::KeyHold& b) {
+  return a.serial() == b.serial() && a.key() == b.key() && a.service() == b.service();
+}
+
+error circle_error(const wire::Order& search) {
+  const auto name_of = [](const wire::KeyHold& held) {
+    return concat({held.service(), " '", held.key(), "'"});
+  };
+  const wire::KeyHold& first = search.path(0);
+  std::string text = "these keys wait for each other: " + name_of(first);
+  for (int index = search.path_size() - 1; index > 0; --index) {
+    if (!is_same_hold(search.path(index), first))
+      text.append(" -> ").append(name_of(search.path(index)));
+  }
+  return {errc::bad_input,
+          concat({text, " -> ", name_of(first),
+                  "; call keys in one order, or release the key before the call"})};
+}
+
+}  // namespace
+
+void key_table::enqueue(entry& key, waiting_request request) {
+  const bool is_reset = request.call.has_order();
+  if (!is_reset && !key.waiting.empty() && request.call.priority() != wire::Call::URGENT &&
+      !slots_.is_fair(key.waiting.size(), key.waiting_bytes)) {
+    count_failure(key.name, errc::overloaded);
+    return request.done(
+        failure({errc::overloaded, "as many requests wait for this key as may (cluster.max_calls)",
+                 std::chrono::milliseconds(100)}));
+  }
+  key.waiting_bytes += request.call.payload().size();
+  const auto added =
+      key.waiting.insert(is_reset ? key.waiting.begin() : key.waiting.end(), std::move(request));
+  if (key.hold == 0 || !added->call.has_awaited_by()) return;
+  wire::Order search;
+  wire::KeyHold& own = *search.add_path();
+  own.set_service(service_);
+  own.set_key(key.name);
+  own.set_serial(key.hold);
+  send_search(std::move(search), added->call.awaited_by());
+}
+
+key_table::waiting_request key_table::dequeue(entry& key,
+                                              std::list<waiting_request>::iterator position) {
+  waiting_request out = std::move(*position);
+  key.waiting.erase(position);
+  key.waiting_bytes -= out.call.payload().size();
+  return out;
+}
+
+// If a search is lost, the deadlines end the circle.
+void key_table::send_search(wire::Order search, const wire::KeyHold& next) {
+  wire::Call call = order_call(wire::Order::FIND_CIRCLE, next.service(), next.key());
+  *search.add_path() = next;
+  call.mutable_order()->MergeFrom(search);
+  parts_.calls.start({.call = std::move(call),
+                      .deadline = parts_.context.now + std::chrono::seconds(1),
+                      .done = [](const wire::Reply&) {},
+                      .has_one_attempt = true});
+}
+
+// Edge chasing, from a key to those that wait for it (Chandy, Misra, Haas, "Distributed Deadlock Detection", 1983).
+void key_table::find_circle(const wire::Order& search) {
+  const wire::KeyHold& last = *search.path().rbegin();
+  const auto found = entries_.find(last.key());
+  if (found == entries_.end() || found->second->hold != last.serial()) return;
+  entry& key = *found->second;
+  int branches = search.path_size() < max_circle_keys ? max_search_branches : 0;
+  for (auto next = key.waiting.begin(); next != key.waiting.end(); ++next) {
+    if (!next->call.has_awaited_by() || next->cancel.stop_requested() ||
+        next->deadline <= parts_.context.now)
+      continue;
+    const wire::KeyHold& waiter = next->call.awaited_by();
+    if (is_same_hold(waiter, search.path(0))) {
+      parts_.context.log.warn("keys_wait_in_circle", {{"service", service_}});
+      return dequeue(key, next).done(failure(circle_error(search)));
+    }
+    const auto is_waiter = [&](const wire::KeyHold& seen) { return is_same_hold(seen, waiter); };
+    if (std::ranges::none_of(search.path(), is_waiter) && --branches >= 0)
+      send_search(search, waiter);
+  }
+}
+
+void key_table::count_failure(const std::string& key, errc code) {
+  if (code == errc::none || code == errc::bad_input || code == errc::cancelled) return;
+  if (failing_.size() >= max_failing_keys && !failing_.contains(key)) {
+    failing_.erase(std::ranges::min_element(failing_, {}, [](const auto& named) {
+      return std::pair(named.second.failures, named.second.last_failure);
+    }));
+  }
+  key_report& report = failing_[key];
+  report = {key, report.failures + 1, code, parts_.context.now};
+}
+
+void key_table::forget_old_failures() {
+  std::erase_if(failing_, [this](const auto& named) {
+    return parts_.context.now - named.second.last_failure >= failure_memory;
+  });
+}
+
+std::vector<key_report> key_table::worst(std::size_t count) const {
+  std::vector<key_report> out;
+  const auto add = [&](key_report report) {
+    const auto badness = [](const key_report& each) {
+      return std::pair(each.failures + each.waiting, each.busy_time);
+    };
+    const auto position = std::ranges::upper_bound(out, badness(report), std::greater(), badness);
+    out.insert(position, std::move(report));
+    if (out.size() > count) out.pop_back();
+  };
+  for (const auto& [name, report] : failing_) {
+    if (!entries_.contains(name)) add(report);
+  }
+  for (const auto& [name, key] : entries_) {
+    key_report report = failing_.contains(name) ? failing_.at(name) : key_report{name};
+    report.waiting = key->waiting.size();
+    report.busy_time = key->busy_time;
+    add(std::move(report));
+  }
+  return out;
+}
+
+}  // namespace troupe::cluster

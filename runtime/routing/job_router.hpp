@@ -1,0 +1,121 @@
+#pragma once
+
+#include <troupe/module/alarm.hpp>
+#include <troupe/module/router.hpp>
+
+#include <random>
+
+#include "runtime/interceptors/call_table.hpp"
+#include "runtime/routing/call_spans.hpp"
+#include "runtime/routing/routing_table.hpp"
+
+namespace troupe::routing {
+
+/// Keeps the jobs of a `job_router` by the index of their call, and moves them. No function calls back into it,
+/// except to read it and for `spans`.
+class job_transport : public interface {
+ public:
+  virtual void send(std::uint32_t call, const dispatch& sent, time_point now) = 0;
+  /// Exactly one of these two ends each call. `is_intercepted` means that the value is no worker's.
+  virtual void respond(std::uint32_t call, detail::any_value value, bool is_intercepted) = 0;
+  virtual void fail(std::uint32_t call, const caf::error& reason) = 0;
+  /// Must lead to a call of `tick`.
+  virtual void wake_after(duration delay) = 0;
+};
+
+/// Executes the decisions of `call_table` and, for the calls that pass it, of `routing_table`, for one
+/// incarnation of a router. It fails the calls that are left when it is destroyed. Not thread-safe.
+class job_router {
+ public:
+  /// `post_resume` is called on any thread, and must lead to a later call of `resume`.
+  job_router(caf::actor_system& system, job_transport& transport, router_setup setup,
+             detail::resume_function post_resume);
+  ~job_router();
+  job_router(const job_router&) = delete;
+  job_router& operator=(const job_router&) = delete;
+
+  /// Where the transport must have the job before `accept`.
+  [[nodiscard]] std::uint32_t next_call() const noexcept { return calls_.next_index(); }
+  void accept(const job_spec& job, detail::call_content&& content, time_point now);
+  void resume(resumed_call call);
+  void count_cached_answer();
+
+  // See `routing_table`. `adopt` returns `nullopt` if it has failed the call with `reason`.
+  [[nodiscard]] bool may_skip(const content_hash& content, time_point now) const {
+    return table_.may_skip(content, now);
+  }
+  void count_unlisted_answer(time_point now);
+  [[nodiscard]] std::optional<dispatch> adopt(const job_spec& job, detail::call_content&& content,
+                                              worker_index index, const caf::error& reason,
+                                              time_point arrival);
+
+  /// Returns `nullopt` if the job has ended.
+  [[nodiscard]] std::optional<std::uint32_t> call_of(const dispatch& sent) const {
+    return table_.is_open(sent.job) ? std::optional(call_of_[sent.job.index]) : std::nullopt;
+  }
+  void answered(const dispatch& sent, detail::any_value&& value, time_point now);
+  /// `spares_worker` means that a crash of this job does not end its worker.
+  void failed(const dispatch& sent, const caf::error& error, bool spares_worker = false);
+  /// Ends the jobs whose deadline has passed, without waiting for the timer.
+  void expire(time_point now);
+
+  void worker_up(const child_up& event);
+  void worker_down(const child_down& event);
+  void workers_gone(const children_gone& event);
+  /// See `worker_set::prefer`.
+  void prefer(worker_index index) noexcept { table_.prefer(index); }
+  void tick();
+  void stop();
+
+  [[nodiscard]] const child_up& worker(worker_index index) const { return workers_[index]; }
+  [[nodiscard]] bool has_interceptors() const noexcept { return calls_.has_interceptors(); }
+  [[nodiscard]] call_spans& spans() noexcept { return spans_; }
+  [[nodiscard]] time_point read_clock() const {
+    return deps_.time.clock ? deps_.time.clock->at(clock_.now()) : clock_.now();
+  }
+  [[nodiscard]] router_report report() const;
+  void list_held(held_resources& held) const;
+
+ private:
+  using cancel_callback = std::stop_callback<std::function<void()>>;
+
+  struct open_job {
+    job_spec spec;
+    job_key admitted;
+    std::unique_ptr<cancel_callback> on_cancel;
+  };
+
+  void cancel(detail::held_call_key key, time_point now);
+  void execute(interceptors::call_table::step step, time_point now);
+  void send_waiting(time_point now);
+  void end_attempt(const dispatch& sent, errc code, bool has_crashed, time_point now);
+  void lost(const dispatch& sent, routing_table::loss cause, const std::string& reason,
+            time_point now);
+  void continue_sending(time_point now);
+  void arm(time_point now);
+  void publish_metrics() const;
+  void close(std::uint32_t call);
+  void deliver_value(std::uint32_t call, bool is_intercepted);
+  void deliver_error(std::uint32_t call, const caf::error& reason);
+  void deliver_intercepted(std::uint32_t call);
+  void fail(std::uint32_t call, error failure, const caf::error& original, bool was_accepted,
+            time_point now);
+  void reject(job_key job, errc code, const std::string& reason);
+  void reject_all(const std::vector<job_key>& jobs, errc code, const std::string& reason);
+
+  caf::actor_clock& clock_;
+  job_transport& transport_;
+  routing_table table_;
+  router_setup deps_;
+  std::uint64_t cached_answers_ = 0;
+  const detail::resume_function resume_;
+  interceptors::call_table calls_;
+  call_spans spans_;
+  std::vector<open_job> open_jobs_;     // by the index of their call
+  std::vector<std::uint32_t> call_of_;  // that index, by `job_key::index`
+  std::vector<child_up> workers_;       // by `worker_index`
+  alarm alarm_;
+  std::mt19937_64 random_;
+};
+
+}  // namespace troupe::routing

@@ -1,0 +1,167 @@
+#pragma once
+
+#include <troupe/module/router.hpp>
+
+#include <atomic>
+#include <deque>
+#include <memory>
+#include <mutex>
+#include <variant>
+#include <vector>
+
+#include "runtime/node/watchdog.hpp"
+#include "runtime/routing/worker_set.hpp"
+#include "runtime/service/service_job.hpp"
+#include "runtime/service/service_policies.hpp"
+
+namespace troupe::routing {
+class job_router;
+}  // namespace troupe::routing
+
+namespace troupe::detail {
+
+/// Names an attempt, also over the restarts of its router.
+struct attempt_ticket {
+  routing::dispatch sent;
+  std::uint64_t epoch = 0;  // 0 for an `unlisted_call`
+};
+
+struct assigned_attempt {
+  std::shared_ptr<const service_job> job;
+  attempt_ticket ticket;
+};
+
+template <class Outcome>
+struct ended_attempt {
+  attempt_ticket ticket;
+  Outcome outcome;
+};
+
+/// A call that a worker has taken without a record in the tables of the router. It gets one if it fails.
+struct unlisted_call {
+  std::shared_ptr<service_call> call = {};
+  std::uint64_t epoch = 0;
+  routing::worker_index worker = 0;
+  breaker_permit permit = {};
+  any_value value = {};  // once it has succeeded
+  time_point end = {};
+};
+
+using routing_event = std::variant<std::shared_ptr<service_call>, ended_attempt<any_value>,
+                                   ended_attempt<caf::error>, std::function<void()>>;
+
+/// Where one incarnation of a worker meets its dispatcher.
+struct worker_queue {
+  worker_queue(const worker_context& context, caf::actor_addr address, bool is_on_pool)
+      : path(context.path),
+        incarnation{context.incarnation},
+        worker(std::move(address)),
+        shares_thread(is_on_pool) {}
+
+  const std::string path;
+  const incarnation_id incarnation;
+  const caf::actor_addr worker;
+  const bool shares_thread;
+  std::atomic<bool> is_free = false;       // It has started, and runs no code of the program.
+  std::atomic<std::size_t> suspended = 0;  // requests that it has begun, and responds to later
+
+  // Only the worker's thread uses these.
+  std::vector<assigned_attempt> taken = {};
+  std::vector<routing_event> reports = {};
+  unlisted_call unlisted = {};
+  bool is_quick = false;  // To wake another worker would cost more than to keep the next calls.
+
+  // The dispatcher's lock guards these.
+  std::vector<assigned_attempt> assigned = {};
+  routing::worker_index index = routing::no_worker;
+  bool is_awake = false;
+  bool has_ended = false;
+};
+
+/// The path of the calls of one service (docs/decisions/0040-workers-route-their-own-calls.md).
+///
+/// Calls, results and orders wait here. One thread at a time *routes*: it passes these events to the
+/// `job_router`, which runs the interceptors, assigns attempts and calls the callbacks. That thread is a worker
+/// between two requests, or else the router's actor. Messages only wake them.
+///
+/// A quick worker takes a call that no interceptor, trace or cancellation needs straight from the arrivals.
+///
+/// Thread-safe. The lock is never held while code of the program runs, and no actor waits for a turn to route.
+class dispatcher final : public callback_guard, public std::enable_shared_from_this<dispatcher> {
+ public:
+  explicit dispatcher(const service_policies& policies);
+  ~dispatcher() override;
+  dispatcher(const dispatcher&) = delete;
+  dispatcher& operator=(const dispatcher&) = delete;
+
+  /// Whether a router runs, and no `fault_seam` stands in front of it.
+  [[nodiscard]] bool is_open() const noexcept { return is_open_.load(std::memory_order_relaxed); }
+  /// Responds before it returns only if no router runs.
+  void submit(std::shared_ptr<service_call>&& call);
+  [[nodiscard]] std::size_t suspended_requests() const;
+  /// Waits a moment for its turn, but not for a callback that hangs.
+  void run_alone(const std::function<void()>& function) override;
+
+  // For the router's actor and its supervisor.
+  void begin(const caf::actor_addr& router, routing::router_setup setup);
+  void publish(const caf::actor& decorated);
+  /// Routes, and executes the order unless it is empty.
+  void run(const caf::actor_addr& router, std::function<void(routing::job_router&)> order = {});
+  void run_call(std::shared_ptr<service_call> call);
+  void end(const caf::actor_addr& router);
+  void list_held(held_resources& held) const;
+
+  // For workers.
+  void add(std::shared_ptr<worker_queue> queue);
+  /// Hands in results, routes if it may, and adds to `taken` or `unlisted`. If these stay empty and `has_work` is
+  /// false, the worker is woken for its next attempt.
+  void exchange(worker_queue& queue, bool has_work);
+  /// Adds the failure of the unlisted call to `reports`.
+  void fail_unlisted(worker_queue& queue, caf::error reason);
+  /// From its next `exchange` on, the worker is assigned nothing.
+  void retire(worker_queue& queue);
+  /// The attempts that the worker has not begun go to others.
+  void remove(worker_queue& queue);
+
+ private:
+  class transport;
+  using lock = std::unique_lock<std::mutex>;
+
+  void post(routing_event event);
+  void assign(worker_queue* queue, assigned_attempt&& attempt);
+  /// Returns whether it has left the arrivals to this worker.
+  bool route(lock& hold, worker_queue* queue);
+  void list_arrivals();
+  void run_round(lock& hold);
+  [[nodiscard]] bool may_skip_tables(const worker_queue* queue) const;
+  void take_arrival(worker_queue& queue);
+  void finish(unlisted_call& ended);
+  void execute(routing_event& event);
+  void wake_router(lock& hold);
+
+  const bool has_interceptors_;  // besides these two
+  const std::shared_ptr<service_metrics> metrics_;
+  const std::shared_ptr<breaker_gate> breaker_;  // may be null
+
+  mutable std::mutex lock_;
+  std::deque<std::shared_ptr<service_call>> arrivals_;
+  std::vector<routing_event> inbox_;
+  std::vector<std::shared_ptr<worker_queue>> queues_;
+  caf::actor_addr router_;  // null while none runs
+  std::atomic<bool> is_open_ = false;
+  bool is_routing_ = false;
+  bool is_stuck_ = false;  // `run_alone` has waited in vain.
+  bool is_router_woken_ = false;
+  const worker_queue* woken_to_route_ = nullptr;
+
+  // Only the thread that routes uses these.
+  std::vector<routing_event> batch_;
+
+  worker_queue* routing_worker_ = nullptr;
+  std::uint64_t epoch_ = 0;  // counts the incarnations of the router
+  std::unique_ptr<transport> transport_;
+};
+
+void wake(caf::abstract_actor& actor);
+
+}  // namespace troupe::detail

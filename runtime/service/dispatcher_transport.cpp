@@ -1,0 +1,167 @@
+#include "runtime/service/dispatcher_transport.hpp"
+
+#include <troupe/module/external_request.hpp>
+
+#include <utility>
+
+#include "runtime/service/fault_seam.hpp"
+#include "runtime/service/keyed_work.hpp"
+
+namespace troupe::detail {
+
+namespace {
+
+routing::job_spec spec_of(const service_job& job) {
+  return {.id = job.id,
+          .cost = job.cost,
+          .deadline = job.deadline,
+          .content = job.content,
+          .hedge = job.hedge};
+}
+
+call_content content_of(const service_job& job) {
+  return {.request = job.request,
+          .trace = job.trace,
+          .attributes = job.attributes,
+          .is_internal = job.request == nullptr};
+}
+
+}  // namespace
+
+// The reference is weak, because interceptors may keep the handles of calls for any time.
+dispatcher::transport::transport(dispatcher& owner, const caf::actor_addr& actor,
+                                 routing::router_setup setup)
+    : owner_(owner),
+      actor_(actor),
+      time_(setup.time),
+      router_(actor.home_system(), *this, std::move(setup),
+              [weak = owner.weak_from_this(), epoch = owner.epoch_](held_call_key key,
+                                                                    interception decision) {
+                const auto alive = weak.lock();
+                if (!alive) return;
+                alive->post([self = alive.get(), epoch, key, decision = std::move(decision)] {
+                  if (self->epoch_ == epoch) self->transport_->router_.resume({key, decision});
+                });
+              }) {}
+
+std::uint32_t dispatcher::transport::keep(std::shared_ptr<service_call> call) {
+  const std::uint32_t index = router_.next_call();
+  if (index >= calls_.size()) calls_.resize(index + 1);
+  calls_[index].swap(call);
+  return index;
+}
+
+void dispatcher::transport::accept(std::shared_ptr<service_call>&& call) {
+  const time_point now = router_.read_clock();
+  service_job& job = call->job;
+  const std::uint32_t index = keep(std::move(call));
+  if (router_.spans().is_on()) router_.spans().begin(index, job.trace, std::min(job.sent, now));
+  router_.accept(spec_of(job), content_of(job), now);
+}
+
+bool dispatcher::transport::gets_messages(routing::worker_index index) const {
+  return links_[index].is_decorated && needs_messages(router_.worker(index).handle);
+}
+
+bool dispatcher::transport::may_skip(const worker_queue& queue, const service_call& call) const {
+  return call.is_plain && queue.index < links_.size() &&
+         links_[queue.index].queue.get() == &queue && !gets_messages(queue.index) &&
+         router_.may_skip(call.job.content, call.job.sent);
+}
+
+void dispatcher::transport::adopt(const unlisted_call& unlisted, const caf::error& reason) {
+  const service_job& job = unlisted.call->job;
+  keep(unlisted.call);
+  if (const auto sent =
+          router_.adopt(spec_of(job), content_of(job), unlisted.worker, reason, job.sent))
+    failed(*sent, reason);
+}
+
+// A handler may have kept the timer of the router from its thread.
+void dispatcher::transport::expire_if_late(const routing::dispatch& sent, time_point now) {
+  const auto call = router_.call_of(sent);
+  if (call && now > calls_[*call]->job.deadline) router_.expire(now);
+}
+
+void dispatcher::transport::answered(const routing::dispatch& sent, any_value&& value) {
+  const time_point now = router_.read_clock();
+  expire_if_late(sent, now);
+  router_.answered(sent, std::move(value), now);
+}
+
+void dispatcher::transport::failed(const routing::dispatch& sent, const caf::error& reason) {
+  expire_if_late(sent, router_.read_clock());
+  const auto call = router_.call_of(sent);
+  router_.failed(sent, reason,
+                 call && envelope_of<key_envelope>(calls_[*call]->job.request) != nullptr);
+}
+
+void dispatcher::transport::crash(const std::exception_ptr& thrown) const {
+  if (const auto alive = caf::actor_cast<caf::actor>(actor_))
+    caf::anon_send(alive, caf::exit_msg{nullptr, crash_error(thrown, {}, false)});
+}
+
+void dispatcher::transport::link(routing::worker_index index) {
+  if (index >= links_.size()) links_.resize(index + 1);
+  const child_up& worker = router_.worker(index);
+  links_[index] = {worker.incarnation};
+  const std::lock_guard hold(owner_.lock_);
+  for (const auto& queue : owner_.queues_) {
+    if (queue->incarnation != worker.incarnation || queue->path != worker.path) continue;
+    queue->index = index;
+    links_[index] = {worker.incarnation, queue, worker.handle.address() != queue->worker};
+  }
+}
+
+void dispatcher::transport::send(std::uint32_t call, const routing::dispatch& sent,
+                                 time_point now) {
+  const routing::worker_index index = sent.attempt.worker;
+  if (index >= links_.size() || links_[index].incarnation != sent.attempt.incarnation) link(index);
+
+  assigned_attempt attempt{{calls_[call], &calls_[call]->job}, {sent, owner_.epoch_}};
+  if (routing::call_spans& spans = router_.spans(); spans.is_open(call)) {
+    auto traced = std::make_shared<service_job>(*attempt.job);
+    traced->trace = spans.begin_attempt(call, sent.attempt, now);
+    traced->begun = std::make_shared<std::atomic<time_point>>(time_point::max());
+    spans.read_start_by(call, [begun = traced->begun] { return begun->load(); });
+    attempt.job = std::move(traced);
+  }
+  if (gets_messages(index)) return send_message(router_.worker(index).handle, attempt);
+  owner_.assign(links_[index].queue.get(), std::move(attempt));
+}
+
+void dispatcher::transport::send_message(const caf::actor& worker,
+                                         const assigned_attempt& attempt) {
+  const auto report = [owner = owner_.shared_from_this(), ticket = attempt.ticket,
+                       request = attempt.job->request](caf::type_erased_tuple* content) {
+    if (content == nullptr) return;  // Only the deadline ends a call whose message was lost.
+    if (content->match_elements<caf::error>())
+      return owner->post(ended_attempt<caf::error>{ticket, content->get_as<caf::error>(0)});
+    if (!content->match_elements<service_response>() ||
+        content->get_as<service_response>(0).request != request) {
+      return owner->post(ended_attempt<caf::error>{ticket, caf::sec::request_receiver_down});
+    }
+    owner->post(ended_attempt<any_value>{ticket, content->get_as<service_response>(0).value});
+  };
+  send_request(worker.home_system(), worker, report, *attempt.job);
+}
+
+void dispatcher::transport::respond(std::uint32_t call, any_value value, bool /*is_intercepted*/) {
+  const std::shared_ptr<service_call> ended = std::move(calls_[call]);
+  ended->respond(std::move(value));
+}
+
+void dispatcher::transport::fail(std::uint32_t call, const caf::error& reason) {
+  std::exchange(calls_[call], {})->respond(to_error(reason));
+}
+
+void dispatcher::transport::wake_after(duration delay) {
+  auto alive = caf::actor_cast<caf::strong_actor_ptr>(actor_);
+  if (!alive) return;
+  caf::actor_clock& clock = actor_.home_system().clock();
+  clock.schedule_message(
+      clock.now() + (time_.clock ? time_.clock->common_delay(delay) : delay), std::move(alive),
+      caf::make_mailbox_element(nullptr, caf::make_message_id(), {}, tick_atom::value));
+}
+
+}  // namespace troupe::detail

@@ -1,0 +1,52 @@
+#pragma once
+
+#include <troupe/handler.hpp>
+
+#include <memory>
+#include <string>
+
+// What services know of the keys of a cluster, so that the trouble of one key stays with it.
+
+namespace troupe::detail {
+
+/// Interceptors see the program's own request and response. What the cluster adds to them travels in
+/// the deleter of their pointer.
+template <class Envelope>
+struct envelope_holder {
+  std::shared_ptr<const Envelope> envelope;
+  void operator()(const void* /*content*/) const noexcept {}
+};
+
+template <class Envelope>
+any_value enclose(const any_value& content, std::shared_ptr<const Envelope> envelope) {
+  return {content.get(), envelope_holder<Envelope>{std::move(envelope)}};
+}
+
+/// Returns null for a value that an interceptor has made.
+template <class Envelope>
+const Envelope* envelope_of(const any_value& content) {
+  const auto* holder = std::get_deleter<envelope_holder<Envelope>>(content);
+  return holder == nullptr ? nullptr : holder->envelope.get();
+}
+
+struct key_envelope {
+  std::string key;
+};
+
+/// A worker in which each request has an object of its own, so that an exception ends only that.
+class isolating_worker : public any_worker {
+ public:
+  virtual void discard(std::uint64_t open_request_key) = 0;
+};
+
+/// Exists while this thread sends a call that a coroutine waits for.
+struct awaiting_key {
+  explicit awaiting_key(const key_lifetime* held) noexcept { of_thread = held; }
+  ~awaiting_key() { of_thread = nullptr; }
+  awaiting_key(const awaiting_key&) = delete;
+  awaiting_key& operator=(const awaiting_key&) = delete;
+
+  static inline thread_local const key_lifetime* of_thread = nullptr;  // the key that it holds
+};
+
+}  // namespace troupe::detail

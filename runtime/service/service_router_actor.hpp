@@ -1,0 +1,87 @@
+#pragma once
+
+#include <troupe/module/external_request.hpp>
+
+#include <memory>
+#include <utility>
+
+#include "runtime/routing/job_router.hpp"
+#include "runtime/service/dispatcher.hpp"
+
+namespace troupe::detail {
+
+/// Stands for the `dispatcher` of a service in the tree: the open calls end with it. It has the timer, learns
+/// of the workers, and routes when none of them is free.
+class service_router_state {
+ public:
+  using handle = child_listener::extend<caf::replies_to<service_job>::with<service_response>,
+                                        caf::reacts_to<wake_atom>, caf::reacts_to<tick_atom>>;
+  static constexpr const char* name = "service_router";
+
+  service_router_state(handle::pointer self, std::shared_ptr<dispatcher> calls,
+                       routing::router_setup setup)
+      : self_(self), calls_(std::move(calls)) {
+    calls_->begin(address_, std::move(setup));
+  }
+  ~service_router_state() { calls_->end(address_); }
+  service_router_state(const service_router_state&) = delete;
+  service_router_state& operator=(const service_router_state&) = delete;
+
+  void list_held(held_resources& held) const { calls_->list_held(held); }
+
+  handle::behavior_type make_behavior() {
+    using routing::job_router;
+    self_->set_exit_handler([this](const caf::exit_msg& message) {
+      calls_->run(address_, &job_router::stop);
+      self_->quit(message.reason);
+    });
+    calls_->run(address_);
+    return {
+        [this](wake_atom) { calls_->run(address_); },
+        [this](tick_atom) { calls_->run(address_, &job_router::tick); },
+        [this](const child_up& event) { announce(&job_router::worker_up, event); },
+        [this](const child_down& event) { announce(&job_router::worker_down, event); },
+        [this](const children_gone& event) { announce(&job_router::workers_gone, event); },
+        [this](const service_job& job) {
+          calls_->run_call(std::make_shared<message_call>(job, *self_->current_mailbox_element()));
+          return caf::delegated<service_response>{};
+        },
+    };
+  }
+
+ private:
+  /// A call that has come through a `fault_seam`. CAF's promises are not for other threads.
+  class message_call final : public service_call {
+   public:
+    message_call(const service_job& received, caf::mailbox_element& message)
+        : service_call([&] { return received; }),
+          sender_(message.sender),
+          id_(message.mid.response_id()) {
+      message.mid.mark_as_answered();
+    }
+
+    void respond(any_result&& response) override {
+      sender_->enqueue(nullptr, id_,
+                       response ? caf::make_message(service_response{job.request, *response})
+                                : caf::make_message(make_error(response.error())),
+                       current_unit(*sender_->home_system));
+      sender_ = nullptr;
+    }
+
+   private:
+    caf::strong_actor_ptr sender_;
+    caf::message_id id_;
+  };
+
+  template <class Event>
+  void announce(void (routing::job_router::*receive)(const Event&), const Event& event) {
+    calls_->run(address_,
+                [receive, event](routing::job_router& router) { (router.*receive)(event); });
+  }
+
+  handle::pointer self_;
+  const caf::actor_addr address_ = self_->address();
+  const std::shared_ptr<dispatcher> calls_;
+};
+
+}  // namespace troupe::detail
