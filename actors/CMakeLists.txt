@@ -3,6 +3,7 @@ add_library(troupe_core INTERFACE)
 
 add_subdirectory(base)
 add_subdirectory(resilience)
+add_subdirectory(breaker)
 add_subdirectory(sla)
 add_subdirectory(cluster)
 add_subdirectory(rollouts)

@@ -6,7 +6,7 @@
 
 #include <cstdio>
 
-#include "actors/discovery/breaker/circuit_breaker_actor.hpp"
+#include "actors/breaker/circuit_breaker_actor.hpp"
 #include "actors/discovery/coordinator/stage_gate.hpp"
 #include "actors/discovery/pipeline/worker/stage_worker_actor.hpp"
 #include "bench/support/closed_loop.hpp"

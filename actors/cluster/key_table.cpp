@@ -171,6 +171,7 @@ void key_table::execute(const entry_ptr& key) {
   }
   state.worker = std::move(key->state.worker);
   control.hold = key->hold = ++last_hold_;
+  key->awaited_by.reset(request.call.release_awaited_by());
   parts_.context.services.execute(
       std::move(request.call), request.deadline, std::move(state), std::move(control),
       [this, key, is_free, start = parts_.context.now, done = std::move(request.done)](

@@ -70,7 +70,8 @@ class key_table {
     std::uint64_t fencing = 0;  // 0: not claimed in the store
     std::list<waiting_request> waiting = {};
     std::size_t waiting_bytes = 0;
-    std::uint64_t hold = 0;  // of the request that runs; 0 if none does
+    std::uint64_t hold = 0;                          // of the request that runs; 0 if none does
+    std::unique_ptr<wire::KeyHold> awaited_by = {};  // who waits for that request
     duration busy_time{0};
     bool is_busy = false;         // with a request, the store or a handover
     bool may_have_moved = false;  // A handover has begun, so another node may have a newer state.
@@ -109,6 +110,7 @@ class key_table {
   void forget_old_failures();
   void send_search(wire::Order search, const wire::KeyHold& next);
   void find_circle(const wire::Order& search);
+  void break_circle(entry& key, const wire::Order& search);
 
   cluster_parts parts_;
   std::string service_;

@@ -20,17 +20,11 @@ bool is_same_hold(const wire::KeyHold& a, const wire::KeyHold& b) {
 }
 
 error circle_error(const wire::Order& search) {
-  const auto name_of = [](const wire::KeyHold& held) {
-    return concat({held.service(), " '", held.key(), "'"});
-  };
-  const wire::KeyHold& first = search.path(0);
-  std::string text = "these keys wait for each other: " + name_of(first);
-  for (int index = search.path_size() - 1; index > 0; --index) {
-    if (!is_same_hold(search.path(index), first))
-      text.append(" -> ").append(name_of(search.path(index)));
-  }
+  std::string names;
+  for (const wire::KeyHold& held : search.path())
+    names = concat({held.service(), " '", held.key(), names.empty() ? "'" : "' -> ", names});
   return {errc::bad_input,
-          concat({text, " -> ", name_of(first),
+          concat({"these keys wait for each other: ", names,
                   "; call keys in one order, or release the key before the call"})};
 }
 
@@ -82,20 +76,29 @@ void key_table::find_circle(const wire::Order& search) {
   const auto found = entries_.find(last.key());
   if (found == entries_.end() || found->second->hold != last.serial()) return;
   entry& key = *found->second;
+  if (is_same_hold(last, search.path(0))) return break_circle(key, search);
   int branches = search.path_size() < max_circle_keys ? max_search_branches : 0;
-  for (auto next = key.waiting.begin(); next != key.waiting.end(); ++next) {
-    if (!next->call.has_awaited_by() || next->cancel.stop_requested() ||
-        next->deadline <= parts_.context.now)
-      continue;
-    const wire::KeyHold& waiter = next->call.awaited_by();
-    if (is_same_hold(waiter, search.path(0))) {
-      parts_.context.log.warn("keys_wait_in_circle", {{"service", service_}});
-      return dequeue(key, next).done(failure(circle_error(search)));
-    }
-    const auto is_waiter = [&](const wire::KeyHold& seen) { return is_same_hold(seen, waiter); };
-    if (std::ranges::none_of(search.path(), is_waiter) && --branches >= 0)
+  const auto follow = [&](const wire::KeyHold& waiter) {
+    const auto seen = std::ranges::find_if(search.path(), std::bind_front(is_same_hold, waiter));
+    if (seen == search.path().begin() || (seen == search.path().end() && --branches >= 0))
       send_search(search, waiter);
+  };
+  if (key.awaited_by) follow(*key.awaited_by);
+  for (const waiting_request& each : key.waiting) {
+    if (each.call.has_awaited_by() && !each.cancel.stop_requested() &&
+        each.deadline > parts_.context.now)
+      follow(each.call.awaited_by());
   }
+}
+
+// Fails the call with which the search began.
+void key_table::break_circle(entry& key, const wire::Order& search) {
+  const auto found = std::ranges::find_if(key.waiting, [&](const waiting_request& each) {
+    return is_same_hold(each.call.awaited_by(), search.path(1));
+  });
+  if (found == key.waiting.end()) return;
+  parts_.context.log.warn("keys_wait_in_circle", {{"service", service_}});
+  dequeue(key, found).done(failure(circle_error(search)));
 }
 
 void key_table::count_failure(const std::string& key, errc code) {

@@ -3,7 +3,7 @@
 #include <troupe/cache/store_io.hpp>
 #include <troupe/module/caf.hpp>
 
-#include "messages/discovery/breaker.hpp"
+#include "messages/breaker.hpp"
 
 namespace troupe {
 

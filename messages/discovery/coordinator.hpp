@@ -5,7 +5,7 @@
 
 #include <cstdint>
 
-#include "messages/discovery/breaker.hpp"
+#include "messages/breaker.hpp"
 #include "messages/discovery/cache.hpp"
 #include "messages/discovery/sla_counts.hpp"
 #include "messages/discovery/stage.hpp"

@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "actors/discovery/breaker/circuit_breaker_actor.hpp"
+#include "actors/breaker/circuit_breaker_actor.hpp"
 
 namespace troupe::detail {
 
@@ -39,11 +39,7 @@ supervised_child breaker_child(const discovery_parts& parts, stage_id stage) {
   const auto changed = [log = parts.log, name, stage, notify = parts.breaker_changed](
                            const resilience::circuit_breaker::change& change) {
     if (notify) notify(stage, change);
-    log.warn("breaker_changed", {{"dependency", name},
-                                 {"from", std::string(to_string(change.from))},
-                                 {"to", std::string(to_string(change.to))},
-                                 {"failure_rate", std::to_string(change.failure_rate)},
-                                 {"slow_rate", std::to_string(change.slow_rate)}});
+    resilience::log_change(log, name, change);
   };
   auto child = leaf_child(parts, name, [metrics, rules, stage, changed](spawn_context& context) {
     auto heir = context.heir.get<breaker_heir>(rules);

@@ -20,10 +20,12 @@ error deadline_error(const chain::link& link) {
 
 }  // namespace
 
-call_table::call_table(std::shared_ptr<const chain> interceptors, detail::resume_function resume)
+call_table::call_table(std::shared_ptr<const chain> interceptors, detail::resume_function resume,
+                       std::uint32_t held_limit)
     : chain_(interceptors ? std::move(interceptors) : std::make_shared<const chain>()),
       resume_(std::make_shared<const detail::resume_function>(std::move(resume))),
-      links_(chain_->links.size()) {}
+      links_(chain_->links.size()),
+      held_limit_(held_limit) {}
 
 call_table::step call_table::open(request_id id, time_point deadline,
                                   detail::call_content&& content, time_point now) {
@@ -158,7 +160,7 @@ call_table::step call_table::end_early(call_record& record, const chain::link& l
 
 call_table::step call_table::hold(call_record& record, duration time, time_point now) {
   const std::uint32_t position = record.entered - 1;
-  if (held_.size() >= max_held) {
+  if (held_.size() >= held_limit_) {
     return end(record,
                {errc::overloaded, "as many calls wait at interceptors as may",
                 std::chrono::milliseconds(100)},

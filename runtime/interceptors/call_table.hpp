@@ -44,7 +44,8 @@ class call_table {
   };
 
   /// `interceptors` may be null. `resume` must lead to a later call of the function of that name.
-  call_table(std::shared_ptr<const chain> interceptors, detail::resume_function resume);
+  call_table(std::shared_ptr<const chain> interceptors, detail::resume_function resume,
+             std::uint32_t held_limit = max_held);
 
   [[nodiscard]] bool has_interceptors() const noexcept { return !chain_->links.empty(); }
 
@@ -125,6 +126,7 @@ class call_table {
   std::vector<link_state> links_;                        // by interceptor
   std::set<std::pair<time_point, std::uint32_t>> held_;  // indexes, by the end of their wait
   std::uint64_t last_serial_ = 0;
+  std::uint32_t held_limit_;
 };
 
 }  // namespace troupe::interceptors

@@ -1,37 +1,74 @@
 #pragma once
 
 #include <troupe/cache/expiring_cache.hpp>
-#include <troupe/cache/single_flight.hpp>
+#include <troupe/cache/store_io.hpp>
 #include <troupe/codec.hpp>
 #include <troupe/interceptor.hpp>
 #include <troupe/service_options.hpp>
 
 #include <functional>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
-
-#include "runtime/interceptors/shared_tier.hpp"
+#include <variant>
 
 namespace troupe::interceptors {
 
-/// The cache of one service. A call looks into memory. Of the calls that miss with one key, the first
-/// leads: it asks Redis and then the workers, and the others wait for its response. If it fails, or its
-/// key is invalidated, the next one leads. Only the response of a call that still leads is kept.
-///
-/// Without a time to live, all calls pass, and responses are only kept for `find_stale`.
-///
-/// Thread-safe, because callers invalidate it and Redis replies on other threads than the router's.
+/// A call that waits for the shard. If that ends first, the call goes on to the workers.
+class waiting_call {
+ public:
+  explicit waiting_call(held_call call) : call_(std::move(call)) {}
+  ~waiting_call() {
+    if (!is_resumed_) call_.resume();
+  }
+  waiting_call(const waiting_call&) = delete;
+  waiting_call& operator=(const waiting_call&) = delete;
+
+  void resume(interception decision = {}) {
+    is_resumed_ = true;
+    call_.resume(std::move(decision));
+  }
+
+ private:
+  held_call call_;
+  bool is_resumed_ = false;
+};
+
+struct cache_miss {
+  std::uint64_t id = 0;
+  content_hash key;
+  time_point deadline;
+  std::shared_ptr<waiting_call> call;
+};
+
+struct miss_ended {
+  std::uint64_t id = 0;
+  detail::any_value value;  // null after a failure
+  bool is_from_worker = false;
+};
+
+/// The keys wait in the `response_cache`, so that none is lost with a shard.
+struct keys_invalidated {};
+
+struct tier_reply {
+  store_reply reply;
+};
+
+using shard_message = std::variant<cache_miss, miss_ended, keys_invalidated, tier_reply>;
+
+/// What the calls of a service know of its cache: the responses that its `response_shard` has published. These
+/// outlast the shard. A call that finds none asks the shard. Thread-safe.
 class response_cache final : public interceptor {
  public:
+  using sender = std::function<void(shard_message)>;
+
   struct dependencies {
     interceptor_context context;
     service_cache rules;
     duration stale_for{0};
     detail::service_codecs codecs;
     std::function<time_point()> now;
-    std::unique_ptr<store_io> connection = {};  // null: only memory is used
+    store_io_factory connect = {};  // empty: only memory is used
     duration connection_timeout{0};
   };
 
@@ -49,35 +86,27 @@ class response_cache final : public interceptor {
   [[nodiscard]] std::vector<std::string> encoded_responses();
 
  private:
-  /// A call that has missed, until its `after`.
-  struct miss {
-    content_hash key;
-    held_call call;
-    std::uint64_t redis_call = 0;            // while it waits for Redis
-    std::optional<duration> redis_age = {};  // of the response, if that came from there
-  };
-  struct leader {
-    std::uint64_t miss_id = 0;
-    std::uint64_t ticket = 0;
-  };
+  friend class response_shard;
+  using invalidation = std::optional<content_hash>;  // `nullopt` stands for all keys
 
+  [[nodiscard]] bool is_redis_only() const {
+    return deps_.connect && deps_.rules.tier == cache_tier::redis;
+  }
   [[nodiscard]] content_hash key_of(const detail::any_value& request) const;
   [[nodiscard]] interception respond(detail::any_value value) const;
-  [[nodiscard]] interception lead(std::uint64_t id, std::uint64_t ticket, time_point now);
-  void replace_leader(content_hash key, time_point now);
-  void keep(const miss& ended, const detail::any_value& value, time_point now);
-  void handle_reply(const store_reply& reply);
-  [[nodiscard]] detail::any_value decode(const std::string& bytes) const;
+  [[nodiscard]] detail::any_value find(const content_hash& key, time_point now);
+  void publish(const content_hash& key, detail::any_value value, duration age, time_point now);
+  void remove(invalidation key);
+  void send(shard_message message);
+  void attach(std::weak_ptr<const sender> shard);
+  [[nodiscard]] std::vector<invalidation> take_invalidations();
 
   const dependencies deps_;
   std::mutex lock_;
   cache::expiring_cache<detail::any_value> memory_;
-  cache::single_flight flights_{{}};
-  std::optional<shared_tier> redis_;
-  std::unordered_map<std::uint64_t, miss> misses_;
-  std::map<content_hash, leader> leaders_;
-  std::unordered_map<std::uint64_t, std::uint64_t> miss_by_redis_call_;
-  std::uint64_t last_miss_id_ = 0;
+  std::vector<invalidation> invalidations_;  // that the shard has not seen
+  std::weak_ptr<const sender> shard_;
+  std::uint64_t last_miss_id_ = 0;  // only for `before`
   prometheus::Counter& memory_hits_;
   prometheus::Counter& redis_hits_;
   prometheus::Counter& shared_;

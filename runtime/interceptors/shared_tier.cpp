@@ -23,7 +23,9 @@ shared_tier::shared_tier(store_io& connection, duration timeout, const intercept
       log_(context.log),
       connected_(context.metrics->gauge("troupe_service_cache_connected",
                                         "1 while the cache of a service is connected to Redis",
-                                        {{"service", service_}})) {}
+                                        {{"service", service_}})) {
+  connected_.Set(0);
+}
 
 std::uint64_t shared_tier::begin(std::uint64_t bytes, time_point now) {
   static_cast<void>(pipeline_.overdue(now));  // Their callers have gone on without them.

@@ -29,6 +29,7 @@ class shared_tier {
   /// Returns whether the reply has a value that came in time.
   [[nodiscard]] bool handle(const store_reply& reply, time_point now);
 
+  [[nodiscard]] bool is_forgetting() const { return has_lost_forget_ || !open_forgets_.empty(); }
   [[nodiscard]] duration timeout() const noexcept { return timeout_; }
 
  private:

@@ -37,7 +37,7 @@ job_router::job_router(caf::actor_system& system, job_transport& transport, rout
       table_(setup.rules),
       deps_(std::move(setup)),
       resume_(std::move(post_resume)),
-      calls_(deps_.gate, resume_),
+      calls_(deps_.gate, resume_, std::max(call_table::max_held, deps_.rules.waiting_limit)),
       spans_(deps_.spans, deps_.gate.get()),
       random_(deps_.seed) {}
 
@@ -96,6 +96,8 @@ std::optional<dispatch> job_router::adopt(const job_spec& job, detail::call_cont
   const auto [call, reached] = calls_.open(job.id, job.deadline, std::move(content), arrival);
   if (call >= open_jobs_.size()) open_jobs_.resize(call + 1);
   if (reached != call_table::phase::passed) {
+    if (reached == call_table::phase::held)
+      static_cast<void>(calls_.cancel(calls_.cancellation_key(call), to_error(reason), arrival));
     deliver_error(call, reason);
     return std::nullopt;
   }

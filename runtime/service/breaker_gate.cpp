@@ -1,8 +1,13 @@
 #include "runtime/service/breaker_gate.hpp"
 
-#include <chrono>
+#include <troupe/module/external_request.hpp>
+
+#include <algorithm>
+#include <cmath>
 #include <utility>
 
+#include "actors/breaker/circuit_breaker_metrics.hpp"
+#include "messages/breaker.hpp"
 #include "runtime/service/keyed_work.hpp"
 #include "runtime/service/service_metrics.hpp"
 #include "runtime/service/short_deadline.hpp"
@@ -11,47 +16,89 @@ namespace troupe::detail {
 
 namespace {
 
-resilience::circuit_breaker::options breaker_options(const service_breaker& rules) {
-  resilience::circuit_breaker::options out;
-  out.window.calls = rules.calls;
-  out.minimum_calls = rules.minimum_calls;
-  out.failure_threshold = rules.failure_threshold;
-  out.slow_threshold = rules.slow_call > duration{0} ? rules.slow_threshold : 2;  // > 1: never
-  out.slow_call = rules.slow_call > duration{0} ? rules.slow_call : duration::max();
-  out.open_time = rules.open_time;
-  out.probes = rules.probes;
-  return out;
-}
+constexpr std::size_t max_batch_calls = 64;
+constexpr duration report_period = std::chrono::milliseconds(100);
+constexpr duration permit_time = std::chrono::seconds(1);
 
 struct permit_note {
   breaker_permit permit;
   time_point entered;
+  std::uint64_t question = 0;  // The permit is that of this question.
 };
 
 }  // namespace
 
-breaker_gate::breaker_gate(std::string service, const service_breaker& rules, logger log,
-                           duration promised_latency)
+breaker_gate::breaker_gate(std::string service, const service_options& options,
+                           metric_registry& registry)
     : service_(std::move(service)),
-      log_(std::move(log)),
-      rules_(rules),
-      promised_latency_(promised_latency),
-      breaker_(breaker_options(rules)) {}
+      rules_(options.breaker),
+      promised_latency_(options.objective.latency),
+      metrics_(
+          std::make_shared<resilience::circuit_breaker_metrics>(registry.registry(), service_)) {}
 
 interception breaker_gate::before(intercepted_call& call) {
-  if (const std::uint64_t generation = closed_generation_) {
-    call.set_note(permit_note{{generation}, call.now()});
-    return interception::pass();
-  }
-  auto permit = enter(call.deadline(), call.now());
-  if (!permit) return interception::reject(std::move(permit).error());
-  call.set_note(permit_note{*permit, call.now()});
-  return interception::pass();
+  const breaker_permit permit = closed_permit();
+  call.set_note(permit_note{permit, call.now()});
+  if (permit.generation != 0) return interception::pass();
+  lock hold(lock_);
+  const breaker_view& view = published_.view;
+  const auto permission = view.permission_at(call.now());
+  const bool is_clear = backlog_.changes == 0 && permission == breaker_view::permission::rejected;
+  if (!is_clear && call.deadline() > call.now()) return ask(call, hold);
+  if (permission == breaker_view::permission::allowed) return interception::pass();
+  return rejection(view.state == breaker_state::forced_open
+                       ? rules_.open_time
+                       : std::max(view.retry_at - call.now(), duration{0}));
+}
+
+interception breaker_gate::rejection(duration retry_after) const {
+  return interception::reject(
+      {errc::unavailable,
+       "the circuit breaker of the service '" + service_ +
+           "' is open, because many of its latest requests failed or were slow",
+       retry_after});
+}
+
+interception breaker_gate::ask(intercepted_call& call, lock& hold) {
+  const std::uint64_t id = ++last_question_;
+  permits_[id] = {};
+  call.set_note(permit_note{{}, call.now(), id});
+  bool is_sent = false;
+  flush(hold, [&](const caf::actor& actor) {
+    is_sent = true;
+    send_request(actor.home_system(), actor,
+                 std::bind_front(&breaker_gate::grant, shared_from_this(), id, call.handle()),
+                 permit_request{call.deadline()});
+  });
+  return is_sent ? interception::delay(std::min(permit_time, (call.deadline() - call.now()) / 2))
+                 : interception::pass();
+}
+
+void breaker_gate::grant(std::uint64_t id, const held_call& call,
+                         const caf::type_erased_tuple* response) {
+  if (response == nullptr || !response->match_elements<permit_response>()) return call.resume();
+  const auto& [granted, retry_after] = response->get_as<permit_response>(0);
+  if (!granted) return call.resume(rejection(retry_after));
+  lock hold(lock_);
+  const auto open = permits_.find(id);
+  if (open == permits_.end()) return give_back(hold, {*granted, {call_outcome::ignored}});
+  open->second = *granted;
+  hold.unlock();
+  call.resume();
+}
+
+void breaker_gate::give_back(lock& hold, const permit_return& returned) {
+  flush(
+      hold, [&](const caf::actor& actor) { caf::anon_send(actor, returned); }, true);
 }
 
 // A call that was not accepted says nothing about the workers.
 interception breaker_gate::after(const intercepted_call& call, const call_response& response) {
-  const auto note = call.note<permit_note>();
+  auto note = call.note<permit_note>();
+  if (note.question != 0) {
+    const std::lock_guard hold(lock_);
+    note.permit = permits_.extract(note.question).mapped();
+  }
   const bool counts =
       response.was_accepted() && !has_missed_short_deadline(call, response, promised_latency_);
   count(note.permit, call.shared_request(), counts ? response.failure().code : errc::cancelled,
@@ -66,7 +113,12 @@ void breaker_gate::count(const breaker_permit& permit, const any_value& request,
   const bool counts =
       is_good || (outcome_of(outcome) != call_outcome::ignored && !is_repeated(request));
   if (counts) ++counted_calls_;
-  if (!is_good || !is_flawless_) leave(permit, counts ? outcome : errc::cancelled, elapsed, now);
+  if (is_good && is_flawless_ && now < next_report_) {
+    ++skipped_calls_;
+  } else if (permit.generation != 0) {
+    report(permit, {counts ? outcome_of(outcome) : call_outcome::ignored, elapsed},
+           counts && !is_good, now);
+  }
 }
 
 bool breaker_gate::is_repeated(const any_value& request) {
@@ -77,47 +129,101 @@ bool breaker_gate::is_repeated(const any_value& request) {
   return !bad_keys_.emplace(std::hash<std::string>()(keyed->key), counted_calls_).second;
 }
 
-result<breaker_permit> breaker_gate::enter(time_point deadline, time_point now) {
-  const std::lock_guard hold(lock_);
-  const auto decision = breaker_.try_acquire(now, deadline);
-  publish(decision.changed);
-  if (decision.granted) {
-    return breaker_permit{decision.granted->generation, decision.granted->probe.value};
+void breaker_gate::report(const breaker_permit& permit, call_sample sample, bool is_bad,
+                          time_point now) {
+  metrics_->ended(call_outcome::succeeded, std::exchange(skipped_calls_, 0));
+  lock hold(lock_);
+  if (permit.probe != 0 || (!batch_.calls.empty() && batch_.generation != permit.generation))
+    return give_back(hold, {permit, sample});
+  batch_.generation = permit.generation;
+  batch_.calls.push_back(sample);
+  ++backlog_.calls;
+  bad_in_batch_ = is_bad ? 1 : 0;
+  backlog_.bad_calls += bad_in_batch_;
+  if (!is_bad && batch_.calls.size() < max_batch_calls && now < next_report_ && !may_have_opened())
+    return;
+  next_report_ = now + report_period;
+  flush(hold);
+}
+
+// Sends the batch, the question, and a query whose response confirms both. Releases the lock.
+breaker_gate::confirmation breaker_gate::flush(
+    lock& hold, const std::function<void(const caf::actor&)>& question, bool may_change) {
+  const backlog sent{batch_.calls.size(), std::exchange(bad_in_batch_, 0), may_change ? 1U : 0U};
+  call_samples samples = std::exchange(batch_, {});
+  backlog_.changes += sent.changes;
+  update();
+  const auto actor = caf::actor_cast<caf::actor>(actor_);
+  hold.unlock();
+  auto confirmed = std::make_shared<awaited_value<bool>>();
+  const auto confirm = [self = shared_from_this(), sent,
+                        confirmed](const caf::type_erased_tuple* response) {
+    const bool has_status = response != nullptr && response->match_elements<breaker_status>();
+    if (has_status) self->publish(response->get_as<breaker_status>(0));
+    const std::lock_guard again(self->lock_);
+    self->backlog_.calls -= sent.calls;
+    self->backlog_.bad_calls -= sent.bad_calls;
+    self->backlog_.changes -= sent.changes;
+    self->update();
+    confirmed->set(has_status);
+  };
+  if (!actor) {
+    confirm(nullptr);
+    return confirmed;
   }
-  return error{errc::unavailable,
-               "the circuit breaker of the service '" + service_ +
-                   "' is open, because many of its latest requests failed or were slow",
-               decision.retry_after};
+  if (sent.calls > 0) caf::anon_send(actor, std::move(samples));
+  if (question) question(actor);
+  send_request(actor.home_system(), actor, confirm, breaker_query{});
+  return confirmed;
 }
 
-void breaker_gate::leave(const breaker_permit& permit, errc outcome, duration elapsed,
-                         time_point now) {
-  const auto evidence = outcome_of(outcome);
+// It assumes the worst: that no bad call has left the window, and that each new one has failed and was slow.
+bool breaker_gate::may_have_opened() const {
+  if (backlog_.calls == 0 || published_.calls + backlog_.calls < rules_.minimum_calls) return false;
+  const auto calls = static_cast<double>(published_.calls);
+  const auto max_rate = [&](double rate) {
+    return (std::round(rate * calls) + static_cast<double>(backlog_.bad_calls)) /
+           std::max({calls, static_cast<double>(rules_.minimum_calls), 1.0});
+  };
+  return max_rate(published_.failure_rate) >= published_.failure_threshold ||
+         max_rate(published_.slow_rate) >= published_.slow_threshold;
+}
+
+void breaker_gate::update() {
+  const breaker_state state = published_.view.state;
+  const bool is_closed =
+      backlog_.changes == 0 && (state == breaker_state::forced_closed ||
+                                (state == breaker_state::closed && !may_have_opened()));
+  closed_generation_ = is_closed ? published_.view.generation : 0;
+  is_flawless_ = is_closed && backlog_.bad_calls == 0 && published_.calls == rules_.calls &&
+                 published_.failure_rate == 0 && published_.slow_rate == 0;
+}
+
+void breaker_gate::attach(const caf::actor& actor) {
   const std::lock_guard hold(lock_);
-  publish(breaker_.record({permit.generation, {permit.probe}}, evidence, elapsed, now));
-  is_flawless_ = breaker_.tally(now) == resilience::call_window::tally{.calls = rules_.calls};
+  actor_ = caf::actor_cast<caf::actor_addr>(actor);
 }
 
-breaker_status breaker_gate::status(time_point now) {
+void breaker_gate::publish(const breaker_status& latest) {
   const std::lock_guard hold(lock_);
-  return breaker_.status(now);
+  if (latest.view.generation >= published_.view.generation) published_ = latest;
+  update();
 }
 
-void breaker_gate::apply(breaker_order order, time_point now) {
+breaker_status breaker_gate::status() const {
   const std::lock_guard hold(lock_);
-  is_flawless_ = false;
-  publish(breaker_.apply(order, now));
+  return published_;
 }
 
-void breaker_gate::publish(const std::optional<resilience::circuit_breaker::change>& change) {
-  const bool is_closed = breaker_.current_state() == breaker_state::closed;
-  closed_generation_.store(is_closed ? breaker_.generation() : 0, std::memory_order_relaxed);
-  if (!change) return;
-  log_.warn("breaker_changed", {{"dependency", service_},
-                                {"from", std::string(to_string(change->from))},
-                                {"to", std::string(to_string(change->to))},
-                                {"failure_rate", std::to_string(change->failure_rate)},
-                                {"slow_rate", std::to_string(change->slow_rate)}});
+breaker_gate::confirmation breaker_gate::refresh() {
+  lock hold(lock_);
+  return backlog_.calls + backlog_.changes == 0 ? nullptr : flush(hold);
+}
+
+breaker_gate::confirmation breaker_gate::apply(breaker_order order) {
+  lock hold(lock_);
+  return flush(
+      hold, [order](const caf::actor& actor) { caf::anon_send(actor, order); }, true);
 }
 
 }  // namespace troupe::detail

@@ -2,9 +2,9 @@
 
 #include <troupe/breaker_state.hpp>
 #include <troupe/interceptor.hpp>
-#include <troupe/log.hpp>
-#include <troupe/resilience/circuit_breaker.hpp>
+#include <troupe/module/caf.hpp>
 #include <troupe/service_options.hpp>
+#include <troupe/support/awaited_value.hpp>
 
 #include <atomic>
 #include <memory>
@@ -12,49 +12,84 @@
 #include <string>
 #include <unordered_map>
 
+namespace troupe::resilience {
+class circuit_breaker_metrics;
+}  // namespace troupe::resilience
+
 namespace troupe::detail {
 
-/// The circuit breaker of a service. Thread-safe, because operators read and order it.
+/// What the calls of a service know of its circuit breaker, which is an actor. While the published copy of its
+/// state is clear, they pass or fail at once, and are reported in batches. They ask the actor for a permit if it is
+/// half open, or if unconfirmed reports or orders may have changed it. Without a response they pass.
 ///
 /// A key has at most one failed or slow call in the window, so that it cannot open the breaker for the others.
-class breaker_gate final : public interceptor {
+/// Thread-safe, but only the thread that routes calls `before`, `after` and `count`.
+class breaker_gate final : public interceptor, public std::enable_shared_from_this<breaker_gate> {
  public:
-  breaker_gate(std::string service, const service_breaker& rules, logger log,
-               duration promised_latency = {});
+  /// Is set to whether the actor has responded.
+  using confirmation = std::shared_ptr<awaited_value<bool>>;
+
+  breaker_gate(std::string service, const service_options& options, metric_registry& registry);
 
   interception before(intercepted_call& call) override;
   interception after(const intercepted_call& call, const call_response& response) override;
 
-  /// Returns a permit for one call, or the error that rejects it.
-  [[nodiscard]] result<breaker_permit> enter(time_point deadline, time_point now);
-  /// Must be called exactly once for each permit.
-  void leave(const breaker_permit& permit, errc outcome, duration elapsed, time_point now);
-
-  /// The permit that each call gets while the breaker is closed. Otherwise its generation is 0.
+  /// The permit of each call that may pass at once. Otherwise its generation is 0.
   [[nodiscard]] breaker_permit closed_permit() const noexcept { return {closed_generation_}; }
-  /// Like `leave`, with the rule for keys. For the thread that routes.
   void count(const breaker_permit& permit, const any_value& request, errc outcome, duration elapsed,
              time_point now);
 
-  [[nodiscard]] breaker_status status(time_point now);
-  void apply(breaker_order order, time_point now);
+  /// For each incarnation of the actor. The reference is weak.
+  void attach(const caf::actor& actor);
+  void publish(const breaker_status& latest);
+  [[nodiscard]] const auto& metrics() const noexcept { return metrics_; }
+
+  [[nodiscard]] breaker_status status() const;
+  /// Brings `status` up to date. Returns null if it is.
+  confirmation refresh();
+  confirmation apply(breaker_order order);
 
  private:
+  /// What the published copy does not show yet.
+  struct backlog {
+    std::uint64_t calls = 0;
+    std::uint64_t bad_calls = 0;
+    std::uint64_t changes = 0;  // orders, and permits that were given back
+  };
+  using lock = std::unique_lock<std::mutex>;
+
+  [[nodiscard]] interception ask(intercepted_call& call, lock& hold);
+  void grant(std::uint64_t id, const held_call& call, const caf::type_erased_tuple* response);
+  void give_back(lock& hold, const permit_return& returned);
+  void report(const breaker_permit& permit, call_sample sample, bool is_bad, time_point now);
+  confirmation flush(lock& hold, const std::function<void(const caf::actor&)>& question = {},
+                     bool may_change = false);
+  void update();
+  [[nodiscard]] bool may_have_opened() const;
   [[nodiscard]] bool is_repeated(const any_value& request);
-  void publish(const std::optional<resilience::circuit_breaker::change>& change);
+  [[nodiscard]] interception rejection(duration retry_after) const;
 
   const std::string service_;
-  const logger log_;
   const service_breaker rules_;
   const duration promised_latency_;
-  std::mutex lock_;
-  resilience::circuit_breaker breaker_;
-  std::atomic<std::uint64_t> closed_generation_ = breaker_.generation();  // 0 unless it is closed
-  std::atomic<bool> is_flawless_ =
-      false;  // The window is full of good calls; one more changes nothing.
-  // Only `count` uses these: the calls that have counted, and their number when a key last counted as bad.
+  const std::shared_ptr<resilience::circuit_breaker_metrics> metrics_;
+
+  mutable std::mutex lock_;
+  caf::actor_addr actor_;
+  breaker_status published_;
+  call_samples batch_;
+  std::uint64_t bad_in_batch_ = 0;
+  backlog backlog_;
+  std::unordered_map<std::uint64_t, breaker_permit> permits_;  // of the open calls that have asked
+  std::uint64_t last_question_ = 0;
+  std::atomic<std::uint64_t> closed_generation_ = 0;
+  std::atomic<bool> is_flawless_ = false;  // The window is full of good calls; more change nothing.
+
+  // Only the thread that routes uses these.
+  time_point next_report_;
+  std::uint32_t skipped_calls_ = 0;  // good ones that only the metrics will get
   std::uint64_t counted_calls_ = 0;
-  std::unordered_map<std::size_t, std::uint64_t> bad_keys_;
+  std::unordered_map<std::size_t, std::uint64_t> bad_keys_;  // `counted_calls_` at their bad call
 };
 
 }  // namespace troupe::detail

@@ -92,7 +92,7 @@ void dispatcher::run_alone(const std::function<void()>& function) {
   function();
   if (was_taken) return;
   hold.lock();
-  is_routing_ = false;
+  is_routing_ = is_stuck_ = false;
   wake_router(hold);
 }
 
@@ -144,7 +144,7 @@ void dispatcher::run_round(lock& hold) {
   for (routing_event& event : batch_) execute(event);
   batch_.clear();
   hold.lock();
-  is_routing_ = false;
+  is_routing_ = is_stuck_ = false;
 }
 
 void dispatcher::finish(unlisted_call& ended) {
@@ -267,7 +267,7 @@ void dispatcher::exchange(worker_queue& queue, bool has_work) {
     hold.unlock();
     finish(unlisted);
     hold.lock();
-    is_routing_ = false;
+    is_routing_ = is_stuck_ = false;
   }
   move_all(queue.reports, inbox_);
   move_all(queue.assigned, queue.taken);

@@ -94,7 +94,7 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
       .path = place.branch,
       .host = environment_.host,
       .router = std::make_shared<actor_slot>(),
-      .chain = policies.chain,
+      .policies = policies,
       .started = std::make_shared<start_outcome>(),
       .caller = place.service,
       .spans = spans,

@@ -13,7 +13,7 @@
 
 #include "messages/versions.hpp"
 #include "runtime/node/sla_branch.hpp"
-#include "runtime/service/service_policies.hpp"
+#include "runtime/service/policy_branch.hpp"
 #include "runtime/service/service_router_actor.hpp"
 #include "runtime/service/service_worker_actor.hpp"
 
@@ -134,7 +134,7 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
 supervised_child router_child(const tree_parts& parts, const service_definition& definition,
                               const service_connections& connections) {
   auto setup = observed_router(parts, connections.path, routing_rules(definition.options));
-  setup.gate = connections.chain;
+  setup.gate = connections.policies.chain;
   setup.spans = connections.spans;
   // Only a simulation loses messages, and it has no watchdog.
   const auto& options = definition.options;
@@ -222,6 +222,8 @@ supervised_child service_child(const tree_parts& parts, const service_definition
         worker_child(parts, definition, connections, "worker-" + std::to_string(number), factory));
   }
   supervisor_plan plan{root_rules(parts, strategy::rest_for_one), {}, {}};
+  if (connections.policies.breaker || connections.policies.cache)
+    plan.children.push_back(policy_branch(parts, options, connections));
   if (options.objective.latency > duration{0}) {
     plan.children.push_back(
         objective_child(parts, "objective", objective_of(connections.path, options.objective)));

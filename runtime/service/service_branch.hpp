@@ -17,7 +17,7 @@ struct service_connections {
   std::string path;
   std::shared_ptr<service_host> host;
   std::shared_ptr<actor_slot> router;
-  std::shared_ptr<const interceptors::chain> chain;
+  service_policies policies;
   std::shared_ptr<start_outcome> started;
   std::string caller = path;  // of its nested calls; the same for all versions of a service
   routing::span_target spans = {};
@@ -34,6 +34,8 @@ struct service_connections {
 
 /// The actors of one service. If one is restarted, so are those after it (rest_for_one).
 ///
+///   policies   one_for_one
+///     breaker, cache
 ///   objective  the monitor of its objective, if it has one
 ///   router     distributes the requests
 ///   workers    one_for_one

@@ -13,6 +13,8 @@ namespace troupe::detail {
 
 namespace {
 
+constexpr duration breaker_time = std::chrono::seconds(2);
+
 /// A node with threads. Clients may use it after the node was destroyed: they get no permit then.
 class threaded_host final : public service_host {
  public:
@@ -107,22 +109,36 @@ std::vector<component_health> service_module::health_report() const {
 }
 
 std::vector<breaker_report> service_module::breakers() const {
+  service_host& host = *root_->environment().host;
+  std::vector<breaker_gate::confirmation> pending;
+  if (const auto permit = host.enter())
+    root_->visit_breakers(
+        [&](const std::string&, breaker_gate& gate) { pending.push_back(gate.refresh()); });
+  // A breaker that does not respond shows what it has last published.
+  const time_point until = host.now() + breaker_time;
+  for (const auto& each : pending) {
+    if (each && !host.check_blocking()) static_cast<void>(wait_for(host, *each, until));
+  }
   std::vector<breaker_report> out;
   root_->visit_breakers([&](const std::string& service, breaker_gate& gate) {
-    out.push_back({service, gate.status(root_->environment().host->now())});
+    out.push_back({service, gate.status()});
   });
   return out;
 }
 
 std::optional<error> service_module::order_breaker(std::string_view dependency,
                                                    breaker_order order) {
-  std::optional<error> outcome;
+  service_host& host = *root_->environment().host;
+  breaker_gate::confirmation pending;
   root_->visit_breakers([&](const std::string& service, breaker_gate& gate) {
-    if (service != dependency) return;
-    gate.apply(order, root_->environment().host->now());
-    outcome = error{};
+    if (service == dependency) pending = gate.apply(order);
   });
-  return outcome;
+  if (!pending) return std::nullopt;
+  // A shared thread cannot wait, but later calls ask the breaker after this order.
+  const bool is_executed =
+      host.check_blocking() ? pending->wait_until({}).value_or(true)
+                            : wait_for(host, *pending, host.now() + breaker_time).value_or(false);
+  return is_executed ? error{} : error{errc::unavailable, "the breaker does not answer"};
 }
 
 std::unique_ptr<node_module> make_service_module(const node_context& node) {

@@ -59,7 +59,7 @@ std::shared_ptr<response_cache> make_cache(const interceptor_context& context,
   }
   const service_options& options = definition.options;
   const tree_parts& parts = host->parts();
-  std::unique_ptr<store_io> connection;
+  store_io_factory connect;
   if (options.cache.tier != cache_tier::memory && options.cache.time_to_live > duration{0}) {
     if (definition.codecs.response.encode == nullptr) {
       throw problem(
@@ -71,7 +71,8 @@ std::shared_ptr<response_cache> make_cache(const interceptor_context& context,
           "cache.tier: Redis needs troupe::redis_module() of <troupe/redis.hpp> among the "
           "modules of the node, and the library troupe::redis");
     }
-    connection = parts.interceptors->connect_cache(
+    connect = std::bind_front(
+        parts.interceptors->connect_cache,
         concat({redis_prefix, context.target.name, options.version.value_or("").empty() ? "" : "@",
                 options.version.value_or(""), ":"}));
   }
@@ -81,7 +82,7 @@ std::shared_ptr<response_cache> make_cache(const interceptor_context& context,
                                    .stale_for = options.fallback.stale,
                                    .codecs = definition.codecs,
                                    .now = [host] { return host->now(); },
-                                   .connection = std::move(connection),
+                                   .connect = parts.is_simulated ? nullptr : std::move(connect),
                                    .connection_timeout = parts.settings.cache.redis_timeout});
 }
 
@@ -138,8 +139,7 @@ service_policies make_policies(const std::string& path, const std::string& branc
   if (keeps_responses(options)) out.cache = make_cache(context, definition, host);
   if (out.cache) parts.caches->add(out.cache);
   if (options.breaker.enabled) {
-    out.breaker = std::make_shared<breaker_gate>(branch, options.breaker, parts.log,
-                                                 options.objective.latency);
+    out.breaker = std::make_shared<breaker_gate>(branch, options, *parts.node_metrics);
   }
   out.metrics =
       std::make_shared<service_metrics>(path, options.objective.latency, *parts.readable_metrics);

@@ -239,6 +239,7 @@ void supervised_group::forget(const std::string& name) {
 
 void supervised_group::member::release(objective_registry* objectives) const {
   if (actor) actor->set(nullptr);
+  if (gate) gate->attach(nullptr);
   if (objectives != nullptr && !objective.empty()) objectives->remove(objective);
   if (group) group->release(objectives);
 }

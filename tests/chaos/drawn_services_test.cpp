@@ -121,8 +121,10 @@ class drawn_service {
                             std::pair{"latency", "share: 5%, delay: 1s"},
                             std::pair{"duplication", "share: 5%"}};
     const auto& [name, settings] = faults.at(random_.below(faults.size()));
+    // A simulation has no watchdog, so nothing keeps the deadline of a call that is delayed before its router.
+    const char* target = name == std::string_view("latency") ? "workers/*" : "*";
     world_.inject(name, std::string(settings) +
-                            ", from: 1s, lasts: 500ms, target: '*/services/a*/workers/*'");
+                            ", from: 1s, lasts: 500ms, target: '*/services/a*/" + target + "'");
   }
 
   void add_load(const char* key) {

@@ -118,7 +118,7 @@ BUGS = [
      "  return recovered ? move(state::closed, cause::probes_passed, now, seen)",
      "  return recovered ? move(state::open, cause::probes_passed, now, seen)"),
     ("a breaker does not take back the permits of a caller that has ended",
-     "actors/discovery/breaker/circuit_breaker_actor.cpp",
+     "actors/breaker/circuit_breaker_actor.cpp",
      "  for (const auto probe : held) take_back(",
      "  for (const auto probe : held) if (probe == 0) take_back(", "callers_die_probing"),
     ("a call that ends near its deadline or after it keeps its slot in the bulkhead", "actors/resilience/bulkhead.cpp",

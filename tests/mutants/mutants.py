@@ -32,7 +32,7 @@ from mutant_builds import broken, draw, execute, one_line, run, say  # noqa: E40
 
 FOLDERS = ["runtime/supervision", "runtime/routing", "runtime/node", "runtime/service", "runtime/discovery",
            "actors/base", "actors/resilience", "actors/sla", "actors/discovery/cache", "actors/discovery/coordinator",
-           "actors/discovery/breaker", "actors/discovery/deadlines", "runtime/include/troupe/module",
+           "actors/breaker", "actors/discovery/deadlines", "runtime/include/troupe/module",
            "runtime/include/troupe/resilience", "runtime/include/troupe/cache", "runtime/interceptors", "runtime/redis"]
 CLUSTER_FOLDERS = ["actors/cluster", "runtime/cluster", "runtime/store"]
 CHOICES = [*FOLDERS, "runtime/http", *CLUSTER_FOLDERS]

@@ -36,8 +36,9 @@ actor_kind kind_of(std::string_view path) noexcept {
   if (path.ends_with("/router")) return actor_kind::router;
   if (contains("/workers/")) return actor_kind::worker;
   if (contains("coordinators/")) return actor_kind::coordinator;
-  if (path.starts_with("cache/")) return actor_kind::shard;
-  if (path.starts_with("resilience/")) return actor_kind::breaker;
+  if (path.starts_with("cache/") || path.ends_with("/policies/cache")) return actor_kind::shard;
+  if (path.starts_with("resilience/") || path.ends_with("/policies/breaker"))
+    return actor_kind::breaker;
   if (path.starts_with("sla/")) return actor_kind::monitor;
   if (path.ends_with("/entrance")) return actor_kind::ingress;
   return actor_kind::supervisor;

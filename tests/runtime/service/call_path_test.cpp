@@ -96,9 +96,32 @@ TEST_F(call_path, errors_of_a_quick_worker_open_the_breaker_at_its_threshold) {
   EXPECT_TRUE(contains(*send(target, 0), "circuit breaker"));
 }
 
+TEST_F(call_path, no_call_overtakes_the_report_that_opens_the_breaker) {
+  const auto target = add_quick();
+  std::function<void(result<int>)> call_again = [&](const result<int>& response) {
+    if (response.error().code == errc::internal) target.call(failing, 1s, call_again);
+  };
+  target.call(failing, 1s, call_again);
+  settle();
+  EXPECT_EQ(handled_.size(), 50U);
+}
+
+TEST_F(call_path, a_cache_that_is_killed_keeps_its_responses_and_frees_the_calls_that_wait) {
+  const auto target = add_holding("a", {.cache = {.time_to_live = 1h}});
+  send(target, 1);
+  respond(0, 10);
+  send(target, 2);
+  const auto follower = send(target, 2);
+  ASSERT_EQ(handled_, (std::vector{1, 2}));
+  pause_after_kill("a/policies/cache");
+  respond(2, 20);
+  EXPECT_EQ((texts{*follower, *send(target, 1)}), (texts{"20", "10"}));
+  EXPECT_EQ(starts_of("a/router"), 1U);
+}
+
 TEST_F(call_path, each_call_has_one_response_whatever_is_killed_at_any_step) {
-  const auto target = add_quick({.workers = 2, .breaker = {.enabled = false}});
-  const texts victims{"a/router", "a/workers/worker-1", "a/workers/worker-2"};
+  const auto target = add_quick({.workers = 2});
+  const texts victims{"a/router", "a/policies/breaker", "a/workers/worker-1", "a/workers/worker-2"};
   rng random(1);
   std::vector<int> responses(20'000);
   for (int& count : responses) {

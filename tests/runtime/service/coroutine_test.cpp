@@ -202,7 +202,7 @@ TEST_F(a_coroutine, is_not_resumed_by_the_loser_of_a_race_that_is_over) {
   EXPECT_EQ(*response, "100");
 }
 
-TEST_F(a_coroutine, that_throws_after_a_wait_is_blamed_and_the_others_are_sent_again) {
+TEST_F(a_coroutine, that_throws_after_a_wait_is_blamed_and_the_others_go_on) {
   const auto checked = [this](int value) -> task<int> {
     if (*co_await marked_call(value) == 0) throw std::runtime_error("zero");
     co_return value;
@@ -213,15 +213,14 @@ TEST_F(a_coroutine, that_throws_after_a_wait_is_blamed_and_the_others_are_sent_a
   });
   const auto guilty = send(outer, 1);
   const auto innocent = send(outer, 2);
-  for (int attempt = 0; attempt < 2; ++attempt) {
-    const auto latest = std::find(handled_.rbegin(), handled_.rend(), 1);
-    respond(static_cast<std::size_t>(handled_.rend() - latest - 1), 0);
-    advance(200ms);
-  }
-  EXPECT_EQ(*guilty, "poisoned: zero");
+  respond(0, 0);
   EXPECT_EQ(frames_, 1);
-  respond(held_.size() - 1, 5);
+  respond(1, 5);
   EXPECT_EQ(*innocent, "2");
+  advance(200ms);
+  respond(2, 0);
+  EXPECT_EQ(*guilty, "poisoned: zero");
+  EXPECT_EQ(handled_, (std::vector{1, 2, 1}));
 }
 
 TEST_F(a_coroutine, is_destroyed_with_its_worker_and_its_caller_gets_an_error) {

@@ -24,6 +24,8 @@ class service_combinations : public virtual_node {
     detail::breaker_gate* found = nullptr;
     services_.implementation()->visit_breakers([&](const auto&, auto& gate) { found = &gate; });
     if (found == nullptr) throw std::logic_error("no service has a breaker");
+    found->refresh();
+    settle();
     return *found;
   }
   std::size_t objective_count() { return host_->node_parts.objectives->statuses().size(); }
@@ -121,8 +123,8 @@ TEST_F(service_combinations, a_slow_failure_counts_for_both_rates_of_the_breaker
   send(add_holding("a", {.breaker = {.slow_call = 1ms}}), 1);
   advance(2ms);
   respond(0, broken);
-  EXPECT_EQ(only_gate().status(now()).slow_rate, 1);
-  EXPECT_EQ(only_gate().status(now()).failure_rate, 1);
+  EXPECT_EQ(only_gate().status().slow_rate, 1);
+  EXPECT_EQ(only_gate().status().failure_rate, 1);
 }
 
 TEST_F(service_combinations, requests_are_counted_in_each_state_of_the_breaker) {
@@ -134,11 +136,11 @@ TEST_F(service_combinations, requests_are_counted_in_each_state_of_the_breaker) 
   send(holding, 3);
   EXPECT_TRUE(is_rejected_by_breaker(send(holding, 4)));
   respond(2, broken);
-  EXPECT_EQ(only_gate().status(now()).view.state, breaker_state::half_open);
+  EXPECT_EQ(only_gate().status().view.state, breaker_state::half_open);
   respond(3, 3);
-  only_gate().apply(breaker_order::force_open, now());
+  only_gate().apply(breaker_order::force_open);
   EXPECT_TRUE(is_rejected_by_breaker(send(holding, 5)));
-  only_gate().apply(breaker_order::force_closed, now());
+  only_gate().apply(breaker_order::force_closed);
   for (std::size_t index = 4; index < 6; ++index) {
     send(holding, 6);
     respond(index, broken);
@@ -170,7 +172,7 @@ TEST_F(service_combinations, a_service_that_is_added_again_inherits_nothing) {
   };
   const auto former = add();
   EXPECT_EQ(*send(former, 0), "1");
-  only_gate().apply(breaker_order::force_open, now());
+  only_gate().apply(breaker_order::force_open);
   services_.remove("a");
   const auto successor = add();
   EXPECT_EQ(*send(successor, 0), "1");

@@ -1,4 +1,4 @@
-// The parts of a service that need no actors.
+// The parts of a service that work without a node.
 
 #include <gtest/gtest.h>
 
@@ -6,7 +6,7 @@
 #include <thread>
 
 #include "runtime/service/service_branch.hpp"
-#include "runtime/telemetry/memory_log.hpp"
+#include "tests/runtime/service/virtual_node.hpp"
 #include "tests/support/contains.hpp"
 
 namespace troupe::detail {
@@ -65,18 +65,37 @@ TEST(service_options_check, names_the_option_that_is_beyond_its_range) {
   }
 }
 
-class service_gate : public testing::Test {
+class service_gate : public test::virtual_node {
  protected:
   void create(const service_options& options) {
-    gate_.emplace("a", options.breaker, logger(log_));
+    if (gate_ != nullptr) services_.remove("a");
+    target_ = add_holding("a", {.breaker = options.breaker});
+    services_.implementation()->visit_breakers([this](const auto&, auto& gate) { gate_ = &gate; });
     counts_.emplace("a", options.objective.latency, metrics_);
   }
-  result<breaker_permit> enter() { return gate_->enter(now_ + 1min, now_); }
+  /// Returns the index of the request in `held_`, or the rejection.
+  result<std::size_t> enter(duration max_time = 2h) {
+    const auto outcome = std::make_shared<result<std::size_t>>(held_.size());
+    target_.call(1, max_time, [outcome](const result<int>& response) {
+      if (!response) *outcome = response.error();
+    });
+    settle();
+    return *outcome;
+  }
+  void leave(std::size_t index, errc outcome, duration elapsed = 1ms) {
+    advance(elapsed);
+    respond(index, outcome == errc::none ? result<int>(1) : error{outcome, ""});
+  }
   void call(errc outcome, duration elapsed = 1ms) {
-    gate_->leave(*enter(), outcome, elapsed, now_);
+    leave(*enter(), outcome, elapsed);
     counts_->count(outcome, elapsed);
   }
-  breaker_state state() { return gate_->status(now_).view.state; }
+  breaker_status status() {
+    gate_->refresh();
+    settle();
+    return gate_->status();
+  }
+  breaker_state state() { return status().view.state; }
 
   /// The totals of good, late and failed requests, and the number of measured times.
   using totals = std::array<double, 4>;
@@ -92,10 +111,9 @@ class service_gate : public testing::Test {
             value("troupe_service_seconds_count{service=\"a\"} ")};
   }
 
-  time_point now_{1h};
+  int_service target_;
   telemetry::metrics metrics_;
-  std::shared_ptr<telemetry::memory_log> log_ = std::make_shared<telemetry::memory_log>();
-  std::optional<breaker_gate> gate_;
+  breaker_gate* gate_ = nullptr;
   std::optional<service_metrics> counts_;
 };
 
@@ -106,7 +124,7 @@ TEST_F(service_gate, errors_that_the_caller_caused_count_nowhere) {
     call(code);
   }
   EXPECT_EQ(read_totals(), (totals{0, 0, 0, 0}));
-  EXPECT_EQ(gate_->status(now_).calls, 0U);
+  EXPECT_EQ(status().calls, 0U);
 }
 
 TEST_F(service_gate, errors_of_the_service_count_for_the_metrics_and_for_the_breaker) {
@@ -116,8 +134,8 @@ TEST_F(service_gate, errors_of_the_service_count_for_the_metrics_and_for_the_bre
     call(code);
   }
   EXPECT_EQ(read_totals(), (totals{0, 0, 5, 5}));
-  EXPECT_EQ(gate_->status(now_).calls, 5U);
-  EXPECT_EQ(gate_->status(now_).failure_rate, 1);
+  EXPECT_EQ(status().calls, 5U);
+  EXPECT_EQ(status().failure_rate, 1);
 }
 
 TEST_F(service_gate, overload_counts_as_failed_but_not_for_the_breaker) {
@@ -125,7 +143,7 @@ TEST_F(service_gate, overload_counts_as_failed_but_not_for_the_breaker) {
   call(errc::overloaded);
   counts_->count_failure();
   EXPECT_EQ(read_totals(), (totals{0, 0, 2, 1}));
-  EXPECT_EQ(gate_->status(now_).calls, 0U);
+  EXPECT_EQ(status().calls, 0U);
 }
 
 TEST_F(service_gate, a_response_is_late_only_above_a_promised_latency) {
@@ -147,7 +165,7 @@ TEST_F(service_gate, the_breaker_opens_at_the_threshold_within_its_window) {
   call(errc::internal);
   EXPECT_EQ(state(), breaker_state::closed);
   call(errc::internal);
-  EXPECT_EQ(log_->lines(), texts{"warn breaker_changed dependency=a from=closed to=open "
+  EXPECT_EQ(log_->lines(), texts{"warn breaker_changed dependency=services/a from=closed to=open "
                                  "failure_rate=0.750000 slow_rate=0.000000"});
 }
 
@@ -156,7 +174,7 @@ TEST_F(service_gate, slow_responses_open_the_breaker_at_their_own_threshold) {
   for (int count = 0; count < 4; ++count) call(errc::none, 1ns);
   EXPECT_EQ(state(), breaker_state::closed);
   call(errc::none, 2ns);
-  EXPECT_EQ(log_->lines(), texts{"warn breaker_changed dependency=a from=closed to=open "
+  EXPECT_EQ(log_->lines(), texts{"warn breaker_changed dependency=services/a from=closed to=open "
                                  "failure_rate=0.000000 slow_rate=0.250000"});
 }
 
@@ -164,19 +182,20 @@ TEST_F(service_gate, without_slow_call_no_response_is_slow) {
   create({.breaker = {.slow_threshold = 0.1, .minimum_calls = 1}});
   call(errc::none, 1h);
   EXPECT_EQ(state(), breaker_state::closed);
-  EXPECT_EQ(gate_->status(now_).slow_rate, 0);
-  EXPECT_GT(gate_->status(now_).slow_threshold, 1);
+  EXPECT_EQ(status().slow_rate, 0);
+  EXPECT_GT(status().slow_threshold, 1);
 }
 
 TEST_F(service_gate, an_open_breaker_rejects_until_its_open_time_has_passed) {
   create({.breaker = {.minimum_calls = 1, .open_time = 7s}});
   call(errc::internal);
-  now_ += 7s - 1ns;
-  EXPECT_EQ(enter().error(), (error{errc::unavailable,
-                                    "the circuit breaker of the service 'a' is open, because many "
-                                    "of its latest requests failed or were slow",
-                                    1ns}));
-  now_ += 1ns;
+  advance(7s - 1ns);
+  EXPECT_EQ(enter().error(),
+            (error{errc::unavailable,
+                   "the circuit breaker of the service 'services/a' is open, because many "
+                   "of its latest requests failed or were slow",
+                   1ns}));
+  advance(1ns);
   EXPECT_TRUE(enter());
   EXPECT_TRUE(contains(log_->lines().back(), "from=open to=half_open"));
 }
@@ -184,30 +203,49 @@ TEST_F(service_gate, an_open_breaker_rejects_until_its_open_time_has_passed) {
 TEST_F(service_gate, the_configured_probes_close_the_breaker_and_an_ignored_one_is_granted_again) {
   create({.breaker = {.minimum_calls = 1, .probes = 2}});
   call(errc::internal);
-  now_ += 1s;
+  advance(1s);
   const auto first = *enter();
   const auto second = *enter();
   EXPECT_FALSE(enter());
-  gate_->leave(second, errc::overloaded, 1ms, now_);
+  leave(second, errc::overloaded);
   call(errc::none);
   EXPECT_EQ(state(), breaker_state::half_open);
-  gate_->leave(first, errc::none, 1ms, now_);
+  leave(first, errc::none);
   EXPECT_TRUE(contains(log_->lines().back(), "from=half_open to=closed"));
 }
 
 TEST_F(service_gate, a_request_whose_deadline_has_passed_is_no_probe) {
   create({.breaker = {.minimum_calls = 1, .probes = 1}});
   call(errc::internal);
-  now_ += 2s;
-  EXPECT_FALSE(gate_->enter(now_ - 1ns, now_));
+  advance(2s);
+  EXPECT_FALSE(enter(-1ns));
   EXPECT_TRUE(enter());
+}
+
+TEST_F(service_gate, keeps_its_state_and_the_open_calls_when_its_actor_is_killed) {
+  create({.breaker = {.minimum_calls = 2}});
+  call(errc::internal);
+  const std::size_t open = *enter();
+  pause_after_kill("a/policies/breaker");
+  leave(open, errc::internal);
+  EXPECT_FALSE(enter());
+  EXPECT_EQ(starts_of("a/router"), 1U);
+}
+
+TEST_F(service_gate, lets_calls_pass_while_its_actor_does_not_respond) {
+  unresponsive_ = {"services/a/policies/breaker"};
+  create({.breaker = {.minimum_calls = 1}});
+  call(errc::internal);
+  ASSERT_TRUE(enter());
+  advance(1s);
+  EXPECT_EQ(held_.size(), 2U);
 }
 
 TEST_F(service_gate, orders_are_applied_and_logged) {
   create({});
-  gate_->apply(breaker_order::force_open, now_);
+  gate_->apply(breaker_order::force_open);
   EXPECT_FALSE(enter());
-  gate_->apply(breaker_order::reset, now_);
+  gate_->apply(breaker_order::reset);
   EXPECT_TRUE(enter());
   const auto lines = log_->lines();
   ASSERT_EQ(lines.size(), 2U);

@@ -117,7 +117,8 @@ TEST(a_service, appears_in_the_tree_the_metrics_the_health_and_the_breakers) {
     if (entry.path.starts_with("services")) paths.push_back(entry.path);
   }
   EXPECT_EQ(paths, (std::vector<std::string>{
-                       "services", "services/pricing", "services/pricing/objective",
+                       "services", "services/pricing", "services/pricing/policies",
+                       "services/pricing/policies/breaker", "services/pricing/objective",
                        "services/pricing/router", "services/pricing/workers",
                        "services/pricing/workers/worker-1", "services/pricing/workers/worker-2"}));
   const auto metrics = running.metrics_text();

@@ -3,7 +3,7 @@
 #include <troupe/cache/redis_io.hpp>
 #include <troupe/validate.hpp>
 
-#include "actors/discovery/breaker/circuit_breaker_metrics.hpp"
+#include "actors/breaker/circuit_breaker_metrics.hpp"
 #include "actors/discovery/cache/cache_metrics.hpp"
 #include "actors/discovery/cache/store_metrics.hpp"
 #include "actors/discovery/cache/warm_metrics.hpp"
@@ -17,6 +17,7 @@
 #include "runtime/http/http_metrics.hpp"
 #include "runtime/interceptors/chain.hpp"
 #include "runtime/interceptors/limits.hpp"
+#include "runtime/interceptors/shared_tier.hpp"
 #include "runtime/node/node_metrics.hpp"
 #include "runtime/node/watchdog.hpp"
 #include "runtime/service/periodic_task_actor.hpp"

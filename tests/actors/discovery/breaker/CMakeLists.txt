@@ -1,3 +1,3 @@
 troupe_test(breaker_actor_test
   SOURCES circuit_breaker_actor_test.cpp circuit_breaker_actor_permit_test.cpp
-  LIBRARIES troupe_actors_breaker troupe_virtual_time)
+  LIBRARIES troupe_actors_breaker troupe_discovery_messages troupe_virtual_time)

@@ -1,6 +1,8 @@
 #pragma once
 
-#include "actors/discovery/breaker/circuit_breaker_actor.hpp"
+#include <troupe/discovery/findings.hpp>
+
+#include "actors/breaker/circuit_breaker_actor.hpp"
 
 #include <troupe/module/actor_base.hpp>
 

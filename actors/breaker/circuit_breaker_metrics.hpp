@@ -49,7 +49,9 @@ class circuit_breaker_metrics {
     }
   }
 
-  void ended(call_outcome outcome) { ended_.at(static_cast<std::size_t>(outcome))->Increment(); }
+  void ended(call_outcome outcome, double calls = 1) {
+    ended_.at(static_cast<std::size_t>(outcome))->Increment(calls);
+  }
   void refused() { refused_.Increment(); }
   void lost(std::uint64_t ever) { lost_.Increment(static_cast<double>(ever) - lost_.Value()); }
   [[nodiscard]] double lost_so_far() const { return lost_.Value(); }

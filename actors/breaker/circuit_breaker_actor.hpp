@@ -1,5 +1,6 @@
 #pragma once
 
+#include <troupe/log.hpp>
 #include <troupe/module/actor_clock.hpp>
 #include <troupe/module/held_resources.hpp>
 #include <troupe/resilience/circuit_breaker.hpp>
@@ -9,13 +10,16 @@
 #include <unordered_map>
 #include <vector>
 
-#include "actors/discovery/breaker/circuit_breaker_metrics.hpp"
-#include "messages/discovery/breaker.hpp"
+#include "actors/breaker/circuit_breaker_metrics.hpp"
+#include "messages/breaker.hpp"
 
 namespace troupe::resilience {
 
-/// The circuit breaker of one stage. Its callers keep a copy of its state, which they receive after
-/// each change. While it is closed, they call the stage without asking and report the results in
+void log_change(const logger& log, const std::string& dependency,
+                const circuit_breaker::change& change);
+
+/// The circuit breaker of one service or stage. Its callers keep a copy of its state, which they receive after
+/// each change. While it is closed, they call without asking and report the results in
 /// batches. While it is half open, they ask for a permit for each call. If a caller ends, its
 /// permits are returned automatically.
 class circuit_breaker_state {
@@ -26,7 +30,7 @@ class circuit_breaker_state {
   using holders = std::unordered_map<std::uint64_t, caf::actor_addr>;  // callers by probe
 
   struct dependencies {
-    stage_id stage = stage_id::statistics;
+    stage_id stage = {};  // for its watchers
     // The breaker and its open permits are heirs: they survive a restart of the actor.
     std::shared_ptr<circuit_breaker> breaker;
     std::shared_ptr<holders> permit_holders = std::make_shared<holders>();

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <troupe/breaker_state.hpp>
-#include <troupe/discovery/findings.hpp>
 #include <troupe/module/caf.hpp>
 
 #include <cstdint>
@@ -9,9 +8,11 @@
 
 namespace troupe {
 
+enum class stage_id : std::uint8_t;
+
 /// The state of a stage's breaker, sent to its watchers.
 struct breaker_update {
-  stage_id stage = stage_id::statistics;
+  stage_id stage = {};
   breaker_view view;
 };
 
@@ -44,7 +45,7 @@ using breaker_actor = caf::typed_actor<
 
 /// Tells the receiver which actor is the breaker of a stage from now on.
 struct breaker_route {
-  stage_id stage = stage_id::statistics;
+  stage_id stage = {};
   breaker_actor actor;
 };
 

@@ -1,4 +1,4 @@
-#include "actors/discovery/breaker/circuit_breaker_actor.hpp"
+#include "actors/breaker/circuit_breaker_actor.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -15,6 +15,15 @@ circuit_breaker::permit to_core_permit(const breaker_permit& granted) {
 }
 
 }  // namespace
+
+void log_change(const logger& log, const std::string& dependency,
+                const circuit_breaker::change& change) {
+  log.warn("breaker_changed", {{"dependency", dependency},
+                               {"from", std::string(to_string(change.from))},
+                               {"to", std::string(to_string(change.to))},
+                               {"failure_rate", std::to_string(change.failure_rate)},
+                               {"slow_rate", std::to_string(change.slow_rate)}});
+}
 
 circuit_breaker_state::circuit_breaker_state(handle::pointer self, dependencies deps)
     : self_(self), deps_(std::move(deps)) {

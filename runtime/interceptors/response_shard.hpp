@@ -1,0 +1,62 @@
+#pragma once
+
+#include <troupe/cache/single_flight.hpp>
+
+#include <map>
+#include <unordered_map>
+
+#include "runtime/interceptors/response_cache.hpp"
+#include "runtime/interceptors/shared_tier.hpp"
+
+namespace troupe::interceptors {
+
+/// Fills the cache of one service, for one incarnation of its actor. Of the calls that miss with one key, the first
+/// leads: it asks Redis and then the workers, and the others wait for its response. If it fails, or its key is
+/// invalidated, the next one leads. Only the response of a call that still leads is kept.
+///
+/// Without a time to live, all calls pass, and responses are only kept for `find_stale`.
+class response_shard {
+ public:
+  /// `to_self` is called on any thread, and must lead to a later call of `receive`.
+  response_shard(std::shared_ptr<response_cache> published, response_cache::sender to_self);
+  ~response_shard();
+  response_shard(const response_shard&) = delete;
+  response_shard& operator=(const response_shard&) = delete;
+
+  void receive(const cache_miss& missed, time_point now);
+  void receive(const miss_ended& report, time_point now);
+  void receive(const tier_reply& message, time_point now);
+  /// Must precede each `receive`.
+  void apply_invalidations(time_point now);
+
+  [[nodiscard]] std::size_t open_misses() const noexcept { return misses_.size(); }
+
+ private:
+  struct miss {
+    content_hash key;
+    std::shared_ptr<waiting_call> call;
+    std::uint64_t redis_call = 0;            // while it waits for Redis
+    std::optional<duration> redis_age = {};  // of the response, if that came from there
+  };
+  struct leader {
+    std::uint64_t miss_id = 0;
+    std::uint64_t ticket = 0;
+  };
+
+  [[nodiscard]] interception lead(std::uint64_t id, std::uint64_t ticket, time_point now);
+  void replace_leader(content_hash key, time_point now);
+  void keep(const miss& ended, const detail::any_value& value, time_point now);
+  [[nodiscard]] detail::any_value decode(const std::string& bytes) const;
+
+  const std::shared_ptr<response_cache> cache_;
+  const response_cache::dependencies& deps_ = cache_->deps_;
+  const std::shared_ptr<const response_cache::sender> to_self_;
+  std::unique_ptr<store_io> connection_;
+  std::optional<shared_tier> redis_;
+  cache::single_flight flights_{{}};
+  std::unordered_map<std::uint64_t, miss> misses_;
+  std::map<content_hash, leader> leaders_;
+  std::unordered_map<std::uint64_t, std::uint64_t> miss_by_redis_call_;
+};
+
+}  // namespace troupe::interceptors
