@@ -39,6 +39,13 @@ call_target target_of(const std::string& path, const service_definition& definit
   return {.name = path, .request_type = types.request.type, .response_type = types.response.type};
 }
 
+// The first connection is made at once, so that `add` throws its errors. A simulation has none.
+store_io_factory with_first_connection(store_io_factory connect) {
+  const auto first = std::make_shared<std::unique_ptr<store_io>>(connect ? connect() : nullptr);
+  if (!*first) return {};
+  return [first, connect = std::move(connect)] { return *first ? std::move(*first) : connect(); };
+}
+
 std::shared_ptr<response_cache> make_cache(const interceptor_context& context,
                                            const service_definition& definition,
                                            const std::shared_ptr<service_host>& host) {
@@ -82,7 +89,7 @@ std::shared_ptr<response_cache> make_cache(const interceptor_context& context,
                                    .stale_for = options.fallback.stale,
                                    .codecs = definition.codecs,
                                    .now = [host] { return host->now(); },
-                                   .connect = parts.is_simulated ? nullptr : std::move(connect),
+                                   .connect = with_first_connection(std::move(connect)),
                                    .connection_timeout = parts.settings.cache.redis_timeout});
 }
 

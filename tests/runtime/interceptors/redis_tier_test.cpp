@@ -108,6 +108,7 @@ TEST_F(redis_tier, nodes_share_responses_and_a_hybrid_cache_keeps_them_in_memory
 
 TEST_F(redis_tier, an_invalidation_holds_at_once_on_its_node_and_reaches_the_others) {
   for (const char* item : {"tea", "milk", "salt"}) static_cast<void>(first_.ask(item));
+  first_.flush();
   first_.count = 3;
   EXPECT_EQ(first_.handle().invalidate("tea"), error{});
   EXPECT_EQ(first_.ask("tea"), 3);
