@@ -48,12 +48,13 @@ class callback_loop {
 
  private:
   void send() {
-    target_.call({}, std::chrono::seconds(10), [this, sent = clock::now()](result<double> price) {
-      result_.latencies.add(clock::now() - sent);
-      if (!price) ++result_.errors;
-      if (result_.latencies.size() == calls_) return done_.set_value();
-      if (result_.latencies.size() + outstanding_calls <= calls_) send();
-    });
+    target_.call({}, std::chrono::seconds(10),
+                 [this, sent = clock::now()](const result<double>& price) {
+                   result_.latencies.add(clock::now() - sent);
+                   if (!price) ++result_.errors;
+                   if (result_.latencies.size() == calls_) return done_.set_value();
+                   if (result_.latencies.size() + outstanding_calls <= calls_) send();
+                 });
   }
 
   service<cost_order, double> target_;

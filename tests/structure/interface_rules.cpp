@@ -53,6 +53,9 @@ violations discovery_is_a_module(const source_tree& tree) {
     if (builds_on_discovery(path)) return;
     if (belongs_to_discovery(path)) {
       if (path.starts_with("runtime/") && include.target.starts_with("actors/explanation/")) return;
+      // Its stages have the same breaker as services, whose messages are not installed.
+      if (include.target == "messages/breaker.hpp" || include.target.starts_with("actors/breaker/"))
+        return;
       // The traffic that it keeps for training is masked in every program.
       if (path.starts_with("runtime/") && include.target == "actors/assessment/redaction.hpp")
         return;
