@@ -323,6 +323,7 @@ TEST_F(two_nodes, a_crash_of_the_cluster_actor_answers_open_calls_and_the_node_j
   alpha.add<never_responds>("mute");
   beta.add_function("echo", [](const word& request) { return request; });
   const auto mute = remote("mute");
+  wait_for_providers(alpha, "echo", 1);  // Only a member that was up needs a new incarnation.
   auto open = begin_asking(mute);
   std::latch may_crash(1);
   detail::core_of(beta).find_module<cluster::cluster_module>().hub()->post({[&](auto&) {
