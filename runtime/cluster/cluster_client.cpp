@@ -38,17 +38,17 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
   if (!payload) return detail::deliver_response(std::move(done), payload.error(), target->hub->log);
   auto call = make_call(target->service, target->codecs, request);
   call.set_key(key);
-  if (auto held = take_awaiting_key(); held && !key.empty())
-    *call.mutable_awaited_by() = *std::move(held);
+  const auto awaiting = link_to_awaiting_key(call);
   call.set_target(target->calls.member);
   call.set_payload(*std::move(payload));
   auto spans = hop_spans::start(target->hub->traces, request.trace, call);
   // The attributes may hold what forwards a cancellation.
-  auto respond = [target, spans, attributes = request.attributes, id = request.id,
+  auto respond = [target, spans, awaiting, attributes = request.attributes, id = request.id,
                   caller =
                       detail::watched_callback(target->hub->watch.get(), request.deadline,
                                                std::move(done))](const wire::Reply& reply) mutable {
     auto problem = error_in(reply);
+    if (const auto job = awaiting.lock(); job && !problem) job->depends_on_key = false;
     if (spans) spans->finish(problem.code);
     auto callback = caller.take();
     // Without a callback, the caller has had its response, and may use the receipt again.

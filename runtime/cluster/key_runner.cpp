@@ -145,16 +145,20 @@ class key_runner final : public detail::isolating_worker {
 
 }  // namespace
 
-std::optional<wire::KeyHold> take_awaiting_key() {
+std::weak_ptr<const keyed_request> link_to_awaiting_key(wire::Call& call) {
   const auto* session =
       static_cast<const running_session*>(std::exchange(detail::awaiting_key::of_thread, nullptr));
   const any_value content = session == nullptr ? nullptr : session->content.lock();
-  if (!content || session->is_released) return std::nullopt;
-  wire::KeyHold out;
-  out.set_service(job_in(content).service);
-  out.set_key(session->key);
-  out.set_serial(job_in(content).hold);
-  return out;
+  if (!content || call.key().empty()) return {};
+  const keyed_request& job = job_in(content);
+  job.depends_on_key = true;
+  if (!session->is_released) {
+    wire::KeyHold& held = *call.mutable_awaited_by();
+    held.set_service(job.service);
+    held.set_key(job.key);
+    held.set_serial(job.hold);
+  }
+  return std::shared_ptr<const keyed_request>(content, &job);
 }
 
 std::unique_ptr<detail::any_worker> make_key_runner(key_runner_setup setup) {

@@ -29,8 +29,9 @@ struct keyed_response {
   detail::any_value request = {};  // that it responds to
 };
 
-/// The key that the coroutine holds whose call this thread sends, if any.
-[[nodiscard]] std::optional<wire::KeyHold> take_awaiting_key();
+/// If this thread sends `call` to a key for a coroutine of another key, notes that in both, and
+/// returns the request of that coroutine.
+[[nodiscard]] std::weak_ptr<const keyed_request> link_to_awaiting_key(wire::Call& call);
 
 struct key_runner_setup {
   detail::keyed_factory make;

@@ -58,17 +58,33 @@ int http_status_of(errc code) noexcept {
   return 500;
 }
 
+namespace {
+
+// The text without what it quotes of an exception, or of other callers' keys.
+std::string_view text_for_outside(const error& error) {
+  if (error.code == errc::crashed || error.code == errc::poisoned)
+    return "the handler has failed; the log says why";
+  std::string_view text = error.text;
+  for (const std::string_view lead : {" threw:", " worker ended:", " wait for each other:"}) {
+    if (const auto offset = text.find(lead); offset != std::string_view::npos)
+      text = text.substr(0, offset + lead.size() - 1);
+  }
+  return text;
+}
+
+}  // namespace
+
 http_response error_response(const error& error) {
-  const bool is_hidden = error.code == errc::crashed || error.code == errc::poisoned;
+  const std::string_view text = text_for_outside(error);
   std::string json = R"({"error":{"code":)";
   telemetry::append_json(json, to_string(error.code));
   json += ",\"what\":";
-  telemetry::append_json(json, is_hidden ? "the handler has failed; the log says why" : error.text);
+  telemetry::append_json(json, text);
   json += "}}\n";
   return {.status = http_status_of(error.code),
           .body = std::move(json),
           .retry_after = error.retry_after,
-          .hidden_reason = is_hidden ? error.text : ""};
+          .hidden_reason = text == error.text ? "" : error.text};
 }
 
 std::string_view to_string(http_access access) noexcept {

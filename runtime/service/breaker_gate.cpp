@@ -55,7 +55,7 @@ interception breaker_gate::rejection(duration retry_after) const {
   return interception::reject(
       {errc::unavailable,
        "the circuit breaker of the service '" + service_ +
-           "' is open, because many of its latest requests failed or were slow",
+           "' is open, because many of its latest requests failed or were slow, or by an order",
        retry_after});
 }
 
@@ -124,6 +124,7 @@ void breaker_gate::count(const breaker_permit& permit, const any_value& request,
 bool breaker_gate::is_repeated(const any_value& request) {
   const auto* keyed = envelope_of<key_envelope>(request);
   if (keyed == nullptr) return false;
+  if (keyed->depends_on_key) return true;
   std::erase_if(bad_keys_,
                 [this](const auto& bad) { return bad.second + rules_.calls <= counted_calls_; });
   return !bad_keys_.emplace(std::hash<std::string>()(keyed->key), counted_calls_).second;

@@ -2,6 +2,7 @@
 
 #include <troupe/handler.hpp>
 
+#include <atomic>
 #include <memory>
 #include <string>
 
@@ -31,6 +32,8 @@ const Envelope* envelope_of(const any_value& content) {
 
 struct key_envelope {
   std::string key;
+  // Its last call to another key is open or has failed. A failure then counts for that key only.
+  mutable std::atomic<bool> depends_on_key = false;
 };
 
 /// A worker in which each request has an object of its own, so that an exception ends only that.

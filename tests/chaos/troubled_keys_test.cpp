@@ -117,6 +117,13 @@ TEST_F(troubled_keys, many_that_fail_open_the_breaker) {
   EXPECT_TRUE(contains(key("good").call(word("fine"), 1s).error().text, "circuit breaker"));
 }
 
+TEST_F(troubled_keys, many_that_pass_on_the_error_of_one_do_not_open_the_breaker) {
+  start(1);
+  for (int number = 0; number < 40; ++number)
+    ASSERT_FALSE(key(std::to_string(number)).call(word(">xthrow"), 1s));
+  EXPECT_TRUE(key("good").call(word("fine"), 1s));
+}
+
 TEST_F(troubled_keys, an_operator_finds_the_worst_and_resets_it) {
   start(1);
   ASSERT_TRUE(key("a").call(word("fine"), 1s));
@@ -143,6 +150,7 @@ TEST_F(troubled_keys, a_call_that_comes_back_to_its_key_names_the_circle) {
   start(3);
   EXPECT_TRUE(key("a").call(word(">b>c>d"), 1s));
   EXPECT_TRUE(contains(key("a").call(word(">a"), 1s).error().text, ": keys 'a' -> keys 'a';"));
+  EXPECT_FALSE(contains(error_response(key("a").call(word(">a"), 1s).error()).body, "'a'"));
   EXPECT_TRUE(contains(key("a").call(word(">b>c>a"), 1s).error().text,
                        ": keys 'a' -> keys 'b' -> keys 'c' -> keys 'a';"));
 }

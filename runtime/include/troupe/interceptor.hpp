@@ -205,8 +205,8 @@ class call_response {
   bool was_accepted_ = false;
 };
 
-/// One object serves one service or stage, also over its restarts. Its functions run on the router
-/// of that target, one at a time, so its members need no lock. They must not block.
+/// One object serves one service or stage, also over its restarts. Its functions run on the shared
+/// threads, one at a time, so its members need no lock. They must not block.
 ///
 /// If a function throws, the call gets `crashed` with the name of the interceptor, the log gets the
 /// reason, and other calls are not affected.

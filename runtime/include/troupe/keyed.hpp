@@ -30,7 +30,7 @@ struct keyed_options {
   // unless it has a timer. 0: never.
   duration idle_time{0};
   // Its `workers` are the number of keys that compute at the same time. While keys wait, each of these has
-  // up to `concurrent` of them, and a crash of one restarts the requests of all.
+  // up to `concurrent` of them.
   service_options service = {};
   std::uint32_t max_timers = 0;  // of one key, see `key_context::set_timer`
 };

@@ -200,7 +200,8 @@ class service {
   }
 
   /// Removes the cached response to this request, or all of them. Later calls on this node get none
-  /// that was begun before. Does not block. Returns `bad_input` if the service has no cache here.
+  /// that was begun before, and the other nodes of a cluster follow. Does not block.
+  /// Returns `bad_input` if the service has no cache here.
   error invalidate(Request request) const {
     return client_->invalidate(detail::to_any(std::move(request)));
   }

@@ -134,7 +134,7 @@ struct service_options {
   duration deadline = std::chrono::seconds(1);
   service_objective objective = {};
   service_breaker breaker = {};
-  // Requests go straight to the only worker, which saves 1 to 2 us for each. There are no interceptors,
+  // Requests go straight to the only worker, each as a message. There are no interceptors,
   // no breaker, no further attempts, no objective and no metrics, and a worker that hangs is not
   // replaced. Restarts of the worker count as those of a member of its group.
   bool direct = false;
