@@ -1,11 +1,14 @@
 // Claim: a split adds at most 0.3 us to a call, and a gate costs at most 30 ns. A rollback and a kill switch act
 // within 10 ms. A shadow that hangs adds at most 2 % to the 99th percentile of callers. After 1,000 versions
-// that were loaded, activated and unloaded, the heap is as it was.
+// that were loaded, activated and unloaded, the heap is as it was. With tracing, a canary and anomalies, a service
+// has half the rate of a plain CAF actor.
 
+#include <troupe/anomalies.hpp>
 #include <troupe/caf.hpp>
 #include <troupe/module.hpp>
 #include <troupe/rollouts.hpp>
 #include <troupe/store.hpp>
+#include <troupe/tracing.hpp>
 
 #include <gperftools/malloc_extension.h>
 #include <poll.h>
@@ -54,6 +57,30 @@ void measure_split(node& running, rollouts_handle& rollouts) {
   must(rollouts.start("split", {"2.0"}, {.steps = {{50}}, .holds = true}));
   std::printf("a call during a canary: ");
   compare(running, services, 50, 10'000);
+}
+
+service_actor<int, int>::behavior_type plain_same() {
+  return {[](int number) { return number; }};
+}
+
+void measure_with_all_modules(options settings) {
+  settings.node.scheduler_threads = 1;
+  node running(settings, {tracing_module(), anomalies_module(), rollouts_module(), store_module()});
+  const auto watched = running.add<same>("watched", {.workers = 3, .objective = {.latency = 10ms}});
+  running.add_version<same>("watched", "2.0");
+  must(running.find_module<rollouts_handle>().start("watched", {"2.0"},
+                                                    {.steps = {{10}}, .holds = true}));
+  auto& system = actor_system_of(running);
+  const auto rate_of = [&](const service_actor<int, int>& target) {
+    return run_closed_loop<int, int>(
+               system, target, [] { return 1; }, 50'000, 8)
+        .per_second();
+  };
+  std::vector<double> ratios(rounds);
+  for (double& ratio : ratios)
+    ratio = rate_of(actor_of(watched)) / rate_of(system.spawn(plain_same));
+  std::printf("with tracing, a canary and anomalies: %.2f of the rate of plain CAF\n",
+              median(ratios));
 }
 
 void measure_shadow(node& running, rollouts_handle& rollouts) {
@@ -138,6 +165,8 @@ int main() try {
     bench::measure_orders(running, rollouts);
     bench::measure_split(running, rollouts);
     bench::measure_shadow(running, rollouts);
+    running.stop();
+    bench::measure_with_all_modules(settings);
   }
   std::filesystem::remove_all(folder);
 } catch (const std::exception& failure) {

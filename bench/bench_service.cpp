@@ -1,6 +1,6 @@
 // Claim: a request through a service with supervision, router, breaker, metrics and objective takes
 // at most 3 us more (p50) than a request to a plain CAF actor, and one service answers at least
-// 300,000 requests per second. Without breaker and objective it takes at most 1 us more. An
+// 300,000 requests per second. A `direct` one takes at most 1 us more. An
 // interceptor or a validator that passes each call adds at most 50 ns, and co_await at most
 // 0.3 us more than a callback. With handlers of 20 us, two threads give 1.8 times the rate of one.
 //

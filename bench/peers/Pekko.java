@@ -27,6 +27,7 @@ public final class Pekko {
   static final int KEY_STRIDE = 7919;
   static final int CRASH_PERIOD = 100;
   static final Duration TIMEOUT = Duration.ofSeconds(1);
+  static final boolean TELLS = Boolean.getBoolean("tell");
 
   enum Workload { REQUEST, FAN_OUT, CHAIN, KEYS, CRASH }
 
@@ -46,6 +47,10 @@ public final class Pekko {
   }
 
   static void ask(ActorContext<Message> context, ActorRef<Request> target, long number) {
+    if (TELLS) {
+      target.tell(new Request(number, context.getSelf()));
+      return;
+    }
     context.ask(Message.class, target, TIMEOUT, replyTo -> new Request(number, replyTo),
         (response, reason) -> reason == null ? response : new Failure(reason));
   }

@@ -17,9 +17,8 @@ BUILD = SOURCES.parents[1] / "build" / "peers"
 WORKLOADS = {"request": "request and response", "fan_out": "fan-out to 8", "chain": "chain of 5", "keys": "100,000 keys",
              "crash": "recovery from crashes"}
 SYSTEMS = ("troupe", "caf", "erlang", "pekko")
-ROUNDS, ROUND_MS, QUICK_ROUND_MS = 3, 500, 50
+PROCESSES, ROUND_MS, QUICK_ROUND_MS = 3, 1000, 50
 CLIENTS = 8
-FAILED = "failed"
 
 
 @dataclass(frozen=True)
@@ -28,7 +27,7 @@ class Contestant:
     command: list[str]
     last_arguments: tuple[str, ...] = ()
     workloads: tuple[str, ...] = tuple(WORKLOADS)
-    warm_up_rounds: int = 2  # as long as a timeout, after which the timers of CAF begin to expire
+    warm_up_rounds: int = 1  # as long as a timeout, after which the timers of CAF begin to expire
 
 
 def output_of(*command: str | Path) -> str:
@@ -53,10 +52,11 @@ def install(package: str, version: str) -> Path:
 def prepare_erlang() -> Contestant:
     programs = install("erlang", ERLANG_VERSION)
     output_of(programs / "erlc", "-Werror", "-o", BUILD, SOURCES / "otp.erl")
-    return Contestant("Erlang/OTP", [str(programs / "erl"), "-noinput", "-pa", str(BUILD), "-run", "otp", "main"])
+    return Contestant("Erlang/OTP", [str(programs / "erl"), "-noinput", "-pa", str(BUILD), "-run", "otp", "main"],
+                      warm_up_rounds=2)
 
 
-def prepare_pekko() -> Contestant:
+def prepare_pekko() -> list[Contestant]:
     programs = install("openjdk", JDK_VERSION)
     jars = BUILD / f"pekko-{PEKKO_VERSION}"
     if not jars.is_dir():
@@ -65,8 +65,9 @@ def prepare_pekko() -> Contestant:
                   f"-Dpekko.version={PEKKO_VERSION}", f"-DoutputDirectory={jars}",
                   "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies")
     output_of(programs / "javac", "-cp", jars / "*", "-d", BUILD / "classes", SOURCES / "Pekko.java")
-    return Contestant("Pekko", [str(programs / "java"), "-XX:+UseParallelGC", "-Xms1g", "-Xmx1g",
-                                "-cp", f"{BUILD}/classes:{jars}/*", "Pekko"], warm_up_rounds=16)
+    java = [str(programs / "java"), "-XX:+UseParallelGC", "-Xms1g", "-Xmx1g", "-cp", f"{BUILD}/classes:{jars}/*"]
+    return [Contestant("Pekko", [*java, "Pekko"], warm_up_rounds=7),
+            Contestant("Pekko, no timeout", [*java, "-Dtell=true", "Pekko"], workloads=("request",), warm_up_rounds=7)]
 
 
 def prepare(system: str, programs: Path) -> list[Contestant]:
@@ -77,15 +78,13 @@ def prepare(system: str, programs: Path) -> list[Contestant]:
         return [contestant for policy in ("stealing", "sharing") for contestant in (
             Contestant(f"CAF, work {policy}", command, (policy, "timeout")),
             Contestant(f"CAF, work {policy}, no timeout", command, (policy, "infinite"), ("request",)))]
-    return [prepare_erlang() if system == "erlang" else prepare_pekko()]
+    return [prepare_erlang()] if system == "erlang" else prepare_pekko()
 
 
-def measure(contestant: Contestant, workload: str, threads: int, is_quick: bool) -> str:
-    """Runs one process, and returns its cell of the table."""
-    if workload not in contestant.workloads:
-        return "-"
-    warm_up, rounds, round_ms = (1, 1, QUICK_ROUND_MS) if is_quick else (contestant.warm_up_rounds, ROUNDS, ROUND_MS)
-    command = [*contestant.command, workload, str(threads), str(warm_up + rounds), str(round_ms), *contestant.last_arguments]
+def measure(contestant: Contestant, workload: str, threads: int, is_quick: bool) -> tuple[float, float]:
+    """Runs one process, and returns the rate and the p99 of its last round."""
+    warm_up, round_ms = (1, QUICK_ROUND_MS) if is_quick else (contestant.warm_up_rounds, ROUND_MS)
+    command = [*contestant.command, workload, str(threads), str(warm_up + 1), str(round_ms), *contestant.last_arguments]
     print(f"peers: {workload}, threads: {threads}, {contestant.name}:", end=" ", file=sys.stderr, flush=True)
     with tempfile.TemporaryDirectory() as folder:  # for the store of a cluster node, and for crash dumps
         environment = {**os.environ, "XDG_STATE_HOME": folder, "ERL_FLAGS": f"+S {threads}:{threads}"}
@@ -93,11 +92,23 @@ def measure(contestant: Contestant, workload: str, threads: int, is_quick: bool)
             output = subprocess.check_output(command, cwd=folder, env=environment, stderr=subprocess.STDOUT, text=True,
                                              timeout=60)
         except (subprocess.CalledProcessError, subprocess.TimeoutExpired) as error:
-            print(error, error.output, sep="\n", file=sys.stderr)
-            return FAILED
+            sys.exit(f"{error}\n{error.output}")
     results = [(float(rate), float(p99)) for rate, p99 in re.findall(r"^round (\S+) (\S+)$", output, re.MULTILINE)]
     print(*(f"{rate:.0f}" for rate, _ in results), file=sys.stderr)
-    rates, p99s = zip(*results[warm_up:])
+    return results[-1]
+
+
+def measure_column(contestants: list[Contestant], workload: str, threads: int, is_quick: bool) -> list[str]:
+    """The contestants take turns, so that a noisy machine disturbs them alike."""
+    results: dict[str, list[tuple[float, float]]] = {contestant.name: [] for contestant in contestants}
+    for contestant in contestants * (1 if is_quick else PROCESSES):
+        if workload in contestant.workloads:
+            results[contestant.name].append(measure(contestant, workload, threads, is_quick))
+    return [cell_of(samples) if samples else "-" for samples in results.values()]
+
+
+def cell_of(samples: list[tuple[float, float]]) -> str:
+    rates, p99s = zip(*samples)
     spread = (max(rates) - min(rates)) / median(rates)
     mean_us = CLIENTS / median(rates) * 1e6  # by Little's law
     mark = " (!)" if median(p99s) < mean_us else ""
@@ -110,11 +121,11 @@ def print_heading(is_quick: bool) -> None:
     print(f"{model[1] if model else platform.machine()}, {len(os.sched_getaffinity(0))} cores. CAF {caf_version}, "
           f"Erlang/OTP {ERLANG_VERSION}, Pekko {PEKKO_VERSION} on OpenJDK {JDK_VERSION}.")
     print("A quick run only checks the programs. Its figures mean nothing." if is_quick else
-          f"A cell has the median rate of {ROUNDS} rounds, their range as a fraction of it, and their median p99.")
+          f"A cell has the median rate of {PROCESSES} processes, their range as a fraction of it, and their median p99.")
     print("(!): The p99 is below the mean. It hides a few long waits, such as those of clients that starve.")
 
 
-def main() -> int:
+def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev bench peers", description=__doc__)
     parser.add_argument("--quick", action="store_true", help="only checks the programs, with short rounds on two threads")
     parser.add_argument("--systems", nargs="+", choices=SYSTEMS, default=SYSTEMS)
@@ -125,18 +136,14 @@ def main() -> int:
     arguments = parser.parse_args()
     contestants = [entry for system in arguments.systems for entry in prepare(system, arguments.programs.resolve())]
     lines = []
-    has_failed = False
     for threads in arguments.threads or ([2] if arguments.quick else [1, 2]):
-        columns = [[measure(contestant, workload, threads, arguments.quick) for contestant in contestants]
-                   for workload in arguments.workloads]
-        has_failed |= any(FAILED in column for column in columns)
+        columns = [measure_column(contestants, workload, threads, arguments.quick) for workload in arguments.workloads]
         header = ["one thread" if threads == 1 else "two threads", *(WORKLOADS[name] for name in arguments.workloads)]
         rows = [header, ["---"] * len(header), *zip((contestant.name for contestant in contestants), *columns)]
         lines += ["", *(f"| {' | '.join(row)} |" for row in rows)]
     print_heading(arguments.quick)
     print(*lines, sep="\n")
-    return int(has_failed)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()
