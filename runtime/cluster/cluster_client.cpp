@@ -4,6 +4,7 @@
 
 #include "runtime/cluster/hop_spans.hpp"
 #include "runtime/cluster/key_runner.hpp"
+#include "runtime/service/service_metrics.hpp"
 
 namespace troupe::cluster {
 namespace {
@@ -48,7 +49,8 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
                       detail::watched_callback(target->hub->watch.get(), request.deadline,
                                                std::move(done))](const wire::Reply& reply) mutable {
     auto problem = error_in(reply);
-    if (const auto job = awaiting.lock(); job && !problem) job->depends_on_key = false;
+    if (const auto job = awaiting.lock())
+      job->depends_on_key = detail::outcome_of(problem.code) == call_outcome::failed;
     if (spans) spans->finish(problem.code);
     auto callback = caller.take();
     // Without a callback, the caller has had its response, and may use the receipt again.

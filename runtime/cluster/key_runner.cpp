@@ -49,6 +49,7 @@ class key_runner final : public detail::isolating_worker {
   [[nodiscard]] std::optional<any_result> handle(const any_value& content, call_context& context,
                                                  const make_late_response& later) override {
     const keyed_request& job = job_in(content);
+    job.depends_on_key = false;
     const attempt current{content, worker_for(job), session_for(content)};
     context.set_key(current.session);
     const auto keep_open = [&] { return keep(current, later(), context); };

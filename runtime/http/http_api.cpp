@@ -65,7 +65,8 @@ std::string_view text_for_outside(const error& error) {
   if (error.code == errc::crashed || error.code == errc::poisoned)
     return "the handler has failed; the log says why";
   std::string_view text = error.text;
-  for (const std::string_view lead : {" threw:", " worker ended:", " wait for each other:"}) {
+  for (const std::string_view lead :
+       {"_proto threw:", "the last worker ended:", "these keys wait for each other:"}) {
     if (const auto offset = text.find(lead); offset != std::string_view::npos)
       text = text.substr(0, offset + lead.size() - 1);
   }

@@ -51,11 +51,14 @@ interception breaker_gate::before(intercepted_call& call) {
                        : std::max(view.retry_at - call.now(), duration{0}));
 }
 
+// The caller has the lock.
 interception breaker_gate::rejection(duration retry_after) const {
+  const char* const reason = published_.view.state == breaker_state::forced_open
+                                 ? "an operator has ordered it"
+                                 : "many of its latest requests failed or were slow";
   return interception::reject(
       {errc::unavailable,
-       "the circuit breaker of the service '" + service_ +
-           "' is open, because many of its latest requests failed or were slow, or by an order",
+       "the circuit breaker of the service '" + service_ + "' is open, because " + reason,
        retry_after});
 }
 
@@ -78,8 +81,12 @@ void breaker_gate::grant(std::uint64_t id, const held_call& call,
                          const caf::type_erased_tuple* response) {
   if (response == nullptr || !response->match_elements<permit_response>()) return call.resume();
   const auto& [granted, retry_after] = response->get_as<permit_response>(0);
-  if (!granted) return call.resume(rejection(retry_after));
   lock hold(lock_);
+  if (!granted) {
+    interception verdict = rejection(retry_after);
+    hold.unlock();
+    return call.resume(std::move(verdict));
+  }
   const auto open = permits_.find(id);
   if (open == permits_.end()) return give_back(hold, {*granted, {call_outcome::ignored}});
   open->second = *granted;

@@ -14,6 +14,7 @@ namespace troupe::detail {
 namespace {
 
 constexpr duration breaker_time = std::chrono::seconds(2);
+constexpr duration breaker_order_time = std::chrono::seconds(10);
 
 /// A node with threads. Clients may use it after the node was destroyed: they get no permit then.
 class threaded_host final : public service_host {
@@ -136,8 +137,9 @@ std::optional<error> service_module::order_breaker(std::string_view dependency,
   if (!pending) return std::nullopt;
   // A shared thread cannot wait, but later calls ask the breaker after this order.
   const bool is_executed =
-      host.check_blocking() ? pending->wait_until({}).value_or(true)
-                            : wait_for(host, *pending, host.now() + breaker_time).value_or(false);
+      host.check_blocking()
+          ? pending->wait_until({}).value_or(true)
+          : wait_for(host, *pending, host.now() + breaker_order_time).value_or(false);
   return is_executed ? error{} : error{errc::unavailable, "the breaker does not answer"};
 }
 

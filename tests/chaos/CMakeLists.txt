@@ -42,5 +42,8 @@ set_tests_properties(chaos.forty_random_scenarios_keep_all_rules chaos.random_se
 
 add_test(NAME chaos.random_scenarios_keep_all_rules_with_the_production_loop
   COMMAND troupe-chaos swarm --workload services --seeds 40 --stop-at-failure)
+add_test(NAME chaos.drawn_services_keep_the_guarantees_with_the_production_loop
+  COMMAND simulated_cluster_test --gtest_filter=drawn_services.*:troubled_keys.*)
 set_tests_properties(chaos.random_scenarios_keep_all_rules_with_the_production_loop
+  chaos.drawn_services_keep_the_guarantees_with_the_production_loop
   PROPERTIES LABELS chaos ENVIRONMENT TROUPE_PRODUCTION_LOOP=1)

@@ -69,6 +69,7 @@ class drawn_service {
     cluster_.add_node(
         "n1", [&](group& node, cluster_handle& members) { install(node, members, options); },
         {rollouts_module()});
+    EXPECT_EQ(!rejection_.empty(), place_ == place::keyed && options.cache.time_to_live > 0s);
     if (!rejection_.empty()) {
       EXPECT_TRUE(contains(rejection_, "a keyed service or a singleton can have no cache"));
       return {};
@@ -142,7 +143,8 @@ class drawn_service {
         world_.violate("each response comes in time");
       if (response && (is_poisonous(request) || response->value() != request.value()))
         world_.violate("each response is right");
-      if (!has_fault_) check_undisturbed(request, response ? error{} : response.error());
+      if (!has_fault_ || target.client()->now() < sent_.front() + 500ms)
+        check_undisturbed(request, response ? error{} : response.error());
     };
     world_.load(target,
                 {.rate = 50, .deadline = drawn_deadline, .request = next, .on_response = check});

@@ -120,7 +120,8 @@ TEST_F(troubled_keys, many_that_fail_open_the_breaker) {
 TEST_F(troubled_keys, many_that_pass_on_the_error_of_one_do_not_open_the_breaker) {
   start(1);
   for (int number = 0; number < 40; ++number)
-    ASSERT_FALSE(key(std::to_string(number)).call(word(">xthrow"), 1s));
+    ASSERT_PRED2(contains, "crashed poisoned",
+                 to_string(key(std::to_string(number)).call(word(">xthrow"), 1s).error().code));
   EXPECT_TRUE(key("good").call(word("fine"), 1s));
 }
 

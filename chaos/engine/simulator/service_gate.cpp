@@ -78,6 +78,7 @@ void service_gate::simulate_cost(duration cost) {
 
 // Callbacks of the worker may make it busy for longer in the meantime.
 void service_gate::finish_handler() {
+  has_run_ = true;
   if (busy_until_ > simulation_.now()) {
     return simulation_.call_at(busy_until_, [gate = weak_from_this()] {
       if (const auto self = gate.lock()) self->finish_handler();

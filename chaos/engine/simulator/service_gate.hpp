@@ -19,7 +19,9 @@ class service_gate final : public job_gate, public std::enable_shared_from_this<
 
   void accept(caf::mailbox_element_ptr job, bool must_crash) override;
   void hang(bool on) override;
-  [[nodiscard]] bool takes_time() const override { return busy_until_ != time_point{}; }
+  [[nodiscard]] bool takes_time() const override {
+    return !has_run_ || busy_until_ != time_point{};
+  }
   void filter_costs(const cost_filter& filter) override { filter_ = filter; }
   /// How long this work takes under the faults that are on.
   [[nodiscard]] duration with_faults(duration cost) const { return filter_ ? filter_(cost) : cost; }
@@ -45,6 +47,7 @@ class service_gate final : public job_gate, public std::enable_shared_from_this<
   std::deque<waiting_job> queue_;
   time_point busy_until_;
   bool handling_ = false;  // a handler runs, or its time has not passed yet
+  bool has_run_ = false;   // Only then is it known whether its handler has a cost.
   bool watched_ = false;
   bool ended_ = false;
   bool hanging_ = false;

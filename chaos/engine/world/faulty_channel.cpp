@@ -84,7 +84,8 @@ void faulty_channel::pass(const caf::strong_actor_ptr& receiver, caf::mailbox_el
 }
 
 bool faulty_channel::needs_messages() const {
-  static const bool has_production_loop = std::getenv("TROUPE_PRODUCTION_LOOP") != nullptr;
+  static const char* const setting = std::getenv("TROUPE_PRODUCTION_LOOP");
+  const bool has_production_loop = setting != nullptr && *setting == '1';
   return !has_production_loop || (gate_ && gate_->takes_time()) ||
          (world_.faults().any_on() && !world_.faults().faults_at(target_).empty());
 }

@@ -286,6 +286,12 @@ TEST_F(two_nodes, a_periodic_task_does_not_run_again_when_it_moves_within_its_pe
   add_tasks(alpha);
   EXPECT_TRUE(alpha.wait_until([&](const cluster_view&) { return runs[0] > 0; }, patience));
   add_tasks(beta);
+  for (const cluster_node* member : {&alpha, &beta})
+    ASSERT_TRUE(member->wait_until(
+        [](const cluster_view& view) {
+          return std::ranges::count(view.members, member_state::up, &cluster_member::state) == 2;
+        },
+        patience));
   alpha.stop();
   EXPECT_TRUE(beta.wait_until(
       [](const cluster_view& view) { return view.members.back().services.size() == 2; }, patience));
