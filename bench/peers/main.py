@@ -17,7 +17,8 @@ BUILD = SOURCES.parents[1] / "build" / "peers"
 WORKLOADS = {"request": "request and response", "fan_out": "fan-out to 8", "chain": "chain of 5", "keys": "100,000 keys",
              "crash": "recovery from crashes"}
 SYSTEMS = ("troupe", "caf", "erlang", "pekko")
-PROCESSES, ROUND_MS, QUICK_ROUND_MS = 3, 1000, 50
+# CAF's work stealing can starve a client for a whole round, which must end before that client's timeout.
+PROCESSES, ROUND_MS, QUICK_ROUND_MS = 3, 500, 50
 CLIENTS = 8
 
 
@@ -27,7 +28,7 @@ class Contestant:
     command: list[str]
     last_arguments: tuple[str, ...] = ()
     workloads: tuple[str, ...] = tuple(WORKLOADS)
-    warm_up_rounds: int = 1  # as long as a timeout, after which the timers of CAF begin to expire
+    warm_up_seconds: int = 1  # as long as a timeout, after which the timers of CAF begin to expire
 
 
 def output_of(*command: str | Path) -> str:
@@ -53,7 +54,7 @@ def prepare_erlang() -> Contestant:
     programs = install("erlang", ERLANG_VERSION)
     output_of(programs / "erlc", "-Werror", "-o", BUILD, SOURCES / "otp.erl")
     return Contestant("Erlang/OTP", [str(programs / "erl"), "-noinput", "-pa", str(BUILD), "-run", "otp", "main"],
-                      warm_up_rounds=2)
+                      warm_up_seconds=2)
 
 
 def prepare_pekko() -> list[Contestant]:
@@ -66,8 +67,8 @@ def prepare_pekko() -> list[Contestant]:
                   "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies")
     output_of(programs / "javac", "-cp", jars / "*", "-d", BUILD / "classes", SOURCES / "Pekko.java")
     java = [str(programs / "java"), "-XX:+UseParallelGC", "-Xms1g", "-Xmx1g", "-cp", f"{BUILD}/classes:{jars}/*"]
-    return [Contestant("Pekko", [*java, "Pekko"], warm_up_rounds=7),
-            Contestant("Pekko, no timeout", [*java, "-Dtell=true", "Pekko"], workloads=("request",), warm_up_rounds=7)]
+    return [Contestant("Pekko", [*java, "Pekko"], warm_up_seconds=7),
+            Contestant("Pekko, no timeout", [*java, "-Dtell=true", "Pekko"], workloads=("request",), warm_up_seconds=7)]
 
 
 def prepare(system: str, programs: Path) -> list[Contestant]:
@@ -83,7 +84,7 @@ def prepare(system: str, programs: Path) -> list[Contestant]:
 
 def measure(contestant: Contestant, workload: str, threads: int, is_quick: bool) -> tuple[float, float]:
     """Runs one process, and returns the rate and the p99 of its last round."""
-    warm_up, round_ms = (1, QUICK_ROUND_MS) if is_quick else (contestant.warm_up_rounds, ROUND_MS)
+    warm_up, round_ms = (1, QUICK_ROUND_MS) if is_quick else (contestant.warm_up_seconds * 1000 // ROUND_MS, ROUND_MS)
     command = [*contestant.command, workload, str(threads), str(warm_up + 1), str(round_ms), *contestant.last_arguments]
     print(f"peers: {workload}, threads: {threads}, {contestant.name}:", end=" ", file=sys.stderr, flush=True)
     with tempfile.TemporaryDirectory() as folder:  # for the store of a cluster node, and for crash dumps
