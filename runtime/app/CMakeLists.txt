@@ -22,3 +22,4 @@ list(TRANSFORM topics REPLACE ".+" "../../docs/\\0.md")
 troupe_embed(troupe_cli troupe::app::topic_files ${topics})
 
 troupe_program(troupe SOURCES main.cpp LIBRARIES troupe_cli)
+troupe_program(troupe-discover SOURCES discover_main.cpp LIBRARIES troupe_discovery_commands)

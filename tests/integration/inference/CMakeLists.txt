@@ -11,3 +11,7 @@ set_tests_properties(inference.first_example PROPERTIES LABELS integration TIMEO
 
 add_test(NAME inference.devices COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/devices.py $<TARGET_FILE:troupe>)
 set_tests_properties(inference.devices PROPERTIES LABELS integration TIMEOUT 300)
+
+add_test(NAME inference.first_example_with_discovery_alone
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/first_example.py --troupe $<TARGET_FILE:troupe-discover>)
+set_tests_properties(inference.first_example_with_discovery_alone PROPERTIES LABELS integration TIMEOUT 60)
