@@ -15,7 +15,7 @@
 #include "bench/support/closed_loop.hpp"
 #include "bench/support/traffic.hpp"
 #include "chaos/discovery/world/discovery_core.hpp"
-#include "runtime/discovery/routers.hpp"
+#include "runtime/modules/discovery/routers.hpp"
 
 namespace troupe::bench {
 namespace {

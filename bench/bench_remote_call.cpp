@@ -21,8 +21,8 @@
 #include <thread>
 
 #include "bench/support/samples.hpp"
-#include "runtime/cluster/certificates.hpp"
-#include "runtime/cluster/endpoint.hpp"
+#include "runtime/modules/cluster/certificates.hpp"
+#include "runtime/modules/cluster/endpoint.hpp"
 
 namespace troupe::bench {
 namespace {

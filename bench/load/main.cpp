@@ -12,7 +12,7 @@
 #include "chaos/discovery/live/node_protocol.hpp"
 #include "chaos/live/http_client.hpp"
 #include "runtime/config/units.hpp"
-#include "runtime/discovery/wire/discover_body.hpp"
+#include "runtime/modules/discovery/wire/discover_body.hpp"
 
 namespace troupe::bench {
 namespace {

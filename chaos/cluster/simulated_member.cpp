@@ -5,9 +5,9 @@
 
 #include <utility>
 
-#include "runtime/cluster/store_requests.hpp"
-#include "runtime/store/migrations.hpp"
-#include "runtime/store/sqlite.hpp"
+#include "runtime/modules/cluster/store_requests.hpp"
+#include "runtime/modules/store/migrations.hpp"
+#include "runtime/modules/store/sqlite.hpp"
 
 namespace troupe::chaos {
 namespace {

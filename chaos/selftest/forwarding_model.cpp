@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <stdexcept>
 
-#include "runtime/discovery/wire/discover_response.hpp"
+#include "runtime/modules/discovery/wire/discover_response.hpp"
 
 namespace troupe::chaos {
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "runtime/alerts/payloads.hpp"
-#include "runtime/alerts/rule_settings.hpp"
 #include "runtime/config/reader.hpp"
+#include "runtime/modules/alerts/payloads.hpp"
+#include "runtime/modules/alerts/rule_settings.hpp"
 #include "tests/fuzz/must.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);

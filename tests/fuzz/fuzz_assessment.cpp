@@ -6,8 +6,8 @@
 
 #include "actors/assessment/assess.hpp"
 #include "actors/assessment/redaction.hpp"
-#include "runtime/assessment/chat.hpp"
-#include "runtime/assessment/controls.hpp"
+#include "runtime/modules/assessment/chat.hpp"
+#include "runtime/modules/assessment/controls.hpp"
 #include "tests/fuzz/must.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);

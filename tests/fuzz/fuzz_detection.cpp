@@ -4,8 +4,8 @@
 #include "actors/detection/packets/payload_facts.hpp"
 #include "actors/detection/pipeline.hpp"
 #include "actors/detection/statistics/statistics.hpp"
-#include "runtime/detection/input/incident_json.hpp"
-#include "runtime/detection/input/traffic_input.hpp"
+#include "runtime/modules/detection/input/incident_json.hpp"
+#include "runtime/modules/detection/input/traffic_input.hpp"
 #include "tests/fuzz/must.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);

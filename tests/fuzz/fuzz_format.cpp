@@ -9,7 +9,7 @@
 #include "actors/discovery/pipeline/formats/format_identity.hpp"
 #include "actors/discovery/pipeline/formats/refine.hpp"
 #include "actors/discovery/pipeline/parser/format_check.hpp"
-#include "runtime/discovery/wire/discover_response.hpp"
+#include "runtime/modules/discovery/wire/discover_response.hpp"
 #include "tests/fuzz/must.hpp"
 #include "tests/support/shipped_grammar.hpp"
 

@@ -4,9 +4,9 @@
 #include <troupe/tables/saved_text.hpp>
 
 #include "actors/anomalies/table_scores.hpp"
-#include "runtime/anomalies/files/number_table.hpp"
-#include "runtime/anomalies/files/replay_report.hpp"
-#include "runtime/anomalies/files/saved_series.hpp"
+#include "runtime/modules/anomalies/files/number_table.hpp"
+#include "runtime/modules/anomalies/files/replay_report.hpp"
+#include "runtime/modules/anomalies/files/saved_series.hpp"
 #include "tests/fuzz/must.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -3,8 +3,8 @@
 #include "actors/tracing/latency.hpp"
 #include "actors/tracing/root_cause.hpp"
 #include "actors/tracing/waterfall.hpp"
+#include "runtime/modules/tracing/otlp.hpp"
 #include "runtime/telemetry/trace_state.hpp"
-#include "runtime/tracing/otlp.hpp"
 #include "tests/fuzz/must.hpp"
 
 namespace troupe::tracing {

@@ -42,9 +42,15 @@ inline std::optional<std::string> include_chain_to_caf(const source_tree& tree,
   return std::nullopt;
 }
 
+/// "store/x.hpp" for "runtime/modules/store/x.hpp", and "sla/x.hpp" for "actors/sla/x.hpp".
+inline std::string_view below_layer(std::string_view path) {
+  constexpr std::string_view modules = "runtime/modules/";
+  return path.substr(path.starts_with(modules) ? modules.size() : path.find('/') + 1);
+}
+
 /// Whether a file belongs to a module that needs discovery, and so may include its classes.
 inline bool builds_on_discovery(std::string_view path) {
-  const std::string_view below_root = path.substr(path.find('/') + 1);
+  const std::string_view below_root = below_layer(path);
   return below_root.starts_with("detection/") || below_root.starts_with("assessment/") ||
          below_root.starts_with("explanation/");
 }

@@ -18,7 +18,7 @@ bool may_show_caf(std::string_view path) {
 /// Such as "actors/discovery/cache/x.hpp", or the generated "messages/discovery.pb.h".
 bool belongs_to_discovery(std::string_view path) {
   return path.starts_with("messages/discovery") || path.starts_with("actors/discovery/") ||
-         path.starts_with("runtime/discovery/");
+         path.starts_with("runtime/modules/discovery/");
 }
 
 }  // namespace
@@ -60,7 +60,7 @@ violations discovery_is_a_module(const source_tree& tree) {
       if (path.starts_with("runtime/") && include.target == "actors/assessment/redaction.hpp")
         return;
       // Its commands are built from the parts of the command line, and read values as the configuration does.
-      if (path.starts_with("runtime/discovery/cli/") &&
+      if (path.starts_with("runtime/modules/discovery/cli/") &&
           (include.target.starts_with("runtime/cli/") ||
            include.target == "runtime/config/units.hpp"))
         return;

@@ -95,7 +95,8 @@ bool outside_cli(std::string_view path) {
 bool everywhere(std::string_view) { return true; }
 // An erasure waits for other processes, from which the database passes on no event.
 bool outside_of_erasure(std::string_view path) {
-  return path != "runtime/privacy/orders.cpp" && path != "runtime/privacy/row_changes.cpp";
+  return path != "runtime/modules/privacy/orders.cpp" &&
+         path != "runtime/modules/privacy/row_changes.cpp";
 }
 
 constexpr std::string_view no_sleep =
@@ -245,8 +246,8 @@ violations chaos_engine_knows_no_module(const source_tree& tree) {
   for_each_include(tree, [&](const std::string& path, const include_line& include) {
     const std::string_view target = include.target;
     if (!is_general(path) || is_general(target)) return;
-    // "store" for both "runtime/store/x.hpp" and "troupe/store.hpp".
-    const auto below_root = target.substr(target.find('/') + 1);
+    // "store" for both "runtime/modules/store/x.hpp" and "troupe/store.hpp".
+    const auto below_root = below_layer(target);
     const auto part = below_root.substr(0, below_root.find_first_of("/._"));
     const bool is_of_module = part == "discovery" || part == "cluster" || part == "store";
     if (!is_of_module && folder_of(target) != "chaos") return;

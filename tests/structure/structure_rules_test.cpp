@@ -71,8 +71,9 @@ TEST(structure_rules, an_include_of_a_module_in_the_engine_or_the_kit_is_found) 
     const auto line = "#include " + target + "\n";
     return !chaos_engine_knows_no_module(tree_of({{path, line.c_str()}})).empty();
   };
-  for (const auto* target : {"<troupe/discovery/work.hpp>", "<troupe/cluster_view.hpp>",
-                             "\"runtime/store/x.hpp\"", "\"chaos/services/workload.hpp\""}) {
+  for (const auto* target :
+       {"<troupe/discovery/work.hpp>", "<troupe/cluster_view.hpp>",
+        "\"runtime/modules/store/x.hpp\"", "\"chaos/services/workload.hpp\""}) {
     EXPECT_TRUE(is_found("chaos/engine/world/x.cpp", target)) << target;
     EXPECT_TRUE(is_found("chaos/kit/x.cpp", target)) << target;
     EXPECT_FALSE(is_found("chaos/discovery/x.cpp", target)) << target;
@@ -228,11 +229,13 @@ TEST(structure_rules, an_include_across_the_border_of_discovery_is_found) {
     const auto line = "#include \"" + target + "\"\n";
     return only_location(discovery_is_a_module(tree_of({{path, line.c_str()}})));
   };
-  EXPECT_EQ(location("runtime/discovery/x.cpp", "runtime/node/y.hpp"), "runtime/discovery/x.cpp:1");
+  EXPECT_EQ(location("runtime/modules/discovery/x.cpp", "runtime/node/y.hpp"),
+            "runtime/modules/discovery/x.cpp:1");
   EXPECT_EQ(location("runtime/node/x.cpp", "actors/discovery/y.hpp"), "runtime/node/x.cpp:1");
-  EXPECT_EQ(location("runtime/discovery/x.cpp", "actors/discovery/y.hpp"), "");
-  EXPECT_EQ(location("runtime/cli/x.cpp", "runtime/discovery/y.hpp"), "runtime/cli/x.cpp:1");
-  EXPECT_EQ(location("runtime/discovery/cli/x.cpp", "runtime/cli/y.hpp"), "");
+  EXPECT_EQ(location("runtime/modules/discovery/x.cpp", "actors/discovery/y.hpp"), "");
+  EXPECT_EQ(location("runtime/cli/x.cpp", "runtime/modules/discovery/y.hpp"),
+            "runtime/cli/x.cpp:1");
+  EXPECT_EQ(location("runtime/modules/discovery/cli/x.cpp", "runtime/cli/y.hpp"), "");
 }
 
 TEST(structure_rules, headers_begin_with_pragma_once) {

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "runtime/redis/redis_client.hpp"
+#include "runtime/modules/redis/redis_client.hpp"
 
 namespace troupe::chaos {
 

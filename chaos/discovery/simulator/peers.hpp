@@ -5,8 +5,8 @@
 
 #include <memory>
 
-#include "runtime/discovery/completion.hpp"
-#include "runtime/discovery/node_directory.hpp"
+#include "runtime/modules/discovery/completion.hpp"
+#include "runtime/modules/discovery/node_directory.hpp"
 
 namespace troupe::chaos {
 

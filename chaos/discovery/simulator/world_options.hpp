@@ -6,7 +6,7 @@
 #include <memory>
 #include <vector>
 
-#include "runtime/discovery/node_parts.hpp"
+#include "runtime/modules/discovery/node_parts.hpp"
 
 namespace troupe::chaos {
 

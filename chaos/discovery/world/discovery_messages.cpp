@@ -9,7 +9,7 @@
 #include "messages/discovery/coordinator.hpp"
 #include "messages/discovery/sla_counts.hpp"
 #include "messages/discovery/stage.hpp"
-#include "runtime/discovery/ingress_actor.hpp"
+#include "runtime/modules/discovery/ingress_actor.hpp"
 
 namespace troupe::chaos {
 

@@ -1,4 +1,4 @@
-#include "runtime/detection/input/incident_explainer.hpp"
+#include "runtime/modules/detection/input/incident_explainer.hpp"
 
 #include <gtest/gtest.h>
 

@@ -7,8 +7,8 @@
 
 #include <cmath>
 
-#include "runtime/alerts/alerts_module.hpp"
-#include "runtime/alerts/rule_settings.hpp"
+#include "runtime/modules/alerts/alerts_module.hpp"
+#include "runtime/modules/alerts/rule_settings.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 
 namespace troupe::alerts {

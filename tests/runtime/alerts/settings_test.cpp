@@ -2,10 +2,10 @@
 
 #include <gtest/gtest.h>
 
-#include "runtime/alerts/event_table.hpp"
-#include "runtime/alerts/payloads.hpp"
-#include "runtime/alerts/rule_settings.hpp"
 #include "runtime/config/reader.hpp"
+#include "runtime/modules/alerts/event_table.hpp"
+#include "runtime/modules/alerts/payloads.hpp"
+#include "runtime/modules/alerts/rule_settings.hpp"
 #include "tests/support/contains.hpp"
 
 namespace troupe::alerts {

@@ -8,7 +8,7 @@
 
 #include <future>
 
-#include "runtime/discovery/addition_runner.hpp"
+#include "runtime/modules/discovery/addition_runner.hpp"
 
 namespace troupe::detail {
 namespace {

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "runtime/cli/settings.hpp"
-#include "runtime/discovery/cli/commands.hpp"
+#include "runtime/modules/discovery/cli/commands.hpp"
 #include "tests/runtime/cli/cli_run.hpp"
 #include "tests/support/contains.hpp"
 

@@ -4,7 +4,7 @@
 #include <sstream>
 
 #include <troupe/result.hpp>
-#include "runtime/discovery/cli/sinks.hpp"
+#include "runtime/modules/discovery/cli/sinks.hpp"
 #include "tests/support/contains.hpp"
 
 namespace troupe::cli {

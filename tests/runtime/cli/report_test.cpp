@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "runtime/cli/table.hpp"
-#include "runtime/discovery/cli/report/formatting.hpp"
-#include "runtime/discovery/cli/report/hex_view.hpp"
+#include "runtime/modules/discovery/cli/report/formatting.hpp"
+#include "runtime/modules/discovery/cli/report/hex_view.hpp"
 #include "tests/runtime/cli/example_group.hpp"
 #include "tests/support/contains.hpp"
 

@@ -1,11 +1,11 @@
-#include "runtime/cluster/tls.hpp"
+#include "runtime/modules/cluster/tls.hpp"
 
 #include <gtest/gtest.h>
 
 #include <fstream>
 
-#include "runtime/cluster/certificates.hpp"
-#include "runtime/cluster/node_addresses.hpp"
+#include "runtime/modules/cluster/certificates.hpp"
+#include "runtime/modules/cluster/node_addresses.hpp"
 #include "tests/support/contains.hpp"
 #include "tests/support/temporary_folder.hpp"
 

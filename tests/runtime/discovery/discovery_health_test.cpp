@@ -1,4 +1,4 @@
-#include "runtime/discovery/discovery_health.hpp"
+#include "runtime/modules/discovery/discovery_health.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "runtime/discovery/discovery_routes.hpp"
+#include "runtime/modules/discovery/discovery_routes.hpp"
 
 #include "tests/runtime/discovery/discover_call_fixture.hpp"
 

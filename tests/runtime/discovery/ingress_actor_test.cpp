@@ -1,4 +1,4 @@
-#include "runtime/discovery/ingress_actor.hpp"
+#include "runtime/modules/discovery/ingress_actor.hpp"
 
 #include <troupe/module/actor_base.hpp>
 

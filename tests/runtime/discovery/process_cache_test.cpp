@@ -1,4 +1,4 @@
-#include "runtime/discovery/process_cache.hpp"
+#include "runtime/modules/discovery/process_cache.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "runtime/discovery/request_dispatcher.hpp"
+#include "runtime/modules/discovery/request_dispatcher.hpp"
 
 #include <gtest/gtest.h>
 

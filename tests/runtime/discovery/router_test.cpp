@@ -1,4 +1,4 @@
-#include "runtime/discovery/routers.hpp"
+#include "runtime/modules/discovery/routers.hpp"
 
 #include <gtest/gtest.h>
 

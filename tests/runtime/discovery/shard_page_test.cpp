@@ -1,4 +1,4 @@
-#include "runtime/discovery/shard_page.hpp"
+#include "runtime/modules/discovery/shard_page.hpp"
 
 #include <gtest/gtest.h>
 

@@ -4,9 +4,9 @@
 
 #include <sstream>
 
-#include "runtime/jobs/scheduler.hpp"
-#include "runtime/store/backup_file.hpp"
-#include "runtime/store/store_module.hpp"
+#include "runtime/modules/jobs/scheduler.hpp"
+#include "runtime/modules/store/backup_file.hpp"
+#include "runtime/modules/store/store_module.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 
 namespace troupe::jobs::node_tests {

@@ -5,10 +5,10 @@
 #include <random>
 #include <thread>
 
-#include "runtime/learning/backlog.hpp"
-#include "runtime/learning/changes.hpp"
-#include "runtime/learning/schema.hpp"
-#include "runtime/learning/upkeep.hpp"
+#include "runtime/modules/learning/backlog.hpp"
+#include "runtime/modules/learning/changes.hpp"
+#include "runtime/modules/learning/schema.hpp"
+#include "runtime/modules/learning/upkeep.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 
 namespace troupe::learning {

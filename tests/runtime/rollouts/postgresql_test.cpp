@@ -1,6 +1,6 @@
 #include <poll.h>
 
-#include "runtime/rollouts/rollout_tables.hpp"
+#include "runtime/modules/rollouts/rollout_tables.hpp"
 #include "tests/runtime/rollouts/simulated_shop.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 

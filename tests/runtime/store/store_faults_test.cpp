@@ -6,7 +6,7 @@
 
 #include <csignal>
 
-#include "runtime/store/leases.hpp"
+#include "runtime/modules/store/leases.hpp"
 #include "runtime/telemetry/memory_log.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 

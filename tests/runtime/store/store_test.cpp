@@ -1,8 +1,8 @@
 #include <thread>
 
-#include "runtime/store/leases.hpp"
-#include "runtime/store/migrations.hpp"
-#include "runtime/store/sqlite.hpp"
+#include "runtime/modules/store/leases.hpp"
+#include "runtime/modules/store/migrations.hpp"
+#include "runtime/modules/store/sqlite.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 
 namespace troupe::store {

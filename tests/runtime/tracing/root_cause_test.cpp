@@ -7,8 +7,8 @@
 #include <iostream>
 
 #include "actors/tracing/root_cause.hpp"
+#include "runtime/modules/tracing/trace_collector.hpp"
 #include "runtime/node/node_context.hpp"
-#include "runtime/tracing/trace_collector.hpp"
 #include "tests/runtime/tracing/drawn_system.hpp"
 
 namespace troupe::tracing {

@@ -3,8 +3,8 @@
 #include <troupe/tracing.hpp>
 
 #include "actors/tracing/waterfall.hpp"
-#include "runtime/tracing/otlp.hpp"
-#include "runtime/tracing/tracing_setup.hpp"
+#include "runtime/modules/tracing/otlp.hpp"
+#include "runtime/modules/tracing/tracing_setup.hpp"
 #include "tests/runtime/tracing/drawn_system.hpp"
 #include "tests/support/contains.hpp"
 

@@ -1,6 +1,6 @@
 // What a coordinator sends to the stages and their breakers, on each way that a call can take.
 
-#include "runtime/discovery/shared_activity_board.hpp"
+#include "runtime/modules/discovery/shared_activity_board.hpp"
 #include "tests/actors/discovery/coordinator/coordinator_breaker_fixture.hpp"
 
 namespace troupe::test {

@@ -1,7 +1,7 @@
 #include "actors/discovery/coordinator/stage_gate.hpp"
 
 #include <gtest/gtest.h>
-#include "runtime/discovery/shared_activity_board.hpp"
+#include "runtime/modules/discovery/shared_activity_board.hpp"
 
 namespace troupe::discovery {
 namespace {

@@ -1,4 +1,4 @@
-#include "runtime/discovery/wire/discover_body.hpp"
+#include "runtime/modules/discovery/wire/discover_body.hpp"
 
 #include <gtest/gtest.h>
 

@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "runtime/discovery/wire/discover_response.hpp"
+#include "runtime/modules/discovery/wire/discover_response.hpp"
 #include "tests/actors/discovery/pipeline/parser/random_formats.hpp"
 
 namespace troupe::wire {

@@ -8,10 +8,10 @@
 
 #include <random>
 
-#include "runtime/detection/feedback/alert_finding.hpp"
-#include "runtime/discovery/name_trainer.hpp"
-#include "runtime/discovery/wire/discover_body.hpp"
-#include "runtime/learning/retraining/training_set.hpp"
+#include "runtime/modules/detection/feedback/alert_finding.hpp"
+#include "runtime/modules/discovery/name_trainer.hpp"
+#include "runtime/modules/discovery/wire/discover_body.hpp"
+#include "runtime/modules/learning/retraining/training_set.hpp"
 #include "tests/support/temporary_folder.hpp"
 
 namespace troupe::retraining {

@@ -1,0 +1,4 @@
+foreach(folder store redis cluster rollouts tracing anomalies alerts kafka models jobs learning privacy
+               discovery detection assessment)
+  add_subdirectory(${folder})
+endforeach()

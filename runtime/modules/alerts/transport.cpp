@@ -1,0 +1,240 @@
+#include "runtime/modules/alerts/transport.hpp"
+
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
+#include <curl/curl.h>
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <condition_variable>
+#include <functional>
+#include <memory>
+#include <thread>
+
+#include "runtime/modules/alerts/payloads.hpp"
+
+namespace troupe::alerts {
+namespace {
+
+constexpr std::size_t max_kept_bytes = 64;
+
+/// What the callbacks of libcurl work on.
+struct transfer_state {
+  std::string_view unsent = {};
+  std::string response = {};  // its beginning
+  std::stop_token stop = {};
+  bool waits_for_deferred = false;
+  std::vector<int> recipient_replies = {};  // in the order of `to`; 0 until the reply has come
+  bool is_deferred = false;
+};
+
+/// Cuts the connections of an attempt at its timeout or at the stop of the node. At the end of a mail, libcurl
+/// waits for the server without regard to either.
+class connection_cutter {
+ public:
+  connection_cutter(duration timeout, const std::stop_token& stop)
+      : thread_([this, timeout](const std::stop_token& ended) { cut_after(timeout, ended); }),
+        on_stop_(stop, [source = thread_.get_stop_source()]() mutable { source.request_stop(); }) {}
+
+  // It keeps a duplicate, because libcurl may close its descriptor at any time.
+  static int on_socket(void* cutter, curl_socket_t opened, curlsocktype /*purpose*/) {
+    auto& self = *static_cast<connection_cutter*>(cutter);
+    const std::lock_guard hold(self.lock_);
+    const int duplicate = self.has_cut_ ? -1 : ::fcntl(opened, F_DUPFD_CLOEXEC, 0);
+    if (duplicate < 0) return CURL_SOCKOPT_ERROR;
+    self.sockets_.push_back(duplicate);
+    return CURL_SOCKOPT_OK;
+  }
+
+ private:
+  void cut_after(duration timeout, const std::stop_token& ended) {
+    std::unique_lock hold(lock_);
+    std::condition_variable_any().wait_for(hold, ended, timeout, [] { return false; });
+    has_cut_ = true;
+    for (const int each : sockets_) {
+      ::shutdown(each, SHUT_RD);
+      ::close(each);
+    }
+  }
+
+  std::mutex lock_;
+  std::vector<int> sockets_;
+  bool has_cut_ = false;
+  std::jthread thread_;
+  std::stop_callback<std::function<void()>> on_stop_;
+};
+
+using text_list = std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)>;
+
+text_list list_of(const std::vector<std::string>& texts) {
+  curl_slist* list = nullptr;
+  for (const std::string& text : texts) list = curl_slist_append(list, text.c_str());
+  return {list, &curl_slist_free_all};
+}
+
+std::size_t on_response(char* data, std::size_t size, std::size_t count, void* state) {
+  std::string& response = static_cast<transfer_state*>(state)->response;
+  response.append(data, std::min(size * count, max_kept_bytes - response.size()));
+  return size * count;
+}
+
+std::size_t on_upload(char* data, std::size_t size, std::size_t count, void* state) {
+  if (static_cast<transfer_state*>(state)->is_deferred) return CURL_READFUNC_ABORT;
+  std::string_view& unsent = static_cast<transfer_state*>(state)->unsent;
+  const std::size_t copied = unsent.copy(data, size * count);
+  unsent.remove_prefix(copied);
+  return copied;
+}
+
+// Only the dialogue shows which recipients the server has taken. It has the password too, so no text is kept.
+int on_dialogue(CURL* /*request*/, curl_infotype kind, char* data, std::size_t size, void* state) {
+  auto& transfer = *static_cast<transfer_state*>(state);
+  std::vector<int>& replies = transfer.recipient_replies;
+  const std::string_view line(data, size);
+  if (kind == CURLINFO_HEADER_OUT && line.starts_with("RCPT TO:")) replies.push_back(0);
+  if (kind == CURLINFO_HEADER_IN && !replies.empty() && replies.back() == 0) {
+    replies.back() = parse_number<int>(line.substr(0, 3)).value_or(0);
+    transfer.is_deferred |= transfer.waits_for_deferred && replies.back() / 100 == 4;
+  }
+  return 0;
+}
+
+// By position, so that the history holds no address. It is empty if the server has taken all.
+std::string missed_recipients(const std::vector<int>& replies) {
+  std::string missed;
+  for (std::size_t i = 0; i < replies.size(); ++i) {
+    if (replies[i] / 100 == 2) continue;
+    missed += concat({missed.empty() ? "recipient " : ", ", std::to_string(i + 1), " (",
+                      std::to_string(replies[i]), ")"});
+  }
+  return missed.empty() ? missed : concat({missed, " of `to`"});
+}
+
+int on_progress(void* state, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
+  return static_cast<transfer_state*>(state)->stop.stop_requested() ? 1 : 0;
+}
+
+text_list prepare_mail(CURL* request, const channel& target, const channel_access& access,
+                       transfer_state& state) {
+  text_list recipients = list_of(target.to);
+  curl_easy_setopt(request, CURLOPT_PROTOCOLS_STR, "smtp,smtps");
+  if (target.requires_tls) curl_easy_setopt(request, CURLOPT_USE_SSL, long{CURLUSESSL_ALL});
+  if (!target.user.empty()) {
+    curl_easy_setopt(request, CURLOPT_USERNAME, target.user.c_str());
+    curl_easy_setopt(request, CURLOPT_PASSWORD, access.secret.c_str());
+  }
+  curl_easy_setopt(request, CURLOPT_MAIL_FROM, target.from.c_str());
+  curl_easy_setopt(request, CURLOPT_MAIL_RCPT, recipients.get());
+  // Before 8.2, libcurl has only this spelling.
+  curl_easy_setopt(request, CURLOPT_MAIL_RCPT_ALLLOWFAILS, 1L);
+  curl_easy_setopt(request, CURLOPT_DEBUGFUNCTION, &on_dialogue);
+  curl_easy_setopt(request, CURLOPT_DEBUGDATA, &state);
+  curl_easy_setopt(request, CURLOPT_VERBOSE, 1L);
+  curl_easy_setopt(request, CURLOPT_UPLOAD, 1L);
+  curl_easy_setopt(request, CURLOPT_READFUNCTION, &on_upload);
+  curl_easy_setopt(request, CURLOPT_READDATA, &state);
+  return recipients;
+}
+
+text_list prepare_post(CURL* request, const payload& content) {
+  std::vector<std::string> lines = content.headers;
+  lines.insert(lines.end(), {"Content-Type: application/json", "Expect:", "User-Agent: troupe"});
+  text_list headers = list_of(lines);
+  curl_easy_setopt(request, CURLOPT_PROTOCOLS_STR, "http,https");
+  curl_easy_setopt(request, CURLOPT_HTTPHEADER, headers.get());
+  curl_easy_setopt(request, CURLOPT_POSTFIELDS, content.body.data());
+  curl_easy_setopt(request, CURLOPT_POSTFIELDSIZE_LARGE,
+                   static_cast<curl_off_t>(content.body.size()));
+  return headers;
+}
+
+// A response may repeat the address or the key, so only a word like Slack's "no_service" is shown.
+std::string reason_in(const channel& target, const std::string& response) {
+  const auto fits = [](char c) { return (c >= 'a' && c <= 'z') || c == '_'; };
+  const bool is_word = target.kind == channel_kind::slack && !response.empty() &&
+                       response.size() < max_kept_bytes && std::ranges::all_of(response, fits);
+  return is_word ? concat({": ", response}) : "";
+}
+
+attempt outcome_of(CURL* request, CURLcode code, const channel& target,
+                   const transfer_state& state) {
+  long status = 0;
+  curl_off_t retry_after = 0;
+  curl_easy_getinfo(request, CURLINFO_RESPONSE_CODE, &status);
+  curl_easy_getinfo(request, CURLINFO_RETRY_AFTER, &retry_after);
+  const std::string missed = missed_recipients(state.recipient_replies);
+  if (code == CURLE_OK && status >= 200 && status < 300) {
+    if (missed.empty()) return {};
+    return {.problem = concat({"the mail went to all except ", missed}), .is_partial = true};
+  }
+  if (state.is_deferred) return {.problem = concat({"the mail server defers or rejects ", missed})};
+  if (code == CURLE_USE_SSL_FAILED) return {.problem = "the mail server offers no STARTTLS"};
+  if (code != CURLE_OK && status < 400) return {.problem = curl_easy_strerror(code)};
+  return {.problem = concat({"the receiver answered ", std::to_string(status),
+                             reason_in(target, state.response)}),
+          .status = static_cast<int>(status),
+          .retry_after = std::chrono::seconds(std::clamp<curl_off_t>(retry_after, 0, 86'400)),
+          .is_about_content = state.unsent.empty()};
+}
+
+attempt transfer_to(const channel& target, const channel_access& access, const payload& content,
+                    const send_context& context) {
+  transfer_state state{.unsent = content.body,
+                       .stop = context.stop,
+                       .waits_for_deferred = context.waits_for_deferred};
+  // A little later than the timeout of libcurl, whose error says more.
+  connection_cutter cutter(target.timeout + std::chrono::milliseconds(500), context.stop);
+  const std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> handle(curl_easy_init(),
+                                                                   &curl_easy_cleanup);
+  CURL* const request = handle.get();
+  if (request == nullptr) return {.problem = "libcurl cannot start"};
+  std::string url = access.url;
+  if (target.kind == channel_kind::alertmanager && !url.ends_with("/api/v2/alerts"))
+    url = concat({url.substr(0, url.find_last_not_of('/') + 1), "/api/v2/alerts"});
+  const text_list lines = target.kind == channel_kind::mail
+                              ? prepare_mail(request, target, access, state)
+                              : prepare_post(request, content);
+  curl_easy_setopt(request, CURLOPT_URL, url.c_str());
+  curl_easy_setopt(request, CURLOPT_TIMEOUT_MS,
+                   static_cast<long>(std::chrono::ceil<store_time>(target.timeout).count()));
+  curl_easy_setopt(request, CURLOPT_SOCKOPTFUNCTION, &connection_cutter::on_socket);
+  curl_easy_setopt(request, CURLOPT_SOCKOPTDATA, &cutter);
+  curl_easy_setopt(request, CURLOPT_NOSIGNAL, 1L);
+  // A proxy from the environment would get the secret in plain text.
+  if (access.is_loopback) curl_easy_setopt(request, CURLOPT_PROXY, "");
+  if (!target.ca_file.empty()) curl_easy_setopt(request, CURLOPT_CAINFO, target.ca_file.c_str());
+  curl_easy_setopt(request, CURLOPT_WRITEFUNCTION, &on_response);
+  curl_easy_setopt(request, CURLOPT_WRITEDATA, &state);
+  curl_easy_setopt(request, CURLOPT_XFERINFOFUNCTION, &on_progress);
+  curl_easy_setopt(request, CURLOPT_XFERINFODATA, &state);
+  curl_easy_setopt(request, CURLOPT_NOPROGRESS, 0L);
+  const CURLcode code = curl_easy_perform(request);
+  return outcome_of(request, code, target, state);
+}
+
+}  // namespace
+
+store_time wall_time() {
+  return std::chrono::floor<store_time>(std::chrono::system_clock::now().time_since_epoch());
+}
+
+attempt send(const channel& target, const notification& message, const send_context& context) {
+  const result<channel_access> access = read_access(target);
+  if (!access) return {.problem = access.error().text};
+  const payload content = payload_of(target, *access, message, context.cluster, wall_time());
+  if (target.kind != channel_kind::log) return transfer_to(target, *access, content, context);
+  const bool is_resolved = message.is_resolved();
+  const std::array<log_field, 4> fields{{{"group", message.group},
+                                         {"severity", std::string(to_string(message.severity()))},
+                                         {"notification", message.id},
+                                         {"alerts", content.body}}};
+  const bool is_grave = !is_resolved && message.severity() >= alert_severity::error;
+  context.log.write(is_grave ? log_level::error : log_level::warn,
+                    is_resolved ? "alert_resolved" : "alert_firing", fields, {});
+  return {};
+}
+
+}  // namespace troupe::alerts

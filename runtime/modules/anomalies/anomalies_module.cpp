@@ -1,0 +1,282 @@
+// The module "anomalies": a task that reads the metrics in each step, and the shards that it feeds. Both are
+// in the group "services/anomalies".
+
+#include <troupe/anomalies.hpp>
+#include <troupe/module.hpp>
+#include <troupe/personal_data.hpp>
+#include <troupe/support/clean_text.hpp>
+#include <troupe/support/enum_named.hpp>
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+#include <stdexcept>
+
+#include "runtime/modules/anomalies/incident_forms.hpp"
+#include "runtime/modules/anomalies/incident_route.hpp"
+#include "runtime/modules/anomalies/series_feed.hpp"
+#include "runtime/node/node_context.hpp"
+#include "runtime/service/supervised_group.hpp"
+
+namespace troupe::anomalies {
+namespace {
+
+constexpr std::size_t max_watched_metrics = 256;
+constexpr std::size_t max_metric_bytes = 200;
+
+void check_metric_name(std::string_view name) {
+  const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
+  const auto is_allowed = [&](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || is_digit(c) || c == '_' || c == ':';
+  };
+  if (!name.empty() && name.size() <= max_metric_bytes && !is_digit(name.front()) &&
+      std::ranges::all_of(name, is_allowed)) {
+    return;
+  }
+  throw std::invalid_argument(
+      concat({"cannot watch '", clean_text(name.substr(0, max_metric_bytes)),
+              "': name a metric without its labels, in at most 200 letters, digits, _ and :"}));
+}
+
+class anomalies_module final : public node_module, public anomalies_handle {
+ public:
+  explicit anomalies_module(const module_context& node)
+      : node_(*node.runtime),
+        settings_(node.settings<anomalies_settings>()),
+        store_(node.find_if_present<durable_store>()),
+        tracing_(node.find_if_present<tracing_handle>()),
+        book_(std::make_shared<incident_book>(settings_.step, calendar_time(), node.parts.log)) {
+    configure(settings_);
+  }
+
+  [[nodiscard]] std::vector<node_incident> incidents() const override { return book_->incidents(); }
+
+  void watch(const std::string& metric) override {
+    check_metric_name(metric);
+    const std::lock_guard hold(names_lock_);
+    if (of_program_.size() == max_watched_metrics && !of_program_.contains(metric))
+      throw std::invalid_argument(concat({"cannot watch '", metric, "': 256 are watched already"}));
+    of_program_.insert(metric);
+  }
+
+  void reload(const options& settings) override { configure(settings.of<anomalies_settings>()); }
+
+  [[nodiscard]] std::vector<http_route> routes() override {
+    return {incident_route([this] {
+      const std::lock_guard hold(names_lock_);
+      return watch_status{.series = counters_->series,
+                          .unwatched_series = counters_->unwatched,
+                          .missing_metrics = {missing_.begin(), missing_.end()},
+                          .incidents = incidents()};
+    })};
+  }
+
+  void add_services(group& services) override {
+    if (!settings_.enabled) return;
+    // That module is constructed later, because it uses the alerts, which use this one.
+    learning_ = detail::find_module_if_present<learning_handle>(detail::modules_of(&node_));
+    cluster_ = services.implementation()->environment().observer;
+    series_feed::dependencies deps{.settings = settings_,
+                                   .shards = {},
+                                   .book = book_,
+                                   .counters = counters_,
+                                   .table = {},
+                                   .log = node_.parts.log};
+    if (store_ != nullptr) deps.table.emplace(*store_, node_name());
+    // The restart of the whole group would lose what all shards have learned since their last save.
+    group own = services.add_group("anomalies", {.max_restarts = 1000});
+    const detector_options detection{.rule = enum_named(settings_.vote, all_votes).value(),
+                                     .voters = enum_named(settings_.mode, all_modes).value(),
+                                     .sensitivity = settings_.sensitivity};
+    for (int number = 1; number <= settings_.shards; ++number) {
+      deps.shards.push_back(own.add_workers(
+          concat({"shard-", std::to_string(number)}),
+          [detection](worker_context& context) { return shard(context, detection); },
+          {.waiting_limit = 100'000, .direct = true}));
+    }
+    feed_.emplace(std::move(deps));
+    define_metrics();
+    node_.parts.changes->add({.type = detail::node_change::kind::restart,
+                              .subject = {},
+                              .text = "start of the node",
+                              .time = node_.tree.clock()->now()});
+    own.every(settings_.step, "reader", [this] { step(); });
+  }
+
+  // The requests of the node get at least half of the time.
+  void prepare_stop(time_point until) override {
+    is_stopping_ = true;
+    const time_point now = node_.tree.clock()->now();
+    const std::unique_lock hold(step_lock_, (until - now) / 2);
+    if (!feed_) return;
+    if (!hold) return node_.parts.log.warn("anomalies_not_saved", {{"reason", "a step hangs"}});
+    feed_->collect_all(now + (until - now) / 2);
+    has_collected_ = true;
+  }
+
+  void save(bool /*was_ready*/) override {
+    if (has_collected_) feed_->write();
+  }
+
+ private:
+  void configure(const anomalies_settings& settings) {
+    for (const std::string& metric : settings.watch) check_metric_name(metric);
+    const std::lock_guard hold(names_lock_);
+    of_settings_ = settings.watch;
+  }
+
+  [[nodiscard]] bool is_in_cluster() const { return cluster_ && cluster_->view; }
+
+  [[nodiscard]] std::string node_name() const {
+    return is_in_cluster() ? cluster_->view().self : node_.parts.settings.node.name;
+  }
+
+  [[nodiscard]] moment calendar_time() const {
+    if (!node_.tree.work()) return std::chrono::system_clock::now();
+    return moment(node_.tree.clock()->now().time_since_epoch() + detail::simulated_store::epoch);
+  }
+
+  void define_metrics() const {
+    metric_registry& metrics = *node_.parts.node_metrics;
+    const auto reader = [this](std::atomic<std::uint64_t> feed_counters::*figure) {
+      return [counters = counters_, figure] { return static_cast<double>((*counters).*figure); };
+    };
+    for (const severity level :
+         {severity::low, severity::medium, severity::high, severity::critical}) {
+      metrics.observable_gauge(
+          "troupe_anomaly_incidents_open", "Incidents that are open",
+          [book = book_, level] { return static_cast<double>(book->open_count(level)); },
+          {{"severity", std::string(to_string(level))}});
+    }
+    metrics.observable_counter("troupe_anomaly_incidents_total", "Incidents that were opened",
+                               [book = book_] { return static_cast<double>(book->total_count()); });
+    metrics.observable_gauge("troupe_anomaly_series", "Series that are watched",
+                             reader(&feed_counters::series));
+    metrics.observable_gauge("troupe_anomaly_unwatched_series", "Series for which there is no room",
+                             reader(&feed_counters::unwatched));
+    metrics.observable_counter("troupe_anomaly_lost_batches_total",
+                               "Requests that a shard has not answered",
+                               reader(&feed_counters::lost_batches));
+    metrics.observable_counter("troupe_anomaly_store_failures_total",
+                               "Failures to save or restore what was learned",
+                               reader(&feed_counters::store_failures));
+  }
+
+  void step() {
+    const std::unique_lock hold(step_lock_, std::try_to_lock);
+    if (!hold || is_stopping_) return;
+    const std::vector<prometheus::MetricFamily> metrics = node_.parts.readable_metrics->collect();
+    const time_point clock = node_.tree.clock()->now();
+    const moment time = calendar_time();
+    load_sample load =
+        feed_->step(clock, time, [&](const reading_visitor& visit) { read(metrics, visit); });
+    book_->advance(std::move(load), *node_.parts.changes, clock);
+    if (learning_ != nullptr && learning_->is_enabled()) report_findings();
+    if (tracing_ == nullptr) return;
+    if (const auto last = book_->wanted_traces(time))
+      book_->explain(tracing_->find_cause(std::chrono::duration_cast<duration>(*last)));
+  }
+
+  // An incident is a finding once for each severity. Most begin as low, so that one waits for their end.
+  void report_findings() {
+    std::map<std::string, std::string> reported;
+    for (const node_incident& each : incidents()) {
+      if (each.is_open && each.severity == "low") continue;
+      reported[each.id] = each.severity;
+      // The module counts what it drops.
+      if (reported_[each.id] != each.severity) (void)learning_->report(finding_of(each));
+    }
+    reported_ = std::move(reported);
+  }
+
+  void read(const std::vector<prometheus::MetricFamily>& metrics, const reading_visitor& visit) {
+    read_own_signals(metrics, visit);
+    if (const auto& simulated = node_.tree.work())
+      visit(identity_of(signal::memory),
+            {.amount = static_cast<double>(simulated->memory_bytes())});
+    if (is_in_cluster()) read_cluster_signals(cluster_->view(), visit);
+    std::unique_lock hold(names_lock_);
+    std::set<std::string> wanted = of_program_;
+    wanted.insert(of_settings_.begin(), of_settings_.end());
+    hold.unlock();
+    for (const prometheus::MetricFamily& metric : metrics) {
+      if (wanted.erase(metric.name) > 0) read_watched(metric, visit);
+    }
+    hold.lock();
+    missing_ = std::move(wanted);
+  }
+
+  const detail::node_context& node_;
+  const anomalies_settings settings_;
+  const durable_store* const store_;  // these two may be null
+  tracing_handle* const tracing_;
+  const std::shared_ptr<incident_book> book_;
+  const std::shared_ptr<feed_counters> counters_ = std::make_shared<feed_counters>();
+  std::shared_ptr<const detail::group_observer> cluster_;
+
+  std::mutex names_lock_;
+  std::set<std::string> of_program_;
+  std::vector<std::string> of_settings_;
+  std::set<std::string> missing_;
+
+  std::timed_mutex step_lock_;  // for `feed_`
+  std::optional<series_feed> feed_;
+  learning_handle* learning_ = nullptr;
+  std::map<std::string, std::string> reported_;  // severities by the id of the incident
+  std::atomic<bool> is_stopping_ = false;
+  bool has_collected_ = false;
+};
+
+std::vector<config_key> anomalies_keys() {
+  using namespace keys;
+  using settings = anomalies_settings;
+  return {flag("anomalies.enabled", &settings::enabled, "whether the node looks for anomalies"),
+          time("anomalies.step", &settings::step, 10 * ms, hour,
+               "time between two readings of the metrics"),
+          number("anomalies.max_series", &settings::max_series, 1, 100'000,
+                 "series that are watched; each takes up to 52 KB"),
+          number("anomalies.shards", &settings::shards, 1, 64, "actors that share the series"),
+          time("anomalies.save_every", &settings::save_every, second, 24 * hour,
+               "how often what was learned is written to the store, besides at a stop"),
+          text("anomalies.vote", &settings::vote, "how the members of the detector vote",
+               {"weighted", "majority", "consensus"}),
+          text("anomalies.mode", &settings::mode, "which members may raise an alarm",
+               {"statistics", "ensemble", "either", "both"}),
+          number("anomalies.sensitivity", &settings::sensitivity, min_sensitivity, max_sensitivity,
+                 "2 alarms on half of the evidence"),
+          text("anomalies.watch", &settings::watch,
+               "metrics that are watched in addition to those of services and of the process")
+              .reloadable()};
+}
+
+}  // namespace
+}  // namespace troupe::anomalies
+
+troupe::module_definition troupe::anomalies_module() {
+  auto module =
+      define_module<anomalies::anomalies_module>("anomalies")
+          .settings(anomalies::anomalies_keys())
+          .alert({"anomaly_critical",
+                  "A metric is far from what is expected",
+                  {{"anomaly", "*"}, {"threshold", "critical"}, {"severity", "critical"}}})
+          .alert(
+              {"anomaly",
+               "A metric behaves unusually",
+               {{"anomaly", "*"}, {"threshold", "medium"}, {"inhibited_by", "anomaly_critical"}}})
+          .keeps({{.name = anomalies::learned_table::name,
+                   .holds = "the labels of watched metrics",
+                   .kept = "30 days after the series has ended",
+                   .key = {"node", "series"},
+                   .columns = {{"series", data_form::text, on_erasure::remove_row}}},
+                  {.name = "watched metrics",
+                   .medium = data_medium::unreachable,
+                   .holds = "the labels that a program gives its own metrics, also in incidents",
+                   .kept = "until the node restarts; a series that goes on is saved again"}})
+          .uses("store")
+          .uses("cluster")
+          .uses("tracing");
+  // `tables` would make the store a need.
+  module.declaration().tables = {anomalies::learned_table::name};
+  module.declaration().migrations = anomalies::learned_table::migrations();
+  module.declaration().uses_store_on_demand = true;
+  return module;
+}

@@ -1,0 +1,45 @@
+#pragma once
+
+#include "actors/detection/pipeline.hpp"
+#include "runtime/modules/detection/cli/detect_request.hpp"
+#include "runtime/modules/detection/input/traffic_input.hpp"
+
+namespace troupe::detection {
+
+/// Reads the inputs of a command into pipelines. It shows progress, stops at a signal, and reports what
+/// could not be used.
+class input_session {
+ public:
+  using packet_sink = decltype(input_options::on_packet);
+
+  /// `request` and `io` must outlive the session.
+  input_session(const detect_request& request, cli::console& io) : request_(request), io_(io) {}
+
+  /// Loads the configuration and the classifier. Call it first.
+  [[nodiscard]] error load();
+  [[nodiscard]] const options& settings() const { return settings_; }
+  [[nodiscard]] const protocol_namer& namer() const { return namer_; }
+
+  /// Returns the names of the inputs, in groups that share a pipeline.
+  [[nodiscard]] std::vector<std::vector<std::string>> recordings() const;
+  /// Returns the format and the sums, or `nullopt` if no input could be used.
+  std::optional<input_report> read(const std::vector<std::string>& names, pipeline& flows,
+                                   const packet_sink& on_packet = {});
+  [[nodiscard]] cli::exit_code outcome() const;
+  [[nodiscard]] bool was_stopped() const { return stop_.stop_requested(); }
+
+ private:
+  [[nodiscard]] result<input_report> read_input(const std::string& name, pipeline& flows,
+                                                const packet_sink& on_packet);
+  void report_losses(const std::string& name, const input_report& report);
+
+  const detect_request& request_;
+  cli::console& io_;
+  options settings_;
+  protocol_namer namer_;
+  std::stop_source stop_;
+  bool has_result_ = false;
+  bool has_failure_ = false;
+};
+
+}  // namespace troupe::detection

@@ -1,0 +1,89 @@
+#include <fmt/core.h>
+
+#include <ostream>
+
+#include <troupe/detection.hpp>
+#include <troupe/support/clean_text.hpp>
+#include <troupe/support/output_file.hpp>
+#include "actors/detection/models/flow_forest.hpp"
+#include "actors/detection/statistics/statistics.hpp"
+#include "runtime/modules/detection/cli/input_session.hpp"
+
+namespace troupe::detection {
+namespace {
+
+struct forest_training {
+  void add(const flow_batch& batch) {
+    for (const measured_flow& flow : batch) {
+      const std::optional<forest_point> point = forest_point_of(flow);
+      if (!point) continue;
+      if (suspected_threats(flow).is_empty()) {
+        sample.add(*point, random);
+      } else {
+        ++suspected_flows;
+      }
+    }
+  }
+
+  rng random;
+  flow_sample sample = {};
+  std::uint64_t suspected_flows = 0;
+};
+
+std::string forest_summary(const flow_forest& forest, std::uint64_t suspected_flows) {
+  std::string text = fmt::format(
+      "Fitted to {} flows, without {} that the statistics suspect.\n"
+      "It suspects a flow above an isolation of {:.3f}. The medians are:\n",
+      forest.sample().flows, suspected_flows, forest.threshold());
+  for (std::size_t axis = 0; axis < forest_features.size(); ++axis) {
+    const float median = std::expm1(forest.median()[axis]);
+    text += fmt::format("  {:21}{}\n", name_of(forest_features[axis]),
+                        median < 0 ? "unknown" : fmt::format("{:.4g}", median));
+  }
+  return text;
+}
+
+error train_forest(const detect_request& request, input_session& session, std::ostream& out) {
+  for (const std::string& input : request.files) {
+    if (std::error_code absent; std::filesystem::equivalent(input, request.output, absent))
+      return {errc::bad_input, "the output is one of the recordings; name another file"};
+  }
+  const auto file = output_file::open(request.output);
+  if (!file) return file.error();
+  forest_training training{rng(request.seed)};
+  for (const std::vector<std::string>& names : session.recordings()) {
+    pipeline flows({.max_tracked = session.settings().of<detection_settings>().max_tracked,
+                    .on_batch = std::bind_front(&forest_training::add, &training)});
+    session.read(names, flows);
+    flows.finish();
+  }
+  if (session.was_stopped() && !request.files.empty())
+    return {errc::bad_input, "stopped; no forest was written"};
+  if (!training.sample.is_full())
+    return {errc::bad_input, fmt::format("a forest needs {} flows that are not suspected, and the "
+                                         "input has {}; record for longer",
+                                         forest_sample_flows, training.sample.flows)};
+  const forest_ptr forest = flow_forest::fit(std::move(training.sample), training.random);
+  (*file)->stream() << forest->bytes();
+  if (error problem = (*file)->commit()) return problem;
+  out << forest_summary(*forest, training.suspected_flows) << "Wrote " << clean_text(request.output)
+      << ".\n";
+  return {};
+}
+
+}  // namespace
+
+cli::exit_code run_train_forest(const detect_request& request, cli::console& io) {
+  input_session session(request, io);
+  if (const error problem = session.load()) {
+    cli::print_error(io, problem.text);
+    return cli::exit_code::usage;
+  }
+  if (const error problem = train_forest(request, session, io.out)) {
+    cli::print_error(io, problem.text);
+    return cli::exit_code::bad_input;
+  }
+  return session.outcome();
+}
+
+}  // namespace troupe::detection

@@ -1,0 +1,261 @@
+#include "runtime/modules/detection/detection_module.hpp"
+
+#include <fmt/core.h>
+#include <prometheus/counter.h>
+#include <troupe/support/clean_text.hpp>
+#include <troupe/support/text.hpp>
+
+#include "actors/detection/baseline/baseline_monitor.hpp"
+#include "runtime/modules/detection/feedback/alert_finding.hpp"
+#include "runtime/modules/detection/feedback/tree_trainer.hpp"
+#include "runtime/modules/detection/input/protocol_names.hpp"
+#include "runtime/modules/detection/streams/topic_stream.hpp"
+#include "runtime/modules/discovery/models.hpp"
+
+namespace troupe::detection {
+
+/// The files of runtime/modules/detection/page by name. CMakeLists.txt generates it.
+std::map<std::string_view, std::string_view> page_files();
+
+namespace {
+
+bool is_configured(const detection_settings& settings) {
+  return settings.enabled || !settings.rules.empty() || !settings.baseline.empty() ||
+         !settings.netflow.empty() || !settings.topic.empty();
+}
+
+silence_list silence_list_of(const detection_settings& settings) {
+  auto out = std::make_shared<std::vector<silence>>();
+  for (const std::string& text : settings.silences) {
+    const result<silence> entry = silence::parse(text);
+    if (!entry) throw std::runtime_error(fmt::format("detection.silences: {}", entry.error().text));
+    out->push_back(*entry);
+  }
+  return out;
+}
+
+std::shared_ptr<const baseline> learn_configured_baseline(const module_parts& parts) {
+  const auto grammar = detail::configured_grammar_model(parts.settings);
+  result<baseline> learned =
+      grammar ? baseline::learn(parts.settings.of<detection_settings>().baseline, **grammar)
+              : grammar.error();
+  if (!learned)
+    throw std::runtime_error(fmt::format("detection.baseline: {}", learned.error().text));
+  for (const std::string& note : learned->notes)
+    parts.log.info("baseline_learned", {{"note", note}});
+  return std::make_shared<const baseline>(*std::move(learned));
+}
+
+prometheus::Counter& incidents_of(metric_registry& metrics, std::string_view kind) {
+  return metrics.counter("troupe_detection_incidents_total", "Incidents that have raised an alert",
+                         {{"kind", std::string(kind)}});
+}
+
+void add_stream_metrics(metric_registry& metrics, const stream_board& board) {
+  const auto value = [&](const std::function<std::uint64_t(stream_counts)>& read) {
+    return [&board, read] { return static_cast<double>(read(board.counts())); };
+  };
+  metrics.observable_counter("troupe_detection_records_total", "Flow records that were evaluated",
+                             value(&stream_counts::records));
+  metrics.observable_counter("troupe_detection_messages_total",
+                             "Messages that were checked against the baseline",
+                             value(&stream_counts::messages));
+  metrics.observable_gauge("troupe_detection_waiting_sets",
+                           "Sets of NetFlow that wait for their template",
+                           value(&stream_counts::waiting_sets));
+  for (std::size_t index = 0; index < stream_loss_names.size(); ++index) {
+    metrics.observable_counter(
+        "troupe_detection_dropped_total", "Input and state that was not used, or not fully",
+        value([index](const stream_counts& all) { return all.losses[index]; }),
+        {{"reason", std::string(stream_loss_names[index])}});
+  }
+  for (const char* name : {"rules", "statistics", "ddos", "malware", "forest"}) {
+    metrics.observable_counter(
+        "troupe_detection_suspicions_total", "Pieces of evidence, before the vote",
+        value([name](stream_counts all) { return all.engines[name].suspicions; }),
+        {{"engine", name}});
+    metrics.observable_counter(
+        "troupe_detection_abstentions_total", "Flows on which an engine abstained",
+        value([name](stream_counts all) { return all.engines[name].abstentions; }),
+        {{"engine", name}});
+  }
+  for (const std::string_view kind : threat_names) incidents_of(metrics, kind);
+}
+
+}  // namespace
+
+// A request that starts the engines must not change the results of discovery, so only the configuration gives
+// the validator rules.
+threats_module::threats_module(const module_context& node)
+    : parts_(node.parts),
+      settings_(node.settings<detection_settings>()),
+      registry_(node.find_if_present<model_registry>()),
+      rollouts_(node.find_if_present<rollouts_handle>()),
+      alerts_(node.find_if_present<alerts_handle>()),
+      learning_(node.find_if_present<learning_handle>()),
+      kafka_(node.find_if_present<kafka::feeds_module>()),
+      silences_(silence_list_of(settings_)),
+      rules_(std::make_shared<live_rules>(
+          is_configured(settings_) ? node.find_if_present<validator_hook>() : nullptr, parts_.log)),
+      forests_(node.find_if_present<durable_store>(), parts_.settings.node.name, parts_.log) {
+  if (!settings_.topic.empty() && kafka_ == nullptr)
+    throw std::runtime_error("detection.topic needs kafka_module() among the modules of the node");
+  streams_.make_options = [this](const std::string& input) {
+    return options_until(stop_.get_token(), settings_.explain, forests_.learner_for(input));
+  };
+  streams_.on_alert = [this](const incident& alert, const std::string& input) {
+    incidents_of(*parts_.node_metrics, name_of(alert.kind)).Increment();
+    parts_.log.warn("threat_detected", {{"kind", std::string(name_of(alert.kind))},
+                                        {"source", alert.source.text()},
+                                        {"target", alert.target.text()},
+                                        {"incident", alert.id},
+                                        {"summary", clean_text(alert.reasons.front().summary)}});
+    raise(alert, input);
+    // The module counts what it drops.
+    if (learning_ != nullptr && learning_->is_enabled())
+      (void)learning_->report(finding_of(alert, input));
+  };
+  streams_.on_growth = std::bind_front(&threats_module::raise, this);
+  streams_.silences = std::bind_front(&threats_module::silences, this);
+  streams_.log = parts_.log;
+  add_tree_trainers(node.find_if_present<retraining_handle>(), parts_.settings,
+                    [this] { return start(); });
+}
+
+std::vector<http_route> threats_module::routes() { return detection_routes(*this); }
+
+void threats_module::add_services(group& services) {
+  services_ = services;
+  if (!is_configured(settings_)) return;
+  if (const error problem = start()) throw std::runtime_error(problem.text);
+  if (parts_.is_simulated) return;
+  if (!settings_.netflow.empty())
+    inputs_.push_back(
+        fmt::format("NetFlow on {}", listener_.emplace(settings_.netflow, streams_).endpoint()));
+  if (!settings_.topic.empty()) {
+    kafka_->add_feed(feed_options_of(settings_), topic_streams(settings_, streams_));
+    inputs_.push_back(fmt::format("the topic {}", settings_.topic));
+  }
+  if (inputs_.empty()) return;
+  services.every(std::chrono::seconds(5), "detection_forests", [this] { forests_.save(); });
+  add_stream_metrics(*parts_.node_metrics, board());
+  parts_.log.info("detection_started", {{"inputs", join(inputs_, ", ")}});
+}
+
+error threats_module::start() {
+  const std::lock_guard hold(start_lock_);
+  if (has_started_ || start_problem_) return start_problem_;
+  try {
+    start_engines();
+    has_started_ = true;
+  } catch (const std::exception& problem) {
+    start_problem_ = {errc::unavailable, problem.what()};
+  }
+  return start_problem_;
+}
+
+void threats_module::start_engines() {
+  if (const error problem = rules_->follow(settings_.rules))
+    throw std::runtime_error(fmt::format("detection.rules: {}", problem.text));
+  if (const auto classifier = detail::configured_classifier_model(parts_.settings)) {
+    streams_.name_protocol = classifier_namer(*classifier);
+  } else {
+    parts_.log.warn("flows_stay_unnamed", {{"reason", classifier.error().text}});
+  }
+  if (!settings_.baseline.empty()) streams_.learned = learn_configured_baseline(parts_);
+  engines_.emplace(services_.value(), parts_.settings,
+                   std::bind_front(&live_rules::current, rules_), registry_, rollouts_);
+  if (!settings_.rules.empty())
+    services_->every(std::chrono::seconds(1), "detection_rule_file",
+                     std::bind_front(&live_rules::refresh, rules_));
+}
+
+pipeline_options threats_module::options_until(const std::stop_token& stop, bool explains,
+                                               forest_learner learner) {
+  return {.engines = engines_->engines(stop, explains, std::move(learner)),
+          .silences = *silences(),
+          .max_tracked = settings_.max_tracked};
+}
+
+silence_list threats_module::silences() const {
+  const std::lock_guard hold(silences_lock_);
+  return silences_;
+}
+
+void threats_module::reload(const options& settings) {
+  {
+    const std::lock_guard hold(silences_lock_);
+    silences_ = silence_list_of(settings.of<detection_settings>());
+  }
+  if (!has_started_) return;
+  if (const error problem = rules_->follow(settings_.rules)) throw std::runtime_error(problem.text);
+}
+
+void threats_module::raise(const incident& alert, const std::string& input) const {
+  if (alerts_ == nullptr) return;
+  constexpr std::array levels{event_level::low, event_level::medium, event_level::high,
+                              event_level::critical};
+  const error problem = alerts_->raise(
+      {.name = "threat",
+       .level = levels.at(static_cast<std::size_t>(alert.level)),
+       .labels = {{"kind", std::string(name_of(alert.kind))},
+                  {"host", (alert.kind == threat::flood ? alert.target : alert.source).text()}},
+       .detail =
+           fmt::format("{:.250} (incident {} in {}; to silence it, add '{}' to detection.silences)",
+                       clean_text(alert.reasons.front().summary), alert.id, input, alert.silence)});
+  // The rule has an alert of its own for more events than it can hold.
+  if (problem) parts_.log.debug("threat_not_raised", {{"reason", problem.text}});
+}
+
+std::vector<std::string> threats_module::problems() const {
+  if (!has_started_) return {};
+  std::vector<std::string> out = forests_.problems();
+  if (const error problem = rules_->problem())
+    out.push_back(fmt::format("the earlier rules hold: {}", problem.text));
+  for (const auto& [name, problem] : engines_->problems())
+    out.push_back(fmt::format("{}: {}", name, problem));
+  return out;
+}
+
+std::vector<component_health> threats_module::health_report() const {
+  if (!has_started_) return {};
+  const std::string reason = clean_text(join(problems(), "; "));
+  return {{"detection", reason.empty() ? health::healthy : health::degraded, reason}};
+}
+
+void threats_module::prepare_stop(time_point /*until*/) {
+  stop_.request_stop();
+  listener_.reset();
+}
+
+}  // namespace troupe::detection
+
+troupe::module_definition troupe::detection_module() {
+  auto module =
+      define_module<detection::threats_module>("detection")
+          .settings(detection::detection_keys())
+          .keeps({{.name = detection::own_forests::table}})
+          .keeps(detection::host_data_declarations())
+          .uses("store")
+          .uses("rollouts")
+          .uses("models")
+          .uses("discovery")
+          .uses("alerts")
+          .uses("kafka")
+          .uses("learning")
+          .uses("retraining")
+          .tab({"threats", "Threats", detection::page_files()})
+          .alert({"threat_critical",
+                  "A critical threat was detected",
+                  {{"event", "threat"}, {"threshold", "critical"}, {"severity", "critical"}}})
+          .alert({"threat",
+                  "A threat was detected",
+                  {{"event", "threat"},
+                   {"threshold", "medium"},
+                   {"inhibited_by", "threat_critical"}}});
+  // `tables` would make the store a need.
+  module.declaration().tables = {detection::own_forests::table};
+  module.declaration().migrations = detection::own_forests::migrations();
+  module.declaration().uses_store_on_demand = true;
+  return module;
+}

@@ -1,0 +1,82 @@
+#pragma once
+
+#include <troupe/alerts.hpp>
+#include <troupe/learning.hpp>
+
+#include <atomic>
+
+#include "runtime/modules/detection/engine_services.hpp"
+#include "runtime/modules/detection/host_data.hpp"
+#include "runtime/modules/detection/live_rules.hpp"
+#include "runtime/modules/detection/own_forests.hpp"
+#include "runtime/modules/detection/streams/netflow_listener.hpp"
+#include "runtime/modules/kafka/kafka_module.hpp"
+
+namespace troupe::detection {
+
+/// Joins inputs, engines and alerts in a node. Until it is configured or asked, it has only its routes.
+class threats_module final : public node_module, public personal_data_holder {
+ public:
+  explicit threats_module(const module_context& node);
+
+  [[nodiscard]] std::vector<http_route> routes() override;
+  void add_services(group& services) override;
+  void reload(const options& settings) override;
+  [[nodiscard]] std::vector<component_health> health_report() const override;
+  void prepare_stop(time_point until) override;
+  void save(bool /*was_ready*/) override { forests_.save(); }
+  void release() override { services_.reset(); }
+
+  [[nodiscard]] result<std::vector<personal_record>> export_data(
+      const data_subject& subject) override {
+    return export_host_data(streams_, subject);
+  }
+  [[nodiscard]] error erase_data(const data_subject& subject) override {
+    return erase_host_data(streams_, subject);
+  }
+
+  /// Starts the engines unless they run. Blocks. The next two functions need it.
+  [[nodiscard]] error start();
+  [[nodiscard]] pipeline_options options_until(const std::stop_token& stop, bool explains,
+                                               forest_learner learner = forest_learner());
+  [[nodiscard]] const stream_parts& streams() const { return streams_; }
+
+  [[nodiscard]] const own_forests& forests() const { return forests_; }
+  [[nodiscard]] learning_handle* learning() const { return learning_; }
+  [[nodiscard]] const stream_board& board() const { return *streams_.board; }
+  [[nodiscard]] const std::vector<std::string>& inputs() const { return inputs_; }
+  [[nodiscard]] std::vector<std::string> problems() const;
+
+ private:
+  void start_engines();
+  void raise(const incident& alert, const std::string& input) const;
+  [[nodiscard]] silence_list silences() const;
+
+  module_parts parts_;
+  const detection_settings settings_;
+  // Each is null without its module.
+  model_registry* registry_;
+  rollouts_handle* rollouts_;
+  alerts_handle* alerts_;
+  learning_handle* learning_;
+  kafka::feeds_module* kafka_;
+
+  std::optional<group> services_;
+  std::mutex start_lock_;
+  error start_problem_;
+  std::atomic<bool> has_started_ = false;
+  std::stop_source stop_;
+  mutable std::mutex silences_lock_;
+  silence_list silences_;
+  std::shared_ptr<live_rules> rules_;
+  own_forests forests_;
+  std::optional<engine_services> engines_;
+  stream_parts streams_;
+  std::vector<std::string> inputs_;
+  std::optional<netflow_listener> listener_;
+};
+
+[[nodiscard]] std::vector<config_key> detection_keys();
+[[nodiscard]] std::vector<http_route> detection_routes(threats_module& module);
+
+}  // namespace troupe::detection

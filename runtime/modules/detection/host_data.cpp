@@ -1,0 +1,89 @@
+#include "runtime/modules/detection/host_data.hpp"
+
+#include <fmt/core.h>
+#include <troupe/support/text.hpp>
+
+#include "runtime/modules/detection/input/incident_json.hpp"
+#include "runtime/modules/detection/streams/flow_stream.hpp"
+
+namespace troupe::detection {
+namespace {
+
+constexpr const char* kept_incidents = "incidents of detection";
+constexpr const char* kept_pasts = "past of hosts";
+
+host_filter hosts_of(const data_subject& subject) {
+  if (subject.address_bytes().empty()) return {.is_everyone = subject.is_everyone()};
+  return {.host = address::from_bytes(as_bytes(subject.address_bytes()))};
+}
+
+// The first example has the incident's own source and target.
+bool involves(const incident& alert, const host_filter& hosts) {
+  return std::ranges::any_of(alert.examples, [&](const example_flow& flow) {
+    return hosts.has_either(flow.key.source, flow.key.target);
+  });
+}
+
+std::string past_text(const std::string& input, const std::vector<measurement>& past) {
+  const auto text_of_count = [](const measurement& each) {
+    return fmt::format("{} {}", each.name, each.value);
+  };
+  return fmt::format("{}: {}", input, join(past, ", ", text_of_count));
+}
+
+}  // namespace
+
+std::vector<data_declaration> host_data_declarations() {
+  return {{.name = kept_incidents,
+           .medium = data_medium::memory,
+           .holds = "addresses, ports and times of suspected flows",
+           .kept = "while they are open or among the latest 1,000"},
+          {.name = kept_pasts,
+           .medium = data_medium::memory,
+           .holds = "counts of flows, by hashes of addresses",
+           .kept = "until newer hosts fill detection.max_tracked"},
+          {.name = "inputs and topics of detection",
+           .medium = data_medium::unreachable,
+           .holds = "addresses in flow records, alerts, dead letters and detection.baseline",
+           .kept = "by the operators of the brokers and of that file"}};
+}
+
+result<std::vector<personal_record>> export_host_data(const stream_parts& streams,
+                                                      const data_subject& subject) {
+  const host_filter hosts = hosts_of(subject);
+  std::vector<personal_record> out;
+  std::set<std::string> exported;
+  const auto is_named = [&](const evidence& reason) { return subject.occurs_in(reason.summary); };
+  const auto add = [&](const incident& alert, const std::string& input) {
+    if ((involves(alert, hosts) || std::ranges::any_of(alert.reasons, is_named)) &&
+        exported.insert(input + alert.id).second)
+      out.push_back({kept_incidents, to_json_line(alert, input)});
+  };
+  const auto add_stream = [&](const std::string& input, const pipeline& flows) {
+    for (const incident& alert : flows.open_incidents()) add(alert, input);
+    if (!hosts.host) return;
+    const std::vector<measurement> past = flows.describe(*hosts.host);
+    if (!past.empty()) out.push_back({kept_pasts, past_text(input, past)});
+  };
+  const error problem = streams.running->for_each([&](flow_stream& stream) {
+    return stream.inspect(std::bind_front(add_stream, stream.input()));
+  });
+  if (problem) return problem;
+  for (const listed_incident& entry : streams.board->incidents()) add(entry.content, entry.input);
+  return out;
+}
+
+error erase_host_data(const stream_parts& streams, const data_subject& subject) {
+  const host_filter hosts = hosts_of(subject);
+  const auto removes = [&](incident& alert) {
+    for (evidence& reason : alert.reasons) reason.summary = subject.redact(reason.summary);
+    return involves(alert, hosts);
+  };
+  const erasure request{hosts, removes};
+  error problem =
+      streams.running->for_each([&](flow_stream& stream) { return stream.forget(request); });
+  streams.board->forget(request);
+  return problem;
+}
+
+}  // namespace troupe::detection

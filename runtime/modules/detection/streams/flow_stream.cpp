@@ -1,0 +1,205 @@
+#include "runtime/modules/detection/streams/flow_stream.hpp"
+
+#include <fmt/core.h>
+#include <troupe/support/mix.hpp>
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+#include <bit>
+
+#include "actors/detection/records/flow_log.hpp"
+#include "actors/discovery/ingest/capture_file.hpp"
+
+namespace troupe::detection {
+namespace {
+
+constexpr std::size_t fingerprint_buckets = 1U << 15U;
+constexpr std::size_t bucket_fingerprints = 8;
+constexpr std::uint64_t max_unpacked_record_bytes = 64U << 20U;
+// After this long without input, a flow no longer waits for its other direction.
+constexpr duration quiet_time = std::chrono::seconds(5);
+
+std::uint64_t fingerprint_of(const flow_record& flow) {
+  const std::hash<std::string_view> hash;
+  const flow_key& key = flow.key;
+  std::uint64_t out = 0;
+  for (const std::uint64_t part : std::initializer_list<std::uint64_t>{
+           hash(as_text(key.source.bytes)), hash(as_text(key.target.bytes)), key.source_port,
+           key.target_port, key.transport, static_cast<std::uint64_t>(flow.start.count()),
+           static_cast<std::uint64_t>(flow.end.count()),
+           std::bit_cast<std::uint32_t>(flow.sent.bytes), hash(flow.sent.opening),
+           hash(flow.received.opening), flow.dns ? hash(flow.dns->name) + flow.dns->type : 0})
+    out = mix(out ^ part);
+  return out;
+}
+
+bool has_packets(std::string_view value) {
+  constexpr std::array capture_heads{"\xd4\xc3\xb2\xa1", "\xa1\xb2\xc3\xd4", "\x4d\x3c\xb2\xa1",
+                                     "\xa1\xb2\x3c\x4d", "\n\r\r\n"};
+  return std::ranges::any_of(capture_heads,
+                             [&](const char* head) { return value.starts_with(head); }) ||
+         (value.starts_with('{') && flow_log::sniff(value).empty() &&
+          value.find("\"hex\"") != std::string_view::npos);
+}
+
+}  // namespace
+
+flow_stream::flow_stream(stream_parts parts, std::string input,
+                         std::function<void(traffic_time)> on_flow)
+    : parts_(std::move(parts)),
+      input_(std::move(input)),
+      on_flow_(std::move(on_flow)),
+      pipeline_(own_options()),
+      netflow_(std::bind_front(&flow_stream::add, this)),
+      recent_flows_(fingerprint_buckets * bucket_fingerprints) {
+  if (parts_.learned)
+    monitor_.emplace(*parts_.learned, std::bind_front(&pipeline::add_evidence, &pipeline_));
+  parts_.running->add(*this);
+}
+
+flow_stream::~flow_stream() {
+  {
+    const std::lock_guard hold(lock_);
+    report(false);
+  }
+  parts_.running->remove(*this);
+}
+
+// ThreadSanitizer of GCC 12 knows only the timed lock by the system's clock.
+error flow_stream::inspect(const std::function<void(const pipeline&)>& look) {
+  const std::unique_lock hold(lock_, std::chrono::system_clock::now() + std::chrono::seconds(3));
+  if (!hold) return {errc::unavailable, fmt::format("the input {} is busy; try again", input_)};
+  look(pipeline_);
+  return {};
+}
+
+error flow_stream::forget(const erasure& request) {
+  return inspect([&](const pipeline&) {
+    pipeline_.forget(request);
+    counts_.last_problem = reported_.last_problem = "";
+    if (monitor_) monitor_->forget(request.hosts);
+  });
+}
+
+pipeline_options flow_stream::own_options() {
+  pipeline_options out = parts_.make_options(input_);
+  out.on_opened = [this](const incident& opened) {
+    opened_.push_back(opened);
+    parts_.board->open({opened, input_});
+  };
+  out.on_closed = [this](const incident& closed) { parts_.board->update(closed, input_, false); };
+  return out;
+}
+
+// A producer that sends a record twice must not double the counts of a window.
+void flow_stream::add(flow_record&& flow) {
+  const std::uint64_t fingerprint = fingerprint_of(flow);
+  const auto bucket =
+      std::span(recent_flows_)
+          .subspan(fingerprint % fingerprint_buckets * bucket_fingerprints, bucket_fingerprints);
+  if (std::ranges::count(bucket, fingerprint) > 0) {
+    ++counts_[stream_loss::repeated];
+    return;
+  }
+  std::shift_right(bucket.begin(), bucket.end(), 1);
+  bucket.front() = fingerprint;
+  if (on_flow_) on_flow_(flow.end);
+  pipeline_.add(std::move(flow));
+}
+
+error flow_stream::counted(error problem) {
+  quiet_since_.reset();
+  if (!problem) return {};
+  ++counts_[stream_loss::unreadable];
+  counts_.last_problem = fmt::format("{}: {}", input_, problem.text);
+  return problem;
+}
+
+error flow_stream::read_netflow(byte_view message, const std::string& exporter) {
+  const std::lock_guard hold(lock_);
+  return counted(netflow_.read(message, exporter));
+}
+
+error flow_stream::read_any(std::string_view value, const std::string& exporter) {
+  if (netflow_reader::has_version(as_bytes(value))) return read_netflow(as_bytes(value), exporter);
+  const std::lock_guard hold(lock_);
+  return counted(has_packets(value) ? read_packets(as_bytes(value)) : read_lines(value));
+}
+
+// A header holds only within its value, because the next owner of the partition would not see it.
+error flow_stream::read_lines(std::string_view text) {
+  flow_log log;
+  error first_problem;
+  for (std::size_t number = 1; !text.empty(); ++number) {
+    const std::string_view line = text.substr(0, text.find('\n'));
+    text.remove_prefix(std::min(text.size(), line.size() + 1));
+    const auto kind = log.read_line(line, [this](flow_record&& flow) { add(std::move(flow)); });
+    if (kind && *kind == flow_log::line_kind::other_event) ++counts_[stream_loss::other_event];
+    if (!kind && !first_problem)
+      first_problem = {errc::bad_input, fmt::format("line {}: {}", number, kind.error().text)};
+  }
+  return first_problem;
+}
+
+error flow_stream::read_packets(byte_view bytes) {
+  if (!monitor_ && bytes.front() == '{')
+    return {errc::bad_input,
+            "a message without addresses can only be checked with detection.baseline"};
+  const auto on_packet = [this](const ingest::raw_packet& packet) {
+    if (on_flow_) on_flow_(packet.time);
+    if (monitor_) monitor_->add(packet);
+  };
+  const result<input_report> report = read_traffic(
+      bytes, "the record",
+      {.on_record = std::bind_front(&flow_stream::add, this),
+       .on_packet = on_packet,
+       .name_protocol =
+           parts_.name_protocol ? protocol_namer(std::ref(parts_.name_protocol)) : protocol_namer(),
+       .limit_bytes = max_unpacked_record_bytes});
+  if (!report) return report.error();
+  for (const unused_input& each : report->unused)
+    counts_[stream_loss::other_event] += each.messages;
+  return report->problem.empty() ? error{} : error{errc::bad_input, report->problem};
+}
+
+std::vector<incident> flow_stream::evaluate(time_point now, bool is_last) {
+  const std::lock_guard hold(lock_);
+  if (!quiet_since_) quiet_since_ = now;
+  if (is_last || now - *quiet_since_ >= quiet_time) netflow_.flush();
+  if (parts_.silences && parts_.silences() != silences_) {
+    silences_ = parts_.silences();
+    pipeline_.set_silences(*silences_);
+  }
+  pipeline_.flush();
+  if (now - last_report_ >= std::chrono::seconds(1)) {
+    last_report_ = now;
+    report(true);
+  }
+  return std::exchange(opened_, {});
+}
+
+void flow_stream::alert(const incident& opened) const {
+  parts_.board->mark_alerted(opened, input_);
+  if (parts_.on_alert) parts_.on_alert(opened, input_);
+}
+
+void flow_stream::report(bool is_open) {
+  for (const incident& each : pipeline_.open_incidents()) {
+    if (parts_.board->update(each, input_, is_open) && parts_.on_growth)
+      parts_.on_growth(each, input_);
+  }
+  const pipeline_counts measured = pipeline_.counts();
+  const netflow_losses& lost = netflow_.losses();
+  stream_counts now = counts_;
+  now.records = measured.records;
+  now.messages = monitor_ ? monitor_->counts().messages : 0;
+  now.engines = measured.engines;
+  now[stream_loss::late] = measured.late_records;
+  now[stream_loss::evicted] = measured.evicted + lost.evicted_templates;
+  now[stream_loss::unreadable] += lost.unusable_records;
+  now[stream_loss::no_template] = lost.sets_without_template;
+  (is_open ? now.waiting_sets : now[stream_loss::no_template]) += netflow_.waiting_sets();
+  parts_.board->add_counts(std::exchange(reported_, now), now);
+}
+
+}  // namespace troupe::detection

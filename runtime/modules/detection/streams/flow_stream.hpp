@@ -1,0 +1,60 @@
+#pragma once
+
+#include "actors/detection/baseline/baseline_monitor.hpp"
+#include "actors/detection/records/netflow_reader.hpp"
+#include "runtime/modules/detection/streams/stream_parts.hpp"
+
+namespace troupe::detection {
+
+/// The readers and the pipeline of one input without an end. For one thread.
+class flow_stream {
+ public:
+  /// `on_flow` sees the end of each flow and the time of each message. It may be empty.
+  flow_stream(stream_parts parts, std::string input,
+              std::function<void(traffic_time)> on_flow = {});
+  flow_stream(const flow_stream&) = delete;
+  flow_stream& operator=(const flow_stream&) = delete;
+  ~flow_stream();
+
+  // An error is counted as well. The readable parts of such a value are used.
+  [[nodiscard]] error read_netflow(byte_view message, const std::string& exporter);
+  /// NetFlow, lines of a flow log, messages as JSONL, or a capture.
+  [[nodiscard]] error read_any(std::string_view value, const std::string& exporter);
+  void set_overruns(std::uint64_t datagrams) { counts_[stream_loss::overrun] = datagrams; }
+
+  /// Returns the incidents that have opened since the last call. Call it at least once a second.
+  [[nodiscard]] std::vector<incident> evaluate(time_point now, bool is_last = false);
+  /// Passes one of them on to `on_alert`.
+  void alert(const incident& opened) const;
+  [[nodiscard]] const std::string& input() const noexcept { return input_; }
+
+  // Any thread may call these two. They return `unavailable` if the stream stays busy for 3 s.
+  [[nodiscard]] error inspect(const std::function<void(const pipeline&)>& look);
+  [[nodiscard]] error forget(const erasure& request);
+
+ private:
+  [[nodiscard]] pipeline_options own_options();
+  void add(flow_record&& flow);
+  [[nodiscard]] error read_lines(std::string_view text);
+  [[nodiscard]] error read_packets(byte_view bytes);
+  error counted(error problem);
+  void report(bool is_open);
+
+  std::timed_mutex lock_;  // for the pipeline and the monitor
+  stream_parts parts_;
+  std::string input_;
+  std::function<void(traffic_time)> on_flow_;
+  pipeline pipeline_;
+  netflow_reader netflow_;
+  std::optional<baseline_monitor> monitor_;
+  silence_list silences_;
+  std::vector<std::uint64_t>
+      recent_flows_;  // a table of fingerprints, in which a newer one replaces an older
+  std::vector<incident> opened_;
+  stream_counts counts_;
+  stream_counts reported_;
+  time_point last_report_;
+  std::optional<time_point> quiet_since_;
+};
+
+}  // namespace troupe::detection

@@ -1,0 +1,35 @@
+#pragma once
+
+#include <troupe/log.hpp>
+
+#include "runtime/modules/detection/input/traffic_input.hpp"
+#include "runtime/modules/detection/streams/stream_board.hpp"
+#include "runtime/modules/detection/streams/stream_list.hpp"
+
+namespace troupe::detection {
+
+struct baseline;
+
+/// The name of a listener's input. A partition is "TOPIC/NUMBER".
+inline constexpr const char* netflow_input = "netflow";
+
+using silence_list = std::shared_ptr<const std::vector<silence>>;
+using alert_sink = std::function<void(const incident&, const std::string& input)>;
+
+/// What streams are made of. Each partition of a topic and each listener is a stream, and they call these
+/// functions on their own threads. All but the first may be empty.
+struct stream_parts {
+  /// Is called for each stream. `on_opened` and `on_closed` of its result are replaced.
+  std::function<pipeline_options(const std::string& input)> make_options = {};
+  /// Is called once for each incident; with Kafka, when the brokers have its alert.
+  alert_sink on_alert = {};
+  alert_sink on_growth = {};  // at most once a second, while that incident goes on
+  std::function<silence_list()> silences = {};  // if they can change
+  protocol_namer name_protocol = {};            // Each stream has a copy.
+  std::shared_ptr<const baseline> learned = {};
+  std::shared_ptr<stream_board> board = std::make_shared<stream_board>();
+  std::shared_ptr<stream_list> running = std::make_shared<stream_list>();
+  logger log = {};
+};
+
+}  // namespace troupe::detection

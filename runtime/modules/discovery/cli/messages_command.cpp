@@ -1,0 +1,74 @@
+// `troupe messages` shows what the other commands read from an input.
+#include <troupe/discovery/capture.hpp>
+#include <troupe/support/clean_text.hpp>
+#include <troupe/support/hex.hpp>
+
+#include <CLI/CLI.hpp>
+#include <nlohmann/json.hpp>
+
+#include "runtime/modules/discovery/cli/commands.hpp"
+#include "runtime/modules/discovery/cli/report/formatting.hpp"
+
+namespace troupe::cli {
+namespace {
+
+exit_code print_messages(const std::string& path, const log_options& log, console& io) {
+  std::stop_source stop;
+  const auto poll = [&](std::uint64_t, std::uint64_t) {
+    if (io.poll_signal()) stop.request_stop();
+  };
+  const auto input = read_capture(path, {.log = log}, poll, stop.get_token());
+  if (!input) {
+    print_error(io, input.error().text);
+    return exit_code::bad_input;
+  }
+  for (const auto& group : input->groups) {
+    for (const auto& message : group->messages) {
+      const auto time =
+          std::chrono::round<std::chrono::microseconds>(group->start_time + message.since_start);
+      nlohmann::ordered_json line{{"group", clean_text(group->name)},
+                                  {"source", message.source},
+                                  {"flow", message.flow},
+                                  {"t", std::chrono::duration<double>(time).count()},
+                                  {"direction", to_string(message.dir)},
+                                  {"hex", to_hex(group->payload(message))}};
+      const std::string& address = group->flows[message.flow].server;
+      if (group->l4 == transport::none && !address.empty()) line["address"] = clean_text(address);
+      io.out << line << '\n';
+    }
+    for (const auto& unused : group->unused)
+      print_error(io, group->name + ": not used: " + unused_text(unused));
+  }
+  const auto& report = input->report;
+  print_error(io, "read as: " + report.read_as);
+  for (const auto& note : report.notes) print_error(io, note);
+  for (const auto& unused : report.rejected) print_error(io, "not used: " + unused_text(unused));
+  if (!report.problem.empty()) print_error(io, report.problem);
+  return report.rejected.empty() && report.problem.empty() && report.warnings.empty()
+             ? exit_code::done
+             : exit_code::some_rejected;
+}
+
+}  // namespace
+
+void add_messages_command(CLI::App& program, chosen_command& chosen) {
+  auto path = std::make_shared<std::string>();
+  auto log = std::make_shared<log_options>();
+  auto& command =
+      *program.add_subcommand("messages", "Print the messages of a capture or a log as JSONL");
+  command.footer(
+      "Examples:\n"
+      "  troupe messages serial.log | head\n"
+      "  troupe messages btsnoop_hci.log | grep 'ATT 0x' | troupe discover -\n\n"
+      "\"source\" is the number of the packet or the line. The output can be read again, as one "
+      "group.");
+  command.add_option("file", *path, "See `troupe help inputs`; - is the standard input")
+      ->required()
+      ->type_name("FILE");
+  add_log_options(command, *log);
+  command.callback([path, log, &chosen] {
+    chosen = [path, log](console& io) { return print_messages(*path, *log, io); };
+  });
+}
+
+}  // namespace troupe::cli

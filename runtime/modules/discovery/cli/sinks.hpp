@@ -1,0 +1,33 @@
+#pragma once
+
+#include <troupe/discovery/exports.hpp>
+
+#include <memory>
+
+#include "runtime/cli/style.hpp"
+#include "runtime/modules/discovery/cli/output.hpp"
+#include "runtime/modules/discovery/cli/session.hpp"
+
+namespace troupe::cli {
+
+// For `troupe discover`:
+
+/// Writes a report as text. An input with several groups ends with a table of them.
+[[nodiscard]] std::unique_ptr<result_sink> text_sink(output output, style style);
+/// Writes a DiscoverResponse as Protobuf JSON for each input. `as_list` makes one JSON list of
+/// them, for several inputs in one output.
+[[nodiscard]] std::unique_ptr<result_sink> json_sink(output output, bool as_list);
+/// Writes the input of tools/score_discovery.py: one JSON object for each group. Several objects in
+/// one output form a list.
+[[nodiscard]] std::unique_ptr<result_sink> score_sink(output output, bool as_list);
+/// Writes a .ksy, .lua, .py, .grammar or .dot file for each group that has a format.
+[[nodiscard]] std::unique_ptr<result_sink> export_sink(output output, export_target kind);
+
+// For `troupe classify`:
+
+/// Writes a table of flows for each input.
+[[nodiscard]] std::unique_ptr<result_sink> flow_table_sink(output output, style style);
+/// Writes one JSON object for each flow, each on its own line.
+[[nodiscard]] std::unique_ptr<result_sink> flow_lines_sink(output output);
+
+}  // namespace troupe::cli

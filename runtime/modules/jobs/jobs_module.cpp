@@ -1,0 +1,164 @@
+#include "runtime/modules/jobs/jobs_module.hpp"
+
+#include <troupe/personal_data.hpp>
+#include <troupe/support/clean_text.hpp>
+#include <troupe/support/text.hpp>
+
+#include <set>
+
+#include "runtime/modules/jobs/job_routes.hpp"
+#include "runtime/modules/jobs/scheduler.hpp"
+#include "runtime/node/node_context.hpp"
+#include "runtime/service/supervised_group.hpp"
+
+template troupe::jobs_handle& troupe::detail::find_module(const module_list&);
+
+namespace troupe::jobs {
+namespace {
+
+error spot_check_store(const durable_store& store, const job_run& run) {
+  const auto turn =
+      static_cast<std::uint64_t>(run.scheduled_ms() / whole_ms(std::chrono::hours(1)));
+  const result<std::vector<std::string>> problems = store.spot_check(turn);
+  if (!problems) return problems.error();
+  return problems->empty() ? error{} : error{errc::internal, join(*problems, "; ")};
+}
+
+/// Gives the scheduler its threads. They share it, since a task that hangs outlives the node.
+class scheduling_module final : public node_module, public jobs_handle {
+ public:
+  explicit scheduling_module(const module_context& node)
+      : node_(node),
+        jobs_(std::make_shared<scheduler>(
+            job_surroundings{.store = node.find<durable_store>(),
+                             .node = name_,
+                             .settings = node.settings<job_settings>(),
+                             .metrics = node.parts.node_metrics,
+                             .log = node.parts.log,
+                             .now = [clock = node.actors.clock()] { return clock->now(); }})) {
+    if (const auto times = calendar::parse("@daily", node.settings<job_settings>().time_zone);
+        !times)
+      throw std::runtime_error(concat({"jobs.time_zone: ", times.error().text}));
+    const durable_store& store = node.find<durable_store>();
+    jobs_->schedule("41 * * * *", "store-check",
+                    [store](const job_run& run) { return spot_check_store(store, run); },
+                    {.description = "Spot checks of the store's integrity",
+                     .is_needed = [store] { return store.exists(); }});
+  }
+
+  void schedule(const std::string& calendar_text, const std::string& name, const job_task& task,
+                const job_options& options) override {
+    jobs_->schedule(calendar_text, name, task, options);
+  }
+  [[nodiscard]] result<std::vector<job_status>> list() const override { return jobs_->list(); }
+  [[nodiscard]] result<std::vector<job_attempt>> history(const std::string& name) const override {
+    return jobs_->history(name);
+  }
+  [[nodiscard]] result<job_attempt> run(const std::string& name) override {
+    return jobs_->run(name);
+  }
+
+  // The runners take turns within each second.
+  void add_services(group& services) override {
+    const auto& cluster = services.implementation()->environment().observer->view;
+    *name_ = clean_text(cluster ? cluster().self : node_.parts.settings.node.name);
+    constexpr duration period = std::chrono::seconds(1);
+    const int threads = node_.settings<job_settings>().threads;
+    const auto run_due = [jobs = jobs_, has_started = node_.runtime->has_started] {
+      if (!jobs->is_stopping() && has_started()) jobs->run_due();
+    };
+    for (int number = 1; number <= threads; ++number) {
+      services.every(period, concat({"job-runner-", std::to_string(number)}), run_due,
+                     {.first_after = period * (2 * number - 1) / (2 * threads)});
+    }
+    services.every(period, "job-leases", [jobs = jobs_] { jobs->maintain(); });
+  }
+
+  [[nodiscard]] std::vector<http_route> routes() override { return job_routes(*jobs_); }
+  void reload(const options& settings) override { jobs_->reload(settings.of<job_settings>()); }
+  void prepare_stop(time_point /*until*/) override { jobs_->stop(); }
+
+ private:
+  const module_context node_;
+  const std::shared_ptr<std::string> name_ = std::make_shared<std::string>();
+  const std::shared_ptr<scheduler> jobs_;
+};
+
+std::vector<config_key> job_keys() {
+  using namespace keys;
+  return {
+      flag("jobs.enabled", &job_settings::enabled, "whether this node starts jobs that are due"),
+      text("jobs.time_zone", &job_settings::time_zone, "of calendars that name none"),
+      text("jobs.paused", &job_settings::paused, "jobs that this node does not start").reloadable(),
+      number("jobs.threads", &job_settings::threads, 1, 32, "jobs that run at a time on this node"),
+      time("jobs.lease_time", &job_settings::lease_time, 3 * second, hour,
+           "after this time without a sign of its node, an attempt counts as lost"),
+      number("jobs.history", &job_settings::history, 10, 1000,
+             "attempts that are kept for each job")};
+}
+
+std::set<std::string> names_for_jobs(const std::vector<const module_declaration*>& modules) {
+  std::set<std::string> names{"jobs"};
+  for (const module_declaration* module : modules) {
+    if (std::ranges::count(module->needs, "jobs") + std::ranges::count(module->uses, "jobs") > 0)
+      names.insert(module->name);
+  }
+  for (std::size_t known = 0; std::exchange(known, names.size()) != names.size();) {
+    for (const module_declaration* module : modules) {
+      if (!names.contains(module->name)) continue;
+      names.insert(module->needs.begin(), module->needs.end());
+      names.insert(module->uses.begin(), module->uses.end());
+    }
+  }
+  return names;
+}
+
+}  // namespace
+
+std::vector<module_definition> modules_for_jobs(std::vector<module_definition> modules) {
+  const std::set<std::string> names = names_for_jobs(declarations_of(modules));
+  for (module_definition& module : modules) {
+    if (!module.declaration || names.contains(module.declaration->name)) continue;
+    auto declaration = std::make_shared<module_declaration>(*module.declaration);
+    declaration->interceptors.clear();
+    std::erase_if(declaration->data, [](const auto& data) { return data->holder != nullptr; });
+    declaration->extend_system = {};
+    module.declaration = std::move(declaration);
+    module.make = [](const module_context&) { return std::make_unique<node_module>(); };
+  }
+  return modules;
+}
+
+void ask_jobs_to_stop(jobs_handle& module) { dynamic_cast<node_module&>(module).prepare_stop({}); }
+
+}  // namespace troupe::jobs
+
+troupe::module_definition troupe::jobs_module() {
+  auto module =
+      define_module<jobs::scheduling_module>("jobs")
+          .settings(jobs::job_keys())
+          .uses("cluster")
+          .tables({"job_states", "job_history"}, jobs::job_migrations())
+          .keeps({{.name = "job_states"},
+                  {.name = "job_history",
+                   .holds = "what the notes and errors of jobs name",
+                   .kept = "the latest attempts of each job, see jobs.history",
+                   .key = {"name", "number"},
+                   .columns = {{"detail"}}}})
+          .alert({"job_failing",
+                  "A job has failed with all its retries; see `jobs history`",
+                  {{"metric", "troupe_job_failed_runs"},
+                   {"by", "name"},
+                   {"threshold", "0"},
+                   {"severity", "error"}}})
+          .alert({"job_overdue",
+                  "A job cannot start: the store is down, a task hangs, or jobs.threads is too low",
+                  {{"metric", "troupe_job_overdue_seconds"}, {"by", "name"}, {"threshold", "900"}}})
+          .alert({"store_check_failed",
+                  "A check of the store's integrity has failed; run `store check`",
+                  {{"metric", R"(troupe_job_failed_runs{name="store-check"})"},
+                   {"threshold", "0"},
+                   {"severity", "critical"}}});
+  module.declaration().uses_store_on_demand = true;
+  return module;
+}

@@ -1,0 +1,194 @@
+#include "runtime/modules/kafka/client.hpp"
+
+#include <fmt/core.h>
+#include <troupe/support/clean_text.hpp>
+
+#include <algorithm>
+#include <array>
+#include <fstream>
+
+namespace troupe::kafka {
+namespace {
+
+void check_property(std::string_view name) {
+  constexpr std::array secrets{"password", "secret", "key.pem", "jaas.config"};
+  constexpr std::array fixed{"acks",       "auto.commit.enable", "enable.auto.commit",
+                             "group.id",   "auto.offset.store",  "partition.eof",
+                             "only.error", "transactional.id"};
+  const auto is_meant = [&](const char* ending) { return name.ends_with(ending); };
+  if (std::ranges::any_of(secrets, is_meant)) {
+    throw std::invalid_argument(fmt::format(
+        "kafka.properties.{}: settings are logged; use kafka.password_file or kafka.key_file",
+        name));
+  }
+  if (std::ranges::any_of(fixed, is_meant)) {
+    throw std::invalid_argument(
+        fmt::format("kafka.properties.{}: remove it, since the feed depends on its value", name));
+  }
+}
+
+std::string read_password(const std::string& path) {
+  std::array<char, 4097> line{};
+  std::ifstream file(path);
+  file.getline(line.data(), line.size());
+  std::string password = line.data();
+  if (password.starts_with("\xef\xbb\xbf")) password.erase(0, 3);
+  if (password.ends_with('\r')) password.pop_back();
+  if (!file || password.empty()) {
+    throw std::invalid_argument(fmt::format(
+        "kafka.password_file: '{}' must be readable, and begin with a line of 1 to 4096 bytes",
+        path));
+  }
+  return password;
+}
+
+std::string bytes_at(const void* data, std::size_t size) {
+  return data == nullptr ? std::string() : std::string(static_cast<const char*>(data), size);
+}
+
+}  // namespace
+
+properties properties_of(const kafka_settings& settings) {
+  if (settings.brokers.empty())
+    throw std::invalid_argument("kafka.brokers is empty: set it to HOST:PORT");
+  properties out{{"ssl.ca.location", settings.ca_file},
+                 {"ssl.certificate.location", settings.certificate_file},
+                 {"ssl.key.location", settings.key_file}};
+  std::erase_if(out, [](const auto& entry) { return entry.second.empty(); });
+  if (!out.empty() && !settings.security.ends_with("ssl"))
+    throw std::invalid_argument("files for TLS need kafka.security: ssl or sasl_ssl");
+  if (settings.security.starts_with("sasl") == settings.user.empty())
+    throw std::invalid_argument("set both kafka.user and kafka.security: sasl_ssl, or neither");
+  if (!settings.user.empty()) {
+    out.insert({{"sasl.mechanisms", settings.sasl_mechanism},
+                {"sasl.username", settings.user},
+                {"sasl.password", read_password(settings.password_file)}});
+  }
+  out.insert({{"bootstrap.servers", settings.brokers},
+              {"security.protocol", settings.security},
+              {"client.id", "troupe"}});
+  for (const auto& [name, value] : settings.properties) {
+    check_property(name);
+    out[name] = value;
+  }
+  return out;
+}
+
+kafka_record record_of(const rd_kafka_message_t& message) {
+  kafka_record out{.partition = message.partition,
+                   .offset = message.offset,
+                   .time_ms = rd_kafka_message_timestamp(&message, nullptr),
+                   .key = bytes_at(message.key, message.key_len),
+                   .value = bytes_at(message.payload, message.len)};
+  rd_kafka_headers_t* headers = nullptr;
+  if (rd_kafka_message_headers(&message, &headers)) return out;
+  const char* name = nullptr;
+  const void* value = nullptr;
+  std::size_t size = 0;
+  for (std::size_t index = 0; !rd_kafka_header_get_all(headers, index, &name, &value, &size);
+       ++index)
+    out.headers[name] = bytes_at(value, size);
+  return out;
+}
+
+std::string id_of(const kafka_record& record, const kafka_feed_options& options) {
+  return fmt::format("{}/{}/{}/{}", options.topic, record.partition, record.offset, record.time_ms);
+}
+
+client::client(rd_kafka_type_t type, const properties& defaults, const properties& values,
+               logger log, callbacks events)
+    : log_(std::move(log)), events_(std::move(events)) {
+  owned<rd_kafka_conf_t, rd_kafka_conf_destroy> configuration(rd_kafka_conf_new());
+  std::array<char, 512> reason{};
+  for (const properties* layer : {&defaults, &values}) {
+    for (const auto& [name, value] : *layer) {
+      if (rd_kafka_conf_set(configuration.get(), name.c_str(), value.c_str(), reason.data(),
+                            reason.size()))
+        throw std::invalid_argument(fmt::format("kafka.properties: {}", reason.data()));
+    }
+  }
+  set_callbacks(configuration.get());
+  handle_ = rd_kafka_new(type, configuration.get(), reason.data(), reason.size());
+  if (handle_ == nullptr) throw std::invalid_argument(fmt::format("kafka: {}", reason.data()));
+  std::ignore = configuration.release();  // The handle owns it now.
+}
+
+client::~client() { rd_kafka_destroy_flags(handle_, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE); }
+
+void client::set_callbacks(rd_kafka_conf_t* configuration) {
+  rd_kafka_conf_set_opaque(configuration, this);
+  rd_kafka_conf_set_log_cb(
+      configuration, [](const rd_kafka_t* handle, int, const char* facility, const char* text) {
+        if (handle != nullptr)
+          static_cast<client*>(rd_kafka_opaque(handle))->write_log(facility, text);
+      });
+  if (events_.on_rebalance) {
+    rd_kafka_conf_set_rebalance_cb(
+        configuration,
+        [](rd_kafka_t*, rd_kafka_resp_err_t change, rd_kafka_topic_partition_list_t* list,
+           void* self) { static_cast<client*>(self)->events_.on_rebalance(change, list); });
+  }
+  if (events_.on_delivery) {
+    rd_kafka_conf_set_dr_msg_cb(configuration,
+                                [](rd_kafka_t*, const rd_kafka_message_t* message, void* self) {
+                                  static_cast<client*>(self)->events_.on_delivery(*message);
+                                });
+  }
+}
+
+void client::mute() {
+  const std::lock_guard hold(lock_);
+  log_ = {};
+}
+
+void client::write_log(std::string_view facility, const char* text) {
+  const std::lock_guard hold(lock_);
+  // Producer and consumer get the same properties, and each would complain of the other's. ERROR repeats
+  // FAIL at each new attempt.
+  if (facility == "CONFWARN" || facility == "ERROR")
+    return log_.debug("kafka_client", {{"text", clean_text(text)}});
+  log_.warn("kafka_client", {{"text", clean_text(text)}});
+  if (facility != "FAIL") return;
+  const std::string_view line = text;
+  const std::size_t thread_end = line.find("]: ");
+  connection_failure_ =
+      clean_text(thread_end == std::string_view::npos ? line : line.substr(thread_end + 3));
+}
+
+topic_ptr client::topic(const std::string& name) const {
+  topic_ptr out(rd_kafka_topic_new(handle_, name.c_str(), nullptr));
+  if (!out) throw std::invalid_argument(failure(name, rd_kafka_last_error()).text);
+  return out;
+}
+
+result<int> client::count_partitions(const std::string& name, int timeout_ms) const {
+  const rd_kafka_metadata_t* response = nullptr;
+  if (const auto code = rd_kafka_metadata(handle_, 0, topic(name).get(), &response, timeout_ms))
+    return failure(name, code);
+  const owned<const rd_kafka_metadata_t, rd_kafka_metadata_destroy> metadata(response);
+  if (metadata->topic_cnt == 0 || metadata->topics->err == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART)
+    return 0;
+  if (metadata->topics->err) return failure(name, metadata->topics->err);
+  return metadata->topics->partition_cnt;
+}
+
+// In librdkafka 2.0, rd_kafka_query_watermark_offsets ignores its timeout while the broker is down.
+result<std::int64_t> client::end_of(const std::string& name, int partition, int timeout_ms) const {
+  const partition_list query(rd_kafka_topic_partition_list_new(1));
+  auto& entry = *rd_kafka_topic_partition_list_add(query.get(), name.c_str(), partition);
+  entry.offset = RD_KAFKA_OFFSET_END;
+  const auto code = rd_kafka_offsets_for_times(handle_, query.get(), timeout_ms);
+  if (!code && !entry.err) return entry.offset;
+  return failure(fmt::format("partition {} of {}", partition, name), code ? code : entry.err);
+}
+
+error client::failure(std::string_view subject, rd_kafka_resp_err_t code) const {
+  std::string text = fmt::format("{}: {}", subject, rd_kafka_err2str(code));
+  const bool is_from_broker = code > 0;
+  const std::lock_guard hold(lock_);
+  if (!is_from_broker && !connection_failure_.empty())
+    text += fmt::format("; the last failed connection was {}", connection_failure_);
+  return {errc::unavailable, text};
+}
+
+}  // namespace troupe::kafka

@@ -1,0 +1,238 @@
+#include "runtime/modules/kafka/group_member.hpp"
+
+#include <fmt/core.h>
+#include <troupe/support/clean_text.hpp>
+#include <troupe/support/number_text.hpp>
+
+#include <algorithm>
+#include <cstring>
+#include <thread>
+
+namespace troupe::kafka {
+namespace {
+
+using namespace std::chrono_literals;
+using kafka_error = owned<rd_kafka_error_t, rd_kafka_error_destroy>;
+
+constexpr double max_waiting_bytes = 16U << 20U;
+// The metadata of a commit: the version of this format, and then the processed offset.
+constexpr std::string_view commit_prefix = "troupe 1 ";
+constexpr int probe_timeout_ms = 1500;  // The request may queue behind a fetch that waits.
+
+partition_list new_list() { return partition_list(rd_kafka_topic_partition_list_new(0)); }
+
+}  // namespace
+
+group_member::group_member(const kafka_settings& settings, const kafka_feed_options& options,
+                           feed_state& state, const logger& log)
+    : topic_(options.topic),
+      max_waiting_(settings.max_waiting),
+      state_(state),
+      log_(log),
+      consumer_(std::make_unique<client>(
+          RD_KAFKA_CONSUMER,
+          properties{{"group.id", options.group},
+                     {"enable.auto.offset.store", "false"},
+                     {"enable.auto.commit", "false"},
+                     {"auto.offset.reset", "earliest"},
+                     {"enable.partition.eof", "true"},
+                     {"fetch.wait.max.ms", "100"},
+                     {"partition.assignment.strategy", "cooperative-sticky"}},
+          properties_of(settings), log,
+          client::callbacks{.on_rebalance = std::bind_front(&group_member::rebalance, this)})) {
+  rd_kafka_poll_set_consumer(consumer_->get());
+  const partition_list topics = new_list();
+  rd_kafka_topic_partition_list_add(topics.get(), topic_.c_str(), -1);
+  if (const auto code = rd_kafka_subscribe(consumer_->get(), topics.get()))
+    throw std::invalid_argument(consumer_->failure(topic_, code).text);
+}
+
+void group_member::run(const std::stop_token& stop) {
+  time_point next_commit;
+  while (!stop.stop_requested()) {
+    fetch();
+    regulate();
+    if (std::chrono::steady_clock::now() < next_commit) continue;
+    commit(state_.partitions);
+    probe();
+    next_commit = std::chrono::steady_clock::now() + 1s;
+  }
+  if (leave()) return;
+  // The last commit waits for its coordinator until the session ends, and so would the destructor.
+  log_.warn("kafka_leave_unconfirmed", {{"topic", topic_}});
+  consumer_->mute();
+  std::thread([abandoned = std::move(consumer_)] {}).detach();
+}
+
+void group_member::fetch() {
+  for (int count = 0; count < 1000; ++count) {
+    const message_ptr message(rd_kafka_consumer_poll(consumer_->get(), count == 0 ? 100 : 0));
+    if (!message || !accept(*message)) break;
+  }
+  state_.changed.notify_all();
+}
+
+bool group_member::accept(const rd_kafka_message_t& message) {
+  const bool is_end = message.err == RD_KAFKA_RESP_ERR__PARTITION_EOF;
+  if (message.err && !is_end) {
+    consumer_error_ = clean_text(rd_kafka_message_errstr(&message));
+    return true;
+  }
+  consumer_error_.clear();
+  kafka_record record = is_end ? kafka_record{} : record_of(message);
+  const std::lock_guard hold(state_.lock);
+  const auto found = state_.partitions.find(message.partition);
+  if (found == state_.partitions.end()) return true;
+  partition_state& partition = *found->second;
+  partition.position = is_end ? message.offset : message.offset + 1;
+  if (is_end) {
+    partition.end = message.offset;
+    return true;
+  }
+  std::int64_t first = 0;
+  rd_kafka_get_watermark_offsets(consumer_->get(), topic_.c_str(), message.partition, &first,
+                                 &partition.end);
+  partition.waiting_bytes += bytes_of(record);
+  partition.waiting.push_back(std::move(record));
+  return fill_of(partition) < 1;
+}
+
+double group_member::fill_of(const partition_state& partition) const {
+  return std::max(static_cast<double>(partition.waiting.size()) / max_waiting_,
+                  static_cast<double>(partition.waiting_bytes) / max_waiting_bytes);
+}
+
+void group_member::regulate() {
+  const partition_list pause = new_list();
+  const partition_list resume = new_list();
+  std::unique_lock hold(state_.lock);
+  for (const auto& [number, shared] : state_.partitions) {
+    partition_state& partition = *shared;
+    const auto has_room = [&] { return fill_of(partition) <= 0.5; };
+    // A pause discards what librdkafka has fetched ahead, so a short wait comes first.
+    const bool is_full = partition.is_paused ? !has_room()
+                                             : fill_of(partition) >= 1 &&
+                                                   !state_.changed.wait_for(hold, 500ms, has_room);
+    if (std::exchange(partition.is_paused, is_full) != is_full)
+      rd_kafka_topic_partition_list_add((is_full ? pause : resume).get(), topic_.c_str(), number);
+  }
+  hold.unlock();
+  // These fail only for a partition that has just been lost, and the next poll reports that.
+  if (pause->cnt > 0) rd_kafka_pause_partitions(consumer_->get(), pause.get());
+  if (resume->cnt > 0) rd_kafka_resume_partitions(consumer_->get(), resume.get());
+}
+
+// librdkafka logs a commit that fails, and the next one replaces it.
+void group_member::commit(const partition_map& partitions) {
+  const partition_list offsets = new_list();
+  std::unique_lock hold(state_.lock);
+  for (const auto& [number, partition] : partitions) {
+    if (partition->safe < 0) continue;
+    const std::string metadata =
+        fmt::format("{}{}", commit_prefix, std::max(partition->processed, partition->replay_end));
+    auto& entry = *rd_kafka_topic_partition_list_add(offsets.get(), topic_.c_str(), number);
+    entry.offset = partition->safe;
+    entry.metadata = ::strdup(metadata.c_str());  // The list frees it.
+    entry.metadata_size = metadata.size();
+  }
+  hold.unlock();
+  if (offsets->cnt > 0) rd_kafka_commit(consumer_->get(), offsets.get(), /*async=*/1);
+}
+
+result<std::map<std::int32_t, std::int64_t>> group_member::read_replay_ends(
+    const partition_map& partitions) const {
+  const partition_list offsets = new_list();
+  for (const auto& each : partitions)
+    rd_kafka_topic_partition_list_add(offsets.get(), topic_.c_str(), each.first);
+  if (const auto code = rd_kafka_committed(consumer_->get(), offsets.get(), probe_timeout_ms))
+    return consumer_->failure("the offsets of the group", code);
+  std::map<std::int32_t, std::int64_t> ends;
+  for (const auto& entry : std::span(offsets->elems, partitions.size())) {
+    const std::string_view metadata(static_cast<const char*>(entry.metadata), entry.metadata_size);
+    if (metadata.starts_with(commit_prefix))
+      ends[entry.partition] =
+          parse_number<std::int64_t>(metadata.substr(commit_prefix.size())).value_or(0);
+  }
+  return ends;
+}
+
+// Asks for the end of one partition after the other: no fetch reports that of a paused one, and nothing
+// else tells a quiet topic from a broker that is gone. Only this thread changes the set of partitions.
+void group_member::probe() {
+  auto next = state_.partitions.upper_bound(probed_);
+  if (next == state_.partitions.end()) next = state_.partitions.begin();
+  std::string problem = consumer_error_;
+  std::int64_t end = -1;
+  if (next != state_.partitions.end()) {
+    probed_ = next->first;
+    const result<std::int64_t> found = consumer_->end_of(topic_, probed_, probe_timeout_ms);
+    if (found) {
+      end = *found;
+    } else {
+      problem = found.error().text;
+    }
+  } else if (const result<int> count = consumer_->count_partitions(topic_, probe_timeout_ms);
+             !count) {
+    problem = count.error().text;
+  } else if (*count == 0) {
+    problem = fmt::format("there is no topic '{}'; create it", topic_);
+  }
+  const std::lock_guard hold(state_.lock);
+  if (end >= 0) next->second->end = end;
+  if (!problem.empty() && state_.fetch_problem.empty())
+    log_.warn("kafka_fetch_failed", {{"topic", topic_}, {"reason", problem}});
+  state_.fetch_problem = problem;
+}
+
+void group_member::rebalance(rd_kafka_resp_err_t change, rd_kafka_topic_partition_list_t* list) {
+  rd_kafka_t* const handle = consumer_->get();
+  const std::span changed(list->elems, static_cast<std::size_t>(list->cnt));
+  const bool is_assigned = change == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
+  if (is_assigned) {
+    consumer_error_.clear();
+    const std::lock_guard hold(state_.lock);
+
+    for (const auto& each : changed) {
+      state_.partitions[each.partition] = std::make_shared<partition_state>();
+      state_.partitions[each.partition]->number = each.partition;
+    }
+  } else {
+    release(changed);
+    rd_kafka_resume_partitions(handle, list);  // A pause would outlast the assignment.
+  }
+  const char* const protocol = rd_kafka_rebalance_protocol(handle);
+  if (protocol != nullptr && std::string_view(protocol) == "COOPERATIVE") {
+    const kafka_error problem(is_assigned ? rd_kafka_incremental_assign(handle, list)
+                                          : rd_kafka_incremental_unassign(handle, list));
+    if (problem) consumer_error_ = rd_kafka_error_string(problem.get());
+  } else if (const auto code = rd_kafka_assign(handle, is_assigned ? list : nullptr)) {
+    consumer_error_ = rd_kafka_err2str(code);
+  }
+  log_.info("kafka_rebalanced",
+            {{"topic", topic_}, {"partitions", std::to_string(state_.partitions.size())}});
+}
+
+// A batch that ends in time is committed by this node, so the next owner does not repeat it.
+void group_member::release(std::span<const rd_kafka_topic_partition_t> revoked) {
+  partition_map released;
+  std::unique_lock hold(state_.lock);
+  for (const auto& each : revoked) released.insert(state_.partitions.extract(each.partition));
+  state_.changed.wait_for(hold, 2s, [&] {
+    return std::ranges::none_of(released, [](const auto& each) { return each.second->is_busy; });
+  });
+  hold.unlock();
+  if (!rd_kafka_assignment_lost(consumer_->get())) commit(released);
+}
+
+bool group_member::leave() {
+  const owned<rd_kafka_queue_t, rd_kafka_queue_destroy> queue(rd_kafka_queue_new(consumer_->get()));
+  const kafka_error problem(rd_kafka_consumer_close_queue(consumer_->get(), queue.get()));
+  const time_point until = std::chrono::steady_clock::now() + 2s;
+  while (!rd_kafka_consumer_closed(consumer_->get())) {
+    if (problem || std::chrono::steady_clock::now() >= until) return false;
+    rd_kafka_queue_poll_callback(queue.get(), 20);
+  }
+  return true;
+}
+
+}  // namespace troupe::kafka

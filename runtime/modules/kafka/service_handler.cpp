@@ -1,0 +1,121 @@
+#include "runtime/modules/kafka/service_handler.hpp"
+
+#include <fmt/core.h>
+
+#include <future>
+#include <set>
+
+#include "runtime/modules/kafka/client.hpp"
+
+namespace troupe::kafka {
+namespace {
+
+/// Runs a function of the program, whose exceptions reject the record.
+error rejection_by(const std::function<void()>& convert) try {
+  convert();
+  return {};
+} catch (const std::exception& problem) {
+  return {errc::bad_input, problem.what()};
+} catch (...) {
+  return {errc::bad_input, "an exception of an unknown type"};
+}
+
+class service_handler final : public partition_handler {
+ public:
+  service_handler(std::shared_ptr<const detail::kafka_target> target, kafka_feed_options options)
+      : target_(std::move(target)), options_(std::move(options)) {}
+
+  outcome process(std::span<const kafka_record> batch, const std::stop_token& stop) override {
+    // After that, other partitions get their turn, and what is done is committed.
+    const time_point until = target_->client->now() + std::chrono::milliseconds(100);
+    outcome out;
+    while (out.done < batch.size() && out.problem.empty()) {
+      begin_calls(batch.subspan(out.done), stop);
+      while (out.done < batch.size() && out.problem.empty() &&
+             calls_.contains(batch[out.done].offset))
+        finish_call(batch[out.done], out);
+      if (target_->client->now() >= until) break;
+    }
+    return out;
+  }
+
+ private:
+  void begin_calls(std::span<const kafka_record> records, const std::stop_token& stop) {
+    std::set<std::string_view> keys;
+    for (const kafka_record& record :
+         records.first(std::min<std::size_t>(records.size(), options_.concurrent))) {
+      if (!record.key.empty() && !keys.insert(record.key).second) return;
+      if (!calls_.contains(record.offset)) begin_call(record, stop);
+    }
+  }
+
+  void begin_call(const kafka_record& record, const std::stop_token& stop) {
+    const auto promise = std::make_shared<std::promise<detail::any_result>>();
+    calls_[record.offset] = promise->get_future();
+    detail::any_value request;
+    if (error problem = rejection_by([&] { request = target_->decode(record); }))
+      return promise->set_value(std::move(problem));
+    const auto attributes = std::make_shared<const call_attributes>(
+        call_attributes{.caller = "kafka",
+                        .routing_key = record.key.substr(0, max_routing_key_bytes),
+                        .cancel = stop});
+    detail::service_client& service = *target_->client;
+    service.send(
+        {.content = std::move(request),
+         .deadline = detail::deadline_after(service.now(), options_.deadline),
+         .attributes = detail::merged(target_->attributes, attributes)},
+        [promise](detail::any_result response) { promise->set_value(std::move(response)); });
+  }
+
+  void finish_call(const kafka_record& record, outcome& out) {
+    const detail::any_result response = calls_.extract(record.offset).mapped().get();
+    const error problem =
+        response ? rejection_by([&] { add_output(record, *response, out); }) : response.error();
+    if (problem) {
+      std::string reason = fmt::format("{}: {}", to_string(problem.code), problem.text);
+      if (is_of_the_moment(problem.code)) {
+        out.problem = fmt::format("offset {}: {}", record.offset, reason);
+        out.retry_after = problem.retry_after;
+        return repeat_failed_calls();
+      }
+      out.rejected.push_back({out.done, std::move(reason)});
+    }
+    ++out.done;
+  }
+
+  void add_output(const kafka_record& record, const detail::any_value& response,
+                  outcome& out) const {
+    if (options_.output_topic.empty()) return;
+    if (std::optional<std::string> value = target_->encode(response))
+      out.outputs.push_back({record.key, *std::move(value), id_of(record, options_)});
+  }
+
+  /// The responses of the others are kept, so that one record that waits repeats no work of theirs.
+  void repeat_failed_calls() {
+    std::erase_if(calls_, [](const auto& call) {
+      const detail::any_result& response = call.second.get();
+      return !response && is_of_the_moment(response.error().code);
+    });
+  }
+
+  static bool is_of_the_moment(errc code) {
+    return is_retryable(code) || code == errc::cancelled || code == errc::fenced ||
+           code == errc::bad_config;
+  }
+
+  std::shared_ptr<const detail::kafka_target> target_;
+  kafka_feed_options options_;
+  std::map<std::int64_t, std::shared_future<detail::any_result>> calls_;  // by offset
+};
+
+}  // namespace
+
+handler_factory service_handlers(detail::kafka_target target, const kafka_feed_options& options) {
+  if (!options.output_topic.empty() && !target.encode)
+    throw std::invalid_argument(
+        "pass `feed` a function that encodes the responses of this service");
+  return [target = std::make_shared<const detail::kafka_target>(std::move(target)),
+          options](std::int32_t) { return std::make_unique<service_handler>(target, options); };
+}
+
+}  // namespace troupe::kafka

@@ -1,0 +1,11 @@
+#pragma once
+
+#include "runtime/modules/kafka/partition_handler.hpp"
+
+namespace troupe::kafka {
+
+/// Calls a service with each record, see `kafka_handle::feed`.
+[[nodiscard]] handler_factory service_handlers(detail::kafka_target target,
+                                               const kafka_feed_options& options);
+
+}  // namespace troupe::kafka

@@ -1,0 +1,36 @@
+#pragma once
+
+#include "actors/learning/patterns.hpp"
+#include "runtime/modules/learning/upkeep.hpp"
+
+// The JSON of routes and commands.
+
+namespace troupe::learning {
+
+struct learning_health {
+  bool is_enabled = false;
+  std::string_view state = "healthy";
+  std::vector<std::string> problems = {};
+  std::size_t backlog = 0;
+  upkeep_status stored = {};
+  std::vector<job_status> jobs = {};
+};
+
+[[nodiscard]] std::string json_text(const shown_finding& shown);
+[[nodiscard]] std::string json_text(const finding_page& page, const std::string& project);
+[[nodiscard]] std::string json_text(const finding_details& details);
+[[nodiscard]] std::string feedback_json_text(const finding_details& details);
+[[nodiscard]] std::string json_text(const finding_feedback& feedback, std::string_view action);
+[[nodiscard]] std::string json_text(const std::vector<project_row>& projects,
+                                    const learning_settings& settings);
+[[nodiscard]] std::string json_text(const insights& figures);
+[[nodiscard]] std::string json_text(const learning_health& report);
+/// The maps are by project.
+[[nodiscard]] std::string json_text(const knowledge& learned,
+                                    const std::map<std::string, threshold_table>& thresholds);
+[[nodiscard]] std::string json_text(const std::map<std::string, std::vector<pattern>>& patterns);
+
+/// Such as 2025-03-01T12:00:00Z.
+[[nodiscard]] std::string utc_text(unix_seconds time);
+
+}  // namespace troupe::learning

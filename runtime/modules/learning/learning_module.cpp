@@ -1,0 +1,354 @@
+#include "runtime/modules/learning/learning_module.hpp"
+
+#include <troupe/rollouts.hpp>
+
+#include <random>
+
+#include "runtime/modules/learning/changes.hpp"
+#include "runtime/modules/learning/schema.hpp"
+#include "runtime/node/node_context.hpp"
+
+namespace troupe::learning {
+
+/// The files of runtime/modules/learning/page by name. CMakeLists.txt generates it.
+std::map<std::string_view, std::string_view> page_files();
+
+namespace {
+
+constexpr std::int64_t max_thresholds_age_seconds = 691'200;  // A weekly job is a day late.
+
+void count_findings(const module_context& node, const char* outcome, std::size_t count) {
+  node.parts.node_metrics
+      ->counter("troupe_learning_findings_total", "Findings that were reported",
+                {{"outcome", outcome}})
+      .Increment(static_cast<double>(count));
+}
+
+prometheus::Counter& feedback_counter(const module_context& node, std::string_view action) {
+  return node.parts.node_metrics->counter("troupe_learning_feedback_total",
+                                          "Judgements that this node has stored",
+                                          {{"verdict", std::string(action)}});
+}
+
+prometheus::Counter& read_counter(const module_context& node, const char* source) {
+  return node.parts.node_metrics->counter("troupe_learning_reads_total",
+                                          "Pages of findings and insights that were read",
+                                          {{"source", source}});
+}
+
+prometheus::Histogram& computation_times(const module_context& node, const char* operation) {
+  return node.runtime->parts.readable_metrics->latency("troupe_learning_seconds",
+                                                       "Time of a computation, with its queries",
+                                                       {{"operation", operation}});
+}
+
+workspace workspace_of_node(const module_context& node) {
+  const result<address_pseudonyms> pseudonyms = address_pseudonyms::load(node.parts.settings);
+  if (!pseudonyms) throw std::runtime_error(pseudonyms.error().text);
+  workspace team{node.find<durable_store>(), node.settings<learning_settings>(), *pseudonyms};
+  if (const error problem = check_project_name(team.settings.project)) {
+    throw std::runtime_error(fmt::format("learning.project: {}", problem.text));
+  }
+  if (auto* rollouts = node.find_if_present<rollouts_handle>()) {
+    std::map<std::string_view, std::shared_ptr<const feature_gate>> gates;
+    gates[main_gate] = rollouts->gate(main_gate, true);
+    for (const char* name : part_gates) gates[name] = rollouts->gate(name, true);
+    team.is_gate_open = [gates](std::string_view gate, std::string_view project) {
+      return gates.at(gate)->is_open(project);
+    };
+  }
+  return team;
+}
+
+// It is not from the node's seed, which a restart may repeat.
+std::uint64_t new_backlog_id() {
+  std::random_device random;
+  return std::uniform_int_distribution<std::uint64_t>()(random);
+}
+
+std::vector<config_key> learning_keys() {
+  using keys::number;
+  using settings = learning_settings;
+  return {
+      keys::flag("learning.enabled", &settings::enabled,
+                 "whether the findings of modules are kept"),
+      keys::text("learning.project", &settings::project, "the project of findings that name none"),
+      number("learning.max_backlog", &settings::max_backlog, 1, 1e6,
+             "findings that may wait for the store"),
+      number("learning.max_findings", &settings::max_findings, 1, 5e6, "findings of one project"),
+      number("learning.archive_days", &settings::archive_days, 1, 36500,
+             "days without a repeat or a judgement until a finding is archived"),
+      number("learning.minutes_per_finding", &settings::minutes_per_finding, 0, 10000,
+             "assumed time to look into a finding"),
+      number("learning.minutes_per_repeat", &settings::minutes_per_repeat, 0, 10000,
+             "assumed time to recognize a repeat"),
+      number("learning.minutes_per_fix", &settings::minutes_per_fix, 0, 10000,
+             "assumed time to act on a finding that is right"),
+      number("learning.max_repeats", &settings::max_repeats, 0, 1e6,
+             "repeats of a kind in a week that somebody is assumed to read"),
+      keys::text("learning.reading", &settings::reading, "what to read, by rule or category")};
+}
+
+std::vector<alert_declaration> learning_alerts() {
+  return {
+      {"learning_backlog",
+       "Findings wait for the store",
+       {{"metric", "troupe_learning_backlog"}, {"threshold", "1000"}, {"for", "5m"}}},
+      {"findings_dropped",
+       "Findings are lost, because the backlog or a project is full",
+       {{"metric", R"(troupe_learning_findings_total{outcome="dropped"})"},
+        {"aggregation", "increase"},
+        {"threshold", "0"},
+        {"severity", "error"}}},
+      {"findings_unjudged",
+       "Many findings wait for a judgement",
+       {{"metric", "troupe_learning_open_findings"},
+        {"threshold", "10000"},
+        {"for", "1h"},
+        {"severity", "info"}}},
+      {"thresholds_stale",
+       "Thresholds were not reviewed for eight days",
+       {{"metric", "troupe_learning_thresholds_age_seconds"},
+        {"threshold", "691200"},
+        {"for", "10m"}}},
+      {"learning_slow",
+       "Computing the figures of a project takes long",
+       {{"metric", R"(troupe_learning_seconds{operation="learning"})"},
+        {"aggregation", "mean"},
+        {"window", "3h"},
+        {"threshold", "60"}}},
+      {"insights_slow",
+       "Computing insights takes long",
+       {{"metric", R"(troupe_learning_seconds{operation="insights"})"},
+        {"aggregation", "mean"},
+        {"window", "3h"},
+        {"threshold", "2"}}},
+      {"learning_check_failed",
+       "Stored figures differed from the feedback",
+       {{"metric", "troupe_learning_failed_checks"}, {"threshold", "0"}, {"severity", "error"}}},
+      {"learning_report",
+       "The weekly report on findings is ready",
+       {{"event", "learning_report"}, {"severity", "info"}}}};
+}
+
+page_tab learning_tab(const char* id, const char* title) {
+  page_tab tab{id, title, page_files()};
+  std::erase_if(tab.files, [id](const auto& file) { return !file.first.starts_with(id); });
+  return tab;
+}
+
+}  // namespace
+
+learning_module::learning_module(const module_context& node)
+    : node_(node),
+      jobs_(node.find<jobs_handle>()),
+      team_(workspace_of_node(node)),
+      views_(team_),
+      backlog_(team_, new_backlog_id()) {
+  team_.on_computed = [this](const char* operation, duration elapsed) {
+    if (!is_active_) return;
+    computation_times(node_, operation).Observe(std::chrono::duration<double>(elapsed).count());
+  };
+  team_.on_read = [this](const char* source) {
+    if (is_active_) read_counter(node_, source).Increment();
+  };
+  // The node of `jobs list` is asked before its first tick has looked at the store.
+  const bool is_command =
+      node.parts.settings.node.name == "command" && !node.parts.settings.of<job_settings>().enabled;
+  schedule_upkeep(jobs_, {team_, views_, node.find_if_present<alerts_handle>()},
+                  [this, is_command] {
+                    if (is_active_ || !is_command) return is_active_.load();
+                    const result<upkeep_status> status = refresh_status();
+                    return is_enabled() || !status || status->projects > 0;
+                  });
+}
+
+void learning_module::add_services(group& services) {
+  if (is_enabled()) activate();
+  services.every(std::chrono::seconds(1), "learning", [this] { tick(); });
+}
+
+void learning_module::activate() {
+  if (is_active_.exchange(true)) return;
+  for (const char* outcome : {"new", "repeat", "invalid", "dropped"})
+    count_findings(node_, outcome, 0);
+  for (const verdict value : verdicts) feedback_counter(node_, to_string(value));
+  for (const char* source : {"cache", "store"}) read_counter(node_, source);
+  for (const char* name : {"learning", "ranking", "insights", "patterns"})
+    computation_times(node_, name);
+  metric_registry& metrics = *node_.parts.node_metrics;
+  metrics.observable_gauge("troupe_learning_backlog", "Findings that wait for the store",
+                           [this] { return static_cast<double>(backlog_.size()); });
+  const auto gauge = [&](const char* name, const char* help, std::int64_t upkeep_status::*member) {
+    metrics.observable_gauge(name, help, [this, member] {
+      const std::lock_guard hold(lock_);
+      return static_cast<double>(status_.*member);
+    });
+  };
+  gauge("troupe_learning_open_findings", "Findings without a judgement",
+        &upkeep_status::open_findings);
+  gauge("troupe_learning_saved_seconds", "Estimated time saved in twelve weeks",
+        &upkeep_status::seconds_saved);
+  gauge("troupe_learning_thresholds_age_seconds", "Time since thresholds were reviewed",
+        &upkeep_status::thresholds_age_seconds);
+  gauge("troupe_learning_failed_checks", "Projects whose figures were wrong in the last day",
+        &upkeep_status::failed_checks);
+}
+
+void learning_module::tick() {
+  const bool refreshes = ticks_++ % 10 == 0;
+  if (!refreshes && backlog_.size() == 0) return;
+  error problem = flush();
+  if (refreshes) {
+    if (const result<upkeep_status> status = refresh_status(); !status) problem = status.error();
+  }
+  const std::lock_guard hold(lock_);
+  if (is_active_) store_problem_ = problem.text;
+}
+
+result<upkeep_status> learning_module::refresh_status() {
+  result<upkeep_status> status = read_upkeep_status(team_);
+  if (!status) return status;
+  if (status->projects > 0) activate();
+  const std::lock_guard hold(lock_);
+  status_ = *status;
+  return status;
+}
+
+std::vector<component_health> learning_module::health_report() const {
+  const std::lock_guard hold(lock_);
+  if (store_problem_.empty()) return {};
+  return {{"learning", health::degraded, store_problem_}};
+}
+
+learning_health learning_module::check_health() {
+  learning_health out{.is_enabled = is_enabled(), .backlog = backlog_.size()};
+  const result<upkeep_status> status = refresh_status();
+  const result<std::vector<job_status>> jobs = status ? jobs_.list() : status.error();
+  if (!jobs) {
+    out.state = "unhealthy";
+    out.problems = {jobs.error().text};
+    return out;
+  }
+  out.stored = *status;
+  for (const job_status& job : *jobs) {
+    if (!job.name.starts_with("learning-")) continue;
+    out.jobs.push_back(job);
+    if (job.failed_runs > 0) out.problems.push_back(fmt::format("the job {} fails", job.name));
+  }
+  if (const std::lock_guard hold(lock_); !store_problem_.empty())
+    out.problems.push_back(store_problem_);
+  if (out.backlog * 2 > team_.settings.max_backlog)
+    out.problems.emplace_back("the backlog is over half full");
+  if (status->failed_checks > 0) out.problems.emplace_back("a check has found wrong figures");
+  if (status->thresholds_age_seconds > max_thresholds_age_seconds) {
+    out.problems.emplace_back("thresholds were not reviewed for eight days");
+  }
+  if (!out.problems.empty()) out.state = "degraded";
+  return out;
+}
+
+void learning_module::save(bool /*was_ready*/) {
+  if (const error problem = flush())
+    node_.parts.log.error("findings_lost", {{"reason", problem.text}});
+}
+
+bool learning_module::is_open(learning_part part, std::string_view project) const {
+  return team_.is_open(part, project.empty() ? team_.settings.project : project);
+}
+
+error learning_module::report(troupe::finding found) {
+  if (!is_enabled() || !is_open(learning_part::findings, found.project)) return {};
+  result<incoming_finding> next = prepare_finding(team_, std::move(found));
+  error problem = next ? backlog_.add(std::move(*next)) : next.error();
+  if (problem) count_findings(node_, problem.code == errc::overloaded ? "dropped" : "invalid", 1);
+  return problem;
+}
+
+error learning_module::flush() {
+  if (!is_enabled()) return {};
+  intake_counts counts;
+  const error problem = backlog_.flush(counts);
+  count_findings(node_, "new", counts.added);
+  count_findings(node_, "repeat", counts.repeats);
+  count_findings(node_, "dropped", counts.dropped);
+  return problem || counts.dropped == 0 ? problem : project_is_full();
+}
+
+result<std::vector<listed_finding>> learning_module::queue(const std::string& project,
+                                                           std::size_t limit) {
+  const result<finding_page> page =
+      views_.page({.project = project, .state = "open", .limit = limit});
+  if (!page) return page.error();
+  std::vector<listed_finding> out;
+  for (const shown_finding& shown : page->findings) {
+    const finding& item = shown.row.record.item;
+    out.push_back({.id = shown.row.id,
+                   .content = {.project = shown.row.project,
+                               .origin = item.origin,
+                               .rule = item.rule,
+                               .category = item.category,
+                               .severity = static_cast<finding_severity>(item.level),
+                               .confidence = item.confidence,
+                               .summary = item.summary,
+                               .source = item.source,
+                               .target = item.target,
+                               .port = item.port,
+                               .location = item.location,
+                               .help = item.help,
+                               .details = shown.row.details,
+                               .time_ms = item.last_seen * 1000,
+                               .count = item.count},
+                   .score = shown.score,
+                   .reason = shown.reason});
+  }
+  return out;
+}
+
+error learning_module::give_feedback(const finding_feedback& feedback) {
+  if (error problem = store_feedback(team_, feedback)) return problem;
+  feedback_counter(node_, to_string(static_cast<verdict>(feedback.verdict))).Increment();
+  return {};
+}
+
+error learning_module::retract_feedback(std::int64_t finding_id, const std::string& user) {
+  const result<bool> removed = remove_feedback(team_, finding_id, user);
+  if (!removed) return removed.error();
+  if (*removed) feedback_counter(node_, "undo").Increment();
+  return {};
+}
+
+// The caches hold only what the tables have.
+result<std::vector<personal_record>> learning_module::export_data(const data_subject& subject) {
+  return backlog_.find(subject, false);
+}
+
+error learning_module::erase_data(const data_subject& subject) {
+  backlog_.find(subject, true);
+  views_.clear();
+  return {};
+}
+
+}  // namespace troupe::learning
+
+troupe::module_definition troupe::learning_module() {
+  auto module = define_module<learning::learning_module>("learning")
+                    .settings(learning::learning_keys())
+                    .needs("jobs")
+                    .uses("rollouts")
+                    .uses("alerts")
+                    .tables({}, learning::migrations())
+                    .keeps(learning::table_declarations())
+                    .keeps({{.name = learning::backlog::data_name,
+                             .medium = data_medium::memory,
+                             .holds = "findings that wait for the store, and cached pages",
+                             .kept = "until they are stored or replaced"}})
+                    .tab(learning::learning_tab("findings", "Findings"))
+                    .tab(learning::learning_tab("insights", "Insights"));
+  for (const data_declaration& table : learning::table_declarations()) {
+    module.declaration().tables.push_back(table.name);
+  }
+  module.declaration().alerts = learning::learning_alerts();
+  module.declaration().uses_store_on_demand = true;
+  return module;
+}

@@ -1,0 +1,40 @@
+#pragma once
+
+#include <troupe/pseudonyms.hpp>
+#include <troupe/store.hpp>
+
+#include "runtime/modules/learning/rows.hpp"
+
+namespace troupe::learning {
+
+/// The gates in the order of `learning_part`, and the one above them all.
+inline constexpr std::array part_gates{
+    "learning_findings", "learning_feedback", "learning_ranking",   "learning_thresholds",
+    "learning_patterns", "learning_insights", "learning_retraining"};
+inline constexpr const char* main_gate = "learning";
+
+/// The time for what reads all rows of a project.
+inline constexpr duration scan_timeout = std::chrono::minutes(10);
+
+/// The findings of a team as a node or a command reaches them. Thread-safe once it is filled.
+struct workspace {
+  durable_store database;
+  learning_settings settings = {};
+  address_pseudonyms pseudonyms = {};
+  std::function<bool(std::string_view gate, std::string_view project)> is_gate_open = {};
+  // For metrics; both may be empty.
+  std::function<void(const char* operation, duration elapsed)> on_computed = {};
+  std::function<void(const char* source)> on_read = {};
+
+  [[nodiscard]] bool is_open(learning_part part, std::string_view project) const;
+  /// Returns `unavailable` with the name of the gate that is closed.
+  [[nodiscard]] error check_open(learning_part part, std::string_view project) const;
+  /// An empty name stands for all. It creates no database.
+  [[nodiscard]] result<std::vector<project_row>> projects(const std::string& name = {}) const;
+  [[nodiscard]] error timed(const char* operation, const std::function<error()>& work) const;
+};
+
+[[nodiscard]] error check_project_name(std::string_view name);
+[[nodiscard]] error no_such_finding();
+
+}  // namespace troupe::learning

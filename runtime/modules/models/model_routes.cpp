@@ -1,0 +1,156 @@
+#include <troupe/support/text.hpp>
+
+#include "runtime/modules/models/models_module.hpp"
+#include "runtime/modules/rollouts/rollout_routes.hpp"
+
+namespace troupe::models {
+namespace {
+
+using rollouts::json;
+using rollouts::note_of;
+using rollouts::parameter_of;
+
+json version_json(const version_row& row, const catalogue& stored,
+                  const rollouts::node_view& view) {
+  const auto service = view.services.find(row.name);
+  json out{{"name", row.name},
+           {"version", row.version},
+           {"role", service == view.services.end()
+                        ? "standby"
+                        : rollouts::role_of(service->second.current, row.version)},
+           {"added_ms", row.added_ms},
+           {"problem",
+            (row.described ? stored.rules.admit(*row.described) : row.described.error()).text},
+           {"metadata", json::object()},
+           {"files", json::array()}};
+  if (!row.described) return out;
+  out["metadata"] = row.described->metadata;
+  for (const manifest::file& file : row.described->files) {
+    const auto proof = signature::parse(file.signature);
+    out["files"].push_back({{"name", file.name},
+                            {"bytes", file.bytes},
+                            {"sha256", file.sha256},
+                            {"key", proof ? key_id_of(proof->number) : ""}});
+  }
+  return out;
+}
+
+/// `check` may put another problem into each version.
+result<json> list(const models_module& module,
+                  const std::function<bool(const version_row&, json&)>& check) {
+  const result<catalogue> stored = module.read();
+  if (!stored) return stored.error();
+  const trust& rules = stored->rules;
+  json out{{"versions", json::array()},
+           {"keys", json::array()},
+           {"lowest_versions", rules.lowest_versions},
+           {"requires_signatures", rules.requires_signatures}};
+  const rollouts::node_view view = module.rollouts().versions().view();
+  for (const version_row& row : stored->versions) {
+    if (row.is_removed) continue;
+    json shown = version_json(row, *stored, view);
+    if (!check || check(row, shown)) out["versions"].push_back(std::move(shown));
+  }
+  for (const auto& [id, key] : rules.keys)
+    out["keys"].push_back(
+        {{"id", id}, {"key", key.line()}, {"revoked", rules.revoked.contains(id)}});
+  return out;
+}
+
+result<json> verify(const models_module& module, const http_request& request) {
+  const std::string name = parameter_of(request, "name");
+  const std::string version = parameter_of(request, "version");
+  result<json> out = list(module, [&](const version_row& row, json& shown) {
+    if ((!name.empty() && row.name != name) || (!version.empty() && row.version != version))
+      return false;
+    const result<model_version> verified = module.fetch(row.name, row.version);
+    shown["problem"] = verified ? "" : verified.error().text;
+    return true;
+  });
+  if (out && !name.empty() && out->at("versions").empty())
+    return error{errc::bad_input,
+                 "the registry has no such version; `models list` shows what it has"};
+  return out;
+}
+
+void send_files(const models_module& module, const http_request& request,
+                const http_responder& respond) {
+  const auto model = module.fetch(parameter_of(request, "name"), parameter_of(request, "version"));
+  auto package = model ? pack(*model) : model.error();
+  if (!package) return respond(error_response(package.error()));
+  respond({.content_type = "application/octet-stream", .body = *std::move(package)});
+}
+
+error add_package(models_module& module, const http_request& request) {
+  const result<model_version> model = unpack(request.body);
+  return model ? module.add(*model, note_of(request)) : model.error();
+}
+
+http_parameter required(const char* name, const char* description) {
+  return {.name = name, .description = description, .required = true};
+}
+
+}  // namespace
+
+std::vector<http_route> model_routes(models_module& module) {
+  const http_parameter name = required("name", "The model.");
+  const http_parameter version = required("version", "Its version.");
+  std::vector<http_route> routes{
+      {.path = "/v1/models",
+       .name = "models",
+       .description = "Returns the versions in the registry, and the keys that this node trusts.",
+       .access = http_access::local,
+       .handler =
+           rollouts::json_handler([&module](const http_request&) { return list(module, {}); })},
+      {.path = "/v1/models/verify",
+       .name = "models",
+       .description = "Reads the stored files, and checks their hashes and signatures.",
+       .parameters = {{.name = "name", .description = "Only this model."},
+                      {.name = "version", .description = "Only this version."}},
+       .handler = rollouts::json_handler(std::bind_front(verify, std::cref(module)))},
+      {.path = "/v1/models/files",
+       .name = "models",
+       .description = "Returns the verified files of a version, behind a line with their manifest.",
+       .parameters = {name, version},
+       .response_body = {{"application/octet-stream"}},
+       .handler = std::bind_front(send_files, std::cref(module))}};
+  const auto add = [&](const char* action, http_access access, const char* description,
+                       std::vector<http_parameter> parameters,
+                       error (*execute)(models_module&, const http_request&)) -> http_route& {
+    const auto answer = [&module, execute](const http_request& request) -> result<json> {
+      if (auto problem = execute(module, request)) return problem;
+      return list(module, {});
+    };
+    return routes.emplace_back(rollouts::order_route(concat({"/v1/models/", action}), "model_order",
+                                                     description, std::move(parameters), answer,
+                                                     access));
+  };
+  http_route& upload = add(
+      "add", http_access::operator_,
+      "Adds a version. The body is a line with its manifest, and then its files.", {}, add_package);
+  upload.request_body = {{"application/octet-stream"}};
+  upload.executor = http_executor::work;  // It must not delay a rollback.
+  add("remove", http_access::operator_, "Removes the files of a version.", {name, version},
+      [](models_module& target, const http_request& request) {
+        return target.remove(parameter_of(request, "name"), parameter_of(request, "version"),
+                             note_of(request));
+      });
+  add("trust", http_access::admin, "Trusts the signatures of a key.",
+      {required("key", "The public key: RW...")},
+      [](models_module& target, const http_request& request) {
+        return target.trust_key(parameter_of(request, "key"), note_of(request));
+      });
+  add("revoke", http_access::admin, "Revokes a key for good, and unloads what it has signed.",
+      {required("id", "The id of the key.")},
+      [](models_module& target, const http_request& request) {
+        return target.revoke_key(parameter_of(request, "id"), note_of(request));
+      });
+  add("lowest", http_access::admin, "Sets the lowest version of a model that may be loaded.",
+      {name, version}, [](models_module& target, const http_request& request) {
+        return target.set_lowest_version(parameter_of(request, "name"),
+                                         parameter_of(request, "version"), note_of(request));
+      });
+  return routes;
+}
+
+}  // namespace troupe::models

@@ -1,0 +1,372 @@
+#include "runtime/modules/models/models_module.hpp"
+
+#include <troupe/module/actor_base.hpp>
+#include <troupe/personal_data.hpp>
+#include <troupe/support/clean_text.hpp>
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+#include <stdexcept>
+
+#include "messages/versions.hpp"
+
+namespace troupe::models {
+namespace {
+
+constexpr std::int64_t unknown_revision = -2;
+constexpr std::size_t max_versions = 1000;  // that are not removed
+
+error rejection(std::initializer_list<std::string_view> text) {
+  return {errc::bad_input, clean_text(concat(text).substr(0, 1000))};
+}
+
+// minisign leaves out leading zeros.
+std::optional<std::string> key_id_in(std::string_view text) {
+  const auto number = text.size() >= 12 ? parse_number<std::uint64_t>(text, 16) : std::nullopt;
+  if (!number) return std::nullopt;
+  key_number bytes{};
+  for (std::size_t index = 0; index < bytes.size(); ++index)
+    bytes[index] = static_cast<std::uint8_t>(*number >> (8 * index));
+  return key_id_of(bytes);
+}
+
+trust trust_of(const model_settings& settings) {
+  trust out{settings.require_signatures, settings.max_bytes};
+  for (const std::string& line : settings.trusted_keys) {
+    const auto key = public_key::parse(line);
+    if (!key) throw std::runtime_error(concat({"models.trusted_keys: ", key.error().text}));
+    out.keys.emplace(key_id_of(key->number), *key);
+  }
+  for (const std::string& text : settings.revoked_keys) {
+    const auto id = key_id_in(text);
+    if (!id)
+      throw std::runtime_error("models.revoked_keys: the id of a key has 16 hexadecimal digits");
+    out.revoked.insert(*id);
+  }
+  return out;
+}
+
+void tighten(trust& rules, trust configured) {
+  rules.requires_signatures |= configured.requires_signatures;
+  rules.revoked.merge(configured.revoked);
+  if (!configured.keys.empty()) rules.keys = std::move(configured.keys);
+}
+
+// `load` is a function of the program.
+result<detail::loaded_model> load(const detail::model_kind& kind, const model_files& verified) try {
+  return kind.load(verified);
+} catch (...) {
+  return error{errc::bad_input, text_of(std::current_exception())};
+}
+
+// A signature of minisign alone names no version, so the history has to prevent a downgrade.
+error check_history(const catalogue& stored, const manifest& added) {
+  const auto is_live = [](const version_row& row) { return !row.is_removed; };
+  if (static_cast<std::size_t>(std::ranges::count_if(stored.versions, is_live)) >= max_versions)
+    return {errc::too_large, "the registry has 1,000 versions; remove some"};
+  const manifest::file& main_file = added.files.front();
+  const bool names_version =
+      main_file.signature.find("\ntrusted comment: troupe-model ") != std::string::npos;
+  for (const version_row& row : stored.versions) {
+    if (row.name != added.name || !row.described) continue;
+    const manifest::file& known = row.described->files.front();
+    const bool has_same_bytes = std::ranges::equal(
+        row.described->files, added.files, {}, &manifest::file::sha256, &manifest::file::sha256);
+    if (row.version == added.version && !has_same_bytes)
+      return rejection({added.name, " has or had a version ", added.version,
+                        " with other files; choose another"});
+    if (row.version == added.version && main_file.signature.empty() && !known.signature.empty())
+      return rejection({added.version, " is signed, and only another signature can replace that"});
+    if (!names_version && known.sha256 == main_file.sha256 &&
+        stored.rules.is_too_low(*row.described))
+      return rejection(
+          {"these are the files of ", row.version, ", which is below the lowest allowed version"});
+  }
+  return {};
+}
+
+std::vector<std::string> versions_in_use(sql_connection& connection, const std::string& name) {
+  const auto current = rollouts::read_plan(connection, name);
+  if (!current) return {};
+  std::vector<std::string> out =
+      current->latest.is_open() ? current->latest.versions : std::vector<std::string>();
+  out.push_back(current->primary);
+  return out;
+}
+
+}  // namespace
+
+models_module::models_module(const module_context& node)
+    : rollouts_(node.find<rollouts::rollouts_module>()),
+      clock_(node.actors.clock()),
+      configured_(trust_of(node.settings<model_settings>())) {}
+
+std::vector<http_route> models_module::routes() { return model_routes(*this); }
+
+// Loading has a thread of its own, so that a large model delays no rollback.
+void models_module::add_services(group& services) {
+  services.every(rollouts::store_follower::period, "models", [this] {
+    announce_versions();
+    for (const kind_ptr& kind : kinds()) load_wanted(*kind);
+  });
+}
+
+void models_module::reload(const options& settings) {
+  trust next = trust_of(settings.of<model_settings>());
+  const std::lock_guard hold(lock_);
+  configured_ = std::move(next);
+  announced_revision_ = unknown_revision;
+}
+
+trust models_module::configured() const {
+  const std::lock_guard hold(lock_);
+  return configured_;
+}
+
+std::vector<models_module::kind_ptr> models_module::kinds() const {
+  std::vector<kind_ptr> out;
+  const std::lock_guard hold(lock_);
+  out.reserve(kinds_.size());
+  for (const auto& [name, kind] : kinds_) out.push_back(kind);
+  return out;
+}
+
+result<models_module::kind_ptr> models_module::kind_of(const std::string& name) const {
+  const std::vector<kind_ptr> all = kinds();
+  const auto found = std::ranges::find(all, name, &detail::model_kind::name);
+  if (found != all.end()) return *found;
+  return rejection({"this node runs no model '", name, "'", all.empty() ? "" : "; it runs ",
+                    join(all, ", ", &detail::model_kind::name)});
+}
+
+void models_module::with_service(
+    const std::string& name, const std::function<void(rollouts::versioned_service&)>& use) const {
+  if (rollouts_.versions().router_of(name)) rollouts_.versions().with_service(name, use);
+}
+
+detail::version_chooser models_module::add_kind(detail::model_kind kind) {
+  const auto added = std::make_shared<const detail::model_kind>(std::move(kind));
+  rollouts::version_table& versions = rollouts_.versions();
+  detail::version_chooser chooser =
+      added->own ? versions.add_own_model(added->name, *added->own) : nullptr;
+  versions.with_service(added->name,
+                        [](rollouts::versioned_service& service) { service.set_models({}); });
+  {
+    const std::lock_guard hold(lock_);
+    kinds_[added->name] = added;
+  }
+  announced_revision_ = unknown_revision;
+  announce_versions();
+  // If the active version is broken, the second round loads the previous one.
+  for (int round = 0; round < 2; ++round) {
+    versions.apply();
+    load_wanted(*added);
+    versions.wait_for_branches(added->name);
+  }
+  return chooser;
+}
+
+result<catalogue> models_module::read() const {
+  catalogue out{.rules = configured()};
+  if (!rollouts_.follower().is_awake()) return out;
+  const error problem = rollouts::read_tables(rollouts_.store(), [&](sql_connection& connection) {
+    out = read_catalogue(connection, out.rules);
+  });
+  if (problem) return problem;
+  return out;
+}
+
+// If the store is down, the rollouts say so, and the next run tries again. Meanwhile a stricter
+// configuration holds for the versions that are known.
+void models_module::announce_versions() {
+  const std::lock_guard hold(announce_lock_);
+  const std::int64_t revision = rollouts_.follower().revision();
+  if (revision < 0 || announced_revision_.exchange(revision) == revision) return;
+  if (result<catalogue> stored = read()) {
+    announced_ = *std::move(stored);
+  } else {
+    announced_revision_ = unknown_revision;
+    tighten(announced_.rules, configured());
+  }
+  for (const kind_ptr& kind : kinds()) {
+    std::map<std::string, rollouts::stored_model> models;
+    for (const version_row& row : announced_.versions) {
+      if (row.name != kind->name || row.is_removed || !is_version_name(row.version)) continue;
+      const result<manifest>& described = row.described;
+      models[row.version] =
+          described ? rollouts::stored_model{described->fingerprint(), described->quality(),
+                                             announced_.rules.admit(*described).text}
+                    : rollouts::stored_model{.rejection = described.error().text};
+    }
+    with_service(kind->name,
+                 [&](rollouts::versioned_service& service) { service.set_models(models); });
+  }
+  rollouts_.versions().apply();
+}
+
+void models_module::load_wanted(const detail::model_kind& kind) {
+  std::vector<std::string> wanted;
+  with_service(kind.name, [&](const rollouts::versioned_service& service) {
+    wanted = service.models_to_load();
+  });
+  for (const std::string& version : wanted) {
+    const result<model_version> verified = fetch(kind.name, version);
+    if (!verified && verified.error().code == errc::unavailable) continue;  // The store is down.
+    auto loaded = verified ? load(kind, verified->files) : verified.error();
+    with_service(kind.name, [&](rollouts::versioned_service& service) {
+      service.provide(version, std::move(loaded), clock_->now());
+    });
+    rollouts_.versions().apply();
+  }
+}
+
+result<model_version> models_module::fetch(const std::string& name,
+                                           const std::string& version) const {
+  if (const auto kind = kind_of(name); kind && (*kind)->own && version == configured_version) {
+    auto files = (*kind)->own->files();
+    if (!files) return files.error();
+    return model_version{name, version, *std::move(files)};
+  }
+  const result<catalogue> stored = read();
+  if (!stored) return stored.error();
+  const version_row* row = stored->find(name, version);
+  if (row == nullptr || row->is_removed)
+    return rejection({"the registry has no version ", version, " of ", name});
+  if (!row->described) return row->described.error();
+  if (auto problem = stored->rules.admit(*row->described)) return problem;
+  std::vector<std::string> contents;
+  const error problem = rollouts::read_tables(rollouts_.store(), [&](sql_connection& connection) {
+    contents = read_files(connection, *row->described);
+  });
+  if (problem) return problem;
+  auto files = stored->rules.verify(*row->described, std::move(contents));
+  if (!files) return files.error();
+  return model_version{name, version, *std::move(files), row->described->metadata};
+}
+
+error models_module::change(const std::string& subject, const order_note& note, const edit& apply) {
+  error problem = rollouts_.give_order(note, [&](sql_connection& connection) -> error {
+    const auto happened = apply(connection, read_catalogue(connection, configured()));
+    if (!happened) return happened.error();
+    rollouts::raise_revision(connection);
+    rollouts::record_change(connection, "model", subject, *happened, &note, rollouts_.random());
+    return {};
+  });
+  if (!problem) announce_versions();
+  return problem;
+}
+
+error models_module::add(const model_version& model, const order_note& note) {
+  const result<manifest> described = manifest::of(model);
+  if (!described) return described.error();
+  const result<kind_ptr> kind = kind_of(model.name);
+  if (!kind) return kind.error();
+  const result<catalogue> before = read();
+  if (!before) return before.error();
+  std::vector<std::string> contents;
+  for (const model_file& file : model.files) contents.push_back(file.bytes);
+  const result<model_files> verified = before->rules.verify(*described, std::move(contents));
+  if (!verified) return verified.error();
+  const auto loaded = load(**kind, *verified);
+  if (!loaded) return rejection({"this is no model for ", model.name, ": ", loaded.error().text});
+  error misfit;
+  with_service(model.name, [&](const rollouts::versioned_service& service) {
+    misfit = service.check_types(loaded->workers);
+    const auto known = service.report().versions;
+    if (known.contains(model.version) && !known.at(model.version).is_model)
+      misfit = rejection({"the program has a version ", model.version, " itself; choose another"});
+  });
+  if (misfit) return misfit;
+  return change(
+      model.name, note,
+      [&](sql_connection& connection, const catalogue& stored) -> result<rollouts::change> {
+        if (auto problem = stored.rules.admit(*described)) return problem;
+        if (auto problem = check_history(stored, *described)) return problem;
+        write_version(connection, *described, *verified);
+        return rollouts::change{"add",
+                                concat({model.version, " with the SHA-256 ",
+                                        join(described->files, ", ", &manifest::file::sha256)})};
+      });
+}
+
+error models_module::remove(const std::string& name, const std::string& version,
+                            const order_note& note) {
+  return change(
+      name, note,
+      [&](sql_connection& connection, const catalogue& stored) -> result<rollouts::change> {
+        const version_row* row = stored.find(name, version);
+        if (row == nullptr || row->is_removed)
+          return rejection({"the registry has no version ", version, " of ", name});
+        if (std::ranges::count(versions_in_use(connection, name), version) > 0)
+          return rejection({version, " is active or in a rollout; roll it back first"});
+        const auto current = rollouts::read_plan(connection, name);
+        if (current && current->previous == version && row->described &&
+            !stored.rules.admit(*row->described))
+          return rejection({"a rollback leads to ", version, "; remove it after the next rollout"});
+        remove_version(connection, name, version);
+        return rollouts::change{"remove", version};
+      });
+}
+
+error models_module::trust_key(const std::string& text, const order_note& note) {
+  const result<public_key> key = public_key::parse(text);
+  if (!key) return key.error();
+  if (!configured().keys.empty())
+    return rejection({"models.trusted_keys is set, so only the configuration can add a key"});
+  const std::string id = key_id_of(key->number);
+  return change(
+      "keys", note,
+      [&](sql_connection& connection, const catalogue& stored) -> result<rollouts::change> {
+        const auto known = stored.rules.keys.find(id);
+        if (stored.rules.revoked.contains(id))
+          return rejection({"the key ", id, " is revoked for good"});
+        if (known != stored.rules.keys.end() && known->second != *key)
+          return rejection({"another trusted key has the id ", id});
+        write_key(connection, id, key->line(), false);
+        return rollouts::change{"trust", id};
+      });
+}
+
+error models_module::revoke_key(const std::string& id, const order_note& note) {
+  const std::optional<std::string> normal = key_id_in(id);
+  return change(
+      "keys", note,
+      [&](sql_connection& connection, const catalogue& stored) -> result<rollouts::change> {
+        if (!normal || !stored.rules.keys.contains(*normal))
+          return rejection({"no trusted key has the id '", id, "'; `models list` shows them"});
+        write_key(connection, *normal, stored.rules.keys.at(*normal).line(), true);
+        return rollouts::change{"revoke", *normal};
+      });
+}
+
+error models_module::set_lowest_version(const std::string& name, const std::string& version,
+                                        const order_note& note) {
+  if (const auto kind = kind_of(name); !kind) return kind.error();
+  if (!is_version_name(version) || !compare_versions(version, version))
+    return rejection({"the lowest version must begin with numbers, such as 2 or 1.10"});
+  return change(
+      name, note,
+      [&](sql_connection& connection, const catalogue& stored) -> result<rollouts::change> {
+        const trust raised{.lowest_versions = {{name, version}}};
+        for (const std::string& used : versions_in_use(connection, name)) {
+          if (stored.find(name, used) != nullptr && raised.is_too_low({name, used}))
+            return rejection({used, " is active or in a rollout; activate a higher version first"});
+        }
+        write_lowest_version(connection, name, version);
+        return rollouts::change{"lowest", version};
+      });
+}
+
+}  // namespace troupe::models
+
+troupe::module_definition troupe::models_module() {
+  auto module = define_module<models::models_module>("models")
+                    .settings(detail::models_keys())
+                    .needs("rollouts")
+                    .tables(models::table_names(), models::migrations());
+  for (const std::string& table : models::table_names()) module.keeps({{.name = table}});
+  module.declaration().is_foundation = true;
+  module.declaration().uses_store_on_demand = true;
+  return module;
+}

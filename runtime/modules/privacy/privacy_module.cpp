@@ -1,0 +1,222 @@
+#include <troupe/jobs.hpp>
+#include <troupe/module.hpp>
+#include <troupe/privacy.hpp>
+#include <troupe/support/clean_text.hpp>
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
+#include "runtime/interceptors/response_cache.hpp"
+#include "runtime/modules/privacy/compliance.hpp"
+#include "runtime/modules/privacy/operations.hpp"
+#include "runtime/modules/privacy/order_follower.hpp"
+#include "runtime/modules/privacy/row_changes.hpp"
+#include "runtime/node/node_context.hpp"
+#include "runtime/service/supervised_group.hpp"
+
+namespace troupe::privacy {
+namespace {
+
+constexpr const char* service_caches = "caches of services";
+
+std::vector<std::string> member_names(const cluster_view& view) {
+  std::vector<std::string> names;
+  for (const cluster_member& member : view.members) {
+    if (member.state != member_state::left && member.state != member_state::down)
+      names.push_back(member.name);
+  }
+  return names;
+}
+
+// The node of `jobs run` has only the declarations of most modules, and keeps nothing.
+bool is_node_of_command(const options& settings) {
+  return settings.node.name == "command" && !settings.http.enabled &&
+         !settings.of<job_settings>().enabled;
+}
+
+/// The routes, the task "services/privacy" that follows orders, and the job "retention". As a holder it stands for
+/// the caches of services, which belong to no module. In a simulation it follows no orders.
+class privacy_node final : public node_module, public personal_data_holder {
+ public:
+  explicit privacy_node(const module_context& node)
+      : node_(node),
+        database_(node.find<durable_store>()),
+        data_(node.parts.settings, node.runtime->declarations, node.parts.is_simulated),
+        settings_(node.parts.settings) {
+    if (!node.parts.is_simulated && !is_node_of_command(settings_))
+      follower_.emplace(database_, data_, hex_number(node.runtime->tree.new_seed(), 16));
+    if (auto* jobs = node.find_if_present<jobs_handle>()) {
+      jobs->schedule(
+          "30 3 * * *", "retention", [this](const job_run& run) { return expire(run); },
+          {.description =
+               "Deletes personal data whose time is over, unless a legal hold covers them",
+           .is_needed = [database = database_] { return database.exists(); }});
+    }
+  }
+
+  [[nodiscard]] std::vector<http_route> routes() override {
+    std::vector<http_route> all;
+    for (const privacy_operation& operation : privacy_operations())
+      all.push_back(route_of(operation));
+    all.push_back({.path = "/v1/compliance",
+                   .name = "privacy",
+                   .description = "Checks this node against criteria of SOC 2, with evidence.",
+                   .access = http_access::admin,
+                   .handler = [this](const http_request&, const http_responder& respond) {
+                     respond({.body = json_text(compliance_report(inspect()))});
+                   }});
+    return all;
+  }
+
+  void add_services(group& services) override {
+    if (!follower_) return;
+    const auto view = services.implementation()->environment().observer->view;
+    running_.name = view ? view().self : node_.parts.settings.node.name;
+    running_.members = [view] { return view ? member_names(view()) : std::vector<std::string>(); };
+    for (const auto& module : *node_.runtime->modules) {
+      if (auto* holder = dynamic_cast<personal_data_holder*>(module.get()))
+        running_.holders.push_back(holder);
+    }
+    for (const data_declaration* data : data_.all()) {
+      if (data->holder)
+        running_.holders.push_back(own_holders_.emplace_back(data->holder(node_)).get());
+    }
+    services.every(order_period, "privacy",
+                   [this] {
+                     if (node_.runtime->has_started()) follower_->tick(running_);
+                   },
+                   {.first_after = std::chrono::milliseconds(20)});
+  }
+
+  void reload(const options& settings) override {
+    const std::lock_guard hold(settings_lock_);
+    settings_ = settings;
+  }
+
+  [[nodiscard]] std::vector<component_health> health_report() const override {
+    const std::string problem = follower_ ? follower_->problem() : "";
+    if (problem.empty()) return {};
+    return {{"privacy", health::degraded, problem}};
+  }
+
+  void prepare_stop(time_point /*until*/) override {
+    is_stopping_ = true;
+    if (follower_) follower_->leave();
+  }
+
+  [[nodiscard]] result<std::vector<personal_record>> export_data(
+      const data_subject& subject) override {
+    std::vector<personal_record> records;
+    for (const auto& cache : node_.runtime->parts.caches->all()) {
+      for (const std::string& bytes : cache->encoded_responses()) {
+        if (subject.occurs_in_bytes(bytes)) records.push_back({service_caches, clean_text(bytes)});
+      }
+    }
+    return records;
+  }
+
+  [[nodiscard]] error erase_data(const data_subject& /*subject*/) override {
+    for (const auto& cache : node_.runtime->parts.caches->all()) cache->invalidate(nullptr);
+    return {};
+  }
+
+ private:
+  [[nodiscard]] inspected_node inspect() const {
+    inspected_node node{.database = database_,
+                        .data = data_,
+                        .settings = {},
+                        .components = node_.runtime->health_report(),
+                        .objectives = node_.runtime->parts.objectives->statuses()};
+    const std::lock_guard hold(settings_lock_);
+    node.settings = settings_;
+    return node;
+  }
+
+  // The subject is the body, because proxies log the query. The work goes on if the client leaves.
+  [[nodiscard]] http_route route_of(const privacy_operation& operation) const {
+    const auto handle = [this, &operation](const http_request& request,
+                                           const http_responder& respond) {
+      const result<json> outcome =
+          operation.execute({.database = database_,
+                             .data = data_,
+                             .argument = request.body,
+                             .user = request.user,
+                             .reason = std::string(request.parameter("reason").value_or("")),
+                             .should_stop = [this] { return is_stopping_.load(); }});
+      respond(outcome ? http_response{.body = json_text(*outcome)}
+                      : error_response(outcome.error()));
+    };
+    http_route route{.path = concat({"/v1/privacy/", operation.name}),
+                     .name = "privacy",
+                     .description = concat({operation.description, "."}),
+                     .access = http_access::admin,
+                     .max_time = search_timeout,
+                     .handler = handle,
+                     .is_traced = false};
+    if (operation.argument == nullptr) return route;
+    route.method = "POST";
+    route.description += concat({" The body is ", operation.argument, "."});
+    route.request_body = {{.type = "text/plain"}};
+    if (operation.is_audited())
+      route.parameters = {{.name = "reason", .description = "For the audit log."}};
+    return route;
+  }
+
+  [[nodiscard]] error expire(const job_run& run) const {
+    const changed_rows changed = expire_rows(database_.with_timeout(search_timeout), data_,
+                                             [&] { return run.should_stop(); });
+    std::vector<std::string> notes;
+    notes.reserve(changed.counts.size() + changed.held.size());
+    for (const auto& [table, rows] : changed.counts)
+      notes.push_back(concat({table, ": ", std::to_string(rows), " deleted"}));
+    for (const auto& [table, keys] : changed.held)
+      notes.push_back(concat({table, ": ", std::to_string(keys.size()), " held"}));
+    run.note(notes.empty() ? "nothing has expired" : join(notes, "; "));
+    if (!changed.counts.empty())
+      throw_if(database_.audit({"", "privacy retention", join(notes, "; ").substr(0, 1000)}));
+    return changed.problems.empty() ? error{}
+                                    : error{errc::unavailable, join(changed.problems, "; ")};
+  }
+
+  const module_context node_;
+  const durable_store database_;
+  const catalog data_;
+  std::vector<std::unique_ptr<personal_data_holder>> own_holders_;
+  order_follower::running_node running_;
+  std::optional<order_follower> follower_;
+  std::atomic<bool> is_stopping_ = false;
+  mutable std::mutex settings_lock_;
+  options settings_;
+};
+
+std::vector<config_key> privacy_keys() {
+  using namespace keys;
+  return {number("privacy.retention_days", &privacy_settings::retention_days, 0, 36'500,
+                 "by table, the days after which its rows are deleted; 0 is for ever"),
+          text("privacy.pseudonym_key_file", &pseudonym_settings::key_file,
+               "with this secret, findings and alerts have pseudonyms in place of addresses"),
+          time("privacy.wait", &privacy_settings::wait, 100 * ms, 600 * second,
+               "how long an export or erasure waits for a running node"),
+          time("privacy.max_backup_age", &privacy_settings::max_backup_age, second, 2400 * hour,
+               "the compliance report fails if the last backup is older")
+              .reloadable()};
+}
+
+}  // namespace
+}  // namespace troupe::privacy
+
+troupe::module_definition troupe::privacy_module() {
+  auto module = define_module<privacy::privacy_node>("privacy")
+                    .settings(privacy::privacy_keys())
+                    .uses("cluster")
+                    .uses("jobs")
+                    .tables({"privacy_orders", "privacy_replies", "privacy_nodes", "privacy_holds",
+                             "privacy_blocked", "privacy_audit_texts"},
+                            privacy::privacy_migrations())
+                    .keeps(privacy::privacy_declarations())
+                    .keeps({{.name = privacy::service_caches,
+                             .medium = data_medium::memory,
+                             .holds = "whatever the services respond",
+                             .kept = "until their max_entries are full"}});
+  module.declaration().uses_store_on_demand = true;
+  return module;
+}

@@ -1,0 +1,171 @@
+#include "runtime/modules/privacy/row_changes.hpp"
+
+#include <troupe/support/text.hpp>
+
+#include <fmt/format.h>
+
+#include <thread>
+
+#include "runtime/modules/privacy/cells.hpp"
+#include "runtime/modules/store/shared_state.hpp"
+
+namespace troupe::privacy {
+namespace {
+
+/// Returns how many of the rows it has changed.
+using batch_change =
+    std::function<std::size_t(sql_connection&, const data_declaration&, std::span<const row_key>)>;
+
+error in_batches(const std::set<row_key>& selected,
+                 const std::function<error(std::span<const row_key>)>& apply) {
+  constexpr std::size_t batch_rows = 500;
+  const std::vector<row_key> keys(selected.begin(), selected.end());
+  for (std::size_t done = 0; done < keys.size(); done += batch_rows) {
+    // SQLite has no queue of writers: the others poll.
+    if (done > 0) std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    const std::size_t count = std::min(batch_rows, keys.size() - done);
+    if (auto problem = apply(std::span(keys).subspan(done, count))) return problem;
+  }
+  return {};
+}
+
+changed_rows change_rows(const durable_store& database, const catalog& data,
+                         const std::function<selection(sql_connection&)>& select,
+                         const batch_change& change) {
+  changed_rows out;
+  selection rows;
+  std::vector<std::string> holds;
+  throw_if(database.read([&](sql_connection& connection) {
+    holds = held_subjects(connection);
+    rows = select(connection);
+    out.held = withhold(connection, data, rows);
+  }));
+  const auto apply = [&](const data_declaration& table, std::span<const row_key> batch) {
+    std::size_t count = 0;
+    error problem = database.transaction([&](sql_connection& connection) {
+      if (held_subjects(connection) != holds)
+        throw_if({errc::cancelled, "the legal holds have changed"});
+      count = change(connection, table, batch);
+      if (table.after_change) table.after_change(connection);
+    });
+    if (!problem && count > 0) out.counts[table.name] += count;
+    return problem;
+  };
+  for (const auto& [name, selected] : rows) {
+    const error problem = in_batches(selected, std::bind_front(apply, std::cref(*data.find(name))));
+    if (problem) out.problems.push_back(concat({name, ": ", problem.text}));
+  }
+  return out;
+}
+
+// The row is read again, since it may have changed after the search.
+bool erase_row(sql_connection& connection, const data_declaration& table, const row_key& key,
+               const subject_matcher& subject) {
+  const std::string columns =
+      join(table.columns, ", ", [](const personal_column& each) { return each.name; });
+  const store::sql_rows rows =
+      execute_on_row(connection, concat({"SELECT ", columns, " FROM ", table.name}), table, key);
+  if (rows.empty()) return false;
+  if (rows.size() > 1)
+    throw_if({errc::bad_input, "the key that its module declares is not unique"});
+  std::vector<std::string> assignments;
+  std::vector<store::sql_value> values;
+  for (std::size_t index = 0; index < table.columns.size(); ++index) {
+    const personal_column& column = table.columns[index];
+    if (!names_subject(column.form, rows[0][index], subject)) continue;
+    if (removes_row(column, subject)) {
+      execute_on_row(connection, concat({"DELETE FROM ", table.name}), table, key);
+      return true;
+    }
+    // The audit log verifies only if nothing else is left of a user.
+    const bool is_whole = table.name == store::sealed_texts_table && column.form == data_form::user;
+    values.emplace_back(is_whole ? subject.replacement()
+                                 : redacted(column.form, rows[0][index], subject));
+    assignments.push_back(fmt::format("{} = ${}", column.name, values.size()));
+  }
+  if (values.empty()) return false;
+  // An erasure must not vouch for a text that was tampered with.
+  const bool is_vouched =
+      table.name == store::sealed_texts_table && store::is_seal_intact(connection, key.at(0));
+  execute_on_row(connection, concat({"UPDATE ", table.name, " SET ", join(assignments, ", ")}),
+                 table, key, values);
+  if (is_vouched) store::record_redaction(connection, key[0]);
+  return true;
+}
+
+changed_rows erase_once(const durable_store& database, const catalog& data,
+                        const subject_matcher& subject) {
+  const auto select = [&](sql_connection& connection) {
+    return rows_naming(connection, data, {subject.text()});
+  };
+  const auto erase = [&](sql_connection& connection, const data_declaration& table,
+                         std::span<const row_key> keys) {
+    if (table.erase) table.erase(connection, subject);
+    std::size_t count = 0;
+    for (const row_key& key : keys) {
+      if (table.erase || erase_row(connection, table, key, subject)) ++count;
+    }
+    return count;
+  };
+  return change_rows(database, data, select, erase);
+}
+
+}  // namespace
+
+// A node may copy a row between the search and its change, as when an alert ends and enters the history.
+changed_rows erase_rows(const durable_store& database, const catalog& data,
+                        const subject_matcher& subject) {
+  constexpr int max_passes = 4;
+  changed_rows total = erase_once(database, data, subject);
+  bool has_changed = !total.counts.empty();
+  for (int pass = 1; pass < max_passes && has_changed; ++pass) {
+    changed_rows next = erase_once(database, data, subject);
+    // A module that erases by itself may rightly leave a row that the search finds again.
+    std::erase_if(next.counts,
+                  [&](const auto& each) { return data.find(each.first)->erase != nullptr; });
+    has_changed = !next.counts.empty();
+    for (const auto& [table, count] : total.counts) next.counts[table] += count;
+    total = std::move(next);
+  }
+  return total;
+}
+
+changed_rows expire_rows(const durable_store& database, const catalog& data,
+                         const std::function<bool()>& should_stop) {
+  const auto select = [&](sql_connection& connection) { return expired_rows(connection, data); };
+  const auto expire = [&](sql_connection& connection, const data_declaration& table,
+                          std::span<const row_key> keys) {
+    if (should_stop()) throw_if({errc::cancelled, "the job was stopped"});
+    const std::string age_query =
+        fmt::format("SELECT troupe_now() - {} FROM {}", table.time_column, table.name);
+    std::size_t count = 0;
+    for (const row_key& key : keys) {
+      const store::sql_rows age = execute_on_row(connection, age_query, table, key);
+      if (age.size() != 1 ||
+          std::chrono::milliseconds(std::stoll(age[0].at(0))) < data.retention(table))
+        continue;
+      execute_on_row(connection, concat({"DELETE FROM ", table.name}), table, key);
+      ++count;
+    }
+    return count;
+  };
+  return change_rows(database, data, select, expire);
+}
+
+// A checkpoint that waits for a reader holds up the writers, so each attempt is short.
+error scrub_files(const durable_store& database) {
+  return database.implementation()->pool.run([](sql_connection& connection) {
+    constexpr std::chrono::milliseconds pause(250);
+    if (connection.language() != store::dialect::sqlite) return;
+    connection.execute_script("VACUUM");
+    for (int attempt = 0;
+         attempt < 40 && connection.begin_use(std::chrono::steady_clock::now() + pause);
+         ++attempt) {
+      if (connection.execute("PRAGMA wal_checkpoint(TRUNCATE)").at(0).at(0) == "0") return;
+      std::this_thread::sleep_for(pause);
+    }
+    throw_if({errc::overloaded, "a long read, such as a backup, keeps the old pages in use"});
+  });
+}
+
+}  // namespace troupe::privacy

@@ -1,0 +1,26 @@
+#pragma once
+
+#include <troupe/store.hpp>
+
+#include "runtime/modules/privacy/row_search.hpp"
+
+// Erases and expires rows. The search holds up no writer, and each transaction changes a few hundred rows.
+// Work that breaks off is finished by doing it again.
+
+namespace troupe::privacy {
+
+struct changed_rows {
+  std::map<std::string, std::size_t> counts;  // by table, without those that a cascade has removed
+  selection held;
+  std::vector<std::string> problems;  // One table that fails does not stop the others.
+};
+
+[[nodiscard]] changed_rows erase_rows(const durable_store& database, const catalog& data,
+                                      const subject_matcher& subject);
+[[nodiscard]] changed_rows expire_rows(const durable_store& database, const catalog& data,
+                                       const std::function<bool()>& should_stop);
+
+/// Writes a SQLite database anew and empties its log, so that its files keep nothing of deleted rows.
+[[nodiscard]] error scrub_files(const durable_store& database);
+
+}  // namespace troupe::privacy

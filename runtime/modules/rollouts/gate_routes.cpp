@@ -1,0 +1,159 @@
+#include <troupe/support/clean_text.hpp>
+#include <troupe/support/hex.hpp>
+#include <troupe/support/json_limits.hpp>
+#include <troupe/support/text.hpp>
+
+#include "runtime/modules/rollouts/order_parameters.hpp"
+#include "runtime/modules/rollouts/rollout_routes.hpp"
+#include "runtime/modules/rollouts/rollouts_module.hpp"
+
+namespace troupe::rollouts {
+namespace {
+
+json gates_json(const gate_table& gates) {
+  json out{{"gates", json::array()}};
+  const auto rules = gates.rules();
+  for (const auto& [name, rule] : *rules) {
+    out["gates"].push_back({{"name", name},
+                            {"state", rule.summary()},
+                            {"off", rule.is_off},
+                            {"share", rule.percent},
+                            {"allowed", rule.allowed},
+                            {"denied", rule.denied},
+                            {"reason", rule.reason}});
+  }
+  return out;
+}
+
+result<json> change_gate(rollouts_module& module, gate_order::action kind,
+                         const http_request& request) {
+  gate_order order{kind};
+  for (const auto& [name, value] : request.parameters) {
+    if (name == "tenant") order.tenants.push_back(value);
+  }
+  if (kind == gate_order::action::share)
+    order.percent = parse_percent(parameter_of(request, "share")).value_or(-1);
+  if (auto problem = module.change_gate(parameter_of(request, "name"), order, note_of(request)))
+    return problem;
+  return gates_json(module.gates());
+}
+
+// The rest is OpenFeature's Remote Evaluation Protocol: https://github.com/open-feature/protocol
+
+struct evaluation_context {
+  std::string key;
+  std::string tenant;
+  json failure = {};
+};
+
+json failure_of(const char* code, const std::string& text) {
+  return {{"errorCode", code}, {"errorDetails", text}};
+}
+
+evaluation_context context_in(const std::string& body) {
+  const bool is_small = !check_json_limits(body, {.max_depth = 20, .max_values = 1000});
+  const json tree = is_small ? json::parse(body.empty() ? "{}" : body, nullptr, false) : json();
+  if (!tree.is_object())
+    return {
+        {}, {}, failure_of("PARSE_ERROR", "the body is no JSON object of at most 1,000 values")};
+  try {
+    const json context = tree.value("context", json::object());
+    std::string key = context.value("targetingKey", "");
+    return {key, context.value("tenant", key)};
+  } catch (const json::type_error&) {
+    return {{},
+            {},
+            failure_of("INVALID_CONTEXT", "targetingKey and tenant of the context are strings")};
+  }
+}
+
+json evaluate(const std::string& name, const gate_rule& rule, const evaluation_context& context) {
+  constexpr std::array reasons{"DISABLED", "TARGETING_MATCH", "SPLIT", "STATIC"};  // by cause
+  const auto [is_open, cause] = rule.decide(salt_of_gate(name), context.tenant, context.key);
+  json out{{"key", name}};
+  if (cause == gate_rule::cause::share && context.key.empty() && context.tenant.empty()) {
+    out.update(failure_of("TARGETING_KEY_MISSING", "a share needs a targetingKey or a tenant"));
+    return out;
+  }
+  out.update({{"value", is_open},
+              {"reason", reasons.at(static_cast<std::size_t>(cause))},
+              {"variant", is_open ? "on" : "off"}});
+  return out;
+}
+
+http_response evaluate_flag(const gate_table& gates, const http_request& request) {
+  const std::string name = request.path.substr(request.path.rfind('/') + 1);
+  const auto rules = gates.rules();
+  const auto rule = rules->find(name);
+  const evaluation_context context = context_in(request.body);
+  json out{{"key", name}};
+  if (rule == rules->end()) {
+    out.update(failure_of("FLAG_NOT_FOUND", "there is no such gate"));
+    return json_response(out, 404);
+  }
+  out.update(context.failure.is_null() ? evaluate(name, rule->second, context) : context.failure);
+  return json_response(out, out.contains("errorCode") ? 400 : 200);
+}
+
+http_response evaluate_flags(const gate_table& gates, const http_request& request) {
+  const evaluation_context context = context_in(request.body);
+  if (!context.failure.is_null()) return json_response(context.failure, 400);
+  json out{{"flags", json::array()}};
+  const auto rules = gates.rules();
+  for (const auto& [name, rule] : *rules) out["flags"].push_back(evaluate(name, rule, context));
+  http_response response = json_response(out);
+  const std::string tag = concat({"\"", hex_number(salt_of_gate(response.body), 16), "\""});
+  if (request.header("If-None-Match").value_or("").find(tag) != std::string_view::npos)
+    response = {.status = 304};
+  response.headers.emplace_back("ETag", tag);
+  return response;
+}
+
+http_route flag_route(const gate_table& gates, const char* path, const char* description,
+                      http_response (*answer)(const gate_table&, const http_request&)) {
+  return {.method = "POST",
+          .path = path,
+          .name = "ofrep",
+          .description = description,
+          .access = http_access::local,
+          .request_body = {http_content{}},
+          .handler = [&gates, answer](const http_request& request, const http_responder& respond) {
+            respond(answer(gates, request));
+          }};
+}
+
+}  // namespace
+
+std::vector<http_route> gate_routes(rollouts_module& module) {
+  using action = gate_order::action;
+  std::vector<http_route> routes{{.path = "/v1/gates",
+                                  .name = "gates",
+                                  .description = "Returns the feature gates.",
+                                  .access = http_access::local,
+                                  .executor = http_executor::status,
+                                  .handler = json_handler([&module](const http_request&) {
+                                    return gates_json(module.gates());
+                                  })}};
+  const auto add = [&](const char* name, action kind, const char* description,
+                       std::vector<http_parameter> parameters) {
+    parameters.insert(parameters.begin(),
+                      {.name = "name", .description = "The gate.", .required = true});
+    routes.push_back(order_route(concat({"/v1/gates/", name}), "gate_order", description,
+                                 std::move(parameters),
+                                 std::bind_front(change_gate, std::ref(module), kind)));
+  };
+  const http_parameter tenant{.name = "tenant", .description = "It may be repeated."};
+  add("on", action::on, "Opens a gate, or allows tenants.", {tenant});
+  add("off", action::off, "Closes a gate for all, or denies tenants.", {tenant});
+  add("share", action::share, "Opens a gate for a share of the tenants or keys.",
+      {{.name = "share", .description = "In percent.", .type = "number", .required = true},
+       tenant});
+  add("remove", action::remove, "Forgets what was ordered for a gate.", {});
+  routes.push_back(flag_route(module.gates(), "/ofrep/v1/evaluate/flags/{key}",
+                              "Evaluates one gate for an OpenFeature provider.", evaluate_flag));
+  routes.push_back(flag_route(module.gates(), "/ofrep/v1/evaluate/flags",
+                              "Evaluates all gates for an OpenFeature provider.", evaluate_flags));
+  return routes;
+}
+
+}  // namespace troupe::rollouts

@@ -1,0 +1,109 @@
+#include "runtime/modules/rollouts/rollout_data.hpp"
+
+#include <troupe/support/text.hpp>
+
+#include "runtime/modules/rollouts/rollouts_module.hpp"
+#include "runtime/modules/rollouts/split_router.hpp"
+
+namespace troupe::rollouts {
+namespace {
+
+constexpr const char* kept_examples = "examples of shadows";
+
+std::string whole_text(const shadow_example& example) {
+  return concat({example.request, "\n", example.primary, "\n", example.shadow});
+}
+
+bool is_about(const data_subject* subject, const shadow_example& example) {
+  return subject->occurs_in_bytes(whole_text(example));
+}
+
+class example_holder final : public personal_data_holder {
+ public:
+  explicit example_holder(rollouts_module& owner) : owner_(owner) {}
+
+  [[nodiscard]] result<std::vector<personal_record>> export_data(
+      const data_subject& subject) override {
+    std::vector<personal_record> records;
+    for (const auto& [service, tally] : owner_.versions().own_tallies()) {
+      for (const shadow_example& example : tally.shadow.examples) {
+        if (is_about(&subject, example)) records.push_back({kept_examples, whole_text(example)});
+      }
+    }
+    return records;
+  }
+
+  // The tick waits for a report that is under way, and replaces it.
+  [[nodiscard]] error erase_data(const data_subject& subject) override {
+    for (const auto& [service, tally] : owner_.versions().own_tallies()) {
+      if (const auto router = owner_.versions().router_of(service))
+        router->split().remove_examples(std::bind_front(is_about, &subject));
+    }
+    owner_.follower().tick();
+    owner_.follower().catch_up();
+    return {};
+  }
+
+ private:
+  rollouts_module& owner_;
+};
+
+void erase_examples(sql_connection& connection, const data_subject& subject) {
+  for (const auto& row : connection.execute("SELECT service, node, record FROM rollout_tallies")) {
+    auto tally = decode<step_tally>(row.at(2));
+    if (std::erase_if(tally.shadow.examples, std::bind_front(is_about, &subject)) > 0)
+      write_tally(connection, row[0], row[1], tally);
+  }
+}
+
+// The tenant ann-lee is not ann.
+void erase_tenants(sql_connection& connection, const data_subject& subject) {
+  const auto is_subject = [&](const std::string& tenant) {
+    return subject.address_bytes().empty() ? tenant == subject.text() : subject.occurs_in(tenant);
+  };
+  for (const auto& [name, stored] : read_gates(connection)) {
+    gate_rule rule = stored;
+    std::erase_if(rule.allowed, is_subject);
+    std::erase_if(rule.denied, is_subject);
+    rule.reason = subject.redact(rule.reason);
+    if (rule != stored) write_gate(connection, name, rule);
+  }
+}
+
+}  // namespace
+
+std::vector<data_declaration> data_declarations() {
+  const char* examples = "requests that a shadow has answered differently";
+  const char* until_next = "until the next rollout of the service";
+  return {{.name = "rollout_head"},
+          {.name = "rollout_plans"},
+          {.name = "rollout_nodes"},
+          {.name = "rollout_rewards"},
+          {.name = "rollout_gates",
+           .holds = "allowed and denied tenants, and reasons",
+           .kept = "until the gate is removed",
+           .key = {"name"},
+           .columns = {{"record", data_form::json}},
+           .erase = erase_tenants},
+          {.name = "rollout_tallies",
+           .holds = examples,
+           .kept = until_next,
+           .key = {"service", "node"},
+           .columns = {{"record", data_form::bytes}},
+           .erase = erase_examples},
+          {.name = "rollout_people",
+           .holds = "who has given orders",
+           .kept = "until they are erased",
+           .key = {"name"},
+           .columns = {{"name", data_form::user, on_erasure::remove_row}},
+           .audit_alias = "pseudonym"},
+          {.name = kept_examples,
+           .medium = data_medium::memory,
+           .holds = examples,
+           .kept = until_next,
+           .holder = [](const module_context& node) {
+             return std::make_unique<example_holder>(node.find<rollouts_module>());
+           }}};
+}
+
+}  // namespace troupe::rollouts

@@ -1,0 +1,227 @@
+#include "runtime/modules/rollouts/rollout_tables.hpp"
+
+#include <troupe/support/clean_text.hpp>
+#include <troupe/support/hex.hpp>
+#include <troupe/support/mix.hpp>
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+
+#include "runtime/modules/store/audit_log.hpp"
+#include "runtime/modules/store/shared_state.hpp"
+
+namespace troupe::rollouts {
+namespace {
+
+// Nodes report every two seconds.
+constexpr std::int64_t node_life_ms = 7'000;
+constexpr std::int64_t reward_life_ms = 60'000;
+
+template <class Record>
+std::map<std::string, Record> decode_rows(const store::sql_rows& rows) {
+  std::map<std::string, Record> out;
+  for (const auto& row : rows) out.emplace(row.at(0), decode<Record>(row.at(1)));
+  return out;
+}
+
+std::string pseudonym_of(sql_connection& connection, const std::string& user,
+                         std::uint64_t random) {
+  connection.execute(
+      "INSERT INTO rollout_people (name, pseudonym) VALUES ($1, $2) ON CONFLICT (name) DO NOTHING",
+      {user, concat({"person-", hex_number(random, 16)})});
+  return connection.execute("SELECT pseudonym FROM rollout_people WHERE name = $1", {user})
+      .at(0)
+      .at(0);
+}
+
+}  // namespace
+
+std::vector<std::string> table_names() {
+  return {"rollout_head",    "rollout_plans",   "rollout_gates", "rollout_nodes",
+          "rollout_tallies", "rollout_rewards", "rollout_people"};
+}
+
+std::vector<migration> migrations() {
+  return {{R"(
+      CREATE TABLE rollout_head (revision BIGINT NOT NULL);
+      INSERT INTO rollout_head (revision) VALUES (0);
+      CREATE TABLE rollout_plans (service TEXT PRIMARY KEY, record TEXT NOT NULL);
+      CREATE TABLE rollout_gates (name TEXT PRIMARY KEY, record TEXT NOT NULL);
+      CREATE TABLE rollout_nodes (node TEXT PRIMARY KEY, time_ms BIGINT NOT NULL, record TEXT NOT NULL);
+      CREATE TABLE rollout_tallies (service TEXT NOT NULL, node TEXT NOT NULL, rollout BIGINT NOT NULL,
+                                    record TEXT NOT NULL, PRIMARY KEY (service, node));
+      CREATE TABLE rollout_rewards (sequence BIGINT PRIMARY KEY, node TEXT NOT NULL,
+                                    time_ms BIGINT NOT NULL, record TEXT NOT NULL);
+      CREATE TABLE rollout_people (name TEXT PRIMARY KEY, pseudonym TEXT NOT NULL))"}};
+}
+
+error read_tables(const durable_store& source, const std::function<void(sql_connection&)>& work) {
+  store::shared_state& state = *source.implementation();
+  if (auto problem = state.prepare_module_tables()) return problem;
+  error damage;  // It is no failure of the database.
+  error problem = state.pool.run([&](sql_connection& connection) {
+    try {
+      work(connection);
+    } catch (const store::sql_error&) {
+      throw;
+    } catch (const std::exception& failure) {
+      damage = {errc::bad_config, failure.what()};
+    }
+  });
+  return problem ? problem : damage;
+}
+
+table_head read_head(sql_connection& connection) {
+  const auto row = connection.execute("SELECT revision, troupe_now() FROM rollout_head").at(0);
+  return {std::stoll(row.at(0)), store_time(std::stoll(row.at(1)))};
+}
+
+void raise_revision(sql_connection& connection) {
+  connection.execute("UPDATE rollout_head SET revision = revision + 1");
+}
+
+std::map<std::string, plan> read_plans(sql_connection& connection) {
+  return decode_rows<plan>(connection.execute("SELECT service, record FROM rollout_plans"));
+}
+
+std::optional<plan> read_plan(sql_connection& connection, const std::string& service) {
+  const auto rows =
+      connection.execute("SELECT record FROM rollout_plans WHERE service = $1", {service});
+  return rows.empty() ? std::nullopt : std::optional(decode<plan>(rows[0].at(0)));
+}
+
+void write_plan(sql_connection& connection, const std::string& service, const plan& changed) {
+  connection.execute(
+      "INSERT INTO rollout_plans (service, record) VALUES ($1, $2) ON CONFLICT (service) DO UPDATE "
+      "SET record = excluded.record",
+      {service, encode(changed)});
+  connection.execute("DELETE FROM rollout_tallies WHERE service = $1 AND rollout <> $2",
+                     {service, static_cast<std::int64_t>(changed.latest.id)});
+  raise_revision(connection);
+}
+
+std::map<std::string, gate_rule> read_gates(sql_connection& connection) {
+  return decode_rows<gate_rule>(connection.execute("SELECT name, record FROM rollout_gates"));
+}
+
+void write_gate(sql_connection& connection, const std::string& name,
+                const std::optional<gate_rule>& rule) {
+  connection.execute("DELETE FROM rollout_gates WHERE name = $1", {name});
+  if (rule)
+    connection.execute("INSERT INTO rollout_gates (name, record) VALUES ($1, $2)",
+                       {name, encode(*rule)});
+  raise_revision(connection);
+}
+
+node_reports read_other_nodes(sql_connection& connection, const std::string& own_id) {
+  return decode_rows<node_report>(connection.execute(
+      "SELECT node, record FROM rollout_nodes WHERE node <> $1 AND time_ms > troupe_now() - $2",
+      {own_id, node_life_ms}));
+}
+
+void write_node(sql_connection& connection, const std::string& id,
+                const std::optional<node_report>& report) {
+  connection.execute("DELETE FROM rollout_nodes WHERE node = $1 OR time_ms <= troupe_now() - $2",
+                     {id, node_life_ms});
+  if (!report) return;
+  connection.execute(
+      "INSERT INTO rollout_nodes (node, time_ms, record) VALUES ($1, troupe_now(), $2)",
+      {id, encode(*report)});
+}
+
+step_tally read_other_tallies(sql_connection& connection, const std::string& service,
+                              const rollout& running, const std::string& own_id) {
+  step_tally sum = running.empty_tally();
+  const auto rows = connection.execute(
+      "SELECT record FROM rollout_tallies WHERE service = $1 AND node <> $2 ORDER BY node",
+      {service, own_id});
+  for (const auto& row : rows) sum.add(decode<step_tally>(row.at(0)));
+  return sum;
+}
+
+void write_tally(sql_connection& connection, const std::string& service, const std::string& id,
+                 const step_tally& tally) {
+  connection.execute(
+      "INSERT INTO rollout_tallies (service, node, rollout, record) VALUES ($1, $2, $3, $4) ON "
+      "CONFLICT (service, node) DO UPDATE SET rollout = excluded.rollout, record = excluded.record",
+      {service, id, static_cast<std::int64_t>(tally.rollout), encode(tally)});
+}
+
+std::vector<passed_reward> read_rewards(sql_connection& connection, const std::string& own_id,
+                                        std::int64_t& sequence) {
+  std::vector<passed_reward> out;
+  const auto rows = connection.execute(
+      "SELECT sequence, record FROM rollout_rewards WHERE sequence > $1 AND node <> $2 ORDER BY "
+      "sequence",
+      {sequence, own_id});
+  for (const auto& row : rows) {
+    std::ranges::move(decode<reward_batch>(row.at(1)).rewards, std::back_inserter(out));
+    sequence = std::stoll(row.at(0));
+  }
+  return out;
+}
+
+// The newest row always stays, so that the numbers never begin again.
+void write_rewards(sql_connection& connection, const std::string& id, const reward_batch& batch) {
+  connection.execute(
+      "INSERT INTO rollout_rewards (sequence, node, time_ms, record) VALUES ((SELECT "
+      "coalesce(max(sequence), 0) + 1 FROM rollout_rewards), $1, troupe_now(), $2)",
+      {id, encode(batch)});
+  connection.execute("DELETE FROM rollout_rewards WHERE time_ms < troupe_now() - $1",
+                     {reward_life_ms});
+}
+
+error check_note(const order_note& note) {
+  if (note.reason.size() <= 500 && note.user.size() <= max_caller_bytes) return {};
+  return {errc::bad_input, "a reason has 500 bytes at most, and the name of a user 256"};
+}
+
+void record_change(sql_connection& connection, std::string_view kind, const std::string& subject,
+                   const change& happened, const order_note* note, std::uint64_t random) {
+  if (happened.action.empty()) return;
+  std::string user = note == nullptr ? "judge" : "program";
+  if (note != nullptr && !note->user.empty())
+    user = pseudonym_of(connection, clean_text(note->user), mix(random, 3));
+  const bool has_reason = note != nullptr && !note->reason.empty();
+  const std::string detail =
+      concat({subject, ": ", std::string_view(happened.detail).substr(0, 1000),
+              has_reason ? "; reason: " : "", has_reason ? note->reason : ""});
+  // The detail of a gate may name tenants.
+  const std::size_t public_bytes =
+      subject.size() + 2 +
+      (kind == "gate" ? 0 : std::min<std::size_t>(happened.detail.size(), 1000));
+  store::append_record(connection,
+                       {.id = hex_number(mix(random, 1), 16) + hex_number(mix(random, 2), 16),
+                        .time_ms = read_head(connection).now.count(),
+                        .entry = {user, concat({kind, " ", happened.action}), clean_text(detail)},
+                        .public_bytes = clean_text(detail.substr(0, public_bytes)).size(),
+                        .seals_user = false});
+}
+
+std::vector<history_entry> read_history(sql_connection& connection, const std::string& subject,
+                                        std::int64_t max_entries) {
+  const auto rows = connection.execute(
+      concat({"SELECT time_ms, coalesce(name, plain_user), action, plain_detail FROM ",
+              store::unsealed_audit(connection),
+              R"( LEFT JOIN rollout_people ON pseudonym = user_name
+         WHERE (action LIKE 'rollout %' OR action LIKE 'gate %' OR action LIKE 'model %')
+           AND substr(plain_detail, 1, length(CAST($1 AS TEXT))) = $1
+         ORDER BY sequence DESC LIMIT $2)"}),
+      {subject.empty() ? "" : clean_text(subject) + ": ", max_entries});
+  std::vector<history_entry> out;
+  for (auto row = rows.rbegin(); row != rows.rend(); ++row) {
+    const std::string& detail = row->at(3);
+    const std::size_t colon = std::min(detail.find(": "), detail.size());
+    out.push_back({store_time(std::stoll(row->at(0))), row->at(1), row->at(2),
+                   detail.substr(0, colon), detail.substr(std::min(colon + 2, detail.size()))});
+  }
+  return out;
+}
+
+bool forget_user(sql_connection& connection, const std::string& user) {
+  return !connection
+              .execute("DELETE FROM rollout_people WHERE name = $1 RETURNING 1", {clean_text(user)})
+              .empty();
+}
+
+}  // namespace troupe::rollouts

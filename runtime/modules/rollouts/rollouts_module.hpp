@@ -1,0 +1,83 @@
+#pragma once
+
+#include <troupe/module.hpp>
+#include <troupe/rollouts.hpp>
+#include <troupe/support/mix.hpp>
+
+#include <atomic>
+#include <mutex>
+
+#include "runtime/modules/rollouts/store_follower.hpp"
+
+namespace troupe::rollouts {
+
+/// Rollouts and gates as a module of a node: the orders, and the task "services/rollouts" that follows the
+/// store. Most functions may be used only after `add_services`.
+class rollouts_module final : public node_module, public rollouts_handle {
+ public:
+  explicit rollouts_module(const module_context& node);
+
+  [[nodiscard]] error start(const std::string& service, const std::vector<std::string>& versions,
+                            const rollout_options& options, const order_note& note) override;
+  [[nodiscard]] error activate(const std::string& service, const std::string& version,
+                               const order_note& note) override;
+  [[nodiscard]] error promote(const std::string& service, const order_note& note) override {
+    return promote_version(service, {}, note);
+  }
+  [[nodiscard]] error promote_version(const std::string& service, const std::string& version,
+                                      const order_note& note);
+  [[nodiscard]] error abort(const std::string& service, const order_note& note) override;
+  [[nodiscard]] error roll_back(const std::string& service, const order_note& note) override;
+  [[nodiscard]] error change_gate(const std::string& name, const gate_order& order,
+                                  const order_note& note) override;
+  [[nodiscard]] result<rollout_status> status(const std::string& service) const override;
+  [[nodiscard]] error reward(const std::string& service, request_id call, double value) override;
+  [[nodiscard]] std::shared_ptr<const feature_gate> gate(const std::string& name,
+                                                         bool is_open) override {
+    return gates_.gate(name, is_open);
+  }
+
+  [[nodiscard]] std::vector<http_route> routes() override;
+  void add_services(group& services) override;
+  void reload(const options& settings) override;
+  [[nodiscard]] std::vector<component_health> health_report() const override;
+  void prepare_stop(time_point until) override;
+  void release() override;
+
+  /// Calls `work` in a transaction, and then follows what it has written. Its error is the result; it must
+  /// have written nothing then.
+  [[nodiscard]] error give_order(const order_note& note,
+                                 const std::function<error(sql_connection&)>& work);
+  [[nodiscard]] std::uint64_t random() { return mix(seed_, ++draws_); }
+  [[nodiscard]] const durable_store& store() const noexcept { return store_; }
+  [[nodiscard]] version_table& versions() const noexcept { return *versions_; }
+  [[nodiscard]] store_follower& follower() const noexcept { return *follower_; }
+  [[nodiscard]] const gate_table& gates() const noexcept { return gates_; }
+  /// The members of the cluster that take no part, because they report to no store that this node reads.
+  [[nodiscard]] std::vector<std::string> silent_members(const node_reports& nodes) const;
+
+ private:
+  using plan_order = std::function<result<change>(plan&, const step_tally&, order_moment)>;
+
+  [[nodiscard]] error change_plan(const std::string& service, const order_note& note,
+                                  const plan_order& order);
+  void announce(const std::string& service, const change& happened) const;
+  [[nodiscard]] rollout_settings settings() const;
+
+  const module_parts parts_;
+  const durable_store store_;
+  const std::uint64_t seed_;
+  std::atomic<std::uint64_t> draws_ = 0;
+  mutable std::mutex settings_lock_;
+  rollout_settings settings_;
+  gate_table gates_;
+  std::shared_ptr<const detail::group_observer> cluster_;
+  std::shared_ptr<version_table> versions_;
+  std::shared_ptr<store_follower> follower_;
+  std::atomic<bool> has_started_ = false;
+};
+
+/// Returns `bad_input` with the services that there are.
+[[nodiscard]] error unknown_service(const std::string& service, const node_reports& nodes);
+
+}  // namespace troupe::rollouts

@@ -1,0 +1,125 @@
+#include "runtime/modules/rollouts/status_json.hpp"
+
+#include <troupe/support/text.hpp>
+
+namespace troupe::rollouts {
+namespace {
+
+struct version_total {
+  version_report sum = {.state = version_state::remote};
+  std::vector<std::string> nodes = {};  // that have it ready
+
+  // The state that most needs attention stands for all nodes.
+  void add(const std::string& node, const version_report& part) {
+    constexpr std::array urgency{1, 3, 2, 4, 0};  // by state
+    sum.requests += part.requests;
+    sum.errors += part.errors;
+    if (part.state == version_state::ready) nodes.push_back(node);
+    if (urgency.at(static_cast<std::size_t>(part.state)) <=
+        urgency.at(static_cast<std::size_t>(sum.state)))
+      return;
+    sum.state = part.state;
+    if (!part.problem.empty()) sum.problem = concat({node, ": ", part.problem});
+  }
+};
+
+void add_figures(json& out, const assessment& result) {
+  out["sample_ratio_mismatch"] = result.has_ratio_mismatch;
+  out["criteria"] = out["variants"] = json::array();
+  for (const criterion_result& each : result.criteria) {
+    out["criteria"].push_back({{"name", each.name},
+                               {"version", each.version},
+                               {"only_reports", each.only_reports},
+                               {"verdict", to_string(each.verdict)},
+                               {"fail", each.fail},
+                               {"pass", each.pass},
+                               {"units", each.units},
+                               {"value", each.value},
+                               {"active_value", each.active_value}});
+  }
+  for (const variant_result& each : result.variants) {
+    out["variants"].push_back({{"version", each.version},
+                               {"share", each.percent},
+                               {"requests", each.requests},
+                               {"units", each.units},
+                               {"reward", each.reward},
+                               {"interval", {each.low, each.high}},
+                               {"confidence", each.confidence ? json(*each.confidence) : json()}});
+  }
+}
+
+json rollout_json(const service_view& service) {
+  const plan& current = service.current;
+  const rollout& latest = current.latest;
+  if (latest.phase == rollout_phase::none) return {};
+  const bool is_promoted = latest.phase == rollout_phase::promoted;
+  const assessment result =
+      assess(latest, is_promoted ? current.previous : current.primary, service.tally);
+  json out{{"id", latest.id},
+           {"kind", latest.is_rollback       ? "rollback"
+                    : latest.is_activation() ? "activation"
+                                             : to_string(latest.options.kind)},
+           {"versions", latest.versions},
+           {"phase", to_string(latest.phase)},
+           {"share", latest.total_percent()},
+           {"step", latest.step + 1},
+           {"steps", json::array()},
+           {"started_ms", latest.started.count()},
+           {"since_ms", latest.since.count()},
+           {"verdict", to_string(result.verdict)},
+           {"reason", latest.reason.empty() ? result.reason : latest.reason},
+           {"has_rewards", latest.options.rewards.has_value()},
+           {"leader", result.winner},
+           {"course", json::array()}};
+  for (const rollout_step& step : latest.options.steps) out["steps"].push_back(step.percent);
+  for (const course_point& point : latest.course) {
+    out["course"].push_back({{"time_ms", point.time.count()},
+                             {"share", point.percent},
+                             {"fail", point.fail},
+                             {"pass", point.pass}});
+  }
+  add_figures(out, result);
+  if (latest.options.kind != rollout_kind::shadow) return out;
+  const shadow_tally& copies = service.tally.shadow;
+  out["copies"] = {{"same", copies.same},
+                   {"different", copies.different},
+                   {"failed", copies.failed},
+                   {"dropped", copies.dropped}};
+  return out;
+}
+
+}  // namespace
+
+json versions_json(const std::string& service, const node_view& view) {
+  const service_view& seen = view.services.at(service);
+  std::map<std::string, version_total> totals{{seen.current.primary, {}}};
+  for (const auto& [id, node] : view.nodes) {
+    const auto found = node.services.find(service);
+    if (found == node.services.end()) continue;
+    for (const auto& [version, part] : found->second.versions) totals[version].add(node.name, part);
+  }
+  json out{{"name", service}, {"versions", json::array()}, {"problem", seen.problem}};
+  for (const auto& [version, total] : totals) {
+    const bool is_missing = total.sum.state == version_state::remote;
+    out["versions"].push_back({{"version", version},
+                               {"role", role_of(seen.current, version)},
+                               {"share", percent_of(seen.current, version)},
+                               {"requests", total.sum.requests},
+                               {"errors", total.sum.errors},
+                               {"state", is_missing ? "missing" : to_string(total.sum.state)},
+                               {"nodes", total.nodes},
+                               {"problem", total.sum.problem}});
+  }
+  return out;
+}
+
+json service_json(const std::string& service, const node_view& view) {
+  json out = versions_json(service, view);
+  const service_view& seen = view.services.at(service);
+  out["active"] = seen.current.primary;
+  out["previous"] = seen.current.previous;
+  out["rollout"] = rollout_json(seen);
+  return out;
+}
+
+}  // namespace troupe::rollouts

@@ -1,0 +1,164 @@
+#include "runtime/modules/rollouts/traffic_split.hpp"
+
+#include <troupe/support/clean_text.hpp>
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+#include <cmath>
+
+#include "messages/versions.hpp"
+
+namespace troupe::rollouts {
+namespace {
+
+// Rejections of bad requests count too: they hit all versions alike, unless one rejects good requests.
+bool counts_as_error(errc code) {
+  return code != errc::none && code != errc::cancelled && code != errc::stopping &&
+         code != errc::rate_limited;
+}
+
+// About the 95th percentile. Old times are forgotten, so that a version that was slow gets another try.
+duration cost_of(const version_figures::recent_times& recent, time_point now) {
+  if (recent.count == 0 || now - recent.latest > std::chrono::minutes(1)) return {};
+  auto times = recent.times;
+  const std::size_t rank = recent.count < times.size() ? 0 : 1;
+  std::ranges::nth_element(times, times.begin() + rank, std::greater());
+  return times[rank];
+}
+
+void count(version_figures& counted, const detail::call_figures& call, std::uint8_t mode,
+           duration elapsed, time_point now) {
+  fresh_figures& fresh = counted.fresh;
+  const bool has_failed = counts_as_error(call.code);
+  ++counted.requests;
+  ++fresh.requests;
+  counted.errors += has_failed ? 1 : 0;
+  fresh.errors += has_failed ? 1 : 0;
+  fresh.missed_deadlines += call.missed_deadline ? 1 : 0;
+  fresh.latency.at(mode).observe(elapsed);
+  if (call.confidence) {
+    const double tenth = std::clamp(std::ceil(*call.confidence * 10) - 1, 0.0, 9.0);
+    ++fresh.confidence.at(static_cast<std::size_t>(tenth));
+    fresh.confidence_sum += *call.confidence;
+  }
+  if (call.is_cached || (call.code != errc::none && !call.missed_deadline)) return;
+  version_figures::recent_times& recent = counted.recent.at(mode);
+  if (now - recent.latest > std::chrono::minutes(1)) recent = {};
+  // A call that has missed its deadline would have taken longer than it did.
+  recent.times[recent.count++ % recent.times.size()] = call.missed_deadline ? 2 * elapsed : elapsed;
+  recent.latest = now;
+}
+
+}  // namespace
+
+slot_ptr traffic_split::best_for(const detail::version_query& query, time_point now) const {
+  const auto cost = [&](const slot_ptr& slot) {
+    return cost_of(slot->figures->recent.at(query.mode), now);
+  };
+  const auto fitting = std::ranges::find_if(
+      routes_.choices, [&](const slot_ptr& slot) { return cost(slot) <= query.time_left; });
+  return fitting != routes_.choices.end() ? *fitting : std::ranges::min(routes_.choices, {}, cost);
+}
+
+result<traffic_split::ticket> traffic_split::choose(const detail::version_query& query,
+                                                    time_point now) {
+  const std::lock_guard hold(lock_);
+  ticket out{.slot = {}, .start = now, .generation = generation_, .mode = query.mode};
+  if (query.pinned == best_version) {
+    out.slot = best_for(query, now);
+  } else if (!query.pinned.empty()) {
+    const auto found = routes_.ready.find(query.pinned);
+    if (found == routes_.ready.end()) {
+      const auto name_of = [](const auto& entry) { return entry.first; };
+      return error{errc::bad_input,
+                   concat({name_, " has no loaded version ", clean_text(query.pinned), "; it has ",
+                           join(routes_.ready, ", ", name_of)})};
+    }
+    out.slot = found->second;
+  } else if (recorder_ && !routes_.candidates.empty()) {
+    const auto [arm, serial] = recorder_->assign({query.routing_key, query.id, query.content}, now);
+    out.serial = serial;
+    out.slot = arm == 0 || is_shadow_ ? routes_.primary : routes_.candidates[arm - 1];
+    if (arm != 0 && is_shadow_) out.shadow = routes_.candidates[0];
+    if (!is_shadow_) ++out.slot->figures->fresh.as_variant;
+  } else {
+    out.slot = routes_.primary;
+  }
+  out.is_active = out.slot == routes_.primary;
+  return out;
+}
+
+void traffic_split::finish(const ticket& chosen, const detail::call_figures& figures,
+                           time_point now) {
+  const duration elapsed = now - chosen.start;
+  const std::lock_guard hold(lock_);
+  count(*chosen.slot->figures, figures, chosen.mode, elapsed, now);
+  if (chosen.serial != 0 && chosen.generation == generation_)
+    recorder_->finish(chosen.serial, {counts_as_error(figures.code), elapsed, figures.confidence});
+}
+
+void traffic_split::count_copy(const ticket& chosen,
+                               const std::function<void(shadow_tally&)>& count) {
+  const std::lock_guard hold(lock_);
+  if (chosen.generation == generation_) count(recorder_->tally().shadow);
+}
+
+bool traffic_split::add_reward(request_id id, double value) {
+  const std::lock_guard hold(lock_);
+  return recorder_ && recorder_->add_reward(id, value);
+}
+
+// What is replaced is destroyed after the lock was released.
+void traffic_split::update(version_routes routes, const rollout& latest,
+                           std::pair<std::uint32_t, std::uint32_t> rank_of_nodes, time_point now) {
+  std::unique_ptr<step_recorder> ended;
+  const std::lock_guard hold(lock_);
+  std::swap(routes_, routes);
+  const bool is_same_rollout = recorder_ && recorder_->tally().rollout == latest.id;
+  if (recorder_ &&
+      !(is_same_rollout && latest.splits() && recorder_->tally().step == latest.step)) {
+    ended = std::move(recorder_);
+    last_tally_ = ended->tally();
+    ++generation_;
+  }
+  if (!latest.splits()) return;
+  if (!recorder_) {
+    recorder_ = std::make_unique<step_recorder>(latest, random_(),
+                                                is_same_rollout ? ended->slow() : duration{0});
+    is_shadow_ = latest.options.kind == rollout_kind::shadow;
+  }
+  recorder_->set_rank(rank_of_nodes.first, rank_of_nodes.second);
+  recorder_->pass_time(now);
+}
+
+std::vector<slot_ptr> traffic_split::ready_slots() const {
+  std::vector<slot_ptr> out;
+  const std::lock_guard hold(lock_);
+  out.reserve(routes_.ready.size());
+  for (const auto& [version, slot] : routes_.ready) out.push_back(slot);
+  return out;
+}
+
+step_tally traffic_split::tally() const {
+  const std::lock_guard hold(lock_);
+  return recorder_ ? recorder_->tally() : last_tally_;
+}
+
+void traffic_split::remove_examples(const std::function<bool(const shadow_example&)>& is_removed) {
+  const std::lock_guard hold(lock_);
+  std::erase_if(last_tally_.shadow.examples, is_removed);
+  if (recorder_) std::erase_if(recorder_->tally().shadow.examples, is_removed);
+}
+
+version_figures* traffic_split::figures_of(const std::string& version) {
+  const std::lock_guard hold(lock_);
+  return &figures_[version];
+}
+
+void traffic_split::visit_figures(
+    const std::function<void(const std::string&, version_figures&)>& visit) {
+  const std::lock_guard hold(lock_);
+  for (auto& [version, figures] : figures_) visit(version, figures);
+}
+
+}  // namespace troupe::rollouts

@@ -1,0 +1,292 @@
+#include "runtime/modules/rollouts/version_table.hpp"
+
+#include <troupe/support/mix.hpp>
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+#include <set>
+#include <stdexcept>
+#include <utility>
+
+namespace troupe::rollouts {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr duration start_time =
+    10s;  // for the workers, and again for the requests that warm them up
+
+// "services/shop/pricing" is known as "shop/pricing".
+std::string name_of(const std::string& path) { return path.substr(path.find('/') + 1); }
+
+std::pair<std::uint32_t, std::uint32_t> rank_among(const node_reports& nodes,
+                                                   const std::string& own,
+                                                   const std::string& service) {
+  std::uint32_t rank = 0;
+  std::uint32_t count = 0;
+  for (const auto& [id, node] : nodes) {
+    if (id == own) rank = count;
+    if (node.services.contains(service)) ++count;
+  }
+  return {rank, count};
+}
+
+}  // namespace
+
+version_table::version_table(std::shared_ptr<detail::supervised_group> root, identity node,
+                             std::function<rollout_settings()> settings)
+    : root_(std::move(root)),
+      host_(root_->environment().host),
+      node_(std::move(node)),
+      settings_(std::move(settings)),
+      start_(host_->now()) {}
+
+void version_table::add_row(versioned_service::dependencies deps, std::vector<std::string> modes) {
+  const std::string name = deps.name;
+  deps.seed = mix(node_.seed, services_.size() + 1);
+  row added{versioned_service(std::move(deps)),
+            version_metrics(host_->parts().readable_metrics, name, std::move(modes))};
+  if (services_.try_emplace(name, std::move(added)).second) return;
+  host_->parts().log.warn("service_without_versions",
+                          {{"service", name}, {"reason", "a model of a module has this name"}});
+}
+
+version_table::row& version_table::row_of(const std::string& name) {
+  const auto found = services_.find(name);
+  if (found == services_.end())
+    throw std::invalid_argument(concat({"there is no service '", name, "'; add it first"}));
+  return found->second;
+}
+
+void version_table::service_added(const std::shared_ptr<detail::supervised_group>& owner,
+                                  const std::string& path,
+                                  const detail::service_definition& definition,
+                                  const std::shared_ptr<detail::routed_service_client>& client) {
+  const std::lock_guard hold(lock_);
+  const std::string name = name_of(path);
+  add_row({name, root_, owner, definition, client});
+  if (!definition.options.version.value_or("").empty() &&
+      definition.codecs.request.type != nullptr) {
+    has_versions_of_program_ = true;
+    row_of(name).versions.begin_use();
+  }
+  apply_locked();
+}
+
+void version_table::member_removed(const std::string& path) {
+  const std::string prefix = name_of(path) + '/';
+  const std::lock_guard hold(lock_);
+  for (auto each = services_.begin(); each != services_.end();) {
+    if (!(each->first + '/').starts_with(prefix)) {
+      ++each;
+      continue;
+    }
+    each->second.metrics.clear();
+    retired_.emplace_back(std::move(each->second.versions)).retire();
+    each = services_.erase(each);
+  }
+  apply_locked();
+}
+
+void version_table::add_version(const std::string& path, detail::service_definition definition) {
+  const std::string name = name_of(path);
+  const std::string version = definition.options.version.value_or("");
+  duration own_start_time{0};
+  wait_for_removal(name, version);
+  with_service(name, [&](versioned_service& versions) {
+    own_start_time = std::min<duration>(versions.add(std::move(definition)), 1h);
+    has_versions_of_program_ = true;
+  });
+  wait_for_branches(name, own_start_time);
+  const std::lock_guard hold(lock_);
+  versioned_service& versions = row_of(name).versions;
+  const version_report outcome = versions.report().versions.at(version);
+  if (outcome.state == version_state::ready) return;
+  versions.remove(version, {});
+  apply_locked();
+  throw std::runtime_error(concat(
+      {path, "@", version,
+       " did not start: ", outcome.problem.empty() ? "it takes too long" : outcome.problem}));
+}
+
+void version_table::wait_for_removal(const std::string& name, const std::string& version) {
+  const detail::start_outcome never;
+  for (const time_point until = host_->now() + start_time; host_->now() < until;) {
+    bool is_ending = false;
+    with_service(name, [&](const versioned_service& versions) {
+      apply_locked();
+      is_ending = versions.is_ending(version);
+    });
+    if (!is_ending) return;
+    static_cast<void>(detail::wait_for(*host_, never, host_->now() + 1ms));
+  }
+}
+
+void version_table::remove_version(const std::string& path, const std::string& version) {
+  const std::lock_guard hold(lock_);
+  row_of(name_of(path)).versions.remove(version, plan_of(name_of(path), all_reports()));
+  apply_locked();
+}
+
+detail::version_chooser version_table::add_own_model(const std::string& name,
+                                                     const detail::own_model& model) {
+  const std::lock_guard hold(lock_);
+  if (services_.contains(name))
+    throw std::invalid_argument(concat({"there is already a service '", name, "'"}));
+  add_row({name, root_, root_, model.service, nullptr}, model.modes);
+  versioned_service& versions = row_of(name).versions;
+  versions.begin_use();
+  versions.set_own_size(model.size);
+  return std::bind_front(&split_router::choose, versions.router());
+}
+
+void version_table::with_service(const std::string& name,
+                                 const std::function<void(versioned_service&)>& use) {
+  const std::lock_guard hold(lock_);
+  use(row_of(name).versions);
+}
+
+void version_table::wait_for_branches(const std::string& name, duration min_time) {
+  const duration max_time = std::max<duration>(start_time + 1s, min_time);
+  for (bool is_on_time = true; is_on_time;) {
+    std::shared_ptr<detail::start_outcome> awaited;
+    with_service(name, [&](const versioned_service& versions) {
+      apply_locked();
+      awaited = versions.awaited();
+    });
+    is_on_time = awaited && detail::wait_for(*host_, *awaited, host_->now() + max_time);
+  }
+}
+
+void version_table::set_state(known_state state) {
+  const std::lock_guard hold(lock_);
+  state_ = std::move(state);
+  if (started_ == 0ms) started_ = state_.now - std::chrono::ceil<store_time>(host_->now() - start_);
+  apply_locked();
+}
+
+known_state version_table::state() const {
+  const std::lock_guard hold(lock_);
+  return state_;
+}
+
+void version_table::apply() {
+  const std::lock_guard hold(lock_);
+  apply_locked();
+}
+
+void version_table::apply_locked() {
+  const auto permit = host_->enter_nested();
+  if (!permit) return;
+  for (auto& [name, each] : services_) {
+    const auto has_it = [&name = name](const auto& node) {
+      return node.second.services.contains(name);
+    };
+    if (state_.plans->contains(name) || std::ranges::any_of(*state_.others, has_it))
+      each.versions.begin_use();
+  }
+  const node_reports nodes = all_reports();
+  const duration keep_previous = settings_().keep_previous;
+  for (auto& [name, each] : services_) {
+    if (!each.versions.is_in_use()) continue;
+    const plan current = plan_of(name, nodes);
+    each.versions.apply(current, {host_->now(), state_.now - current.primary_since < keep_previous,
+                                  rank_among(nodes, node_.id, name)});
+    each.metrics.publish(each.versions, current);
+    note_change(name, each, current.latest);
+  }
+  for (versioned_service& each : retired_) each.apply({}, {host_->now()});
+  std::erase_if(retired_, std::not_fn(&versioned_service::has_branches));
+}
+
+// A node that starts learns of old rollouts, so the change gets the time at which it happened.
+void version_table::note_change(const std::string& name, row& service,
+                                const rollout& latest) const {
+  if (latest.phase == rollout_phase::none) return;
+  std::string state = concat({latest.is_rollback ? "rollback of " : "rollout of ", name, " to ",
+                              join(latest.versions, ", "), ": ", to_string(latest.phase)});
+  if (latest.splits()) state.append(", step ").append(std::to_string(latest.step + 1));
+  if (state == service.noted_state) return;
+  service.noted_state = state;
+  const store_time age = std::max(state_.now - std::max(latest.since, latest.started), 0ms);
+  host_->parts().changes->add({.type = detail::node_change::kind::rollout,
+                               .subject = name,
+                               .text = std::move(state),
+                               .time = host_->now() - age});
+}
+
+void version_table::release() {
+  const std::lock_guard hold(lock_);
+  for (auto& [name, each] : services_) each.versions.release();
+  services_.clear();
+  retired_.clear();
+}
+
+bool version_table::has_versions_of_program() const {
+  const std::lock_guard hold(lock_);
+  return has_versions_of_program_;
+}
+
+node_report version_table::own_report() const {
+  node_report out{node_.name, started_};
+  for (const auto& [name, each] : services_) {
+    if (each.versions.is_in_use()) out.services.emplace(name, each.versions.report());
+  }
+  return out;
+}
+
+node_reports version_table::all_reports() const {
+  node_reports nodes = *state_.others;
+  nodes[node_.id] = own_report();
+  return nodes;
+}
+
+plan version_table::plan_of(const std::string& name, const node_reports& nodes) const {
+  const auto found = state_.plans->find(name);
+  return found != state_.plans->end() ? found->second : first_plan(nodes, name);
+}
+
+node_report version_table::report() const {
+  const std::lock_guard hold(lock_);
+  return own_report();
+}
+
+std::map<std::string, step_tally> version_table::own_tallies() const {
+  std::map<std::string, step_tally> out;
+  const std::lock_guard hold(lock_);
+  for (const auto& [name, each] : services_) {
+    if (!each.versions.is_in_use()) continue;
+    if (step_tally tally = each.versions.router()->split().tally(); tally.rollout != 0)
+      out.emplace(name, std::move(tally));
+  }
+  return out;
+}
+
+node_view version_table::view() const {
+  const std::lock_guard hold(lock_);
+  node_view out{all_reports()};
+  std::set<std::string> names;
+  for (const auto& [name, stored] : *state_.plans) names.insert(name);
+  for (const auto& [id, node] : out.nodes) {
+    for (const auto& [name, service] : node.services) names.insert(name);
+  }
+  for (const std::string& name : names) {
+    service_view& service = out.services[name] = {plan_of(name, out.nodes)};
+    service.tally = service.current.latest.empty_tally();
+    if (const auto others = state_.tallies->find(name); others != state_.tallies->end())
+      service.tally.add(others->second);
+    const auto own = services_.find(name);
+    if (own == services_.end() || !own->second.versions.is_in_use()) continue;
+    service.tally.add(own->second.versions.router()->split().tally());
+    service.problem = own->second.versions.problem();
+  }
+  return out;
+}
+
+std::shared_ptr<split_router> version_table::router_of(const std::string& name) const {
+  const std::lock_guard hold(lock_);
+  const auto found = services_.find(name);
+  return found == services_.end() ? nullptr : found->second.versions.router();
+}
+
+}  // namespace troupe::rollouts

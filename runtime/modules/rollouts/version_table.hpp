@@ -1,0 +1,112 @@
+#pragma once
+
+#include <functional>
+#include <list>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "runtime/modules/rollouts/version_metrics.hpp"
+
+namespace troupe::rollouts {
+
+using plan_map = std::map<std::string, plan>;
+
+/// What this node has last read from the store. The parts do not change; a new reading replaces them.
+struct known_state {
+  store_time now{0};
+  std::shared_ptr<const plan_map> plans = std::make_shared<const plan_map>();
+  std::shared_ptr<const node_reports> others = std::make_shared<const node_reports>();
+  // The sums of the tallies of all other starts of nodes, by service.
+  std::shared_ptr<const std::map<std::string, step_tally>> tallies =
+      std::make_shared<const std::map<std::string, step_tally>>();
+};
+
+/// One service as this node sees it.
+struct service_view {
+  plan current;
+  step_tally tally = {};  // of all nodes
+  std::string problem = {};
+};
+
+struct node_view {
+  node_reports nodes;  // with this one
+  std::map<std::string, service_view> services = {};
+};
+
+/// All services of this node with their versions. It makes them follow the plans, and says how they are.
+/// Thread-safe. It never uses the store, and blocks only where a function says so.
+class version_table final : public detail::version_keeper {
+ public:
+  struct identity {
+    std::string id;  // of this start
+    std::string name;
+    std::uint64_t seed = 0;
+  };
+
+  version_table(std::shared_ptr<detail::supervised_group> root, identity node,
+                std::function<rollout_settings()> settings);
+
+  void service_added(const std::shared_ptr<detail::supervised_group>& owner,
+                     const std::string& path, const detail::service_definition& definition,
+                     const std::shared_ptr<detail::routed_service_client>& client) override;
+  void member_removed(const std::string& path) override;
+  /// Blocks until the version is ready.
+  void add_version(const std::string& path, detail::service_definition definition) override;
+  void remove_version(const std::string& path, const std::string& version) override;
+
+  /// Adds a model of a module as a service whose first version has no branch.
+  [[nodiscard]] detail::version_chooser add_own_model(const std::string& name,
+                                                      const detail::own_model& model);
+  /// Calls `use` under the lock. Throws std::invalid_argument if there is no such service.
+  void with_service(const std::string& name, const std::function<void(versioned_service&)>& use);
+  /// Blocks until no branch of the service starts any more, for some seconds at most.
+  void wait_for_branches(const std::string& name, duration min_time = {});
+
+  void set_state(known_state state);
+  [[nodiscard]] known_state state() const;
+  /// Takes each service one step towards its plan, and publishes the metrics.
+  void apply();
+  /// Ends the use of the node.
+  void release();
+
+  [[nodiscard]] const identity& node() const noexcept { return node_; }
+  /// Whether the program has given a service a version, of which other nodes must learn.
+  [[nodiscard]] bool has_versions_of_program() const;
+  [[nodiscard]] node_report report() const;
+  [[nodiscard]] std::map<std::string, step_tally> own_tallies() const;
+  [[nodiscard]] node_view view() const;
+  /// Null if the service has no versions here.
+  [[nodiscard]] std::shared_ptr<split_router> router_of(const std::string& name) const;
+
+ private:
+  struct row {
+    versioned_service versions;
+    version_metrics metrics;
+    std::string noted_state = {};  // of its rollout, as the journal of changes has it
+  };
+
+  void add_row(versioned_service::dependencies deps, std::vector<std::string> modes = {});
+  [[nodiscard]] row& row_of(const std::string& name);
+  [[nodiscard]] node_report own_report() const;
+  [[nodiscard]] node_reports all_reports() const;
+  [[nodiscard]] plan plan_of(const std::string& name, const node_reports& nodes) const;
+  void wait_for_removal(const std::string& name, const std::string& version);
+  void apply_locked();
+  void note_change(const std::string& name, row& service, const rollout& latest) const;
+
+  const std::shared_ptr<detail::supervised_group> root_;
+  const std::shared_ptr<detail::service_host> host_;
+  const identity node_;
+  const std::function<rollout_settings()> settings_;
+  const time_point start_;
+  mutable std::mutex lock_;
+  known_state state_;
+  store_time started_{0};  // 0 until the store has given its time
+  std::map<std::string, row> services_;
+  std::list<versioned_service> retired_;
+  bool has_versions_of_program_ = false;
+};
+
+}  // namespace troupe::rollouts

@@ -1,0 +1,131 @@
+#pragma once
+
+#include <troupe/models.hpp>
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "actors/rollouts/judge.hpp"
+#include "runtime/modules/rollouts/split_router.hpp"
+#include "runtime/service/supervised_group.hpp"
+
+namespace troupe::rollouts {
+
+/// A version as the registry has it.
+struct stored_model {
+  std::uint64_t fingerprint = 0;
+  std::optional<double> quality = {};
+  std::string rejection = {};  // why this node must not load it
+};
+
+/// The versions of one service on this node. It brings their branches to what the plan wants, one step at
+/// each `apply`, and never blocks. Not thread-safe.
+///
+///   stored --> loaded --> started --> warmed --> ready --> drained --> stopped --> stored
+///
+/// Branches are members of the outermost group, so one that gives up restarts nothing else.
+class versioned_service {
+ public:
+  struct dependencies {
+    std::string name;
+    std::shared_ptr<detail::supervised_group> root;
+    std::shared_ptr<detail::supervised_group> owner;
+    detail::service_definition definition;
+    std::shared_ptr<detail::routed_service_client> client;  // null for a model of a module
+    std::uint64_t seed = 0;
+  };
+  struct surroundings {
+    time_point now;
+    bool keeps_previous = false;
+    std::pair<std::uint32_t, std::uint32_t> rank_of_nodes = {0, 1};
+  };
+
+  explicit versioned_service(dependencies deps);
+
+  /// Until then, calls go straight to the first version and cost nothing here.
+  void begin_use();
+  [[nodiscard]] bool is_in_use() const noexcept { return is_in_use_; }
+
+  /// These two throw std::invalid_argument, see `group`. `add` returns the version's `start_time`.
+  duration add(detail::service_definition definition);
+  void remove(const std::string& version, const plan& current);
+  [[nodiscard]] bool is_ending(const std::string& version) const {
+    return versions_.contains(version) && versions_.at(version).is_removed;
+  }
+  /// Unloads all versions, because the service is gone.
+  void retire();
+  void release();
+  [[nodiscard]] bool has_branches() const;
+
+  void set_models(const std::map<std::string, stored_model>& models);
+  [[nodiscard]] std::vector<std::string> models_to_load() const;
+  /// Returns `bad_input` if these workers are not of the types of the service.
+  [[nodiscard]] error check_types(const detail::service_definition& workers) const;
+  void provide(const std::string& version, result<detail::loaded_model> loaded, time_point now);
+
+  void apply(const plan& current, const surroundings& node);
+  /// What a branch waits for in its start; null if none does.
+  [[nodiscard]] std::shared_ptr<detail::start_outcome> awaited() const;
+
+  [[nodiscard]] service_report report() const;
+  /// Why the active version does not serve here; empty if it does.
+  [[nodiscard]] const std::string& problem() const noexcept { return problem_; }
+  [[nodiscard]] std::map<std::string, detail::model_size> sizes() const;
+  void set_own_size(detail::model_size size) { versions_.at(first_).size = size; }
+  [[nodiscard]] const std::shared_ptr<split_router>& router() const noexcept { return router_; }
+
+ private:
+  struct branch {
+    detail::version_branch actors = {};
+    std::shared_ptr<detail::start_outcome> warmed = {};
+    slot_ptr slot = {};  // once it is ready
+    bool is_wanted = false;
+    bool is_stopping = false;
+    std::weak_ptr<detail::service_client> stopped = {};  // The name may be another's by now.
+    std::string failure = {};
+    time_point failed = {};
+
+    [[nodiscard]] bool is_down() const noexcept { return !actors.client && !is_stopping; }
+    [[nodiscard]] bool serves() const noexcept { return slot && is_wanted; }
+  };
+  struct entry {
+    std::optional<detail::service_definition> definition =
+        {};  // A model has it while it is loaded.
+    std::optional<stored_model> model = {};
+    std::optional<detail::model_size> size = {};
+    branch main = {};
+    branch shadow = {};
+    bool is_removed = false;
+    bool is_offered = false;  // to the other nodes of a cluster
+    time_point called_until = {};
+  };
+
+  [[nodiscard]] detail::service_definition completed(detail::service_definition definition) const;
+  [[nodiscard]] std::string member_of(const std::string& version, bool is_shadow) const;
+  [[nodiscard]] slot_ptr make_slot(
+      const std::string& version, const entry& loaded,
+      const std::shared_ptr<detail::routed_service_client>& client) const;
+  void choose_wanted(const std::string& version, entry& target, const plan& current,
+                     const surroundings& node) const;
+  void begin(const std::string& version, entry& target, bool is_shadow, time_point now);
+  void raise(const std::string& version, entry& target, bool is_shadow, time_point now);
+  void lower(const std::string& version, entry& target, bool is_shadow, time_point now);
+  void fail(const std::string& version, branch& failed, const std::string& reason,
+            time_point now) const;
+  void offer(const std::string& version, entry& target, time_point now) const;
+  void add_remote_versions(version_routes& routes);
+  [[nodiscard]] version_routes routes_for(const plan& current);
+
+  dependencies deps_;
+  std::string first_;
+  std::shared_ptr<split_router> router_;
+  std::map<std::string, entry> versions_;
+  std::map<std::string, slot_ptr> remote_;
+  bool is_in_use_ = false;
+  std::string problem_;
+};
+
+}  // namespace troupe::rollouts

@@ -1,0 +1,212 @@
+#include <troupe/support/clean_text.hpp>
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+#include <troupe/tables/saved_text.hpp>
+#include <troupe/tracing.hpp>
+
+#include <CLI/CLI.hpp>
+
+#include <ostream>
+
+#include "actors/tracing/waterfall.hpp"
+#include "runtime/cli/remote_command.hpp"
+#include "runtime/cli/table.hpp"
+#include "runtime/modules/tracing/trace_reports.hpp"
+
+namespace troupe::cli {
+namespace {
+
+using nlohmann::json;
+using tracing::report_kind;
+using printer = void (*)(const json&, console&);
+
+std::string text_of(const json& value) { return clean_text(value.get<std::string>()); }
+std::string count_of(const json& value) { return tracing::count_text(value.get<double>()); }
+std::string time_of(const json& milliseconds) {
+  return tracing::time_text(
+      duration(static_cast<duration::rep>(std::min(milliseconds.get<double>(), 9e12) * 1e6)));
+}
+
+void print_list(const json& report, console& io) {
+  table rows({{"trace"},
+              {"start (UTC)"},
+              {"took", true},
+              {"spans", true},
+              {"request", false, true},
+              {"outcome"}});
+  for (const json& trace : report.at("traces")) {
+    cell outcome{text_of(trace.at("error")), ink::bad};
+    if (outcome.text.empty())
+      outcome = trace.at("failed_spans") > 0 ? cell{"inner error", ink::doubtful} : cell{"ok"};
+    rows.add({{text_of(trace.at("id"))},
+              {time_text(trace.at("start_ms")).substr(11)},
+              {time_of(trace.at("duration_ms"))},
+              {count_of(trace.at("spans"))},
+              {text_of(trace.at("name"))},
+              outcome});
+  }
+  const std::size_t shown = report["traces"].size();
+  style wide = style_for(io, "auto");
+  wide.width = std::max<std::size_t>(wide.width, 110);
+  io.out << (shown == 0 ? "No trace is kept that matches.\n" : rows.text(wide, 0));
+  if (report.at("matches") > shown)
+    io.out << "These are the latest of " << count_of(report["matches"]) << "; see --limit.\n";
+}
+
+void print_trace(const json& report, console& io) {
+  const std::string text = report.at("text");
+  for (std::string_view rest = text; !rest.empty();)
+    io.out << clean_text(tables::take_line(rest)) << '\n';
+}
+
+void print_slow(const json& slow, console& io) {
+  io.out << '\n'
+         << percent_text(slow.at("ratio")) << " of " << text_of(slow.at("name"))
+         << " take more than " << time_of(slow.at("threshold_ms"))
+         << ". Compared with the others, they\n";
+  for (const json& part : slow.at("times"))
+    io.out << "  spend " << time_of(part.at("extra_ms")) << " more in " << text_of(part.at("place"))
+           << '\n';
+  for (const json& trait : slow.at("traits")) {
+    io.out << "  have " << text_of(trait.at("trait")) << ": "
+           << percent_text(trait.at("among_slow")) << " against "
+           << percent_text(trait.at("among_others")) << '\n';
+  }
+}
+
+void print_latency(const json& report, console& io) {
+  constexpr std::size_t max_rows = 30;
+  if (report.at("operations").empty())
+    return static_cast<void>(io.out << "No trace is kept that matches.\n");
+  table rows({{"operation", false, true},
+              {"count", true},
+              {"failed", true},
+              {"p50", true},
+              {"p90", true},
+              {"p99", true},
+              {"own", true},
+              {"queue", true},
+              {"waiting", true},
+              {"critical", true}});
+  for (std::size_t index = 0; index < std::min(max_rows, report["operations"].size()); ++index) {
+    const json& row = report["operations"][index];
+    const std::string service = text_of(row.at("service"));
+    const std::string name = text_of(row.at("name"));
+    std::vector<cell> cells{
+        {name.starts_with(service) ? name : concat({service, ": ", name})},
+        {count_of(row.at("count"))},
+        {count_of(row.at("failed")), row.at("failed") > 0 ? ink::bad : ink::plain}};
+    for (const char* time : {"p50_ms", "p90_ms", "p99_ms", "own_ms", "queued_ms", "waiting_ms"})
+      cells.push_back({time_of(row.at(time))});
+    cells.push_back({percent_text(row.at("critical_ratio"))});
+    rows.add(std::move(cells));
+  }
+  style wide = style_for(io, "auto");
+  wide.width = std::max<std::size_t>(wide.width, 120);
+  io.out << rows.text(wide, 0) << "Estimated from " << count_of(report.at("trace_count"))
+         << " traces"
+         << (report.at("operation_count") > max_rows ? "; --json has more operations.\n" : ".\n");
+  for (const json& slow : report.at("slow")) print_slow(slow, io);
+}
+
+void print_cause(const json& report, console& io) {
+  const style look = style_for(io, "auto");
+  io.out << paint(look, ink::strong, text_of(report.at("summary"))) << '\n';
+  int rank = 0;
+  for (const json& suspect : report.at("suspects")) {
+    io.out << '\n'
+           << ++rank << ". " << text_of(suspect.at("evidence")) << "\n   "
+           << (suspect.at("cause") ? "since " : "does not stand out; first seen ")
+           << time_text(suspect.at("since_ms")) << " UTC; it spread as "
+           << join(suspect.at("path"), " -> ", text_of) << '\n';
+  }
+}
+
+result<json> report_of_file(report_kind kind, const std::string& file,
+                            const http_fields& parameters) {
+  const result<tracing::trace_query> query = tracing::parse_query(parameters);
+  if (!query) return query.error();
+  const result<std::string> text =
+      tables::read_text_file(file, tracing::max_trace_file_bytes, "a file of traces");
+  if (!text) return text.error();
+  result<tracing::span_set> read = tracing::read_otlp_json(*text);
+  if (!read) return error{read.error().code, concat({file, ": ", read.error().text})};
+  if (read->spans.empty()) return error{errc::bad_input, concat({file, ": it has no span"})};
+  if (query->last) {  // It counts from the end of the file.
+    const duration since =
+        std::ranges::max_element(read->spans, {}, &tracing::span::end)->end - *query->last;
+    std::erase_if(read->spans, [&](const tracing::span& each) { return each.end < since; });
+  }
+  return tracing::make_report(kind, *query, *std::move(read));
+}
+
+http_fields parameters_of(const remote_command& command) {
+  http_fields out = command.values();
+  std::erase_if(out, [](const auto& parameter) { return parameter.first == "file"; });
+  return out;
+}
+
+result<exit_code> run_report(report_kind kind, const char* path, printer print,
+                             remote_command& command, console& io) {
+  const std::string file = command.value("file");
+  const result<json> report = file.empty() ? command.call("GET", path, parameters_of(command))
+                                           : report_of_file(kind, file, parameters_of(command));
+  if (report && !report->at("missing_members").empty())
+    print_error(io, concat({"the spans of these members are missing: ",
+                            join(report->at("missing_members"), ", ", text_of)}));
+  return command.show(report, print);
+}
+
+result<exit_code> run_export(remote_command& command, console& io) {
+  const result<std::string> body = command.send("GET", "/v1/traces/export", command.values());
+  if (!body) return body.error();
+  io.out << *body;
+  return exit_code::done;
+}
+
+}  // namespace
+}  // namespace troupe::cli
+
+void troupe::tracing_commands(cli::command_table& program) {
+  using cli::remote_command;
+  using tracing::report_kind;
+  CLI::App& parent =
+      *program.program.add_subcommand("trace", "Find out why requests are slow or fail");
+  parent.require_subcommand(1);
+  parent.footer("Example:\n  troupe trace why --last 5m\n\n`troupe help tracing` is the guide.");
+  const auto add = [&](const char* name, const char* description, const char* examples,
+                       report_kind kind, const char* path, cli::printer print) -> remote_command& {
+    remote_command& command =
+        remote_command::add(parent, program.chosen, name, description, examples,
+                            std::bind_front(cli::run_report, kind, path, print));
+    command.parameter("--file", "read this file of OTLP JSON instead of asking a node");
+    command.flag("--local", "leave out the other members of the node's cluster");
+    if (kind == report_kind::show) return command;
+    command.parameter("--last", "how far to look back; the default is 15m, or all of a file");
+    command.parameter("--service", "only traces that reach this service");
+    return command;
+  };
+  remote_command& list =
+      add("list", "List the latest traces",
+          "  troupe trace list --failed\n  troupe trace list --slower-than 250ms",
+          report_kind::list, "/v1/traces", cli::print_list);
+  list.flag("--failed", "only traces with a span that has failed");
+  list.parameter("--slower-than", "only traces that took this long");
+  list.parameter("--limit", "at most this many; the default is 20");
+  add("show", "Show one trace as a waterfall",
+      "  troupe trace show 0af7651916cd43dd8448eb211c80319c", report_kind::show, "/v1/traces/show",
+      cli::print_trace)
+      .parameter("id", "the trace, or a header traceparent")
+      .required();
+  add("latency", "Show where the time goes", "  troupe trace latency --service stock",
+      report_kind::latency, "/v1/traces/latency", cli::print_latency);
+  add("why", "Show where failures and delays begin",
+      "  troupe trace why --last 5m\n  troupe trace why --file traces.json", report_kind::cause,
+      "/v1/traces/why", cli::print_cause)
+      .parameter("id", "only for this trace");
+  remote_command& saved =
+      remote_command::add(parent, program.chosen, "export", "Write the kept traces as OTLP JSON",
+                          "  troupe trace export --last 1h > traces.json", cli::run_export);
+  saved.parameter("id", "only this trace");
+  saved.parameter("--last", "how far to look back; the default is 15m");
+}

@@ -1,0 +1,277 @@
+#include <troupe/module.hpp>
+#include <troupe/personal_data.hpp>
+#include <troupe/support/awaited_value.hpp>
+#include <troupe/support/text.hpp>
+#include <troupe/tracing.hpp>
+
+#include <cstdlib>
+
+#include "actors/tracing/root_cause.hpp"
+#include "runtime/modules/tracing/trace_collector.hpp"
+#include "runtime/modules/tracing/trace_routes.hpp"
+#include "runtime/node/node_context.hpp"
+#include "runtime/service/supervised_group.hpp"
+#include "runtime/telemetry/trace_text.hpp"
+
+namespace troupe::tracing {
+
+/// The files of runtime/modules/tracing/page by name. CMakeLists.txt generates it.
+std::map<std::string_view, std::string_view> page_files();
+
+namespace {
+
+using namespace std::chrono_literals;
+using member_service = service<otlp::TraceQuery, otlp::Traces>;
+
+constexpr const char* service_name = "traces";
+constexpr duration default_last = 15min;
+constexpr duration member_time = 3s;
+constexpr std::size_t max_spans_of_members = 200'000;  // in one answer, all together
+
+/// What a member responds with: the latest traces that fit into a message.
+otlp::Traces answer_member(trace_collector& collector, const otlp::TraceQuery& query,
+                           std::size_t max_bytes) {
+  const duration last = std::clamp<duration>(duration(query.last_ns()), 0s, std::chrono::years(1));
+  for (std::size_t max_spans = std::min<std::size_t>(query.max_spans(), max_bytes / 200);;
+       max_spans /= 2) {
+    otlp::Traces out =
+        to_otlp(collector.find({query.trace_high(), query.trace_low()}, last, max_spans));
+    if (out.ByteSizeLong() <= max_bytes) return out;
+  }
+}
+
+/// Returns null if the span does not name the subject.
+std::shared_ptr<const span_details> details_without(const data_subject& subject,
+                                                    const span& ended) {
+  span_details details = ended.details ? *ended.details : span_details{};
+  bool is_named = false;
+  const auto redact = [&](std::string& text) {
+    if (!subject.occurs_in(text)) return;
+    is_named = true;
+    text = subject.redact(text);
+  };
+  const auto redact_values = [&](attribute_list& attributes) {
+    for (attribute& each : attributes) {
+      if (auto* text = std::get_if<std::string>(&each.value)) redact(*text);
+    }
+  };
+  if (!subject.is_everyone() && subject.occurs_in(ended.name())) details.name = ended.name();
+  for (std::string* text : {&details.name, &details.error, &details.trace_state}) redact(*text);
+  redact_values(details.attributes);
+  for (span_event& event : details.events) {
+    redact(event.name);
+    redact_values(event.attributes);
+  }
+  return is_named ? std::make_shared<const span_details>(std::move(details)) : nullptr;
+}
+
+/// In a simulation it has no actors, so that a seed gives the same run with and without it. It then knows only the
+/// spans of its own node.
+class tracing_module final : public node_module,
+                             public tracing_handle,
+                             public personal_data_holder {
+ public:
+  explicit tracing_module(const module_context& node)
+      : parts_(node.runtime->parts),
+        setup_(setup_of(node.settings<tracing_settings>())),
+        collector_(std::make_shared<trace_collector>(trace_collector::dependencies{
+            .traces = parts_.traces,
+            .metrics = parts_.readable_metrics,
+            .log = parts_.log,
+            .exporter = setup_.exporter,
+            .memory_bytes = node.settings<tracing_settings>().memory_bytes,
+            .is_simulated = parts_.is_simulated})) {
+    for (const std::string& problem : setup_.problems)
+      parts_.log.warn("tracing_setting_ignored", {{"reason", problem}});
+    collector_->configure(node.settings<tracing_settings>(), setup_.sampling);
+    if (!parts_.is_simulated) return;
+    parts_.traces->collect_by([collector = std::weak_ptr(collector_)] {
+      if (const auto alive = collector.lock()) alive->collect_if_due();
+    });
+  }
+
+  void add_services(group& services) override {
+    if (parts_.is_simulated) return;
+    cluster_ = *services.implementation()->environment().observer;
+    resource process = setup_.process;
+    if (process.program.empty()) process.program = parts_.settings.node.name;
+    if (process.node.empty())
+      process.node = cluster_.view ? cluster_.view().self : parts_.settings.node.name;
+    parts_.traces->describe(std::move(process));
+    services.every(trace_collector::period, "tracing",
+                   [collector = collector_] { collector->collect(); });
+    if (collector_->exports())
+      services.every(trace_collector::period, "trace-export",
+                     [collector = collector_] { collector->export_due(); });
+    if (!cluster_.view) return;
+    const auto answer =
+        [collector = collector_, max_bytes = parts_.settings.cluster.message_limit_bytes / 4 * 3](
+            const otlp::TraceQuery& query) { return answer_member(*collector, query, max_bytes); };
+    services.add_function(service_name, answer,
+                          {.blocking = true, .waiting_limit = 16, .breaker = {.enabled = false}});
+  }
+
+  [[nodiscard]] std::vector<http_route> routes() override {
+    return trace_routes([this](const trace_query& query) { return search(query); });
+  }
+
+  void reload(const options& settings) override {
+    const auto& wanted = settings.of<tracing_settings>();
+    collector_->configure(wanted, setup_of(wanted).sampling);
+  }
+
+  [[nodiscard]] std::vector<component_health> health_report() const override {
+    if (!collector_->exports() && setup_.problems.empty()) return {};
+    std::vector<std::string> problems = setup_.problems;
+    if (std::string problem = collector_->export_problem(); !problem.empty())
+      problems.push_back(std::move(problem));
+    return {
+        {"tracing", problems.empty() ? health::healthy : health::degraded, join(problems, "; ")}};
+  }
+
+  void save(bool /*was_ready*/) override { collector_->export_rest(); }
+
+  [[nodiscard]] root_cause find_cause(duration last) override {
+    span_set found = search({.last = last});
+    return find_root_cause(assemble(std::move(found.spans)));
+  }
+
+  [[nodiscard]] result<std::string> show(const trace_id& trace) override {
+    span_set found = trace == trace_id{} ? span_set{} : search({.trace = trace});
+    if (found.spans.empty())
+      return error{errc::bad_input, concat({"the trace ", to_string(trace), " is not kept"})};
+    return text_of_trace(std::move(found.spans));
+  }
+
+  [[nodiscard]] std::string export_json(duration last) override {
+    return to_json(to_otlp(search({.last = last}).spans));
+  }
+
+  [[nodiscard]] result<std::vector<personal_record>> export_data(
+      const data_subject& subject) override {
+    std::map<std::pair<trace_id, std::uint64_t>, span> found;
+    collector_->rewrite([&](const span& each) {
+      if (details_without(subject, each)) found.try_emplace({each.trace, each.id()}, each);
+    });
+    std::vector<personal_record> records;
+    records.reserve(found.size());
+    for (const auto& [id, each] : found)
+      records.push_back({"traces", to_json(to_otlp({&each, 1}))});
+    return records;
+  }
+
+  [[nodiscard]] error erase_data(const data_subject& subject) override {
+    collector_->rewrite([&](span& each) {
+      if (auto details = details_without(subject, each)) each.details = std::move(details);
+    });
+    return {};
+  }
+
+ private:
+  [[nodiscard]] tracing_setup setup_of(tracing_settings settings) const {
+    if (parts_.is_simulated) settings.endpoint.clear();
+    return make_setup(settings, [this](const std::string& name) -> std::string {
+      const char* const value = parts_.is_simulated ? nullptr : secure_getenv(name.c_str());
+      return value != nullptr ? value : "";
+    });
+  }
+
+  [[nodiscard]] span_set search(const trace_query& query) {
+    const duration last =
+        std::min<duration>(query.last.value_or(default_last), std::chrono::years(1));
+    span_set out{.spans = collector_->find(query.trace, last, SIZE_MAX)};
+    if (cluster_.view && !query.is_local) ask_members(query.trace, last, out);
+    return out;
+  }
+
+  void ask_members(const trace_id& trace, duration last, span_set& out) const {
+    const cluster_view view = cluster_.view();
+    otlp::TraceQuery query;
+    query.set_last_ns(last.count());
+    query.set_trace_high(trace.high);
+    query.set_trace_low(trace.low);
+    query.set_max_spans(static_cast<std::uint32_t>(
+        max_spans_of_members / std::max<std::size_t>(1, view.members.size() - 1)));
+    trace_id untraced = parts_.traces->new_trace_id();
+    untraced.position = trace_position::untraced();
+    const time_point deadline = parts_.traces->now() + member_time;
+    std::map<std::string, std::shared_ptr<awaited_value<result<otlp::Traces>>>> responses;
+    for (const cluster_member& member : view.members) {
+      if (member.name == view.self || member.state == member_state::left) continue;
+      const auto response = responses[member.name] =
+          std::make_shared<awaited_value<result<otlp::Traces>>>();
+      if (member.state == member_state::down ||
+          std::ranges::count(member.services, service_name) == 0) {
+        response->set(error{errc::unavailable, {}});
+        continue;
+      }
+      member_service(
+          cluster_.member_client(service_name, detail::codecs_of<member_service>(), member.name))
+          .call(query, deadline, {{}, untraced},
+                [response](result<otlp::Traces> traces) { response->set(std::move(traces)); });
+    }
+    for (const auto& [name, response] : responses) {
+      const auto traces = response->wait_until(deadline);
+      if (!traces || !*traces || read_otlp(**traces, out)) out.missing_members.push_back(name);
+    }
+  }
+
+  const detail::tree_parts& parts_;
+  const tracing_setup setup_;
+  const std::shared_ptr<trace_collector> collector_;
+  detail::group_observer cluster_;  // Its functions are empty without a cluster.
+};
+
+std::vector<config_key> tracing_keys() {
+  using keys::mib;
+  using keys::number;
+  using keys::text;
+  using settings = tracing_settings;
+  return {
+      text("tracing.sampler", &settings::sampler,
+           "which traces are kept; auto is OTEL_TRACES_SAMPLER, or else errors",
+           {"auto", "all", "none", "random", "errors", "adaptive"})
+          .reloadable(),
+      number("tracing.ratio", &settings::ratio, 0, 1, "the part of the traces that random keeps")
+          .reloadable(),
+      number("tracing.rate", &settings::rate, 0, 1e6,
+             "ordinary traces in a second that adaptive and errors keep")
+          .reloadable(),
+      number("tracing.error_rate", &settings::error_rate, 1, 1e6,
+             "failed traces in a second that errors keeps, and as many slow ones")
+          .reloadable(),
+      keys::time("tracing.slow", &settings::slow, 1ms, 1h,
+                 "a request that takes longer is slow in any case")
+          .reloadable(),
+      keys::time("tracing.wait", &settings::wait, 1s, 1h,
+                 "how long spans wait for the end of their trace")
+          .reloadable(),
+      keys::size("tracing.memory_bytes", &settings::memory_bytes, mib, 4096 * mib,
+                 "of all spans on this node"),
+      text("tracing.endpoint", &settings::endpoint,
+           "the collector, such as http://127.0.0.1:4318; empty: the variables decide"),
+      text("tracing.protocol", &settings::protocol, "the encoding of OTLP",
+           {"auto", "http/protobuf", "http/json"}),
+      text("tracing.service_name", &settings::service_name,
+           "service.name of the spans; empty: OTEL_SERVICE_NAME, or else node.name")};
+}
+
+}  // namespace
+}  // namespace troupe::tracing
+
+troupe::module_definition troupe::tracing_module() {
+  auto module = define_module<tracing::tracing_module>("tracing")
+                    .settings(tracing::tracing_keys())
+                    .uses("cluster")
+                    .keeps({{.name = "traces",
+                             .medium = data_medium::memory,
+                             .holds = "what programs and callers put into spans",
+                             .kept = "until tracing.memory_bytes are full"},
+                            {.name = "exported traces",
+                             .medium = data_medium::unreachable,
+                             .holds = "spans that went to a collector or into a file",
+                             .kept = "erase them there"}})
+                    .tab({"traces", "Traces", tracing::page_files()});
+  module.declaration().is_foundation = true;
+  return module;
+}

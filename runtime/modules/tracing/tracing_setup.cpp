@@ -1,0 +1,186 @@
+// The variables are those of OpenTelemetry's "Environment Variable Specification" and "Protocol Exporter".
+
+#include "runtime/modules/tracing/tracing_setup.hpp"
+
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+#include <map>
+
+namespace troupe::tracing {
+namespace {
+
+std::optional<std::string> percent_decoded(std::string_view text) {
+  std::string out;
+  for (std::size_t index = 0; index < text.size(); ++index) {
+    const bool is_escape = text[index] == '%';
+    const auto byte = is_escape && index + 2 < text.size()
+                          ? parse_number<std::uint8_t>(text.substr(index + 1, 2), 16)
+                          : std::nullopt;
+    if (is_escape && !byte) return std::nullopt;
+    out += byte ? static_cast<char>(*byte) : text[index];
+    if (is_escape) index += 2;
+  }
+  if (std::ranges::any_of(out, is_control)) return std::nullopt;
+  return out;
+}
+
+class setup_reader {
+ public:
+  explicit setup_reader(const environment_reader& variable) : variable_(variable) {}
+
+  void read_sampler(const tracing_settings& settings) {
+    static const std::map<std::string, sampler_kind> kinds{{"all", sampler_kind::all},
+                                                           {"none", sampler_kind::none},
+                                                           {"random", sampler_kind::random},
+                                                           {"errors", sampler_kind::errors},
+                                                           {"adaptive", sampler_kind::adaptive}};
+    sampling_rules& rules = out.sampling = {sampler_kind::errors, settings.ratio, settings.rate};
+    const std::string name =
+        settings.sampler == "auto" ? word("OTEL_TRACES_SAMPLER") : settings.sampler;
+    if (settings.sampler == "auto" && word("OTEL_SDK_DISABLED") == "true") {
+      rules.kind = sampler_kind::none;
+    } else if (kinds.contains(name)) {
+      rules.kind = kinds.at(name);
+    } else if (!name.empty()) {
+      read_standard_sampler(name);
+    }
+  }
+
+  void read_process(const tracing_settings& settings) {
+    resource& process = out.process;
+    for (const auto& [key, value] : pairs("OTEL_RESOURCE_ATTRIBUTES").value_or(http_fields{})) {
+      if (key == "service.name") process.program = span_text(value);
+      if (key == "service.instance.id") process.node = span_text(value);
+      if (key == "service.version") process.version = span_text(value);
+      process.attributes.push_back({span_text(key), span_text(value)});
+    }
+    for (const std::string& name : {variable_("OTEL_SERVICE_NAME"), settings.service_name}) {
+      if (!name.empty()) process.program = span_text(name);
+    }
+  }
+
+  void read_exporter(const tracing_settings& settings) {
+    exporter_setup& exporter = out.exporter;
+    const std::string url = url_of(settings);
+    if (url.empty()) return;
+    const std::string protocol =
+        settings.protocol == "auto" ? word(exporter_name("PROTOCOL")) : settings.protocol;
+    const auto headers = pairs(exporter_name("HEADERS"));
+    if (!url.starts_with("http://") && !url.starts_with("https://"))
+      return report("the endpoint", "must begin with http:// or https://; nothing is exported");
+    if (!protocol.empty() && protocol != "http/protobuf" && protocol != "http/json")
+      return report(exporter_name("PROTOCOL"),
+                    "must be http/protobuf or http/json; nothing is exported");
+    if (!headers) return;
+    const std::string compression = word(exporter_name("COMPRESSION"));
+    if (!compression.empty() && compression != "gzip" && compression != "none")
+      report(exporter_name("COMPRESSION"), "must be gzip or none");
+    const auto time = [this](const std::string& name, double fallback) {
+      return std::chrono::milliseconds(
+          static_cast<std::int64_t>(number(name, 1, 600'000).value_or(fallback)));
+    };
+    exporter = {.url = url,
+                .is_json = protocol == "http/json",
+                .is_gzip = compression == "gzip",
+                .headers = *headers,
+                .timeout = time(exporter_name("TIMEOUT"), 10'000),
+                .certificate_file = variable_(exporter_name("CERTIFICATE")),
+                .client_certificate_file = variable_(exporter_name("CLIENT_CERTIFICATE")),
+                .client_key_file = variable_(exporter_name("CLIENT_KEY")),
+                .batches = {.max_batch = static_cast<std::size_t>(
+                                number("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", 1, 10'000).value_or(512)),
+                            .delay = time("OTEL_BSP_SCHEDULE_DELAY", 5000)}};
+  }
+
+  tracing_setup out;
+
+ private:
+  void read_standard_sampler(std::string_view name) {
+    constexpr std::string_view prefix = "parentbased_";
+    sampling_rules rules{.kind = sampler_kind::random, .follows_parent = name.starts_with(prefix)};
+    if (rules.follows_parent) name.remove_prefix(prefix.size());
+    if (name == "traceidratio") {
+      rules.ratio = number("OTEL_TRACES_SAMPLER_ARG", 0, 1).value_or(1);
+    } else if (name == "always_off") {
+      rules.ratio = 0;
+      if (!rules.follows_parent) rules.kind = sampler_kind::none;
+    } else if (name != "always_on") {
+      return report("OTEL_TRACES_SAMPLER", "names no sampler that Troupe has");
+    }
+    out.sampling = rules;
+  }
+
+  [[nodiscard]] std::string url_of(const tracing_settings& settings) const {
+    std::string base = settings.endpoint;
+    if (base.empty()) {
+      const std::string exporters = word("OTEL_TRACES_EXPORTER");
+      const bool is_named = exporters.find("otlp") != std::string::npos;
+      if ((!exporters.empty() && !is_named) || word("OTEL_SDK_DISABLED") == "true") return {};
+      if (std::string whole = variable_("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"); !whole.empty())
+        return whole;
+      base = variable_("OTEL_EXPORTER_OTLP_ENDPOINT");
+      if (base.empty() && is_named) base = "http://localhost:4318";
+    }
+    return base.empty() ? "" : concat({base, base.ends_with('/') ? "" : "/", "v1/traces"});
+  }
+
+  [[nodiscard]] std::string exporter_name(std::string_view option) const {
+    const std::string specific = concat({"OTEL_EXPORTER_OTLP_TRACES_", option});
+    return variable_(specific).empty() ? concat({"OTEL_EXPORTER_OTLP_", option}) : specific;
+  }
+
+  [[nodiscard]] std::string word(const std::string& name) const {
+    std::string text(trimmed(variable_(name)));
+    for (char& c : text) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    return text;
+  }
+
+  std::optional<double> number(const std::string& name, double min, double max) {
+    const std::string text = word(name);
+    const auto value = parse_number<double>(text);
+    if (value && *value >= min && *value <= max) return value;
+    if (!text.empty())
+      report(name, concat({"must be a number from ", fixed_number(min, 0), " to ",
+                           fixed_number(max, 0)}));
+    return std::nullopt;
+  }
+
+  std::optional<http_fields> pairs(const std::string& name) {
+    const std::string all = variable_(name);
+    http_fields found;
+    for (std::string_view rest = all; !rest.empty();) {
+      const std::string_view pair = rest.substr(0, rest.find(','));
+      rest.remove_prefix(std::min(rest.size(), pair.size() + 1));
+      if (trimmed(pair).empty()) continue;
+      const std::size_t equals = pair.find('=');
+      const auto key = percent_decoded(trimmed(pair.substr(0, equals)));
+      const auto value = percent_decoded(trimmed(pair.substr(equals + 1)));
+      if (equals == std::string_view::npos || !key || key->empty() || !value) {
+        report(name, "must be key=value,key=value in percent-encoding, without control characters");
+        return std::nullopt;
+      }
+      found.emplace_back(*key, *value);
+    }
+    return found;
+  }
+
+  void report(std::string_view name, std::string_view problem) {
+    out.problems.push_back(concat({name, " ", problem}));
+  }
+
+  const environment_reader& variable_;
+};
+
+}  // namespace
+
+tracing_setup make_setup(const tracing_settings& settings, const environment_reader& variable) {
+  setup_reader reader(variable);
+  reader.read_sampler(settings);
+  reader.read_process(settings);
+  reader.read_exporter(settings);
+  return std::move(reader.out);
+}
+
+}  // namespace troupe::tracing
