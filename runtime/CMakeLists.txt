@@ -1,5 +1,5 @@
 # Supervision, routing, configuration, telemetry, HTTP, the node and its modules, and the command line.
 foreach(folder supervision routing config telemetry http page report sla_report interceptors node service cli bridge
-               modules app)
+               http_client modules app)
   add_subdirectory(${folder})
 endforeach()

@@ -52,8 +52,11 @@ class cluster_surroundings::node_links final : public detail::simulated_links,
 class cluster_surroundings::node_store final : public detail::simulated_store {
  public:
   node_store(const cluster_surroundings& owner, duration timeout,
-             std::function<void(duration)> spend)
-      : owner_(owner.alive_), timeout_(timeout), spend_(std::move(spend)) {}
+             std::function<void(duration)> spend, std::function<bool()> is_cut_off)
+      : owner_(owner.alive_),
+        timeout_(timeout),
+        spend_(std::move(spend)),
+        is_cut_off_(std::move(is_cut_off)) {}
 
   [[nodiscard]] time_point now() const override {
     return *owner_ == nullptr ? time_point{} : (*owner_)->now();
@@ -62,6 +65,7 @@ class cluster_surroundings::node_store final : public detail::simulated_store {
   // Half of the calls that fail have taken effect.
   [[nodiscard]] error use(const std::function<void()>& call) override {
     if (*owner_ == nullptr) return {errc::unavailable, "the simulation has ended"};
+    if (is_cut_off_()) return {errc::unavailable, "the node has crashed"};
     cluster_surroundings& owner = **owner_;
     duration time = owner.call_time_ ? owner.call_time_() : duration{0};
     if (owner.on_stalled_call_) {
@@ -78,6 +82,7 @@ class cluster_surroundings::node_store final : public detail::simulated_store {
   const std::shared_ptr<cluster_surroundings*> owner_;
   const duration timeout_;
   const std::function<void(duration)> spend_;
+  const std::function<bool()> is_cut_off_;
 };
 
 cluster_surroundings::cluster_surroundings(simulation& clock, faulty_world& world,
@@ -96,13 +101,27 @@ std::shared_ptr<detail::simulated_links> cluster_surroundings::links_of(std::uin
 }
 
 std::shared_ptr<detail::simulated_store> cluster_surroundings::store_of(
-    duration timeout, std::function<void(duration)> spend) {
-  return std::make_shared<node_store>(*this, timeout, std::move(spend));
+    duration timeout, std::function<void(duration)> spend, std::function<bool()> is_cut_off) {
+  return std::make_shared<node_store>(*this, timeout, std::move(spend), std::move(is_cut_off));
 }
 
 std::string cluster_surroundings::shared_file() {
   if (!folder_) folder_.emplace();
   return folder_->path + "/store.sqlite";
+}
+
+void cluster_surroundings::serve(const std::string& url, simulated_server server) {
+  servers_[url.substr(0, url.find_last_not_of('/') + 1)] = std::move(server);
+}
+
+simulated_response cluster_surroundings::answer(http_request request, rng& random) const {
+  for (const auto& [url, server] : servers_) {
+    if (request.path != url && !request.path.starts_with(url + '/')) continue;
+    request.path.erase(0, url.size());
+    return server(request, random);
+  }
+  return {
+      error{errc::unavailable, "nobody answers there in this simulation; see simulation::serve"}};
 }
 
 // TCP repairs what the other faults would do to a segment.

@@ -14,7 +14,7 @@
 
 namespace troupe::chaos {
 
-/// The network and the databases around the nodes of a program, with the faults of their world.
+/// The network, the databases and the servers around the nodes of a program, with the faults of their world.
 class cluster_surroundings final : public store_controls, private timeline {
  public:
   cluster_surroundings(simulation& clock, faulty_world& world, std::uint64_t seed);
@@ -25,10 +25,14 @@ class cluster_surroundings final : public store_controls, private timeline {
                                                                   const std::string& name);
   /// `spend` lets time pass for the handler that calls the store.
   [[nodiscard]] std::shared_ptr<detail::simulated_store> store_of(
-      duration timeout, std::function<void(duration)> spend);
+      duration timeout, std::function<void(duration)> spend, std::function<bool()> is_cut_off);
   /// The database that the members share.
   [[nodiscard]] std::string shared_file();
   [[nodiscard]] bool has_members() const noexcept { return !addresses_.empty(); }
+
+  void serve(const std::string& url, simulated_server server);
+  /// The path of the request is a whole URL.
+  [[nodiscard]] simulated_response answer(http_request request, rng& random) const;
 
   void stall(std::function<void()> on_call) override { on_stalled_call_ = std::move(on_call); }
   void slow(std::function<duration()> call_time) override { call_time_ = std::move(call_time); }
@@ -46,6 +50,8 @@ class cluster_surroundings final : public store_controls, private timeline {
   rng random_;
   simulated_network network_;
   std::vector<std::string> addresses_;
+  std::map<std::string, simulated_server, std::greater<>>
+      servers_;  // A URL comes before its prefixes.
   std::optional<temporary_folder> folder_;
   std::function<void()> on_stalled_call_;
   std::function<duration()> call_time_;

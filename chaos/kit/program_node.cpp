@@ -17,13 +17,15 @@ program_node::program_node(std::uint32_t number, const simulated_environment& en
       host_(std::make_shared<lasting_host>(number, environment.sim.system())),
       members_(std::make_shared<lasting_group>(host_)),
       services_(members_) {
+  surroundings_.outside = std::bind_front(&cluster_surroundings::answer, &surroundings);
   if (!modules_.empty()) {
     const bool is_member = has_module(modules_, "cluster");
     store_file_ = folder_.emplace().path + "/store.sqlite";
     if (is_member) store_file_ = surroundings.shared_file();
     if (is_member) surroundings_.links = surroundings.links_of(number, name);
     surroundings_.store = surroundings.store_of(
-        settings.store.timeout, std::bind_front(&service_work::simulate_cost, work()));
+        settings.store.timeout, std::bind_front(&service_work::simulate_cost, work()),
+        [this] { return has_crashed() && simulated_thread::is_on_a_node(); });
   }
   replace_settings(confined(std::move(settings)));
 }

@@ -61,6 +61,7 @@ class service_world final : public chaos::simulated_world {
   /// Each node starts when the program first names it.
   void start() override {}
   [[nodiscard]] chaos::store_controls& store() override { return surroundings_; }
+  [[nodiscard]] chaos::cluster_surroundings& surroundings() noexcept { return surroundings_; }
 
  private:
   [[nodiscard]] bool has_links() const noexcept override { return surroundings_.has_members(); }

@@ -48,6 +48,10 @@ result<reload_report> simulation::reload(const std::string& node_name, options s
   return world_->reload(node_name, std::move(settings));
 }
 
+void simulation::serve(const std::string& url, simulated_server server) {
+  world_->surroundings().serve(url, std::move(server));
+}
+
 void simulation::inject(const std::string& fault, const std::string& settings) {
   world_->inject(fault, settings);
 }

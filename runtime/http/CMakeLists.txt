@@ -8,5 +8,5 @@ troupe_library(troupe_http
   LIBRARIES troupe_http_rules OpenSSL::SSL)
 # Routes whose bodies are Protobuf messages. Programs without such routes do not link Protobuf.
 troupe_library(troupe_protobuf SOURCES protobuf_api.cpp LIBRARIES troupe_http_rules protobuf::libprotobuf troupe_protobuf_limits)
-# The client that reads from another node.
-troupe_library(troupe_http_get SOURCES http_get.cpp LIBRARIES troupe_http_rules CURL::libcurl)
+# Requests that block.
+troupe_library(troupe_http_get SOURCES http_get.cpp transfer.cpp LIBRARIES troupe_http_rules CURL::libcurl)

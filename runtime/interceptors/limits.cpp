@@ -35,12 +35,11 @@ class rate_limit_interceptor final : public interceptor {
     const client_id caller{std::hash<std::string>{}(call.attributes().caller)};
     const auto [verdict, retry_after] = limiter_.take(caller, 1, call.now());
     if (verdict == rate_limiter::verdict::allowed) return interception::pass();
-    const char* reason =
-        verdict == rate_limiter::verdict::total_limit
-            ? " gets more calls than it may (rate_limit.total)"
-            : " gets more calls from this caller than it may (rate_limit.per_caller)";
+    const char* reason = verdict == rate_limiter::verdict::total_limit
+                             ? "than it may (rate_limit.total)"
+                             : "from this caller than it may (rate_limit.per_caller)";
     return interception::reject(
-        {errc::rate_limited, concat({call.target().name, reason}), retry_after});
+        {errc::rate_limited, concat({call.target().name, rate_limit_words, reason}), retry_after});
   }
 
  private:

@@ -3,13 +3,25 @@
 #include <algorithm>
 #include <thread>
 
+#include "runtime/node/fatal_signal.hpp"
 #include "runtime/node/scheduler.hpp"
 
 namespace troupe::detail {
 
+namespace {
+
+struct signal_stack_hook final : caf::thread_hook {
+  void init(caf::actor_system& /*system*/) override {}
+  void thread_started() override { reserve_signal_stack(); }
+  void thread_terminates() override {}
+};
+
+}  // namespace
+
 system_config::system_config(const node_section& settings, const system_extension& extend) {
   register_troupe(*this);
   use_own_scheduler(*this);
+  add_thread_hook<signal_stack_hook>();
   const auto cores = std::clamp(std::thread::hardware_concurrency(), 1U, 256U);
   const std::size_t threads = settings.scheduler_threads == 0 ? cores : settings.scheduler_threads;
   set("scheduler.max-threads", threads);

@@ -93,7 +93,9 @@ node_core::node_core(options settings, const std::vector<module_factory>& module
   // Actors refer to their metrics without owning the registry.
   tree_.keep_for_actors(telemetry_.metrics);
   parts_.is_simulated = hooks.simulated.has_value();
+  parts_.outside = tree_.surroundings().outside;
   if (!hooks.simulated) {
+    report_fatal_signals(parts_.settings.log);
     parts_.watch = std::make_shared<watchdog>(
         telemetry_.log, std::bind_front(run_on_pool, std::ref(tree_.system())));
   }

@@ -55,6 +55,11 @@ running_tree::running_tree(const node_section& settings, logger log, const syste
 
 void running_tree::start(supervision::supervisor_plan plan,
                          supervision::tree_environment environment) {
+  for (const supervision::supervised_child& child : plan.children) {
+    auto& entry = earlier_snapshot_.entries.emplace_back();
+    entry.path = child.spec.id;
+    entry.running = true;
+  }
   environment.decorate = [holders = holders_, decorate = std::move(environment.decorate)](
                              const std::string& path, const caf::actor& spawned) {
     auto decorated = decorate ? decorate(path, spawned) : spawned;
@@ -91,7 +96,24 @@ std::optional<Response> running_tree::query_root(Request request) const {
   return std::nullopt;
 }
 
+// An actor of a simulation cannot wait. It gets the response to its previous question.
+tree_snapshot running_tree::earlier_snapshot() const {
+  const auto permit = lifecycle_->enter();
+  if (!permit) return {};
+  if (const auto response = next_snapshot_ ? next_snapshot_->wait_until({}) : std::nullopt) {
+    earlier_snapshot_ = *response ? **response : tree_snapshot{};
+  } else if (next_snapshot_ && clock_->now() < snapshot_deadline_) {
+    return earlier_snapshot_;
+  } else if (next_snapshot_) {
+    earlier_snapshot_ = {};
+  }
+  next_snapshot_ = send_query<tree_snapshot>(system_, root_, supervision::snapshot_atom::value);
+  snapshot_deadline_ = clock_->now() + query_timeout;
+  return earlier_snapshot_;
+}
+
 tree_snapshot running_tree::snapshot() const {
+  if (work_ && work_->check_blocking()) return earlier_snapshot();
   return query_root<tree_snapshot>(supervision::snapshot_atom::value).value_or(tree_snapshot{});
 }
 

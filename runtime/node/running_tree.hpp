@@ -1,6 +1,7 @@
 #pragma once
 
 #include <troupe/log.hpp>
+#include <troupe/module/blocking_query.hpp>
 #include <troupe/module/node_lifecycle.hpp>
 #include <troupe/module/running_actors.hpp>
 #include <troupe/module/supervision.hpp>
@@ -75,6 +76,7 @@ class running_tree final : public running_actors {
  private:
   template <class Response, class Request>
   [[nodiscard]] std::optional<Response> query_root(Request request) const;
+  [[nodiscard]] tree_snapshot earlier_snapshot() const;
   [[nodiscard]] bool stop_root();
   [[nodiscard]] bool destroy_system();
   [[nodiscard]] std::string running_actors() const;
@@ -93,6 +95,10 @@ class running_tree final : public running_actors {
   bool has_lost_threads_ = false;
   supervision::supervisor root_;
   std::atomic<bool> left_actors_ = false;
+  // Only a simulation uses these, so no two threads do.
+  mutable tree_snapshot earlier_snapshot_;
+  mutable pending_response<tree_snapshot> next_snapshot_;
+  mutable time_point snapshot_deadline_;
 };
 
 }  // namespace troupe::detail

@@ -3,6 +3,7 @@
 #include <troupe/interface.hpp>
 #include <troupe/module/actor_clock.hpp>
 #include <troupe/module/thread_clock.hpp>
+#include <troupe/simulated_server.hpp>
 
 #include <cstdint>
 #include <functional>
@@ -56,10 +57,11 @@ class simulated_store : public interface {
   [[nodiscard]] virtual error use(const std::function<void()>& call) = 0;
 };
 
-/// Both are null outside of simulations, and in those that do not play them.
+/// They are null outside of simulations, and in those that do not play them.
 struct simulated_services {
   std::shared_ptr<simulated_links> links = {};
   std::shared_ptr<simulated_store> store = {};
+  simulated_server outside = {};
 };
 
 /// What a simulation gives a node in place of threads, clocks, sockets and the random device. Such a node

@@ -1,12 +1,16 @@
 #pragma once
 
+#include <troupe/cluster_view.hpp>
 #include <troupe/module/module_parts.hpp>
+#include <troupe/simulated_server.hpp>
 
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "runtime/node/cache_registry.hpp"
 #include "runtime/node/change_journal.hpp"
+#include "runtime/node/fatal_signal.hpp"
 #include "runtime/node/objective_registry.hpp"
 #include "runtime/telemetry/metrics.hpp"
 
@@ -26,6 +30,12 @@ struct tree_parts : module_parts {
   std::shared_ptr<change_journal> changes = std::make_shared<change_journal>();
   std::shared_ptr<cache_registry> caches = std::make_shared<cache_registry>();
   std::shared_ptr<watchdog> watch = {};  // null in a simulation
+  simulated_server outside = {};         // of a simulation; the path of its requests is a whole URL
+  // The constructors of the cluster and of the store set these.
+  std::shared_ptr<std::function<cluster_view()>> cluster =
+      std::make_shared<std::function<cluster_view()>>();
+  std::shared_ptr<std::optional<process_crash>> last_crash =
+      std::make_shared<std::optional<process_crash>>();
 };
 
 }  // namespace troupe::detail

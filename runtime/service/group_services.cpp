@@ -90,6 +90,7 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
   // Spans call "services/shop/pricing" what a cluster calls it: "shop/pricing".
   const routing::span_target spans{parts.traces, place.service.substr(place.service.find('/') + 1),
                                    version};
+  const std::string own_path = concat({path_, "/", definition.name});  // also for a shadow
   const service_connections connections{
       .path = place.branch,
       .host = environment_.host,
@@ -99,7 +100,8 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
       .caller = place.service,
       .spans = spans,
       .calls = options.direct ? nullptr : std::make_shared<dispatcher>(policies),
-      .requests_per_thread = place.requests_per_thread};
+      .requests_per_thread = place.requests_per_thread,
+      .site = {own_path.substr(own_path.find('/') + 1), version}};
   service_definition in_tree = definition;
   in_tree.name = place.name;
   if (place.name != definition.name) in_tree.options.objective = {};  // The service watches it.
@@ -136,7 +138,7 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
            .objective = has_objective ? objective_name(place.branch) : std::string{},
            .client = client,
            .codecs = definition.codecs},
-          {client, connections.started}};
+          {client, connections.started, policies.breaker ? policies.breaker->metrics() : nullptr}};
 }
 
 result<version_branch> supervised_group::begin_branch(const std::string& name,

@@ -95,7 +95,7 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
        as_caller = std::make_shared<const call_attributes>(call_attributes{connections.caller}),
        timer_time = std::min<duration>(definition.options.deadline, std::chrono::years(1)),
        hang_time = definition.options.direct ? duration{0} : definition.options.hang_time,
-       on_hang = definition.on_hang, calls = connections.calls, quick_time,
+       on_hang = definition.on_hang, calls = connections.calls, quick_time, site = connections.site,
        repeats = definition.options.retries.attempts > 1](spawn_context& context) {
         const bool has_own_thread =
             runs_on == placement::detached && !context.environment->single_threaded;
@@ -121,7 +121,8 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
                 .supervisor = context.parent,
                 .traces = traces,
                 .calls = calls,
-                .quick_time = quick_time});
+                .quick_time = quick_time,
+                .site = site});
       },
       runs_on);
   auto& backoff = child.spec.restart_backoff;

@@ -24,6 +24,7 @@ struct service_connections {
   std::shared_ptr<dispatcher> calls = {};  // null for a direct service
   // With one, no request waits behind a slow one while another `blocking` worker is free.
   std::uint32_t requests_per_thread = 1;
+  code_site site = {};
 };
 
 /// Returns `bad_config` with the reason if the options cannot hold.

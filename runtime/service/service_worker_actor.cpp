@@ -55,11 +55,11 @@ class service_worker_state::scope final : public task_scope {
   const std::shared_ptr<service_host> host_;
 };
 
-/// Shows the watchdog that code of the program runs.
+/// Shows the watchdog and a fatal signal that code of the program runs.
 class service_worker_state::running_handler {
  public:
   running_handler(service_worker_state& worker, time_point now, time_point deadline)
-      : worker_(worker) {
+      : worker_(worker), site_(worker.site_) {
     worker_.queue_->is_free.store(false, std::memory_order_relaxed);
     if (!worker_.activity_) return;
     worker_.activity_->begun.store(now, std::memory_order_relaxed);
@@ -76,6 +76,7 @@ class service_worker_state::running_handler {
 
  private:
   service_worker_state& worker_;
+  const site_scope site_;
 };
 
 namespace {
@@ -118,6 +119,7 @@ class response_message final : public late_response {
 service_worker_state::service_worker_state(handle::pointer self, dependencies deps)
     : self_(self),
       host_(std::move(deps.host)),
+      site_(std::move(deps.site)),
       supervisor_stop_(deps.context.stop, [this] { stop_.request_stop(); }),
       scope_(std::make_shared<scope>(*this, deps.context, host_)),
       timer_time_(deps.timer_time),
@@ -133,6 +135,7 @@ service_worker_state::service_worker_state(handle::pointer self, dependencies de
   deps.context.timers = worker_timers(scope_);
   watch(deps);
   auto create = [this, make = std::move(deps.make_worker), context = deps.context]() mutable {
+    const site_scope constructing(site_);
     worker_ = make(context);
   };
   try {

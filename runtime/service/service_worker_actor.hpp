@@ -54,6 +54,7 @@ class service_worker_state {
     std::shared_ptr<dispatcher> calls = {};  // null for a direct service
     // Up to this time for a request, another worker would be of no use. `nullopt` for `blocking` ones.
     std::optional<duration> quick_time = {};
+    code_site site = {};
   };
 
   service_worker_state(handle::pointer self, dependencies deps);
@@ -98,6 +99,7 @@ class service_worker_state {
 
   handle::pointer self_;
   std::shared_ptr<service_host> host_;
+  const code_site site_;
   // The supervisor and the watchdog can tell the worker to stop.
   std::stop_source stop_;
   std::stop_callback<std::function<void()>> supervisor_stop_;

@@ -65,6 +65,7 @@ using start_outcome = awaited_value<error>;
 struct version_branch {
   std::shared_ptr<routed_service_client> client = {};
   std::shared_ptr<start_outcome> started = {};
+  std::weak_ptr<const void> breaker_metrics = {};  // It refers to their series.
 };
 
 /// A group of the supervision tree and its members. `group` documents the functions that it has as

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cmath>
 #include <limits>
-#include <type_traits>
 #include <utility>
 
 namespace troupe::telemetry {
@@ -18,9 +17,6 @@ using prometheus::MetricType;
 // A search for a missing metric looks at every metric (about 100 us). The number of reads between
 // two searches therefore grows, up to this limit.
 constexpr std::uint32_t max_search_interval = 64;
-
-// The series of a family are listed again after this many reads, to find new ones.
-constexpr std::uint32_t relist_interval = 8;
 
 MetricType type_of(metric_kind kind) {
   switch (kind) {
@@ -40,77 +36,14 @@ bool fits(const ClientMetric& series, const metric_selector& selector) {
   });
 }
 
-void refresh(ClientMetric& sample, const prometheus::Counter& metric) {
-  sample.counter.value = metric.Value();
-}
-
-void refresh(ClientMetric& sample, const prometheus::Gauge& metric) {
-  sample.gauge.value = metric.Value();
-}
-
-void refresh(ClientMetric& sample, const prometheus::Histogram& metric) {
-  sample.histogram = metric.Collect().histogram;
-}
-
-void refresh(ClientMetric& sample, const prometheus::Summary& metric) {
-  sample.summary = metric.Collect().summary;
-}
-
-/// A family together with its series. Reading their labels again costs more than reading their
-/// values, so only the values are refreshed at each read.
-template <class T>
-class watched_family {
- public:
-  explicit watched_family(prometheus::Family<T>& family) : family_(&family) {}
-
-  const MetricFamily* operator()() {
-    if (reads_until_relist_ == 0) {
-      relist_series();
-    } else {
-      --reads_until_relist_;
-      for (std::size_t i = 0; i < series_.size(); ++i) refresh(snapshot_.metric[i], *series_[i]);
-    }
-    return snapshot_.metric.empty() ? nullptr : &snapshot_;
-  }
-
- private:
-  void relist_series() {
-    reads_until_relist_ = relist_interval - 1;
-    series_.clear();
-    snapshot_.metric.clear();
-    auto families = family_->Collect();
-    if (families.empty()) return;
-    snapshot_ = std::move(families.front());
-    for (const auto& series : snapshot_.metric) {
-      prometheus::Labels labels;
-      for (const auto& label : series.label) labels.emplace(label.name, label.value);
-      series_.push_back(&existing_series(labels));
-    }
-  }
-
-  // Adding a series that exists returns the existing one.
-  T& existing_series(const prometheus::Labels& labels) {
-    if constexpr (std::is_same_v<T, prometheus::Histogram>) {
-      return family_->Add(labels, prometheus::Histogram::BucketBoundaries{});
-    } else if constexpr (std::is_same_v<T, prometheus::Summary>) {
-      return family_->Add(labels, prometheus::Summary::Quantiles{});
-    } else {
-      return family_->Add(labels);
-    }
-  }
-
-  prometheus::Family<T>* family_;
-  MetricFamily snapshot_;
-  std::vector<const T*> series_;  // in the order of `snapshot_.metric`
-  std::uint32_t reads_until_relist_ = 0;
-};
-
-/// Returns the family that the registry holds. Registering a family that exists returns the
-/// existing one.
-template <class T, class Builder>
-watched_family<T> watch_registered(Builder builder, const MetricFamily& found,
-                                   prometheus::Registry& registry) {
-  return watched_family<T>(builder.Name(found.name).Help(found.help).Register(registry));
+/// Registering a family that exists returns the existing one. Its series may be removed at any time, so no
+/// reference to one is kept.
+auto watch_registered(auto builder, const MetricFamily& found, prometheus::Registry& registry) {
+  return [family = &builder.Name(found.name).Help(found.help).Register(registry),
+          snapshot = std::vector<MetricFamily>()]() mutable {
+    snapshot = family->Collect();
+    return snapshot.empty() ? nullptr : &snapshot.front();
+  };
 }
 
 void add_histogram(const ClientMetric& series, metric_sample& sum) {
@@ -167,15 +100,13 @@ metric_reader::family_source metric_reader::find_source(const std::string& name,
   const auto found = std::ranges::find(families_, name, &family::name);
   if (found == families_.end() || found->type != type_of(kind)) return {};
   switch (kind) {
-    case metric_kind::gauge:
-      return watch_registered<prometheus::Gauge>(prometheus::BuildGauge(), *found, registry);
+    case metric_kind::gauge: return watch_registered(prometheus::BuildGauge(), *found, registry);
     case metric_kind::counter:
-      return watch_registered<prometheus::Counter>(prometheus::BuildCounter(), *found, registry);
+      return watch_registered(prometheus::BuildCounter(), *found, registry);
     case metric_kind::histogram:
-      return watch_registered<prometheus::Histogram>(prometheus::BuildHistogram(), *found,
-                                                     registry);
+      return watch_registered(prometheus::BuildHistogram(), *found, registry);
     case metric_kind::summary:
-      return watch_registered<prometheus::Summary>(prometheus::BuildSummary(), *found, registry);
+      return watch_registered(prometheus::BuildSummary(), *found, registry);
   }
   return {};
 }

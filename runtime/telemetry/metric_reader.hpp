@@ -17,7 +17,7 @@ namespace troupe::telemetry {
 ///
 /// If several series match a selector, their values are added; of summaries, the greatest value
 /// counts. If the family of a counter exists but no series matches, the value is 0: nothing of the
-/// kind has happened yet. A series that is added to a known family is included within eight reads.
+/// kind has happened yet.
 class metric_reader {
  public:
   explicit metric_reader(std::shared_ptr<metrics> metrics) : metrics_(std::move(metrics)) {}

@@ -12,6 +12,25 @@ namespace {
 
 double seconds(duration d) { return std::chrono::duration<double>(d).count(); }
 
+prometheus::Labels labels_of(const prometheus::ClientMetric& series) {
+  prometheus::Labels labels;
+  for (const auto& label : series.label) labels.emplace(label.name, label.value);
+  return labels;
+}
+
+// Registering a family and adding a series return the existing ones.
+void remove_registered(prometheus::Registry& registry, const prometheus::MetricFamily& found,
+                       const prometheus::Labels& labels) {
+  const auto remove = [&](auto builder, const auto&... bounds) {
+    auto& family = builder.Name(found.name).Help(found.help).Register(registry);
+    family.Remove(&family.Add(labels, bounds...));
+  };
+  if (found.type == prometheus::MetricType::Counter) remove(prometheus::BuildCounter());
+  if (found.type == prometheus::MetricType::Gauge) remove(prometheus::BuildGauge());
+  if (found.type == prometheus::MetricType::Histogram)
+    remove(prometheus::BuildHistogram(), std::vector<double>());
+}
+
 }  // namespace
 
 metrics::metrics() : exemplars_(std::make_shared<exemplar_table>()) {}
@@ -61,6 +80,25 @@ void metrics::add_callback(prometheus::MetricFamily family, value_callback callb
   }
   samples.push_back(std::move(sample));
   found->callbacks.push_back(std::move(callback));
+}
+
+void metrics::remove_series(std::string_view prefix, const label_values& labels) {
+  const auto fits = [&](const prometheus::MetricFamily& family,
+                        const prometheus::ClientMetric& series) {
+    return family.name.starts_with(prefix) && std::ranges::includes(labels_of(series), labels);
+  };
+  for (const prometheus::MetricFamily& family : registry_.Collect()) {
+    for (const prometheus::ClientMetric& series : family.metric)
+      if (fits(family, series)) remove_registered(registry_, family, labels_of(series));
+  }
+  const std::lock_guard lock(mutex_);
+  for (auto& [family, callbacks] : callback_families_) {
+    for (std::ptrdiff_t index = std::ssize(callbacks); index-- > 0;) {
+      if (!fits(family, family.metric.begin()[index])) continue;
+      family.metric.erase(family.metric.begin() + index);
+      callbacks.erase(callbacks.begin() + index);
+    }
+  }
 }
 
 void metrics::remove_callbacks() {

@@ -48,6 +48,9 @@ class metrics final : public metric_registry {
   void observable_gauge(const std::string& name, const std::string& help, value_callback callback,
                         const label_values& labels = {}) override;
 
+  /// Removes the counters, gauges and histograms whose names begin like this and that have these labels, among
+  /// others. Nobody may use a reference to one of them any more.
+  void remove_series(std::string_view prefix, const label_values& labels);
   /// Removes all metrics that have a callback, before the objects that the callbacks read are
   /// destroyed. Waits for callbacks that are running.
   void remove_callbacks();

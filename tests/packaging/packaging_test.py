@@ -13,7 +13,7 @@ HERE = Path(__file__).resolve().parent
 STORE = {"SQLite3", "SQLiteCpp", "PostgreSQL"}
 CLUSTER = STORE | {"Protobuf", "xxhash"}
 NEEDS = {"runtime": set(), "simulation": set(), "program": set(), "protobuf": {"Protobuf"}, "redis": {"hiredis"},
-         "bridge": set(), "store": STORE, "jobs": STORE | {"cctz"}, "cluster": CLUSTER,
+         "bridge": set(), "http_client": set(), "store": STORE, "jobs": STORE | {"cctz"}, "cluster": CLUSTER,
          "discovery": CLUSTER | {"Eigen3", "pcap", "re2", "hiredis", "zstd", "lzma"}}
 OPTIONAL = NEEDS["discovery"] | {"cctz", "tcmalloc", "GTest"}
 

@@ -43,7 +43,7 @@ void simulated_node::start_core() {
   ++observed_.start_number;
   observed_.first_event = environment_.run.history().events.size();
   observed_.warnings.clear();
-  stopping_ = false;
+  stopping_ = has_crashed_ = false;
   restart_delay_.reset();
   work_->free_all();
   auto& sim = environment_.sim;
@@ -127,10 +127,13 @@ void simulated_node::stop() {
   record({.kind = event_kind::node_stopping, .orderly = true});
 }
 
-void simulated_node::restart() {
-  if (!core_ || stopping_) return;
-  restart_delay_ = operator_delay;
+void simulated_node::restart() { stop_for(operator_delay); }
+
+bool simulated_node::stop_for(duration downtime) {
+  if (!core_ || stopping_) return false;
+  restart_delay_ = downtime;
   stop();
+  return true;
 }
 
 bool simulated_node::crash(duration downtime) {
@@ -138,6 +141,7 @@ bool simulated_node::crash(duration downtime) {
   if (!std::exchange(stopping_, true)) post_end();
   is_up_ = false;
   restart_delay_ = downtime;
+  has_crashed_ = true;
   port_.reset_all();
   kill();
   thread_->skip_waits(true);

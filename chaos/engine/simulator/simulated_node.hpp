@@ -70,6 +70,9 @@ class simulated_node : public node_controls {
 
   bool crash(duration downtime) override;
   void restart() override;
+  bool stop_for(duration downtime) override;
+  /// From a crash until the next start. What its modules do while they are destroyed must have no effect.
+  [[nodiscard]] bool has_crashed() const noexcept { return has_crashed_; }
   bool pause() override;
   void resume() override { environment_.sim.resume(number_); }
   std::uint64_t leak(std::uint64_t bytes) override { return work_->leak(bytes); }
@@ -123,6 +126,7 @@ class simulated_node : public node_controls {
   std::unique_ptr<detail::node_core> core_;  // null while the node is down
   observations observed_;
   bool is_up_ = false;
+  bool has_crashed_ = false;
   bool stopping_ = false;  // its end is expected
   // Time from an expected end to the next start. Empty if the node shall not be started again.
   std::optional<duration> restart_delay_;

@@ -55,6 +55,7 @@ class node_controls : public controls {
   virtual bool crash(duration /*downtime*/) { return false; }
   /// Stops the node in an orderly way. Its operator starts it again.
   virtual void restart() {}
+  virtual bool stop_for(duration /*downtime*/) { return false; }
   virtual bool pause() { return false; }
   virtual void resume() {}
   /// Returns how many bytes the node has leaked so far.

@@ -12,6 +12,7 @@
 #include <troupe/ids.hpp>
 #include <troupe/interface.hpp>
 #include <troupe/module_definition.hpp>
+#include <troupe/result.hpp>
 
 #include <chrono>
 #include <cstdint>
@@ -51,6 +52,11 @@ class alerts_handle : public interface {
   /// Raising an event again prolongs it and replaces its detail. Returns `bad_input` for an invalid event, and
   /// `overloaded` if 1,000 others of its name and level last. Thread-safe, and waits for no store or channel.
   [[nodiscard]] virtual error raise(alert_event event) = 0;
+  /// Whether a rule fires on this node, silenced or not. Returns `bad_input` if the node
+  /// evaluates no such rule. Thread-safe, and does not block.
+  [[nodiscard]] virtual result<bool> is_firing(const std::string& /*rule*/) const {
+    return error{errc::bad_input, "this node evaluates no rules"};
+  }
 };
 
 /// The module "alerts". It needs "store", and uses "anomalies" and "cluster" if they are present. A node does

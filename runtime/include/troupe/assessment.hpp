@@ -28,6 +28,7 @@ struct llm_settings {
   std::uint32_t max_tokens = 1000;          // of one response
   std::uint64_t tokens_per_hour = 500'000;  // of this process, prompts included
   bool send_payload = false;
+  std::string ca_file = {};  // empty: the certificates of the system
 };
 
 /// The module "assessment". It lets requests to "discovery" ask for `assessment` and `summary`. A node does not

@@ -38,6 +38,15 @@ class async_store {
     };
     return run(job);
   }
+  template <class Row, class... Values>
+  task<std::vector<Row>> select(const std::string& statement, const Values&... values) const {
+    static_assert((!std::is_same_v<Values, store::blob> && ...),
+                  "a blob does not own its bytes: capture them in a function for `run`");
+    const auto job = [statement, ... owned = store::sql_value(values)](const durable_store& store) {
+      return store.select<Row>(statement, {owned...});
+    };
+    return run(job);
+  }
   task<stored_value> setting(const std::string& name) const {
     const auto job = [name](const durable_store& store) { return store.setting(name); };
     return run(job);

@@ -6,6 +6,7 @@
 //
 // The headers in <troupe/module/...> show the types of CAF.
 
+#include <troupe/cluster_view.hpp>
 #include <troupe/interface.hpp>
 #include <troupe/module/configured_children.hpp>
 #include <troupe/module/module_parts.hpp>
@@ -13,9 +14,11 @@
 #include <troupe/module_declaration.hpp>
 #include <troupe/node.hpp>
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -50,6 +53,27 @@ struct module_context {
   [[nodiscard]] Module* find_if_present() const {
     return detail::find_module_if_present<Module>(detail::modules_of(runtime));
   }
+  /// All modules that are constructed so far, which from `add_services` on are all.
+  [[nodiscard]] std::vector<node_module*> modules() const;
+  [[nodiscard]] std::span<const module_declaration* const> declarations() const;
+
+  // The rest is thread-safe. A module that takes time and randomness only from here can be simulated.
+
+  /// The monotonic time of deadlines.
+  [[nodiscard]] time_point now() const { return actors.clock()->now(); }
+  /// The time of the calendar. A simulation begins around the start of 2020.
+  [[nodiscard]] std::chrono::system_clock::time_point wall_time() const;
+  /// Differs between nodes and between their starts. In a simulation all calls of one start give the same.
+  [[nodiscard]] std::uint64_t seed() const;
+  /// `nullopt` outside of a cluster. A constructor that asks for it, or for the name, `uses("cluster")`.
+  [[nodiscard]] std::optional<cluster_view> cluster() const;
+  /// The node's name in its cluster, or else `node.name`.
+  [[nodiscard]] std::string name() const;
+  /// Whether all modules have added their services.
+  [[nodiscard]] bool has_started() const;
+  /// As in `node`, from `add_services` on. The report blocks, and asks each module for its own.
+  [[nodiscard]] std::vector<component_health> health_report() const;
+  [[nodiscard]] std::vector<objective_status_ptr> objectives() const;
 };
 
 /// The actors that one module adds to a node's supervision tree.

@@ -52,6 +52,9 @@ struct alert_declaration {
   std::string_view name;
   std::string_view meaning;
   std::vector<std::pair<std::string_view, std::string_view>> values;
+  // A whole rule of this name from the user or another module replaces it. Set it for a rule that a
+  // later version of a module adds, since its name may be in use.
+  bool yields = false;
 };
 
 struct module_declaration {

@@ -71,6 +71,10 @@ struct rollout_options {
   std::optional<rollout_rewards> rewards = {};  // An experiment always has them.
   bool needs_approval = false;  // It waits for `promote` instead of promoting itself.
   bool holds = false;           // After a failure it keeps its share and waits.
+  // It fails as soon as one of these objectives is at risk or violated on any node, or one of these rules of
+  // alerts fires. Up to 16 names each, such as "services.checkout" and "service_errors".
+  std::vector<std::string> objectives = {};
+  std::vector<std::string> alerts = {};
 
   friend bool operator==(const rollout_options&, const rollout_options&) = default;
 };

@@ -21,6 +21,7 @@
 #include <troupe/node.hpp>
 #include <troupe/options.hpp>
 #include <troupe/rng.hpp>
+#include <troupe/simulated_server.hpp>
 
 #include <cstdint>
 #include <functional>
@@ -159,6 +160,10 @@ class simulation {
   /// Like `node::reload`, and a call without a callback. If the node accepts the settings, it also
   /// has them when it starts again. Returns `unavailable` if it is down.
   [[nodiscard]] result<reload_report> reload(const std::string& node_name, options settings);
+
+  /// Answers what the HTTP clients of all nodes (<troupe/http_client.hpp>) send to this URL or below it. The
+  /// server gets the rest of the path. The longest URL that fits counts, and without one a call is `unavailable`.
+  void serve(const std::string& url, simulated_server server);
 
   /// Injects a fault while `run` plays. `fault` and `settings` are those of a scenario file
   /// (docs/chaos.md, `troupe-chaos explain faults`), for example "latency" and

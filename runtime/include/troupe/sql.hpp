@@ -2,6 +2,7 @@
 
 #include <troupe/error.hpp>
 #include <troupe/interface.hpp>
+#include <troupe/sql_row.hpp>
 
 #include <concepts>
 #include <cstdint>
@@ -56,7 +57,15 @@ class sql_connection : public interface {
                  [&rows](std::vector<std::string>& row) { rows.push_back(std::move(row)); });
     return rows;
   }
-  /// The same with one row in memory at a time. If `visit` throws, the connection must be closed.
+  /// Like `execute`, with the rows of `durable_store::select`.
+  template <class Row>
+  std::vector<Row> select(const std::string& statement,
+                          std::initializer_list<sql_value> values = {}) {
+    result<std::vector<Row>> rows = troupe::detail::typed_rows<Row>(execute(statement, values));
+    if (!rows) throw sql_error(rows.error().code, rows.error().text, true);
+    return *std::move(rows);
+  }
+  /// Like `execute_list`, with one row in memory at a time. If `visit` throws, the connection must be closed.
   virtual void for_each_row(const std::string& statement, std::span<const sql_value> values,
                             const row_visitor& visit) = 0;
   /// Begins a transaction that only reads, sees one moment and holds up no writer. COMMIT ends it.

@@ -150,6 +150,15 @@ class durable_store {
   /// node is partitioned. Texts of users belong in `values`, which stand for $1, $2 and so on.
   [[nodiscard]] result<store::sql_rows> query(
       const std::string& statement, std::initializer_list<store::sql_value> values = {}) const;
+  /// The same with typed rows. `Row` is a number, `bool`, a duration, a `std::optional` of these, or a string;
+  /// a tuple of such; or a struct with `columns`, see <troupe/sql_row.hpp>. Returns `bad_input` if a row does not fit.
+  template <class Row>
+  [[nodiscard]] result<std::vector<Row>> select(
+      const std::string& statement, std::initializer_list<store::sql_value> values = {}) const {
+    result<store::sql_rows> rows = query(statement, values);
+    if (!rows) return rows.error();
+    return detail::typed_rows<Row>(*std::move(rows));
+  }
   /// For several statements that only read: all of them see the same moment.
   [[nodiscard]] error read(const std::function<void(store::sql_connection&)>& work) const;
   /// The same database through connections of its own, for calls that take longer than `store.timeout`.
@@ -157,6 +166,8 @@ class durable_store {
   [[nodiscard]] durable_store with_timeout(time_limit time) const;
   /// False while its SQLite file is not there. It creates nothing and does not use the database.
   [[nodiscard]] bool exists() const;
+  /// With the default names of its files filled in.
+  [[nodiscard]] const store_section& settings() const noexcept;
 
   /// When it was last backed up and checked.
   [[nodiscard]] result<store_maintenance> maintenance() const;

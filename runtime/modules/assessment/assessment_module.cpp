@@ -106,6 +106,8 @@ troupe::module_definition troupe::assessment_module() {
                       "OpenAI-compatible server for summaries, up to /v1"),
            keys::text("llm.model", &llm_settings::model, "name of the model at that server"),
            keys::text("llm.key_file", &llm_settings::key_file, "file with the key of that server"),
+           keys::text("llm.ca_file", &llm_settings::ca_file,
+                      "certificates of the CA of that server; empty: those of the system"),
            keys::time("llm.timeout", &llm_settings::timeout, 100 * keys::ms, keys::hour,
                       "time for all attempts at a summary"),
            keys::number("llm.attempts", &llm_settings::attempts, 1, 10, "attempts at a summary"),

@@ -11,6 +11,7 @@ struct chat_server {
   std::string url = {};
   std::string key = {};
   bool is_loopback = false;
+  std::string ca_file = {};
 };
 
 /// Checks `llm.url`, and reads the key.

@@ -1,12 +1,12 @@
 #pragma once
 
 #include <troupe/blocking_pool.hpp>
+#include <troupe/published.hpp>
 
 #include <map>
 
 #include "runtime/modules/cluster/local_service.hpp"
 #include "runtime/modules/cluster/node_addresses.hpp"
-#include "runtime/modules/cluster/published.hpp"
 #include "runtime/modules/cluster/tls.hpp"
 #include "runtime/node/simulated_process.hpp"
 

@@ -113,6 +113,7 @@ cluster_module::cluster_module(const module_context& node)
                                 .state = state,
                                 .address = identity.address,
                                 .version = identity.version}}});
+  if (is_enabled_) *parts_.cluster = [view = hub_->view] { return *view->get(); };
 }
 
 group& cluster_module::services() const {
@@ -164,7 +165,7 @@ void cluster_module::add_services(group& root) {
           [hub](const std::string& name, const detail::service_codecs& codecs) {
             return client_of(hub, name, codecs, {});
           },
-      .view = [hub] { return *hub->view->get(); },
+      .view = *parts_.cluster,
       .member_client = std::bind_front(client_of, hub),
       .invalidated = std::bind_front(pass_invalidation, hub)};
   if (socket_)
@@ -225,6 +226,15 @@ troupe::module_definition troupe::cluster_module(when_unconfigured mode) {
   auto module = define_module<cluster::cluster_module>("cluster")
                     .settings(detail::cluster_keys())
                     .needs("store");
+  module.alert({.name = "member_down",
+                .meaning = "A member of the cluster does not respond",
+                .values = {{"metric", "troupe_cluster_member_up"},
+                           {"by", "member"},
+                           {"operator", "<"},
+                           {"threshold", "1"},
+                           {"for", "30s"},
+                           {"severity", "error"}},
+                .yields = true});
   module.declaration().is_foundation = true;
   module.declaration().extend_system = [mode](const options& settings,
                                               caf::actor_system_config& config) {

@@ -6,5 +6,5 @@ troupe_library(troupe_store_core
   LIBRARIES troupe_http_rules SQLiteCpp SQLite::SQLite3 PostgreSQL::PostgreSQL spdlog::spdlog)
 
 # The store as a module of a node, and its commands.
-troupe_actor_library(troupe_store SOURCES store_module.cpp LIBRARIES troupe_store_core troupe_runtime)
+troupe_actor_library(troupe_store SOURCES store_module.cpp crash_note.cpp LIBRARIES troupe_store_core troupe_runtime)
 add_subdirectory(cli)

@@ -55,6 +55,8 @@ error require_store(const durable_store& source) {
 
 namespace troupe {
 
+const store_section& durable_store::settings() const noexcept { return state_->settings; }
+
 bool durable_store::exists() const {
   std::error_code unreadable;
   return !state_->settings.postgresql.empty() ||

@@ -44,14 +44,16 @@ void define_pool_metrics(telemetry::metrics& metrics, const durable_store& store
   static_cast<void>(call_histograms(metrics));
 }
 
-// A store that is used on demand gets its series with its first call. The times are those of the machine, so
-// a simulation, which must be repeatable, counts them as 0.
-void observe_calls(const std::shared_ptr<telemetry::metrics>& metrics, const durable_store& store) {
+// A store that is used on demand gets its series and its note with its first call. The times are those of the
+// machine, so a simulation, which must be repeatable, counts them as 0.
+void observe_calls(const std::shared_ptr<telemetry::metrics>& metrics, const durable_store& store,
+                   crash_note* note) {
   const double seconds_per_ms = store.implementation()->simulated.clock_ms ? 0 : 1e-3;
   store.implementation()->pool.observe(
-      [metrics, &store, seconds_per_ms, times = std::shared_ptr<call_histograms>()](
+      [metrics, &store, note, seconds_per_ms, times = std::shared_ptr<call_histograms>()](
           duration waited, duration elapsed) mutable {
         if (!times) {
+          if (note != nullptr) note->create();
           define_store_metrics(*metrics, store);
           times = std::make_shared<call_histograms>(*metrics);
         }
@@ -93,6 +95,11 @@ store_module::store_module(const module_context& node)
         },
         [simulated](const std::function<void()>& call) { return simulated->use(call); }};
   }
+  if (!node.parts.is_simulated) {
+    crash_note_ =
+        std::make_unique<crash_note>(node.parts.settings, settings().file, node.parts.log);
+    *node.runtime->parts.last_crash = crash_note_->last_crash();
+  }
   const auto is_user = [](const module_declaration* module) {
     return module->name != "cluster" && !module->uses_store_on_demand &&
            (std::ranges::count(module->needs, "store") > 0 ||
@@ -116,7 +123,7 @@ error store_module::check_tables() const {
 // A database that is down does not keep a node from starting. The store logs and counts its failures itself.
 void store_module::add_services(group& services) {
   presence_ = mark_presence(implementation()->settings);
-  observe_calls(node_.runtime->parts.readable_metrics, *this);
+  observe_calls(node_.runtime->parts.readable_metrics, *this, crash_note_.get());
   if (!serves_modules_ && !serves_cluster_) return;
   if (const error problem = check_tables(); problem.code == errc::bad_config)
     throw std::runtime_error(problem.text);
@@ -129,6 +136,7 @@ void store_module::add_services(group& services) {
 void store_module::release() {
   implementation()->pool.observe({});
   presence_.reset();
+  crash_note_.reset();
 }
 
 std::vector<component_health> store_module::health_report() const {

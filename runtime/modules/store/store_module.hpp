@@ -3,6 +3,7 @@
 #include <troupe/module.hpp>
 #include <troupe/store.hpp>
 
+#include "runtime/modules/store/crash_note.hpp"
 #include "runtime/telemetry/metrics.hpp"
 
 namespace troupe::store {
@@ -27,7 +28,8 @@ class store_module final : public node_module, public durable_store {
   [[nodiscard]] error check_tables() const;
 
   const module_context node_;
-  std::shared_ptr<const void> presence_;  // keeps `store restore` away while the node runs
+  std::shared_ptr<const void> presence_;    // keeps `store restore` away while the node runs
+  std::unique_ptr<crash_note> crash_note_;  // null in a simulation
   bool serves_modules_ = true;
   bool serves_cluster_ = false;
 };

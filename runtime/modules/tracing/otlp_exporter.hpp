@@ -1,10 +1,10 @@
 #pragma once
 
 #include <atomic>
-#include <memory>
 #include <span>
 #include <string>
 
+#include "runtime/http/transfer.hpp"
 #include "runtime/modules/tracing/tracing_setup.hpp"
 
 namespace troupe::tracing {
@@ -18,7 +18,7 @@ class otlp_exporter {
     std::string problem;  // for people, and without secrets; empty after a whole success
   };
 
-  explicit otlp_exporter(exporter_setup setup);
+  explicit otlp_exporter(exporter_setup setup) : setup_(std::move(setup)) {}
 
   /// Blocks for the timeout of the setup at most.
   [[nodiscard]] outcome send(std::span<const span> batch);
@@ -30,7 +30,7 @@ class otlp_exporter {
 
  private:
   const exporter_setup setup_;
-  const std::shared_ptr<void> connection_;
+  http::transfer connection_;
   std::atomic<time_point> give_up_at_ = time_point::max();
 };
 

@@ -10,6 +10,23 @@ namespace troupe::store {
 INSTANTIATE_TEST_SUITE_P(store, any_store, testing::Values("sqlite", "postgresql"),
                          [](const auto& engine) { return engine.param; });
 
+TEST_P(any_store, gives_typed_rows_and_names_the_cell_that_does_not_fit) {
+  using row =
+      std::tuple<std::string, std::int64_t, double, bool, std::optional<int>, std::chrono::seconds>;
+  EXPECT_EQ(*store.select<row>("SELECT 'tea', -9007199254740993, 2.5, 1 < 2, NULL, 7"),
+            std::vector{row("tea", -9'007'199'254'740'993, 2.5, true, std::nullopt, 7s)});
+  EXPECT_EQ(store.select<std::uint8_t>("SELECT 255 UNION ALL SELECT 256").error().text,
+            "row 2, column 1 has a value that its type cannot hold");
+  for (const char* statement :
+       {"SELECT 2.5", "SELECT NULL", "SELECT -1", "SELECT '1x'", "SELECT 1, 2"}) {
+    EXPECT_EQ(store.select<unsigned>(statement).error().code, errc::bad_input) << statement;
+    EXPECT_EQ(
+        store.read([&](sql_connection& connection) { connection.select<unsigned>(statement); })
+            .code,
+        errc::bad_input);
+  }
+}
+
 TEST_P(any_store, a_lease_has_one_owner_and_a_former_one_can_do_nothing) {
   const auto first = *store.acquire("job", "a", 1h);
   EXPECT_EQ(store.acquire("job", "b", 1h).error().code, errc::fenced);

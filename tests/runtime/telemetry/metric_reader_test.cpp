@@ -72,16 +72,17 @@ TEST_F(metric_reading, a_metric_that_is_added_later_is_found_within_64_reads) {
   EXPECT_LE(looks, 64);
 }
 
-TEST_F(metric_reading, values_are_current_and_a_new_series_is_included_within_eight_reads) {
+TEST_F(metric_reading, values_are_current_while_series_come_and_go) {
   auto& first = metrics_->counter("served_total", "s", {{"by", "1"}});
   const auto objective = make_objective(metric_kind::counter, "served_total");
   EXPECT_EQ(reader_.read(objective)->value, 0);
   first.Increment(2);
   EXPECT_EQ(reader_.read(objective)->value, 2);
   auto& second = metrics_->counter("served_total", "s", {{"by", "2"}});
-  for (int reads = 0; reads < 8; ++reads) (void)reader_.read(objective);
   second.Increment(3);
   EXPECT_EQ(reader_.read(objective)->value, 5);
+  metrics_->remove_series("served", {{"by", "1"}});
+  EXPECT_EQ(reader_.read(objective)->value, 3);
 }
 
 TEST_F(metric_reading, a_metric_of_another_kind_is_missing) {

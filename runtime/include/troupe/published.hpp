@@ -6,13 +6,17 @@
 #include <memory>
 #include <mutex>
 
-namespace troupe::cluster {
+namespace troupe {
 
 /// A value that threads share. Readers get a version that never changes, and a change makes a new one.
+/// A worker publishes in it what routes, metrics and health checks read without a message.
 template <class T>
 class published {
  public:
   using version = std::shared_ptr<const T>;
+
+  published() = default;
+  explicit published(T first) : current_(std::make_shared<const T>(std::move(first))) {}
 
   [[nodiscard]] version get() const {
     const std::lock_guard hold(lock_);
@@ -35,7 +39,7 @@ class published {
     set(std::move(value));
   }
 
-  /// Returns false if the value has not met the condition by the deadline.
+  /// Blocks. Returns false if the value has not met the condition by the deadline, on the machine's clock.
   template <class Condition>
   bool wait_until(time_point deadline, const Condition& condition) const {
     for (auto seen = get(); !condition(*seen); seen = get()) {
@@ -53,4 +57,4 @@ class published {
   version current_ = std::make_shared<const T>();
 };
 
-}  // namespace troupe::cluster
+}  // namespace troupe

@@ -1,0 +1,1 @@
+troupe_test(http_client_test SOURCES http_client_test.cpp LIBRARIES troupe_http_client troupe_simulation)
