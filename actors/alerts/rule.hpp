@@ -40,6 +40,8 @@ struct rule {
   std::string group = {};
   std::vector<std::string> inhibited_by = {};
   bool is_default = false;  // A module has brought it, so its metric may be missing for good.
+  std::string explained_by =
+      {};  // the events that give the alerts of a metric their labels and details
 
   friend bool operator==(const rule&, const rule&) = default;
 };

@@ -172,6 +172,11 @@ readiness readiness_of(const node_reports& nodes, const std::string& service,
   readiness out{.is_anywhere = true};
   for (const std::string& version : running.versions)
     add_readiness(out, nodes, service, version, running.options.kind == rollout_kind::shadow);
+  for (const auto& [id, node] : nodes) {
+    if (const auto found = node.objections.find(std::to_string(running.id));
+        found != node.objections.end())
+      out.failure = concat({"on ", node.name, ", ", found->second});
+  }
   return out;
 }
 
@@ -197,6 +202,12 @@ error fit_to_nodes(const node_reports& nodes, const std::string& service, rollou
                                      " does not say on all nodes that it is safe to "
                                      "shadow; see service_options::shadow"})};
   }
+  const auto older =
+      std::ranges::find(nodes, false, [](const auto& node) { return node.second.can_object; });
+  if (older != nodes.end() && is_bound(started.options))
+    return {errc::bad_input,
+            concat({older->second.name,
+                    " cannot watch objectives and alerts for a rollout; upgrade it first"})};
   const readiness ready = readiness_of(nodes, service, started);
   if (!ready.failure.empty() && !(started.is_rollback && ready.is_anywhere))
     return {errc::bad_input, ready.failure};
@@ -210,6 +221,7 @@ change advance(plan& target, const readiness& nodes, const step_tally& tally, st
   if (running.phase == rollout_phase::loading)
     return finish_loading(target, nodes, now, ready_time);
   if (!running.splits()) return {};
+  if (!tally.failed_trace.empty()) running.failed_trace = tally.failed_trace;
   if (!nodes.failure.empty()) return fail(target, nodes.failure, now);
   if (tally.shadow.unanswered >= max_unanswered_copies)
     return conclude(target, rollout_phase::rolled_back, "it does not answer its copies in time",

@@ -46,6 +46,10 @@ struct node_report {
   std::string name;
   store_time started{0};
   std::map<std::string, service_report> services = {};
+  // Why rollouts must fail whatever their calls show, by their ids in decimal digits.
+  std::map<std::string, std::string> objections = {};
+  bool can_object =
+      false;  // A node of 0.3.0 cannot, and as the judge it would drop what a rollout is bound to.
 
   friend bool operator==(const node_report&, const node_report&) = default;
 };

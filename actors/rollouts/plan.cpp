@@ -67,6 +67,8 @@ error check_steps(const rollout_options& options) {
       return rejection("a margin is above 0 and below 1");
     before = step.percent;
   }
+  if (is_bound(options) && options.steps.front().percent == 100)
+    return rejection("objectives and alerts need a step below 100 % in which to watch them");
   if (options.needs_approval && options.steps.front().percent == 100)
     return rejection("approval needs a step below 100 % at which to wait");
   return options.lasts == 0s ? error{} : rejection("a canary has steps, and no time of its own");
@@ -92,6 +94,8 @@ error check(const plan& target, const std::vector<std::string>& versions,
   }
   if (std::ranges::count(versions, target.primary) > 0)
     return rejection(concat({target.primary, " is the active version already"}));
+  if (std::max(options.objectives.size(), options.alerts.size()) > 16)
+    return rejection("a rollout is bound to 16 objectives and 16 alerts at most");
   const rollout_rewards rewards = options.rewards.value_or(rollout_rewards{});
   if (!is_time(options.lasts) || !is_time(options.slow) || !is_time(rewards.wait))
     return rejection("times are 0 to 100 days");
@@ -232,6 +236,19 @@ result<change> roll_back(plan& target, order_moment moment) {
   target.latest = new_rollout({target.previous}, {.steps = {{100}}}, moment);
   target.latest.is_rollback = true;
   return change{"rollback", concat({"from ", target.primary, " to ", target.previous})};
+}
+
+// Plans are read from time to time, so the two may be several orders apart.
+bool takes_back_answers(const plan& before, const plan& after) {
+  const auto serves = [](const plan& current, const std::string& version) {
+    return version == current.primary || (current.latest.splits() && !is_shadow(current.latest) &&
+                                          std::ranges::count(current.latest.versions, version) > 0);
+  };
+  const bool has_missed_orders = before.latest.id != after.latest.id;
+  return std::ranges::any_of(after.withdrawn, [&](const std::string& version) {
+    const bool is_new = std::ranges::count(before.withdrawn, version) == 0;
+    return (serves(before, version) && !serves(after, version)) || (is_new && has_missed_orders);
+  });
 }
 
 change conclude(plan& target, rollout_phase phase, std::string reason, store_time now) {

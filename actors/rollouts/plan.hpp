@@ -27,6 +27,10 @@ struct course_point {
   friend bool operator==(const course_point&, const course_point&) = default;
 };
 
+[[nodiscard]] inline bool is_bound(const rollout_options& options) {
+  return !options.objectives.empty() || !options.alerts.empty();
+}
+
 struct rollout {
   std::uint64_t id = 0;
   std::uint64_t salt = 0;
@@ -40,6 +44,7 @@ struct rollout {
   store_time missing_since{0};  // No node has had its versions ready since. 0 if one has.
   std::string reason = {};      // why it is held or has ended
   std::vector<course_point> course = {};
+  std::string failed_trace = {};  // as in `step_tally`
 
   [[nodiscard]] bool is_open() const noexcept {
     return phase == rollout_phase::loading || splits();
@@ -86,6 +91,9 @@ struct order_moment {
                                       order_moment moment);
 [[nodiscard]] result<change> abort(plan& target, order_moment moment);
 [[nodiscard]] result<change> roll_back(plan& target, order_moment moment);
+
+/// Whether a version that may have answered calls was taken back between these two plans.
+[[nodiscard]] bool takes_back_answers(const plan& before, const plan& after);
 
 /// Ends the open rollout in one of the last three phases.
 [[nodiscard]] change conclude(plan& target, rollout_phase phase, std::string reason,

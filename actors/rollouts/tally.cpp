@@ -55,6 +55,7 @@ void step_tally::add(const step_tally& other) {
   shadow.dropped += other.shadow.dropped;
   for (const shadow_example& example : other.shadow.examples) shadow.keep(example);
   if (alarm.empty()) alarm = other.alarm;
+  if (failed_trace.empty()) failed_trace = other.failed_trace;
 }
 
 }  // namespace troupe::rollouts

@@ -74,7 +74,8 @@ struct step_tally {
   std::vector<arm_tally> arms = {};  // the active version, and then those of the rollout
   bets reward_bets = {};             // of a canary
   shadow_tally shadow = {};
-  std::string alarm = {};  // what a node has proven from its own calls alone
+  std::string alarm = {};         // what a node has proven from its own calls alone
+  std::string failed_trace = {};  // of a call that a new version has failed
 
   /// Ignores the tally of another step.
   void add(const step_tally& other);

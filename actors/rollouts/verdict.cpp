@@ -70,7 +70,13 @@ std::vector<criterion_result> criteria_of(const rollout& running, const step_tal
           (arm.*counts).units, {loss_fraction(arm.*counts), loss_fraction(active.*counts)});
     };
     add_counts("errors", rules.errors, &arm_tally::errors);
-    add_counts("latency", rules.latency, &arm_tally::slow);
+    // A version that fails most calls is no measure of time, so the one that mends it may be slower.
+    const bool mends =
+        out.back().active_value > 0.5 && out.back().value < out.back().active_value / 2;
+    add_counts("latency",
+               {rules.latency.margin,
+                rules.latency.only_reports || (mends && running.options.slow == duration{0})},
+               &arm_tally::slow);
     if (running.options.kind == rollout_kind::canary && running.options.rewards) {
       add("reward", rules.reward, tally.reward_bets, arm.rewards.count,
           {in_range(arm.rewards.mean(), running), in_range(active.rewards.mean(), running)});

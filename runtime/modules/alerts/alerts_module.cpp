@@ -4,16 +4,12 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
-#include <filesystem>
 
 #include "actors/privacy/subject.hpp"
 #include "runtime/modules/alerts/node_rules.hpp"
 #include "runtime/modules/alerts/rule_settings.hpp"
 #include "runtime/modules/privacy/key_fingerprints.hpp"
-#include "runtime/modules/store/shared_state.hpp"
 #include "runtime/node/node_context.hpp"
-#include "runtime/service/service_host.hpp"
-#include "runtime/service/supervised_group.hpp"
 
 namespace troupe::alerts {
 
@@ -29,10 +25,9 @@ T valid_or_throw(result<T> outcome) {
 }
 
 rule_sources sources_of(const module_context& node) {
-  const detail::node_context* const runtime = node.runtime;
-  return {.metrics = runtime->parts.readable_metrics,
-          .objectives = [runtime] { return runtime->parts.objectives->statuses(); },
-          .health = [runtime] { return runtime->health_report(); },
+  return {.metrics = node.runtime->parts.readable_metrics,
+          .objectives = [node] { return node.objectives(); },
+          .health = [node] { return node.health_report(); },
           .anomalies = node.find_if_present<anomalies_handle>()};
 }
 
@@ -77,20 +72,24 @@ alerts_module::alerts_module(const module_context& node)
       settings_(node.settings<alerts_settings>()),
       store_(node.find<durable_store>()),
       pseudonyms_(valid_or_throw(address_pseudonyms::load(node.parts.settings))),
-      seed_(node.runtime->tree.new_seed()),
+      seed_(node.seed()),
       channels_(settings_.enabled ? valid_or_throw(channels_in(settings_, node.parts.is_simulated))
                                   : std::vector<channel>()),
       evaluator_(sources_of(node)),
-      new_rules_(valid_or_throw(rules_in(settings_, node.runtime->declarations))) {}
+      new_rules_(valid_or_throw(rules_in(settings_, node.declarations()))) {}
 
 std::vector<http_route> alerts_module::routes() { return alert_routes(*this); }
 
 void alerts_module::add_services(group& services) {
-  const detail::service_environment& environment = services.implementation()->environment();
-  const auto& cluster = environment.observer->view;
-  node_name_ = bounded_label(cluster ? cluster().self : node_.parts.settings.node.name);
+  node_name_ = bounded_label(node_.name());
   if (!settings_.enabled) return;
-  const auto now = [host = environment.host] { return host->now(); };
+  if (const auto& crash = *node_.runtime->parts.last_crash) {  // The log has it in any case.
+    static_cast<void>(raise({.name = "restart_after_crash",
+                             .level = event_level::high,
+                             .labels = {{"node", node_name_}},
+                             .detail = crash->text()}));
+  }
+  const auto now = [clock = node_.actors.clock()] { return clock->now(); };
   task_.store_changed = now();
   if (const std::lock_guard hold(lock_); new_rules_) {
     std::ranges::transform(*new_rules_, std::back_inserter(view_.latest.rules), status_of);
@@ -127,8 +126,7 @@ void alerts_module::add_services(group& services) {
 }
 
 void alerts_module::reload(const options& settings) {
-  auto rules =
-      valid_or_throw(rules_in(settings.of<alerts_settings>(), node_.runtime->declarations));
+  auto rules = valid_or_throw(rules_in(settings.of<alerts_settings>(), node_.declarations()));
   if (settings_.enabled && !settings.of<alerts_settings>().rules.empty()) is_configured_ = true;
   const std::lock_guard hold(lock_);
   new_rules_ = std::move(rules);
@@ -152,6 +150,16 @@ error alerts_module::raise(alert_event event) {
   for (auto& [name, value] : event.labels) value = pseudonyms_.apply(value);
   event.detail = pseudonyms_.apply(event.detail);
   return evaluator_.events().raise(event);
+}
+
+result<bool> alerts_module::is_firing(const std::string& rule_name) const {
+  const std::lock_guard hold(lock_);
+  if (std::ranges::count(view_.latest.rules, rule_name, &rule_status::name) == 0)
+    return error{errc::bad_input, concat({"this node evaluates no rule '", bounded_label(rule_name),
+                                          "'; see `alerts list --rules`"})};
+  return std::ranges::any_of(view_.latest.alerts, [&](const alert& open) {
+    return open.is_firing && open.rule == rule_name;
+  });
 }
 
 void alerts_module::remove_if(
@@ -224,11 +232,7 @@ local_view alerts_module::view() const {
 }
 
 bool alerts_module::has_store() const {
-  const store_section& settings = store_.implementation()->settings;
-  std::error_code unreadable;
-  return is_configured_ || !settings.postgresql.empty() ||
-         std::filesystem::exists(settings.file, unreadable) ||
-         node_.runtime->tree.surroundings().store != nullptr;
+  return is_configured_ || node_.parts.is_simulated || store_.exists();
 }
 
 duration alerts_module::node_timeout() const {
@@ -302,7 +306,7 @@ void alerts_module::keep_in_memory(const std::vector<alert>& current) {
   constexpr std::ptrdiff_t max_entries = 1000;
   const std::lock_guard hold(lock_);
   history& kept = view_.unstored_history;
-  std::ranges::move(view_.unstored.update(node_name_, {node_name_, wall_time(), current}, {}),
+  std::ranges::move(view_.unstored.update(node_name_, {node_name_, calendar_time(), current}, {}),
                     std::back_inserter(kept));
   kept.erase(kept.begin(), kept.end() - std::min(std::ssize(kept), max_entries));
 }
@@ -337,7 +341,7 @@ void alerts_module::notify_without_store(const std::vector<alert>& current, cons
                                          time_point now) {
   const bool is_down = problem && now - task_.store_changed >= node_timeout();
   if (!is_down && task_.emergency.is_idle()) return;
-  node_report report{.name = node_name_, .time = wall_time()};
+  node_report report{.name = node_name_, .time = calendar_time()};
   const auto add = [&](label_map labels, std::string_view detail) {
     labels.emplace("node", node_name_);
     report.alerts.push_back({.rule = "store_unreachable",

@@ -34,6 +34,7 @@ class alerts_module final : public node_module, public alerts_handle, public per
   [[nodiscard]] std::vector<component_health> health_report() const override;
   void prepare_stop(time_point /*until*/) override { stop_.request_stop(); }
   [[nodiscard]] error raise(alert_event event) override;
+  [[nodiscard]] result<bool> is_firing(const std::string& rule_name) const override;
   [[nodiscard]] result<std::vector<personal_record>> export_data(
       const data_subject& subject) override;
   [[nodiscard]] error erase_data(const data_subject& subject) override;
@@ -69,6 +70,9 @@ class alerts_module final : public node_module, public alerts_handle, public per
   void notify_without_store(const std::vector<alert>& current, const error& problem,
                             time_point now);
   [[nodiscard]] duration node_timeout() const;
+  [[nodiscard]] store_time calendar_time() const {
+    return std::chrono::floor<store_time>(node_.wall_time().time_since_epoch());
+  }
 
   const module_context node_;
   const alerts_settings settings_;

@@ -159,6 +159,33 @@ std::string collect_samples(const metric_query& query, source_snapshot& sources,
   return {};
 }
 
+// By the conventions of Prometheus, the name of a metric ends with its unit.
+std::string_view unit_in(std::string_view name) {
+  if (name.ends_with("_total")) name.remove_suffix(6);
+  if (name.ends_with("_seconds")) return " s";
+  return name.ends_with("_bytes") ? " B" : "";
+}
+
+std::string value_text(const metric_query& query, source_snapshot& sources, double value) {
+  const auto unit_of = [&](const metric_selector& metric) {
+    const MetricFamily* const family = sources.family(metric.name);
+    const bool is_count =
+        family != nullptr && query.aggregation < rule_aggregation::mean &&
+        (family->type == MetricType::Histogram || family->type == MetricType::Summary);
+    return is_count ? std::string_view() : unit_in(metric.name);
+  };
+  std::string_view unit = unit_of(query.metric);
+  if (query.of && unit == unit_of(*query.of)) return concat({short_number(100 * value, 6), " %"});
+  if (query.of) return short_number(value, 6);
+  for (const std::string_view larger : {" KiB", " MiB", " GiB"}) {
+    if (!unit.ends_with('B') || std::abs(value) < 1024) break;
+    value /= 1024;
+    unit = larger;
+  }
+  return concat(
+      {short_number(value, 6), unit, query.aggregation == rule_aggregation::rate ? "/s" : ""});
+}
+
 rule_result read_metric(const rule& definition, metric_window& window, source_snapshot& sources,
                         time_point now) {
   sample_collector collector(definition.query);
@@ -170,9 +197,9 @@ rule_result read_metric(const rule& definition, metric_window& window, source_sn
       out.problem = "a value is not a number";
       if (definition.fires_when_missing) out.findings[labels] = out.problem;
     } else if (holds(value, definition.op, definition.threshold)) {
-      out.findings[labels] =
-          concat({measure, " is ", short_number(value, 6), " ", to_string(definition.op), " ",
-                  exact_number(definition.threshold)});
+      out.findings[labels] = concat({measure, " is ", value_text(definition.query, sources, value),
+                                     " ", to_string(definition.op), " ",
+                                     value_text(definition.query, sources, definition.threshold)});
     }
   }
   return out;
@@ -269,6 +296,15 @@ void evaluator::set_rules(std::vector<rule> rules, std::optional<time_point> sta
   }
 }
 
+// The last events stay for as long as the condition holds, or their end would begin an alert without labels.
+void evaluator::explain(watched_rule& watched, finding_map& findings) const {
+  if (findings.empty()) return watched.explanation.clear();
+  if (finding_map events = events_.findings({.pattern = watched.definition.explained_by});
+      !events.empty())
+    watched.explanation = std::move(events);
+  if (!watched.explanation.empty()) findings = watched.explanation;
+}
+
 evaluation evaluator::evaluate(time_point now) {
   source_snapshot snapshot(sources_);
   events_.advance(now);
@@ -285,7 +321,8 @@ evaluation evaluator::evaluate(time_point now) {
   evaluation out;
   for (watched_rule& each : rules_) {
     const rule& definition = each.definition;
-    const rule_result latest = read(each);
+    rule_result latest = read(each);
+    if (!definition.explained_by.empty()) explain(each, latest.findings);
     each.state.update(definition, now, latest.findings);
     std::ranges::move(each.state.alerts(definition), std::back_inserter(out.alerts));
     out.rules.push_back(status_of(definition));

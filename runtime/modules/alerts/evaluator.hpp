@@ -51,7 +51,11 @@ class evaluator {
   /// Drops the events and alerts for which `is_removed(labels, detail)` is true.
   void remove_if(const auto& is_removed) {
     events_.remove_if(is_removed);
-    for (watched_rule& each : rules_) each.state.remove_if(is_removed);
+    for (watched_rule& each : rules_) {
+      each.state.remove_if(is_removed);
+      std::erase_if(each.explanation,
+                    [&](const auto& found) { return is_removed(found.first, found.second); });
+    }
   }
 
  private:
@@ -59,7 +63,10 @@ class evaluator {
     rule definition;
     metric_window window;
     rule_state state = {};
+    finding_map explanation = {};
   };
+
+  void explain(watched_rule& watched, finding_map& findings) const;
 
   rule_sources sources_;
   event_table events_;

@@ -104,7 +104,7 @@ payload for_alertmanager(const channel_access& access, const notification& messa
                    {"endsAt", rfc3339(std::max(end, each.since))}});
   }
   payload out{.body = body_of(all)};
-  if (!access.secret.empty()) out.headers = {concat({"Authorization: Bearer ", access.secret})};
+  if (!access.secret.empty()) out.headers = {{"Authorization", concat({"Bearer ", access.secret})}};
   return out;
 }
 
@@ -224,8 +224,9 @@ payload for_webhook(const channel_access& access, const notification& message,
   const std::string signature =
       signature_of(access.secret, concat({message.id, ".", seconds, ".", body}));
   return {body,
-          {concat({"webhook-id: ", message.id}), concat({"webhook-timestamp: ", seconds}),
-           concat({"webhook-signature: v1,", signature})}};
+          {{"webhook-id", message.id},
+           {"webhook-timestamp", seconds},
+           {"webhook-signature", concat({"v1,", signature})}}};
 }
 
 }  // namespace

@@ -1,13 +1,15 @@
 #pragma once
 
+#include <troupe/http.hpp>
+
 #include "runtime/modules/alerts/channel.hpp"
 
 namespace troupe::alerts {
 
 /// What is sent for a notification.
 struct payload {
-  std::string body = {};                  // of a mail, with its headers
-  std::vector<std::string> headers = {};  // of HTTP, beside the content type
+  std::string body = {};     // of a mail, with its headers
+  http_fields headers = {};  // of HTTP, beside the content type
 };
 
 /// `cluster` is the name of the sender, and `now` the time of this attempt.

@@ -67,6 +67,7 @@ void read_condition(field_reader& fields, rule& out) {
     using enum comparison;
     out.op = fields.named("operator", std::array{at_least, at_most, equal, above, below}, above);
     out.fires_when_missing = fields.choice("when_missing", {"report", "fire"}, 0) == 1;
+    out.explained_by = fields.text("explained_by");
     return;
   }
   out.pattern = fields.text(source_fields.at(static_cast<std::size_t>(out.source)));
@@ -92,17 +93,25 @@ rule rule_in(const std::string& name, field_reader& fields) {
 }
 
 result<std::map<std::string, field_map>> declared_fields(
-    std::span<const module_declaration* const> modules) {
+    std::span<const module_declaration* const> modules, const alerts_settings& settings) {
   std::map<std::string, field_map> all;
+  std::map<std::string, field_map> yielding;
   for (const module_declaration* module : modules) {
     for (const alert_declaration& declared : module->alerts) {
       field_map fields(declared.values.begin(), declared.values.end());
       fields.emplace("summary", declared.meaning);
-      if (all.emplace(declared.name, std::move(fields)).second) continue;
+      if ((declared.yields ? yielding : all).emplace(declared.name, std::move(fields)).second)
+        continue;
       return error{errc::bad_config, concat({"module ", in_quotes(module->name), ": the alert ",
                                              in_quotes(declared.name), " exists; rename one"})};
     }
   }
+  std::erase_if(yielding, [&](const auto& named) {
+    return std::ranges::any_of(source_fields, [&](const char* field) {
+      return settings.rules.contains(concat({named.first, ".", field}));
+    });
+  });
+  all.merge(yielding);
   return all;
 }
 
@@ -150,7 +159,7 @@ std::vector<std::string_view> states_of(rule_source source) {
 
 result<std::vector<rule>> rules_in(const alerts_settings& settings,
                                    std::span<const module_declaration* const> modules) {
-  const auto declared = declared_fields(modules);
+  const auto declared = declared_fields(modules, settings);
   if (!declared) return declared.error();
   auto all = fields_by_name("alerts.rules", settings.rules);
   if (!all) return all.error();

@@ -3,7 +3,6 @@
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 
-#include <curl/curl.h>
 #include <fcntl.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -14,6 +13,7 @@
 #include <memory>
 #include <thread>
 
+#include "runtime/http/transfer.hpp"
 #include "runtime/modules/alerts/payloads.hpp"
 
 namespace troupe::alerts {
@@ -24,8 +24,6 @@ constexpr std::size_t max_kept_bytes = 64;
 /// What the callbacks of libcurl work on.
 struct transfer_state {
   std::string_view unsent = {};
-  std::string response = {};  // its beginning
-  std::stop_token stop = {};
   bool waits_for_deferred = false;
   std::vector<int> recipient_replies = {};  // in the order of `to`; 0 until the reply has come
   bool is_deferred = false;
@@ -75,12 +73,6 @@ text_list list_of(const std::vector<std::string>& texts) {
   return {list, &curl_slist_free_all};
 }
 
-std::size_t on_response(char* data, std::size_t size, std::size_t count, void* state) {
-  std::string& response = static_cast<transfer_state*>(state)->response;
-  response.append(data, std::min(size * count, max_kept_bytes - response.size()));
-  return size * count;
-}
-
 std::size_t on_upload(char* data, std::size_t size, std::size_t count, void* state) {
   if (static_cast<transfer_state*>(state)->is_deferred) return CURL_READFUNC_ABORT;
   std::string_view& unsent = static_cast<transfer_state*>(state)->unsent;
@@ -113,10 +105,6 @@ std::string missed_recipients(const std::vector<int>& replies) {
   return missed.empty() ? missed : concat({missed, " of `to`"});
 }
 
-int on_progress(void* state, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
-  return static_cast<transfer_state*>(state)->stop.stop_requested() ? 1 : 0;
-}
-
 text_list prepare_mail(CURL* request, const channel& target, const channel_access& access,
                        transfer_state& state) {
   text_list recipients = list_of(target.to);
@@ -139,16 +127,21 @@ text_list prepare_mail(CURL* request, const channel& target, const channel_acces
   return recipients;
 }
 
-text_list prepare_post(CURL* request, const payload& content) {
-  std::vector<std::string> lines = content.headers;
-  lines.insert(lines.end(), {"Content-Type: application/json", "Expect:", "User-Agent: troupe"});
-  text_list headers = list_of(lines);
-  curl_easy_setopt(request, CURLOPT_PROTOCOLS_STR, "http,https");
-  curl_easy_setopt(request, CURLOPT_HTTPHEADER, headers.get());
-  curl_easy_setopt(request, CURLOPT_POSTFIELDS, content.body.data());
-  curl_easy_setopt(request, CURLOPT_POSTFIELDSIZE_LARGE,
-                   static_cast<curl_off_t>(content.body.size()));
-  return headers;
+http::transfer_request request_of(const channel& target, std::string url, const payload& content,
+                                  const std::stop_token& stop) {
+  if (target.kind == channel_kind::alertmanager && !url.ends_with("/api/v2/alerts"))
+    url = concat({url.substr(0, url.find_last_not_of('/') + 1), "/api/v2/alerts"});
+  http_fields headers = content.headers;
+  headers.emplace_back("Content-Type", "application/json");
+  return {.method = target.kind == channel_kind::mail ? "" : "POST",
+          .url = std::move(url),
+          .headers = std::move(headers),
+          .body = content.body,
+          .timeout = target.timeout,
+          .max_response_bytes = max_kept_bytes,
+          .cuts_response = true,
+          .ca_file = target.ca_file,
+          .should_stop = [stop] { return stop.stop_requested(); }};
 }
 
 // A response may repeat the address or the key, so only a word like Slack's "no_service" is shown.
@@ -159,12 +152,9 @@ std::string reason_in(const channel& target, const std::string& response) {
   return is_word ? concat({": ", response}) : "";
 }
 
-attempt outcome_of(CURL* request, CURLcode code, const channel& target,
+attempt outcome_of(const http_response& response, CURLcode code, const channel& target,
                    const transfer_state& state) {
-  long status = 0;
-  curl_off_t retry_after = 0;
-  curl_easy_getinfo(request, CURLINFO_RESPONSE_CODE, &status);
-  curl_easy_getinfo(request, CURLINFO_RETRY_AFTER, &retry_after);
+  const int status = response.status;
   const std::string missed = missed_recipients(state.recipient_replies);
   if (code == CURLE_OK && status >= 200 && status < 300) {
     if (missed.empty()) return {};
@@ -173,46 +163,29 @@ attempt outcome_of(CURL* request, CURLcode code, const channel& target,
   if (state.is_deferred) return {.problem = concat({"the mail server defers or rejects ", missed})};
   if (code == CURLE_USE_SSL_FAILED) return {.problem = "the mail server offers no STARTTLS"};
   if (code != CURLE_OK && status < 400) return {.problem = curl_easy_strerror(code)};
-  return {.problem = concat({"the receiver answered ", std::to_string(status),
-                             reason_in(target, state.response)}),
-          .status = static_cast<int>(status),
-          .retry_after = std::chrono::seconds(std::clamp<curl_off_t>(retry_after, 0, 86'400)),
+  return {.problem = concat(
+              {"the receiver answered ", std::to_string(status), reason_in(target, response.body)}),
+          .status = status,
+          .retry_after = response.retry_after,
           .is_about_content = state.unsent.empty()};
 }
 
 attempt transfer_to(const channel& target, const channel_access& access, const payload& content,
                     const send_context& context) {
   transfer_state state{.unsent = content.body,
-                       .stop = context.stop,
+
                        .waits_for_deferred = context.waits_for_deferred};
   // A little later than the timeout of libcurl, whose error says more.
   connection_cutter cutter(target.timeout + std::chrono::milliseconds(500), context.stop);
-  const std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> handle(curl_easy_init(),
-                                                                   &curl_easy_cleanup);
-  CURL* const request = handle.get();
-  if (request == nullptr) return {.problem = "libcurl cannot start"};
-  std::string url = access.url;
-  if (target.kind == channel_kind::alertmanager && !url.ends_with("/api/v2/alerts"))
-    url = concat({url.substr(0, url.find_last_not_of('/') + 1), "/api/v2/alerts"});
-  const text_list lines = target.kind == channel_kind::mail
-                              ? prepare_mail(request, target, access, state)
-                              : prepare_post(request, content);
-  curl_easy_setopt(request, CURLOPT_URL, url.c_str());
-  curl_easy_setopt(request, CURLOPT_TIMEOUT_MS,
-                   static_cast<long>(std::chrono::ceil<store_time>(target.timeout).count()));
-  curl_easy_setopt(request, CURLOPT_SOCKOPTFUNCTION, &connection_cutter::on_socket);
-  curl_easy_setopt(request, CURLOPT_SOCKOPTDATA, &cutter);
-  curl_easy_setopt(request, CURLOPT_NOSIGNAL, 1L);
-  // A proxy from the environment would get the secret in plain text.
-  if (access.is_loopback) curl_easy_setopt(request, CURLOPT_PROXY, "");
-  if (!target.ca_file.empty()) curl_easy_setopt(request, CURLOPT_CAINFO, target.ca_file.c_str());
-  curl_easy_setopt(request, CURLOPT_WRITEFUNCTION, &on_response);
-  curl_easy_setopt(request, CURLOPT_WRITEDATA, &state);
-  curl_easy_setopt(request, CURLOPT_XFERINFOFUNCTION, &on_progress);
-  curl_easy_setopt(request, CURLOPT_XFERINFODATA, &state);
-  curl_easy_setopt(request, CURLOPT_NOPROGRESS, 0L);
-  const CURLcode code = curl_easy_perform(request);
-  return outcome_of(request, code, target, state);
+  http::transfer request;
+  request.prepare(request_of(target, access.url, content, context.stop));
+  const text_list recipients = target.kind == channel_kind::mail
+                                   ? prepare_mail(request.handle(), target, access, state)
+                                   : list_of({});
+  curl_easy_setopt(request.handle(), CURLOPT_SOCKOPTFUNCTION, &connection_cutter::on_socket);
+  curl_easy_setopt(request.handle(), CURLOPT_SOCKOPTDATA, &cutter);
+  const CURLcode code = request.perform();
+  return outcome_of(request.take_response(), code, target, state);
 }
 
 }  // namespace

@@ -139,6 +139,18 @@ constexpr std::array rows{
                   [](std::string_view text, draft& out) {
                     return assign(out.rewards().wait, parse_duration(text));
                   }},
+    parameter_row{"objectives", "services.checkout",
+                  "Fails when one of these objectives is at risk or violated.",
+                  [](std::string_view text, draft& out) {
+                    out.options.objectives = split_at(text, ',');
+                    return !text.empty();
+                  }},
+    parameter_row{"alerts", "service_errors,breaker_open",
+                  "Fails when one of these rules of alerts fires.",
+                  [](std::string_view text, draft& out) {
+                    out.options.alerts = split_at(text, ',');
+                    return !text.empty();
+                  }},
     parameter_row{"approve", nullptr, "Waits for `promote` instead of promoting itself.",
                   [](std::string_view, draft& out) { return out.options.needs_approval = true; }},
     parameter_row{"hold", nullptr, "After a failure it keeps its share instead of rolling back.",

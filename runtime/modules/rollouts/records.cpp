@@ -24,13 +24,14 @@ void members(is<rollout_step> auto& r, auto visit) { visit("percent", r.percent,
 void members(is<rollout_rewards> auto& r, auto visit) { visit("min", r.min, "max", r.max, "wait_ns", r.wait); }
 void members(is<rollout_options> auto& r, auto visit) {
   visit("kind", r.kind, "steps", r.steps, "percents", r.percents, "lasts_ns", r.lasts, "criteria", r.criteria,
-        "slow_ns", r.slow, "rewards", r.rewards, "needs_approval", r.needs_approval, "holds", r.holds);
+        "slow_ns", r.slow, "rewards", r.rewards, "needs_approval", r.needs_approval, "holds", r.holds,
+        "objectives", r.objectives, "alerts", r.alerts);
 }
 void members(is<course_point> auto& r, auto visit) { visit("time_ms", r.time, "percent", r.percent, "fail", r.fail, "pass", r.pass); }
 void members(is<rollout> auto& r, auto visit) {
   visit("id", r.id, "salt", r.salt, "versions", r.versions, "options", r.options, "is_rollback", r.is_rollback,
         "phase", r.phase, "step", r.step, "started_ms", r.started, "since_ms", r.since,
-        "missing_since_ms", r.missing_since, "reason", r.reason, "course", r.course);
+        "missing_since_ms", r.missing_since, "reason", r.reason, "course", r.course, "failed_trace", r.failed_trace);
 }
 void members(is<plan> auto& r, auto visit) {
   visit("primary", r.primary, "previous", r.previous, "primary_since_ms", r.primary_since, "latest", r.latest,
@@ -44,7 +45,10 @@ void members(is<service_report> auto& r, auto visit) {
   visit("first_version", r.first_version, "is_safe_to_shadow", r.is_safe_to_shadow,
         "has_cache", r.has_cache, "versions", r.versions);
 }
-void members(is<node_report> auto& r, auto visit) { visit("name", r.name, "started_ms", r.started, "services", r.services); }
+void members(is<node_report> auto& r, auto visit) {
+  visit("name", r.name, "started_ms", r.started, "services", r.services, "objections", r.objections,
+        "can_object", r.can_object);
+}
 void members(is<loss_counts> auto& r, auto visit) { visit("units", r.units, "losses", r.losses, "later_losses", r.later_losses); }
 void members(is<sample_sums> auto& r, auto visit) { visit("count", r.count, "sum", r.sum, "squares", r.squares); }
 void members(is<arm_tally> auto& r, auto visit) {
@@ -59,7 +63,7 @@ void members(is<shadow_tally> auto& r, auto visit) {
 }
 void members(is<step_tally> auto& r, auto visit) {
   visit("rollout", r.rollout, "step", r.step, "arms", r.arms, "reward_bets", r.reward_bets, "shadow", r.shadow,
-        "alarm", r.alarm);
+        "alarm", r.alarm, "failed_trace", r.failed_trace);
 }
 void members(is<gate_rule> auto& r, auto visit) {
   visit("is_off", r.is_off, "percent", r.percent, "allowed", r.allowed, "denied", r.denied, "reason", r.reason);

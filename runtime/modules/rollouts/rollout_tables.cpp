@@ -72,8 +72,7 @@ error read_tables(const durable_store& source, const std::function<void(sql_conn
 }
 
 table_head read_head(sql_connection& connection) {
-  const auto row = connection.execute("SELECT revision, troupe_now() FROM rollout_head").at(0);
-  return {std::stoll(row.at(0)), store_time(std::stoll(row.at(1)))};
+  return connection.select<table_head>("SELECT revision, troupe_now() FROM rollout_head").at(0);
 }
 
 void raise_revision(sql_connection& connection) {

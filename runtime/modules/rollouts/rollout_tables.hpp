@@ -27,6 +27,8 @@ using store::sql_connection;
 struct table_head {
   std::int64_t revision = 0;  // grows with each change of a plan, a gate or the registry
   store_time now{0};
+
+  auto columns() { return std::tie(revision, now); }
 };
 [[nodiscard]] table_head read_head(sql_connection& connection);
 void raise_revision(sql_connection& connection);

@@ -1,5 +1,6 @@
 #include "runtime/modules/rollouts/rollouts_module.hpp"
 
+#include <troupe/alerts.hpp>
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/hex.hpp>
 #include <troupe/support/number_text.hpp>
@@ -11,7 +12,6 @@
 #include "messages/versions.hpp"
 #include "runtime/modules/rollouts/rollout_data.hpp"
 #include "runtime/modules/rollouts/rollout_routes.hpp"
-#include "runtime/node/node_context.hpp"
 
 namespace troupe::rollouts {
 
@@ -60,6 +60,24 @@ result<change> apply_to_gate(sql_connection& connection, const gate_table& gates
   return change{"change", rule.summary()};
 }
 
+prometheus::Counter& seen_rollbacks(metric_registry& metrics) {
+  return metrics.counter("troupe_rollbacks_seen_total",
+                         "Rollouts that were rolled back, by any node");
+}
+
+// If the event is rejected, the alert still fires from the counter.
+void raise_rollback(const module_context& node, const std::string& service, const rollout& ended) {
+  if (auto* const alerts = node.find_if_present<alerts_handle>()) {
+    static_cast<void>(alerts->raise(
+        {.name = "rollback",
+         .labels = {{"service", service}, {"version", join(ended.versions, ", ")}},
+         .detail = concat(
+             {ended.reason, ended.failed_trace.empty() ? "" : "; see trace ", ended.failed_trace}),
+         .lasts = std::chrono::minutes(15)}));
+  }
+  seen_rollbacks(*node.parts.node_metrics).Increment();
+}
+
 prometheus::Counter& changes_of(metric_registry& metrics, const std::string& action) {
   return metrics.counter("troupe_rollout_changes_total",
                          "Changes of rollouts that this node has made, by order or as the judge",
@@ -80,20 +98,16 @@ error unknown_service(const std::string& service, const node_reports& nodes) {
 }
 
 rollouts_module::rollouts_module(const module_context& node)
-    : parts_(node.parts),
+    : node_(node),
       store_(node.find<durable_store>()),
-      seed_(node.runtime->tree.new_seed()),
+      seed_(node.seed()),
       settings_(node.settings<rollout_settings>()) {}
 
 void rollouts_module::add_services(group& services) {
   const std::shared_ptr<detail::supervised_group>& root = services.implementation();
-  cluster_ = root->environment().observer;
   const auto current_settings = [this] { return settings(); };
   versions_ = std::make_shared<version_table>(
-      root,
-      version_table::identity{hex_number(random(), 16),
-                              cluster_->view ? cluster_->view().self : parts_.settings.node.name,
-                              random()},
+      node_, root, version_table::identity{hex_number(random(), 16), node_.name(), random()},
       current_settings);
   *root->environment().versions = versions_;
   follower_ = std::make_shared<store_follower>(
@@ -103,11 +117,13 @@ void rollouts_module::add_services(group& services) {
                                    .now = [host = root->environment().host] { return host->now(); },
                                    .random = [this] { return random(); },
                                    .settings = current_settings,
-                                   .on_change = std::bind_front(&rollouts_module::announce, this)});
+                                   .on_change = std::bind_front(&rollouts_module::announce, this),
+                                   .on_rollback = std::bind_front(raise_rollback, node_)});
   // Services that are added from now on begin with their active versions.
   if (follower_->is_awake()) follower_->catch_up();
   // An alert needs a series before its first step.
   for (const char* action : {"rolled_back", "held"}) changes_of(*parts_.node_metrics, action);
+  seen_rollbacks(*parts_.node_metrics);
   has_started_ = true;
   services.every(store_follower::period, "rollouts", [follower = follower_] { follower->tick(); });
 }
@@ -119,13 +135,7 @@ std::vector<http_route> rollouts_module::routes() {
 }
 
 void rollouts_module::reload(const options& settings) {
-  const std::lock_guard hold(settings_lock_);
-  settings_ = settings.of<rollout_settings>();
-}
-
-rollout_settings rollouts_module::settings() const {
-  const std::lock_guard hold(settings_lock_);
-  return settings_;
+  settings_.set(settings.of<rollout_settings>());
 }
 
 std::vector<component_health> rollouts_module::health_report() const {
@@ -213,6 +223,7 @@ error rollouts_module::change_plan(const std::string& service, const order_note&
 error rollouts_module::start(const std::string& service, const std::vector<std::string>& versions,
                              const rollout_options& options, const order_note& note) {
   if (auto problem = check_versions(versions)) return problem;
+  if (auto problem = check_bindings(node_, options)) return problem;
   return change_plan(service, note, [&](plan& target, const step_tally&, order_moment moment) {
     return rollouts::start(target, versions, options, moment);
   });
@@ -300,8 +311,9 @@ error rollouts_module::reward(const std::string& service, request_id call, doubl
 
 std::vector<std::string> rollouts_module::silent_members(const node_reports& nodes) const {
   std::vector<std::string> out;
-  if (!cluster_->view || !follower_->is_awake()) return out;
-  for (const cluster_member& member : cluster_->view().members) {
+  const std::optional<cluster_view> cluster = node_.cluster();
+  if (!cluster || !follower_->is_awake()) return out;
+  for (const cluster_member& member : cluster->members) {
     const auto is_it = [&](const auto& node) { return node.second.name == member.name; };
     if (member.state == member_state::up && std::ranges::none_of(nodes, is_it))
       out.push_back(member.name);
@@ -320,10 +332,11 @@ troupe::module_definition troupe::rollouts_module() {
                     .tab({"rollouts", "Rollouts", rollouts::page_files()})
                     .alert({"rollback",
                             "A version was rolled back; see `rollout history`",
-                            {{"metric", R"(troupe_rollout_changes_total{action="rolled_back"})"},
+                            {{"metric", "troupe_rollbacks_seen_total"},
                              {"aggregation", "increase"},
                              {"window", "15m"},
-                             {"threshold", "0"}}})
+                             {"threshold", "0"},
+                             {"explained_by", "rollback"}}})
                     .alert({"low_confidence",
                             "A model is unsure of its results",
                             {{"metric", "troupe_version_confidence"},

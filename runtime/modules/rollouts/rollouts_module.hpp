@@ -1,11 +1,11 @@
 #pragma once
 
 #include <troupe/module.hpp>
+#include <troupe/published.hpp>
 #include <troupe/rollouts.hpp>
 #include <troupe/support/mix.hpp>
 
 #include <atomic>
-#include <mutex>
 
 #include "runtime/modules/rollouts/store_follower.hpp"
 
@@ -62,16 +62,15 @@ class rollouts_module final : public node_module, public rollouts_handle {
   [[nodiscard]] error change_plan(const std::string& service, const order_note& note,
                                   const plan_order& order);
   void announce(const std::string& service, const change& happened) const;
-  [[nodiscard]] rollout_settings settings() const;
+  [[nodiscard]] rollout_settings settings() const { return *settings_.get(); }
 
-  const module_parts parts_;
+  const module_context node_;
+  const module_parts& parts_ = node_.parts;
   const durable_store store_;
   const std::uint64_t seed_;
   std::atomic<std::uint64_t> draws_ = 0;
-  mutable std::mutex settings_lock_;
-  rollout_settings settings_;
+  published<rollout_settings> settings_;
   gate_table gates_;
-  std::shared_ptr<const detail::group_observer> cluster_;
   std::shared_ptr<version_table> versions_;
   std::shared_ptr<store_follower> follower_;
   std::atomic<bool> has_started_ = false;

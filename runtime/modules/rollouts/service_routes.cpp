@@ -41,6 +41,13 @@ std::vector<slot_ptr> choices_for_best(const version_routes& routes, const plan&
 
 }  // namespace
 
+slot_ptr versioned_service::with_series(version_slot slot) const {
+  auto shared = std::make_shared<const version_slot>(std::move(slot));
+  for (const char* prefix : {"troupe_version_", "troupe_variant_"})
+    deps_.series->keep_for(shared, prefix, {{"service", deps_.name}, {"version", shared->version}});
+  return shared;
+}
+
 // Other nodes reach a version of the program as the service "pricing@2.0".
 void versioned_service::offer(const std::string& version, entry& target, time_point now) const {
   const detail::group_observer& cluster = *deps_.root->environment().observer;
@@ -62,8 +69,8 @@ void versioned_service::add_remote_versions(version_routes& routes) {
     if (routes.ready.contains(version)) continue;
     slot_ptr& slot = remote_[version];
     if (!slot) {
-      slot = std::make_shared<const version_slot>(
-          version_slot{.version = version,
+      slot =
+          with_series({.version = version,
                        .client = cluster.remote_client(prefix + version, deps_.definition.codecs),
                        .figures = router_->split().figures_of(version)});
     }

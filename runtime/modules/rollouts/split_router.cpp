@@ -47,6 +47,7 @@ error split_router::send(detail::outgoing_request& request, std::function<void(a
   auto chosen = split_.choose(
       {attributes.version, attributes.routing_key, request.id, request.deadline - now}, now);
   if (!chosen) return chosen.error();
+  chosen->trace = request.trace;
   const slot_ptr slot = chosen->slot;
   if (attributes.receipt) *attributes.receipt = {slot->version, request.id};
   request.attributes = detail::passed_on(request.attributes);
@@ -56,8 +57,9 @@ error split_router::send(detail::outgoing_request& request, std::function<void(a
     slot->local->cover_by_fallback(request, done);
   }
   done = [self = shared_from_this(), ticket = *std::move(chosen), copy,
+          cancel = detail::or_defaults(request.attributes).cancel,
           caller = std::move(done)](any_result response) {
-    self->finish(ticket, response);
+    self->finish(ticket, response, cancel);
     if (!copy || !is_worth_a_copy(code_in(response))) {
       if (caller) caller(std::move(response));
       return;
@@ -77,8 +79,15 @@ error split_router::send(detail::outgoing_request& request, std::function<void(a
   return {};
 }
 
-void split_router::finish(const traffic_split::ticket& chosen, const any_result& response) {
-  const errc code = code_in(response);
+// Three codes are no errors if the limit, the caller or the node has caused them. But a worker can give them too.
+void split_router::finish(const traffic_split::ticket& chosen, const any_result& response,
+                          const std::stop_token& cancel) {
+  errc code = code_in(response);
+  if ((code == errc::rate_limited && !response.error().text.starts_with(limit_text_)) ||
+      (code == errc::cancelled && !cancel.stop_requested()) ||
+      (code == errc::stopping && chosen.slot->local != nullptr && host_->enter())) {
+    code = errc::unavailable;
+  }
   if (chosen.slot->local != nullptr) --open_requests_;
   split_.finish(chosen, {code, code == errc::deadline_exceeded}, host_->now());
 }

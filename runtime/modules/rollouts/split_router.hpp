@@ -1,8 +1,11 @@
 #pragma once
 
+#include <troupe/support/text.hpp>
+
 #include <atomic>
 #include <memory>
 
+#include "runtime/interceptors/limits.hpp"
 #include "runtime/modules/rollouts/traffic_split.hpp"
 #include "runtime/service/service_client.hpp"
 
@@ -20,6 +23,7 @@ class split_router final : public detail::version_router,
       : host_(std::move(host)),
         shadow_(std::move(shadow)),
         log_(std::move(log)),
+        limit_text_(concat({"services/", name, interceptors::rate_limit_words})),
         split_(std::move(name), seed) {}
 
   [[nodiscard]] error send(detail::outgoing_request& request,
@@ -33,7 +37,8 @@ class split_router final : public detail::version_router,
   [[nodiscard]] traffic_split& split() noexcept { return split_; }
 
  private:
-  void finish(const traffic_split::ticket& chosen, const detail::any_result& response);
+  void finish(const traffic_split::ticket& chosen, const detail::any_result& response,
+              const std::stop_token& cancel);
   void send_copy(const traffic_split::ticket& chosen, detail::outgoing_request copy,
                  const detail::any_result& primary);
   void compare(const traffic_split::ticket& chosen, const detail::any_value& request,
@@ -42,6 +47,7 @@ class split_router final : public detail::version_router,
   const std::shared_ptr<detail::service_host> host_;
   const service_shadow shadow_;
   const logger log_;
+  const std::string limit_text_;  // begins each rejection by the service's own rate limit
   traffic_split split_;
   std::atomic<std::uint64_t> open_requests_ = 0;  // at the versions on this node
   std::atomic<std::uint32_t> open_copies_ = 0;

@@ -69,6 +69,8 @@ json rollout_json(const service_view& service) {
            {"verdict", to_string(result.verdict)},
            {"reason", latest.reason.empty() ? result.reason : latest.reason},
            {"has_rewards", latest.options.rewards.has_value()},
+           {"objectives", latest.options.objectives},
+           {"alerts", latest.options.alerts},
            {"leader", result.winner},
            {"course", json::array()}};
   for (const rollout_step& step : latest.options.steps) out["steps"].push_back(step.percent);

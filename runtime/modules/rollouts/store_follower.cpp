@@ -3,9 +3,6 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
-#include <filesystem>
-
-#include "runtime/modules/store/shared_state.hpp"
 
 namespace troupe::rollouts {
 namespace {
@@ -40,13 +37,8 @@ node_report without_counts(node_report report) {
 }  // namespace
 
 bool store_follower::is_awake() const {
-  if (is_awake_) return true;
-  const store_section& settings = deps_.store.implementation()->settings;
-  std::error_code unreadable;
-  if (!settings.postgresql.empty() || deps_.versions.has_versions_of_program() ||
-      std::filesystem::exists(settings.file, unreadable)) {
+  if (!is_awake_ && (deps_.versions.has_versions_of_program() || deps_.store.exists()))
     is_awake_ = true;
-  }
   return is_awake_;
 }
 
@@ -92,10 +84,22 @@ error store_follower::read(bool with_others) {
   });
   if (problem) return problem;
   state.now = head.now;
+  if (gates) report_rollbacks(*deps_.versions.state().plans, state);
   if (gates) deps_.gates.set_stored(*std::move(gates));
   deps_.versions.set_state(std::move(state));
   revision_ = head.revision;
   return {};
+}
+
+// Each node reports them, because the judge may die right after its decision. A node that starts reports a fresh one.
+void store_follower::report_rollbacks(const plan_map& before, const known_state& after) const {
+  for (const auto& [service, current] : *after.plans) {
+    const rollout& latest = current.latest;
+    const auto earlier = before.find(service);
+    const bool is_known = earlier != before.end() && earlier->second.latest == latest;
+    if (latest.phase == rollout_phase::rolled_back && !is_known && after.now - latest.since < 2min)
+      deps_.on_rollback(service, latest);
+  }
 }
 
 void store_follower::read_others(sql_connection& connection, known_state& state) {

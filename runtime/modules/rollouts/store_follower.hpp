@@ -25,6 +25,7 @@ class store_follower {
     std::function<std::uint64_t()> random;
     std::function<rollout_settings()> settings;
     std::function<void(const std::string& service, const change&)> on_change;
+    std::function<void(const std::string& service, const rollout&)> on_rollback;
   };
 
   explicit store_follower(dependencies deps) : deps_(std::move(deps)) {}
@@ -49,6 +50,7 @@ class store_follower {
  private:
   [[nodiscard]] error exchange();
   [[nodiscard]] error read(bool with_others);
+  void report_rollbacks(const plan_map& before, const known_state& after) const;
   void read_others(sql_connection& connection, known_state& state);
   void read_passed_rewards(sql_connection& connection, const plan_map& plans);
   [[nodiscard]] error report(bool is_last = false);

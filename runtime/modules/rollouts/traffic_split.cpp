@@ -1,5 +1,6 @@
 #include "runtime/modules/rollouts/traffic_split.hpp"
 
+#include <troupe/log.hpp>
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/text.hpp>
 
@@ -93,8 +94,12 @@ void traffic_split::finish(const ticket& chosen, const detail::call_figures& fig
   const duration elapsed = now - chosen.start;
   const std::lock_guard hold(lock_);
   count(*chosen.slot->figures, figures, chosen.mode, elapsed, now);
-  if (chosen.serial != 0 && chosen.generation == generation_)
-    recorder_->finish(chosen.serial, {counts_as_error(figures.code), elapsed, figures.confidence});
+  if (chosen.serial == 0 || chosen.generation != generation_) return;
+  const bool has_failed = counts_as_error(figures.code);
+  recorder_->finish(chosen.serial, {has_failed, elapsed, figures.confidence});
+  std::string& example = recorder_->tally().failed_trace;
+  if (has_failed && !chosen.is_active && example.empty() && chosen.trace != trace_id{})
+    example = to_string(chosen.trace);
 }
 
 void traffic_split::count_copy(const ticket& chosen,

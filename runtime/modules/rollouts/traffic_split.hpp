@@ -77,6 +77,7 @@ class traffic_split {
     std::uint32_t generation = 0;  // of the recorder
     std::uint8_t mode = 0;
     bool is_active = true;
+    trace_id trace = {};
   };
 
   traffic_split(std::string name, std::uint64_t seed) : name_(std::move(name)), random_(seed) {}

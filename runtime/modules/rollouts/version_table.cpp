@@ -8,6 +8,8 @@
 #include <stdexcept>
 #include <utility>
 
+#include "runtime/interceptors/response_cache.hpp"
+
 namespace troupe::rollouts {
 namespace {
 
@@ -31,11 +33,20 @@ std::pair<std::uint32_t, std::uint32_t> rank_among(const node_reports& nodes,
   return {rank, count};
 }
 
+bool has_rollback(const plan_map& before, const plan_map& after) {
+  return std::ranges::any_of(after, [&](const auto& named) {
+    const auto earlier = before.find(named.first);
+    return takes_back_answers(earlier == before.end() ? plan{} : earlier->second, named.second);
+  });
+}
+
 }  // namespace
 
-version_table::version_table(std::shared_ptr<detail::supervised_group> root, identity node,
+version_table::version_table(const module_context& context,
+                             std::shared_ptr<detail::supervised_group> root, identity node,
                              std::function<rollout_settings()> settings)
-    : root_(std::move(root)),
+    : context_(context),
+      root_(std::move(root)),
       host_(root_->environment().host),
       node_(std::move(node)),
       settings_(std::move(settings)),
@@ -44,6 +55,7 @@ version_table::version_table(std::shared_ptr<detail::supervised_group> root, ide
 void version_table::add_row(versioned_service::dependencies deps, std::vector<std::string> modes) {
   const std::string name = deps.name;
   deps.seed = mix(node_.seed, services_.size() + 1);
+  deps.series = &series_;
   row added{versioned_service(std::move(deps)),
             version_metrics(host_->parts().readable_metrics, name, std::move(modes))};
   if (services_.try_emplace(name, std::move(added)).second) return;
@@ -160,6 +172,9 @@ void version_table::wait_for_branches(const std::string& name, duration min_time
 
 void version_table::set_state(known_state state) {
   const std::lock_guard hold(lock_);
+  // The second time is for answers from nodes that learn of the rollback later.
+  if (started_ != 0ms && state.plans != state_.plans && has_rollback(*state_.plans, *state.plans))
+    cache_clearings_.insert({host_->now(), host_->now() + 2s});
   state_ = std::move(state);
   if (started_ == 0ms) started_ = state_.now - std::chrono::ceil<store_time>(host_->now() - start_);
   apply_locked();
@@ -185,18 +200,55 @@ void version_table::apply_locked() {
     if (state_.plans->contains(name) || std::ranges::any_of(*state_.others, has_it))
       each.versions.begin_use();
   }
+  renew_objections();
   const node_reports nodes = all_reports();
   const duration keep_previous = settings_().keep_previous;
   for (auto& [name, each] : services_) {
     if (!each.versions.is_in_use()) continue;
     const plan current = plan_of(name, nodes);
-    each.versions.apply(current, {host_->now(), state_.now - current.primary_since < keep_previous,
-                                  rank_among(nodes, node_.id, name)});
+    each.versions.apply(without_objected(name, current),
+                        {host_->now(), state_.now - current.primary_since < keep_previous,
+                         rank_among(nodes, node_.id, name)});
     each.metrics.publish(each.versions, current);
     note_change(name, each, current.latest);
   }
   for (versioned_service& each : retired_) each.apply({}, {host_->now()});
   std::erase_if(retired_, std::not_fn(&versioned_service::has_branches));
+  empty_caches_if_due();
+  series_.sweep(*host_->parts().readable_metrics, host_->now());
+}
+
+// An objection stays until its rollout has ended.
+void version_table::renew_objections() {
+  std::map<std::string, std::string> earlier = std::exchange(objections_, {});
+  for (const auto& [name, stored] : *state_.plans) {
+    const rollout& latest = stored.latest;
+    if (!latest.is_open() || latest.is_rollback) continue;
+    const std::string id = std::to_string(latest.id);
+    std::string reason = std::move(earlier[id]);
+    if (reason.empty()) reason = crash_by(name, latest, *host_->parts().last_crash, started_);
+    if (reason.empty() && latest.splits()) reason = troubled_binding(context_, latest.options);
+    if (!reason.empty()) objections_.emplace(id, std::move(reason));
+  }
+}
+
+// The node does not wait for the judge, since the next call might end it again.
+plan version_table::without_objected(const std::string& name, plan current) const {
+  rollout& latest = current.latest;
+  if (objections_.contains(std::to_string(latest.id)) &&
+      (!latest.options.holds ||
+       !crash_by(name, latest, *host_->parts().last_crash, started_).empty())) {
+    static_cast<void>(conclude(current, rollout_phase::rolled_back, {}, state_.now));
+  }
+  return current;
+}
+
+// Nobody knows which responses were made from those of the version, so all caches of services are emptied.
+void version_table::empty_caches_if_due() {
+  if (std::erase_if(cache_clearings_,
+                    [now = host_->now()](time_point due) { return due <= now; }) == 0)
+    return;
+  for (const auto& cache : host_->parts().caches->all()) cache->invalidate(nullptr);
 }
 
 // A node that starts learns of old rollouts, so the change gets the time at which it happened.
@@ -228,7 +280,8 @@ bool version_table::has_versions_of_program() const {
 }
 
 node_report version_table::own_report() const {
-  node_report out{node_.name, started_};
+  node_report out{
+      .name = node_.name, .started = started_, .objections = objections_, .can_object = true};
   for (const auto& [name, each] : services_) {
     if (each.versions.is_in_use()) out.services.emplace(name, each.versions.report());
   }

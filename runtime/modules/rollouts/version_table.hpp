@@ -5,8 +5,10 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 
+#include "runtime/modules/rollouts/objections.hpp"
 #include "runtime/modules/rollouts/version_metrics.hpp"
 
 namespace troupe::rollouts {
@@ -45,8 +47,8 @@ class version_table final : public detail::version_keeper {
     std::uint64_t seed = 0;
   };
 
-  version_table(std::shared_ptr<detail::supervised_group> root, identity node,
-                std::function<rollout_settings()> settings);
+  version_table(const module_context& context, std::shared_ptr<detail::supervised_group> root,
+                identity node, std::function<rollout_settings()> settings);
 
   void service_added(const std::shared_ptr<detail::supervised_group>& owner,
                      const std::string& path, const detail::service_definition& definition,
@@ -94,8 +96,12 @@ class version_table final : public detail::version_keeper {
   [[nodiscard]] plan plan_of(const std::string& name, const node_reports& nodes) const;
   void wait_for_removal(const std::string& name, const std::string& version);
   void apply_locked();
+  void renew_objections();
+  [[nodiscard]] plan without_objected(const std::string& name, plan current) const;
+  void empty_caches_if_due();
   void note_change(const std::string& name, row& service, const rollout& latest) const;
 
+  const module_context context_;
   const std::shared_ptr<detail::supervised_group> root_;
   const std::shared_ptr<detail::service_host> host_;
   const identity node_;
@@ -103,7 +109,10 @@ class version_table final : public detail::version_keeper {
   const time_point start_;
   mutable std::mutex lock_;
   known_state state_;
-  store_time started_{0};  // 0 until the store has given its time
+  store_time started_{0};                          // 0 until the store has given its time
+  std::map<std::string, std::string> objections_;  // as in `node_report`
+  std::set<time_point> cache_clearings_;
+  unused_series series_;
   std::map<std::string, row> services_;
   std::list<versioned_service> retired_;
   bool has_versions_of_program_ = false;

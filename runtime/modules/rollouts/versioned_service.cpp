@@ -211,13 +211,13 @@ std::string versioned_service::member_of(const std::string& version, bool is_sha
 slot_ptr versioned_service::make_slot(
     const std::string& version, const entry& loaded,
     const std::shared_ptr<detail::routed_service_client>& client) const {
-  return std::make_shared<const version_slot>(version_slot{
-      .version = version,
-      .client = client,
-      .local = client.get(),
-      .fingerprint = loaded.model ? loaded.model->fingerprint : 0,
-      .quality = loaded.model ? loaded.model->quality : loaded.definition->options.quality,
-      .figures = router_->split().figures_of(version)});
+  return with_series(
+      {.version = version,
+       .client = client,
+       .local = client.get(),
+       .fingerprint = loaded.model ? loaded.model->fingerprint : 0,
+       .quality = loaded.model ? loaded.model->quality : loaded.definition->options.quality,
+       .figures = router_->split().figures_of(version)});
 }
 
 void versioned_service::choose_wanted(const std::string& version, entry& target,
@@ -248,6 +248,9 @@ void versioned_service::begin(const std::string& version, entry& target, bool is
       is_shadow);
   if (begun) {
     own.actors = *std::move(begun);
+    const std::string path = concat({"services/", member_of(version, is_shadow)});
+    deps_.series->keep_for(own.actors.client, "troupe_router_", {{"router", path}});
+    deps_.series->keep_for(own.actors.breaker_metrics, "troupe_breaker_", {{"dependency", path}});
   } else if (begun.error().code == errc::bad_config) {
     // After other errors the node stops, or the next attempt may succeed.
     fail(version, own, begun.error().text, now);

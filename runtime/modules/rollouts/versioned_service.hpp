@@ -10,6 +10,7 @@
 
 #include "actors/rollouts/judge.hpp"
 #include "runtime/modules/rollouts/split_router.hpp"
+#include "runtime/modules/rollouts/unused_series.hpp"
 #include "runtime/service/supervised_group.hpp"
 
 namespace troupe::rollouts {
@@ -36,6 +37,7 @@ class versioned_service {
     detail::service_definition definition;
     std::shared_ptr<detail::routed_service_client> client;  // null for a model of a module
     std::uint64_t seed = 0;
+    unused_series* series = nullptr;
   };
   struct surroundings {
     time_point now;
@@ -108,6 +110,7 @@ class versioned_service {
   [[nodiscard]] slot_ptr make_slot(
       const std::string& version, const entry& loaded,
       const std::shared_ptr<detail::routed_service_client>& client) const;
+  [[nodiscard]] slot_ptr with_series(version_slot slot) const;
   void choose_wanted(const std::string& version, entry& target, const plan& current,
                      const surroundings& node) const;
   void begin(const std::string& version, entry& target, bool is_shadow, time_point now);

@@ -81,7 +81,7 @@ TEST_F(alert_evaluator, the_defaults_see_health_objectives_memory_rollbacks_and_
   metrics_->gauge("process_resident_memory_bytes", "").Set(80);
   EXPECT_TRUE(after(1s).alerts.empty());
   metrics_->gauge("process_resident_memory_bytes", "").Set(81);
-  metrics_->counter("troupe_rollout_changes_total", "", {{"action", "rolled_back"}}).Increment();
+  metrics_->counter("troupe_rollbacks_seen_total", "").Increment();
   health_ = {{"disk", health::unhealthy, "full"}};
   const auto objective = std::make_shared<objective_status>();
   objective->state = objective_state::at_risk;
@@ -122,6 +122,51 @@ TEST(simulated_alerts, the_defaults_see_errors_latency_breakers_and_caches_of_re
     EXPECT_PRED2(contains, names, name);
 }
 
+TEST_F(alert_evaluator, gives_values_their_units) {
+  const auto detail_of = [&](const label_map& fields) {
+    use(fields);
+    metrics_->latency("wait_seconds", "").Observe(1.5);
+    return after(1s).alerts.at(0).detail;
+  };
+  metrics_->gauge("used_bytes", "").Set(3 << 20);
+  metrics_->gauge("all_bytes", "").Set(4 << 20);
+  EXPECT_EQ(detail_of({{"a.metric", "used_bytes"}, {"a.threshold", "1023"}}),
+            "used_bytes is 3 MiB > 1023 B");
+  EXPECT_PRED2(contains,
+               detail_of({{"b.metric", "used_bytes"},
+                          {"b.of", "all_bytes"},
+                          {"b.aggregation", "value"},
+                          {"b.threshold", "0.5"}}),
+               "is 75 % > 50 %");
+  EXPECT_EQ(detail_of({{"c.metric", "wait_seconds"}, {"c.threshold", "1"}}),
+            "wait_seconds is 3 > 1");
+  EXPECT_PRED2(
+      contains,
+      detail_of({{"d.metric", "wait_seconds"}, {"d.aggregation", "mean"}, {"d.threshold", "1"}}),
+      "is 1.5 s > 1 s");
+}
+
+TEST_F(alert_evaluator, keeps_a_rule_of_the_user_that_has_the_name_of_a_later_default) {
+  use({{"member_down.metric", "lost"}, {"member_down.threshold", "0"}}, {cluster_module()});
+  metrics_->gauge("lost", "").Set(1);
+  EXPECT_EQ(firing_rules(after(1s)), "member_down");
+}
+
+TEST(simulated_alerts, name_a_member_that_has_crashed_but_none_that_has_left) {
+  simulation world;
+  cluster_simulation nodes(world, 0, {});
+  for (const char* name : {"n1", "n2", "n3", "n4"})
+    nodes.add_node(name, [](group&, cluster_handle&) {}, {troupe::alerts_module()});
+  world.inject("node_crash", "name: stop, how: stop, target: 'n4/*', from: 1s, down: 54s");
+  world.inject("node_crash", "target: 'n3/*', from: 3s, down: 52s");
+  std::vector<alert> open;
+  world.at(54s, [&] { open = world.find_module<alerts_module>("n1").view().latest.alerts; });
+  EXPECT_TRUE(world.run(55s).passed());
+  ASSERT_EQ(open.size(), 1U);
+  EXPECT_EQ(firing_rules({open}), "member_down");
+  EXPECT_EQ(open[0].labels, (label_map{{"member", "n3"}}));
+}
+
 alerts_settings quick_alerts(duration interval) {
   return {.interval = interval,
           .node_timeout = 2s,
@@ -142,7 +187,7 @@ TEST(simulated_alerts, a_cluster_notifies_once_through_a_crash_and_a_stalled_sto
       EXPECT_FALSE(world.find_module<alerts_handle>(name).raise({.name = "fraud", .lasts = 30s}));
     });
   }
-  world.inject("node_crash", "target: n1, from: 2s, lasts: 5s");
+  world.inject("node_crash", "target: 'n1/*', from: 2s, down: 5s");
   world.inject("store_stall", "from: 12s, lasts: 8s");
   std::string body;
   world.at(58s, [&] {

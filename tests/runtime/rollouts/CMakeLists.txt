@@ -1,5 +1,5 @@
-troupe_test(rollouts_test SOURCES versions_test.cpp registry_test.cpp cluster_rollouts_test.cpp postgresql_test.cpp
-  LIBRARIES troupe_models troupe_simulation troupe_cluster LABELS chaos TIMEOUT 600)
+troupe_test(rollouts_test SOURCES versions_test.cpp registry_test.cpp cluster_rollouts_test.cpp postgresql_test.cpp judging_test.cpp
+  LIBRARIES troupe_alerts troupe_models troupe_simulation troupe_cluster LABELS chaos TIMEOUT 600)
 
 # The program of tests/integration/operations/canary_test.mjs.
 troupe_executable(rollouts_test_shop SOURCES shop.cpp

@@ -121,7 +121,7 @@ TEST_F(a_cluster_with_rollouts, does_not_switch_to_a_new_program_when_the_old_no
   add_node("n2", [](group& node, cluster_handle&) {
     node.add_function("pricing", constant{2}, {.version = "2.0"});
   });
-  world_.inject("node_crash", "target: n1, from: 5s, lasts: 10s");
+  world_.inject("node_crash", "target: 'n1/*', from: 5s, down: 10s");
   world_.require("1.0 stays", [&] { return on("n2").status("pricing")->active == "1.0"; });
   const simulation_report report = world_.run(25s);
   EXPECT_TRUE(report.passed()) << report;
@@ -131,8 +131,8 @@ TEST_F(a_cluster_with_rollouts, rolls_back_errors_on_one_node_while_its_judges_d
   add_nodes_with_both(3, 0.05);
   ASSERT_FALSE(on("n1").start("pricing", {"2.0"}));
   load_all();
-  world_.inject("node_crash", "name: first, target: n1, from: 1s, lasts: 8s");
-  world_.inject("node_crash", "name: second, target: n2, from: 12s, lasts: 5s");
+  world_.inject("node_crash", "name: first, target: 'n1/*', from: 1s, down: 8s");
+  world_.inject("node_crash", "name: second, target: 'n2/*', from: 12s, down: 5s");
   world_.require("it is rolled back",
                  [&] { return on("n3").status("pricing")->phase == rollout_phase::rolled_back; });
   const simulation_report report = world_.run(40s);

@@ -1,0 +1,199 @@
+// A rollout is judged by what callers get.
+
+#include <troupe/alerts.hpp>
+#include <troupe/module.hpp>
+#include <troupe/support/text.hpp>
+
+#include <poll.h>
+#include <sys/resource.h>
+
+#include <csignal>
+
+#include "tests/runtime/rollouts/simulated_shop.hpp"
+#include "tests/support/temporary_folder.hpp"
+
+namespace troupe::test {
+namespace {
+
+struct rejecting {
+  errc code = errc::internal;
+  result<int> operator()(const int& /*number*/) const { return error{code, "no price"}; }
+};
+
+class a_judged_rollout : public simulated_shop {
+ protected:
+  a_judged_rollout()
+      : simulated_shop({rollouts_module(), alerts_module(), store_module()}, quick_alerts()) {}
+
+  static simulation_options quick_alerts() {
+    simulation_options options;
+    options.settings.of<alerts_settings>() = {.interval = 1s, .rules = {{"fraud.event", "fraud"}}};
+    return options;
+  }
+  void call_for(duration time, const service<int, int>& target) {
+    for (; time > 0s; time -= 500ms) {
+      call_often(target, 60);
+      pass(500ms);
+    }
+  }
+  /// It fails for the responses of 2.0, unless it has a cache.
+  service<int, int> add_caller(const service_options& options) {
+    const auto prices = node_.add<times<1>>("pricing");
+    node_.add_version<times<2>>("pricing", "2.0");
+    const auto forward = [prices, is_strict = options.cache.time_to_live == 0s](
+                             const int& number, call_context& context, const reply<int>& respond) {
+      prices.call(number, context, [=](const result<int>& price) {
+        respond(is_strict && price && *price != number ? error{errc::internal, "a wrong price"}
+                                                       : price);
+      });
+    };
+    return node_.add_function("front", forward, options);
+  }
+  std::string alerts() { return send("GET", "/v1/alerts/history").body; }
+};
+
+TEST_F(a_judged_rollout, fails_for_each_rejection_that_its_worker_gives_and_the_alert_says_which) {
+  const auto prices = node_.add<times<1>>("pricing");
+  for (const errc code : {errc::rate_limited, errc::cancelled, errc::stopping}) {
+    const std::string version(to_string(code));
+    node_.add_version_workers("pricing", version,
+                              [code](worker_context&) { return rejecting{code}; });
+    ASSERT_FALSE(rollouts().start("pricing", {version}, quick_steps()));
+    call_for(2s, prices);
+    EXPECT_EQ(status().phase, rollout_phase::rolled_back) << version;
+    EXPECT_PRED2(contains, alerts(), concat({R"("service":"pricing","version":")", version}));
+  }
+  EXPECT_PRED2(contains, alerts(), status().reason + "; see trace ");
+}
+
+TEST_F(a_judged_rollout, counts_no_rejection_by_the_rate_limit_of_its_service) {
+  const auto prices = node_.add<times<1>>("pricing", {.rate_limit = {.total = 1}});
+  node_.add_version<times<2>>("pricing", "2.0");
+  EXPECT_EQ(call_often(prices, 10)["rate_limited"], 9);
+  pass(1s);
+  EXPECT_PRED2(contains, send("GET", "/metrics").body,
+               "troupe_version_errors_total{service=\"pricing\",version=\"1.0\"} 0\n");
+}
+
+TEST_F(a_judged_rollout, promotes_the_version_that_mends_a_broken_one) {
+  const auto prices = node_.add<rejecting>("pricing");
+  node_.add_version<times<2>>("pricing", "2.0");
+  ASSERT_FALSE(rollouts().start("pricing", {"2.0"}, quick_steps()));
+  call_for(4s, prices);
+  EXPECT_EQ(status().active, "2.0");
+}
+
+TEST_F(a_judged_rollout, fails_with_the_objective_of_a_caller) {
+  const auto front = add_caller({.objective = {.latency = 50ms}});
+  pass(2s);
+  EXPECT_PRED2(contains, rollouts().start("pricing", {"2.0"}, {.objectives = {"front"}}).text,
+               "services.front");
+  ASSERT_FALSE(
+      rollouts().start("pricing", {"2.0"}, {.steps = {{25}}, .objectives = {"services.front"}}));
+  call_for(8s, front);
+  EXPECT_EQ(status().phase, rollout_phase::rolled_back);
+  EXPECT_PRED2(contains, status().reason, "the objective services.front is ");
+}
+
+TEST_F(a_judged_rollout, fails_with_an_alert_and_does_not_start_while_that_fires) {
+  add_caller({});
+  const auto start = [&](const char* rule) {
+    return send("POST", "/v1/rollouts/start",
+                {{"service", "pricing"}, {"version", "2.0"}, {"alerts", rule}});
+  };
+  EXPECT_PRED2(contains, start("froud").body, "no rule 'froud'");
+  ASSERT_EQ(start("fraud").status, 200);
+  pass(2s);
+  EXPECT_EQ(status().phase, rollout_phase::running);
+  ASSERT_FALSE(world_.find_module<alerts_handle>("shop").raise({.name = "fraud"}));
+  pass(2s);
+  EXPECT_EQ(status().phase, rollout_phase::rolled_back);
+  EXPECT_PRED2(contains, start("fraud").body, "the alert fraud fires already");
+  ASSERT_FALSE(rollouts().start("pricing", {"2.0"}));
+  pass(2s);
+  EXPECT_EQ(status().phase, rollout_phase::running);
+}
+
+TEST_F(a_judged_rollout,
+       leaves_no_response_of_a_version_that_was_taken_back_in_the_cache_of_a_caller) {
+  const auto front = add_caller({.cache = {.time_to_live = 1h}});
+  for (const double percent : {99.99, 100.0}) {
+    const int number = static_cast<int>(percent);
+    ASSERT_FALSE(rollouts().start("pricing", {"2.0"}, {.steps = {{percent}}}));
+    EXPECT_EQ(*front.call(number, 1s), 2 * number);
+    ASSERT_FALSE(rollouts().roll_back("pricing"));
+    EXPECT_EQ(*front.call(number, 1s), number);
+  }
+}
+
+TEST_F(a_judged_rollout,
+       loses_the_series_of_a_removed_version_after_five_minutes_and_raises_no_alert) {
+  const auto prices = node_.add<times<1>>("pricing");
+  for (const char* version : {"gone", "back"}) {
+    node_.add_version<times<2>>("pricing", version);
+    EXPECT_TRUE(prices.with_attributes({.version = version}).call(1, 1s));
+    node_.remove_version("pricing", version);
+  }
+  pass(299s);
+  node_.add_version<times<2>>("pricing", "back");
+  EXPECT_PRED2(contains, send("GET", "/metrics").body, "gone\"");
+  pass(3s);
+  const std::string metrics = send("GET", "/metrics").body;
+  EXPECT_FALSE(contains(metrics, "gone\""));
+  EXPECT_PRED2(contains, metrics, R"(troupe_breaker_state{dependency="services/pricing@back"})");
+  EXPECT_FALSE(contains(alerts(), "firing"));
+}
+
+struct aborting {
+  int operator()(const int& /*number*/) const { std::abort(); }
+};
+
+struct real_shop {
+  explicit real_shop(const options& settings)
+      : process(settings, {rollouts_module(), alerts_module(), store_module()}) {
+    process.add_version<aborting>("pricing", "2.0");
+  }
+  [[nodiscard]] bool reports_crash() {
+    return *process.find_module<alerts_handle>().is_firing("restart_after_crash");
+  }
+
+  node process;
+  service<int, int> prices = process.add<times<1>>("pricing");
+  rollouts_handle& rollouts = process.find_module<rollouts_handle>();
+};
+
+void die_of_canary(const options& settings) {
+  const rlimit no_core{};
+  ::setrlimit(RLIMIT_CORE, &no_core);
+  const real_shop shop(settings);
+  ASSERT_FALSE(shop.rollouts.start("pricing", {"2.0"}, {.steps = {{99}}}));
+  while (shop.prices.call(1, 1min)) {
+  }
+}
+
+TEST(a_canary_that_ends_its_process, is_logged_and_gets_no_call_after_the_restart) {
+  const temporary_folder folder;
+  options settings;
+  settings.log.level = "error";
+  settings.store.file = folder / "store.sqlite";
+  settings.store.timeout = 1min;
+  settings.of<alerts_settings>().interval = 100ms;
+  EXPECT_EXIT(die_of_canary(settings), testing::KilledBySignal(SIGABRT),
+              "Z error fatal_signal signal=SIGABRT service=pricing version=2.0 request=[0-9]+ "
+              "trace=[0-9a-f]{32}");
+  {
+    real_shop shop(settings);
+    while (shop.rollouts.status("pricing")->phase != rollout_phase::rolled_back ||
+           !shop.reports_crash()) {
+      ASSERT_TRUE(shop.prices.call(1, 1min));
+      ::poll(nullptr, 0, 10);
+    }
+    EXPECT_PRED2(contains, shop.rollouts.status("pricing")->reason,
+                 "SIGABRT in pricing 2.0, request ");
+  }
+  for (const auto& file : std::filesystem::directory_iterator(folder / ""))
+    EXPECT_FALSE(contains(file.path().filename().string(), "running"));
+}
+
+}  // namespace
+}  // namespace troupe::test
