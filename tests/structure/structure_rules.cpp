@@ -95,8 +95,7 @@ bool outside_cli(std::string_view path) {
 bool everywhere(std::string_view) { return true; }
 // An erasure waits for other processes, from which the database passes on no event.
 bool outside_of_erasure(std::string_view path) {
-  return path != "runtime/modules/privacy/orders.cpp" &&
-         path != "runtime/modules/privacy/row_changes.cpp";
+  return path != "runtime/modules/privacy/row_changes.cpp";
 }
 
 constexpr std::string_view no_sleep =

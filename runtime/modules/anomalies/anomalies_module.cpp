@@ -15,7 +15,6 @@
 #include "runtime/modules/anomalies/incident_route.hpp"
 #include "runtime/modules/anomalies/series_feed.hpp"
 #include "runtime/node/node_context.hpp"
-#include "runtime/service/supervised_group.hpp"
 
 namespace troupe::anomalies {
 namespace {
@@ -40,11 +39,11 @@ void check_metric_name(std::string_view name) {
 class anomalies_module final : public node_module, public anomalies_handle {
  public:
   explicit anomalies_module(const module_context& node)
-      : node_(*node.runtime),
+      : node_(node),
         settings_(node.settings<anomalies_settings>()),
         store_(node.find_if_present<durable_store>()),
         tracing_(node.find_if_present<tracing_handle>()),
-        book_(std::make_shared<incident_book>(settings_.step, calendar_time(), node.parts.log)) {
+        book_(std::make_shared<incident_book>(settings_.step, node_.wall_time(), node.parts.log)) {
     configure(settings_);
   }
 
@@ -73,15 +72,14 @@ class anomalies_module final : public node_module, public anomalies_handle {
   void add_services(group& services) override {
     if (!settings_.enabled) return;
     // That module is constructed later, because it uses the alerts, which use this one.
-    learning_ = detail::find_module_if_present<learning_handle>(detail::modules_of(&node_));
-    cluster_ = services.implementation()->environment().observer;
+    learning_ = node_.find_if_present<learning_handle>();
     series_feed::dependencies deps{.settings = settings_,
                                    .shards = {},
                                    .book = book_,
                                    .counters = counters_,
                                    .table = {},
                                    .log = node_.parts.log};
-    if (store_ != nullptr) deps.table.emplace(*store_, node_name());
+    if (store_ != nullptr) deps.table.emplace(*store_, node_.name());
     // The restart of the whole group would lose what all shards have learned since their last save.
     group own = services.add_group("anomalies", {.max_restarts = 1000});
     const detector_options detection{.rule = enum_named(settings_.vote, all_votes).value(),
@@ -95,17 +93,17 @@ class anomalies_module final : public node_module, public anomalies_handle {
     }
     feed_.emplace(std::move(deps));
     define_metrics();
-    node_.parts.changes->add({.type = detail::node_change::kind::restart,
-                              .subject = {},
-                              .text = "start of the node",
-                              .time = node_.tree.clock()->now()});
+    node_.runtime->parts.changes->add({.type = detail::node_change::kind::restart,
+                                       .subject = {},
+                                       .text = "start of the node",
+                                       .time = node_.now()});
     own.every(settings_.step, "reader", [this] { step(); });
   }
 
   // The requests of the node get at least half of the time.
   void prepare_stop(time_point until) override {
     is_stopping_ = true;
-    const time_point now = node_.tree.clock()->now();
+    const time_point now = node_.now();
     const std::unique_lock hold(step_lock_, (until - now) / 2);
     if (!feed_) return;
     if (!hold) return node_.parts.log.warn("anomalies_not_saved", {{"reason", "a step hangs"}});
@@ -122,17 +120,6 @@ class anomalies_module final : public node_module, public anomalies_handle {
     for (const std::string& metric : settings.watch) check_metric_name(metric);
     const std::lock_guard hold(names_lock_);
     of_settings_ = settings.watch;
-  }
-
-  [[nodiscard]] bool is_in_cluster() const { return cluster_ && cluster_->view; }
-
-  [[nodiscard]] std::string node_name() const {
-    return is_in_cluster() ? cluster_->view().self : node_.parts.settings.node.name;
-  }
-
-  [[nodiscard]] moment calendar_time() const {
-    if (!node_.tree.work()) return std::chrono::system_clock::now();
-    return moment(node_.tree.clock()->now().time_since_epoch() + detail::simulated_store::epoch);
   }
 
   void define_metrics() const {
@@ -164,12 +151,13 @@ class anomalies_module final : public node_module, public anomalies_handle {
   void step() {
     const std::unique_lock hold(step_lock_, std::try_to_lock);
     if (!hold || is_stopping_) return;
-    const std::vector<prometheus::MetricFamily> metrics = node_.parts.readable_metrics->collect();
-    const time_point clock = node_.tree.clock()->now();
-    const moment time = calendar_time();
+    const std::vector<prometheus::MetricFamily> metrics =
+        node_.runtime->parts.readable_metrics->collect();
+    const time_point clock = node_.now();
+    const moment time = node_.wall_time();
     load_sample load =
         feed_->step(clock, time, [&](const reading_visitor& visit) { read(metrics, visit); });
-    book_->advance(std::move(load), *node_.parts.changes, clock);
+    book_->advance(std::move(load), *node_.runtime->parts.changes, clock);
     if (learning_ != nullptr && learning_->is_enabled()) report_findings();
     if (tracing_ == nullptr) return;
     if (const auto last = book_->wanted_traces(time))
@@ -190,10 +178,10 @@ class anomalies_module final : public node_module, public anomalies_handle {
 
   void read(const std::vector<prometheus::MetricFamily>& metrics, const reading_visitor& visit) {
     read_own_signals(metrics, visit);
-    if (const auto& simulated = node_.tree.work())
+    if (const auto& simulated = node_.runtime->tree.work())
       visit(identity_of(signal::memory),
             {.amount = static_cast<double>(simulated->memory_bytes())});
-    if (is_in_cluster()) read_cluster_signals(cluster_->view(), visit);
+    if (const auto cluster = node_.cluster()) read_cluster_signals(*cluster, visit);
     std::unique_lock hold(names_lock_);
     std::set<std::string> wanted = of_program_;
     wanted.insert(of_settings_.begin(), of_settings_.end());
@@ -205,13 +193,12 @@ class anomalies_module final : public node_module, public anomalies_handle {
     missing_ = std::move(wanted);
   }
 
-  const detail::node_context& node_;
+  const module_context node_;
   const anomalies_settings settings_;
   const durable_store* const store_;  // these two may be null
   tracing_handle* const tracing_;
   const std::shared_ptr<incident_book> book_;
   const std::shared_ptr<feed_counters> counters_ = std::make_shared<feed_counters>();
-  std::shared_ptr<const detail::group_observer> cluster_;
 
   std::mutex names_lock_;
   std::set<std::string> of_program_;

@@ -4,9 +4,6 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
-#include <filesystem>
-
-#include "runtime/modules/store/shared_state.hpp"
 
 namespace troupe::anomalies {
 namespace {
@@ -35,10 +32,7 @@ std::vector<migration> learned_table::migrations() {
 
 result<std::set<std::string>> learned_table::names() const {
   std::set<std::string> out;
-  const store_section& settings = store_.implementation()->settings;
-  std::error_code unreadable;
-  if (settings.postgresql.empty() && !std::filesystem::exists(settings.file, unreadable))
-    return out;
+  if (!store_.exists()) return out;
   const auto rows = store_.query("SELECT series FROM anomaly_series WHERE node = $1", {node_});
   if (!rows) return rows.error();
   for (const auto& row : *rows) out.insert(row.at(0));

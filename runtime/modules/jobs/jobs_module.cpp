@@ -1,5 +1,6 @@
 #include "runtime/modules/jobs/jobs_module.hpp"
 
+#include <troupe/module.hpp>
 #include <troupe/personal_data.hpp>
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/text.hpp>
@@ -8,8 +9,6 @@
 
 #include "runtime/modules/jobs/job_routes.hpp"
 #include "runtime/modules/jobs/scheduler.hpp"
-#include "runtime/node/node_context.hpp"
-#include "runtime/service/supervised_group.hpp"
 
 template troupe::jobs_handle& troupe::detail::find_module(const module_list&);
 
@@ -60,12 +59,11 @@ class scheduling_module final : public node_module, public jobs_handle {
 
   // The runners take turns within each second.
   void add_services(group& services) override {
-    const auto& cluster = services.implementation()->environment().observer->view;
-    *name_ = clean_text(cluster ? cluster().self : node_.parts.settings.node.name);
+    *name_ = clean_text(node_.name());
     constexpr duration period = std::chrono::seconds(1);
     const int threads = node_.settings<job_settings>().threads;
-    const auto run_due = [jobs = jobs_, has_started = node_.runtime->has_started] {
-      if (!jobs->is_stopping() && has_started()) jobs->run_due();
+    const auto run_due = [jobs = jobs_, node = node_] {
+      if (!jobs->is_stopping() && node.has_started()) jobs->run_due();
     };
     for (int number = 1; number <= threads; ++number) {
       services.every(period, concat({"job-runner-", std::to_string(number)}), run_due,

@@ -2,8 +2,6 @@
 
 #include <troupe/rollouts.hpp>
 
-#include <random>
-
 #include "runtime/modules/learning/changes.hpp"
 #include "runtime/modules/learning/schema.hpp"
 #include "runtime/node/node_context.hpp"
@@ -58,12 +56,6 @@ workspace workspace_of_node(const module_context& node) {
     };
   }
   return team;
-}
-
-// It is not from the node's seed, which a restart may repeat.
-std::uint64_t new_backlog_id() {
-  std::random_device random;
-  return std::uniform_int_distribution<std::uint64_t>()(random);
 }
 
 std::vector<config_key> learning_keys() {
@@ -144,7 +136,7 @@ learning_module::learning_module(const module_context& node)
       jobs_(node.find<jobs_handle>()),
       team_(workspace_of_node(node)),
       views_(team_),
-      backlog_(team_, new_backlog_id()) {
+      backlog_(team_, node.seed()) {
   team_.on_computed = [this](const char* operation, duration elapsed) {
     if (!is_active_) return;
     computation_times(node_, operation).Observe(std::chrono::duration<double>(elapsed).count());

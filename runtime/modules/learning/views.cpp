@@ -6,7 +6,6 @@
 #include "runtime/http/tokens.hpp"
 #include "runtime/modules/learning/changes.hpp"
 #include "runtime/modules/learning/documents.hpp"
-#include "runtime/modules/store/shared_state.hpp"
 
 namespace troupe::learning {
 namespace {
@@ -59,7 +58,7 @@ error read_each_project(const durable_store& source, const std::vector<project_r
 
 // A store on SQLite has one connection, on which each read would wait for the disk behind a commit.
 durable_store store_for_revisions(const durable_store& shared) {
-  const store_section& settings = shared.implementation()->settings;
+  const store_section& settings = shared.settings();
   return settings.postgresql.empty() ? shared.with_timeout(settings.timeout) : shared;
 }
 

@@ -11,7 +11,6 @@
 #include "runtime/modules/privacy/operations.hpp"
 #include "runtime/modules/privacy/orders.hpp"
 #include "runtime/modules/privacy/row_search.hpp"
-#include "runtime/modules/store/shared_state.hpp"
 #include "runtime/modules/store/sqlite.hpp"
 
 namespace troupe::privacy {
@@ -42,8 +41,7 @@ facts check_secrets(const inspected_node& node) {
   for (const std::string& file :
        {settings.http.token_file, settings.http.key_file, settings.cluster.key_file,
         settings.store.password_file, settings.cache.redis_password_file,
-        settings.of<pseudonym_settings>().key_file,
-        node.database.implementation()->settings.file}) {
+        settings.of<pseudonym_settings>().key_file, node.database.settings().file}) {
     if (file.empty() || !std::filesystem::exists(file)) continue;
     const auto mode = static_cast<unsigned>(std::filesystem::status(file).permissions());
     found.push_back({(mode & 027U) == 0, fmt::format("{} has mode {:o}", file, mode)});

@@ -10,7 +10,6 @@
 #include "runtime/modules/privacy/orders.hpp"
 #include "runtime/modules/privacy/row_changes.hpp"
 #include "runtime/modules/privacy/row_export.hpp"
-#include "runtime/modules/store/shared_state.hpp"
 
 namespace troupe::privacy {
 namespace {
@@ -34,7 +33,7 @@ void add_unreached(json& report, const std::string& name, const std::string& hol
 }
 
 std::string store_name(const privacy_request& request) {
-  const store_section& settings = request.database.implementation()->settings;
+  const store_section& settings = request.database.settings();
   return settings.postgresql.empty() ? settings.file : settings.postgresql;
 }
 
@@ -122,9 +121,7 @@ json export_subject(const privacy_request& request) {
   throw_if(request.database.transaction(
       [&](sql_connection& connection) { record_request(connection, request, "export"); }));
   begin_step(request, "Asking the nodes");
-  add_outcome(report,
-              ask_nodes(request.database, request.data, "export", subject, 0, request.should_stop),
-              "export again when it runs");
+  add_outcome(report, ask_nodes(request, "export", subject, 0), "export again when it runs");
   for (const data_declaration* data : request.data.all()) {
     if (data->medium == data_medium::cache)
       add_unreached(report, data->name, data->holds, "an erasure empties it");
@@ -215,8 +212,7 @@ json erase_subject(const privacy_request& request) {
   const auto erase_in_nodes = [&](std::string_view step) {
     begin_step(request, step);
     add_outcome(
-        report,
-        ask_nodes(request.database, request.data, "erase", subject, number, request.should_stop),
+        report, ask_nodes(request, "erase", subject, number),
         "it empties its memory and caches when it returns; erase again then for writes that it had "
         "queued");
   };

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <troupe/module/thread_clock.hpp>
 #include <troupe/store.hpp>
 
 #include "runtime/modules/privacy/catalog.hpp"
@@ -19,6 +20,7 @@ struct privacy_request {
   std::string reason = {};
   std::function<bool()> should_stop = [] { return false; };
   std::function<void(std::string_view)> progress = [](std::string_view) {};
+  std::shared_ptr<const thread_clock> clock = std::make_shared<thread_clock>();
 };
 
 struct privacy_operation {

@@ -1,5 +1,6 @@
 #include "runtime/modules/privacy/order_follower.hpp"
 
+#include <troupe/support/hex.hpp>
 #include <troupe/support/json_limits.hpp>
 #include <troupe/support/text.hpp>
 
@@ -26,10 +27,6 @@ bool is_older(const std::string& file, std::chrono::milliseconds age) {
   return !missing && std::filesystem::file_time_type::clock::now() - written > age;
 }
 
-bool is_missed(const std::vector<std::string>& order) {
-  return order.at(1) == "erase" && order.at(2).empty();
-}
-
 void export_memory(const subject_matcher& subject, personal_data_holder& holder, json& reply) try {
   std::size_t bytes = 0;
   for (const personal_record& record : value_of(holder.export_data(subject))) {
@@ -47,26 +44,30 @@ void export_memory(const subject_matcher& subject, personal_data_holder& holder,
 }  // namespace
 
 // If the store is down, the first tick that reaches it does the same, and also empties the memory.
-order_follower::order_follower(durable_store database, const catalog& data, std::string id)
-    : database_(std::move(database)), data_(data), id_(std::move(id)), home_(home_of(data)) {
+order_follower::order_follower(durable_store database, const catalog& data,
+                               const module_context& node)
+    : database_(std::move(database)),
+      data_(data),
+      id_(hex_number(node.seed(), 16)),
+      home_(node.parts.is_simulated ? node.name() : home_of(data)),
+      clock_(node.actors.clock()) {
   if (!database_.exists() || join_store() || !has_missed_erasure_) return;
   clear_caches();
   has_missed_erasure_ = !failed_.empty();
 }
 
 error order_follower::join_store() {
-  const auto rows = database_.query(
+  const auto rows = database_.select<std::tuple<std::int64_t, std::chrono::milliseconds, int>>(
       R"(
       SELECT number, troupe_now() - time_ms,
              (SELECT count(*) FROM privacy_nodes WHERE home = $1 AND finished < number)
       FROM privacy_orders WHERE time_ms < troupe_now() - $2 AND kind = 'erase' ORDER BY number DESC LIMIT 1)",
-      {home_, (std::chrono::steady_clock::now() - start_) / std::chrono::milliseconds(1)});
+      {home_, (clock_->now() - start_) / std::chrono::milliseconds(1)});
   if (!rows) return rows.error();
-  for (const auto& row : *rows) {
-    const std::chrono::milliseconds age(std::stoll(row.at(1)));
-    seen_ = std::stoll(row[0]);
+  for (const auto& [number, age, unfinished] : *rows) {
+    seen_ = number;
     has_missed_erasure_ =
-        row.at(2) != "0" || std::ranges::any_of(data_.cache_files(), [&](const auto& file) {
+        unfinished > 0 || std::ranges::any_of(data_.cache_files(), [age = age](const auto& file) {
           return is_older(file, age);
         });
   }
@@ -78,39 +79,39 @@ error order_follower::join_store() {
 void order_follower::tick(const running_node& node) {
   const std::lock_guard hold(tick_lock_);
   if (has_left_ || (!started_after_ && (!database_.exists() || join_store()))) return;
-  const auto orders = database_.query(
+  const auto orders = database_.select<order_row>(
       "SELECT number, kind, subject, erasure FROM privacy_orders WHERE number > $1 ORDER BY number",
       {seen_});
   if (!orders) return;
-  const time_point now = std::chrono::steady_clock::now();
+  const time_point now = clock_->now();
   if (orders->empty() && unsent_replies_.empty() && now < next_report_) return;
   if (now >= next_report_ || !orders->empty()) {
     next_report_ = now + presence_period;
     for (auto& [work, reason] : std::exchange(failed_, {})) attempt(std::move(work));
   }
-  if (std::exchange(has_missed_erasure_, false) || std::ranges::any_of(*orders, is_missed)) {
+  if (std::exchange(has_missed_erasure_, false) ||
+      std::ranges::any_of(*orders, &order_row::is_missed)) {
     clear_caches();
     erase_memory({}, 0, node);
   }
   for (const auto& order : *orders) execute(order, node);
   report(node.name);
-  const std::lock_guard hold_problem(problem_lock_);
-  problem_ =
-      failed_.empty() ? "" : concat({"an erasure is not finished: ", failed_.front().second});
+  problem_.set(failed_.empty() ? ""
+                               : concat({"an erasure is not finished: ", failed_.front().second}));
 }
 
-void order_follower::execute(const std::vector<std::string>& order, const running_node& node) {
-  seen_ = std::stoll(order.at(0));
-  const std::string& subject = order.at(2);
+void order_follower::execute(const order_row& order, const running_node& node) {
+  seen_ = order.number;
+  const std::string& subject = order.subject;
   if (subject.empty()) return;
   json reply{{"format", reply_format},    {"node", node.name},        {"members", node.members()},
              {"records", json::object()}, {"cleared", json::array()}, {"problems", json::array()}};
   if (const error problem = database_.recover())
     reply["problems"].push_back(concat({"its outbox: ", problem.text}));
-  if (order[1] == "erase") {
+  if (order.kind == "erase") {
     // Redis comes first, or the memory could be filled from there again.
     reply["cleared"] = clear_caches();
-    erase_memory(subject, std::stoll(order.at(3)), node);
+    erase_memory(subject, order.erasure, node);
     for (const auto& [work, reason] : failed_) reply["problems"].push_back(reason);
   } else {
     for (personal_data_holder* holder : node.holders)
@@ -182,11 +183,6 @@ void order_follower::leave() {
                                    : "DELETE FROM privacy_nodes WHERE id = $1",
                        {id_});
   }));
-}
-
-std::string order_follower::problem() const {
-  const std::lock_guard hold(problem_lock_);
-  return problem_;
 }
 
 }  // namespace troupe::privacy

@@ -1,5 +1,8 @@
 #pragma once
 
+#include <troupe/module.hpp>
+#include <troupe/published.hpp>
+
 #include <atomic>
 #include <mutex>
 #include <optional>
@@ -19,19 +22,28 @@ class order_follower {
   };
 
   /// Empties the caches that are older than an erasure, before any module reads them. Blocks like the store.
-  order_follower(durable_store database, const catalog& data, std::string id);
+  order_follower(durable_store database, const catalog& data, const module_context& node);
 
   /// To be called once in each `order_period`.
   void tick(const running_node& node);
   void leave();
   /// What it has yet to erase, and why; empty if nothing. Thread-safe, and does not block.
-  [[nodiscard]] std::string problem() const;
+  [[nodiscard]] std::string problem() const { return *problem_.get(); }
 
  private:
   using step = std::function<error()>;
+  struct order_row {
+    std::int64_t number = 0;
+    std::string kind;
+    std::string subject;  // empty once the order has ended
+    std::int64_t erasure = 0;
+
+    auto columns() { return std::tie(number, kind, subject, erasure); }
+    [[nodiscard]] bool is_missed() const { return kind == "erase" && subject.empty(); }
+  };
 
   [[nodiscard]] error join_store();
-  void execute(const std::vector<std::string>& order, const running_node& node);
+  void execute(const order_row& order, const running_node& node);
   void erase_memory(const std::string& subject, std::int64_t erasure, const running_node& node);
   std::vector<std::string> clear_caches();
   void attempt(step work);
@@ -41,7 +53,8 @@ class order_follower {
   const catalog& data_;
   const std::string id_;
   const std::string home_;
-  const time_point start_ = std::chrono::steady_clock::now();
+  const std::shared_ptr<const thread_clock> clock_;
+  const time_point start_ = clock_->now();
 
   std::timed_mutex tick_lock_;
   std::atomic<bool> has_left_ = false;
@@ -52,8 +65,7 @@ class order_follower {
   std::map<std::int64_t, std::string> unsent_replies_;
   time_point next_report_;
 
-  mutable std::mutex problem_lock_;
-  std::string problem_;
+  published<std::string> problem_;
 };
 
 }  // namespace troupe::privacy

@@ -1,6 +1,6 @@
 #include "runtime/modules/privacy/orders.hpp"
 
-#include <thread>
+#include <troupe/support/awaited_value.hpp>
 
 #include "runtime/modules/store/audit_log.hpp"
 
@@ -83,21 +83,24 @@ std::vector<data_declaration> privacy_declarations() {
        .kept = "delete them"}};
 }
 
-order_outcome ask_nodes(const durable_store& database, const catalog& data, const char* kind,
-                        const std::string& subject, std::int64_t erasure,
-                        const std::function<bool()>& should_stop) {
+order_outcome ask_nodes(const privacy_request& request, const char* kind,
+                        const std::string& subject, std::int64_t erasure) {
+  const durable_store& database = request.database;
+  const thread_clock& clock = *request.clock;
   std::int64_t order = 0;
   throw_if(database.transaction([&](sql_connection& connection) {
     order = number_in(connection.execute("SELECT max(number) + 1 FROM privacy_orders"));
     connection.execute("INSERT INTO privacy_orders VALUES ($1, $2, $3, $4, troupe_now())",
                        {order, kind, subject, erasure});
   }));
-  const time_point deadline =
-      std::chrono::steady_clock::now() + data.settings().of<privacy_settings>().wait;
+  const time_point deadline = clock.now() + request.data.settings().of<privacy_settings>().wait;
   order_outcome out;
-  for (bool is_done = false;
-       !is_done && !should_stop() && std::chrono::steady_clock::now() < deadline;) {
-    std::this_thread::sleep_for(order_period / 5);
+  for (bool is_done = false; !is_done && !request.should_stop() && clock.now() < deadline;) {
+    // The database passes on no event from other processes. A simulated node that has crashed lets no time pass.
+    const time_point next = clock.now() + order_period / 5;
+    static_cast<void>(
+        awaited_value<bool>().wait_until(clock.prepare_wait([] { return false; }, next)));
+    if (clock.now() <= next - order_period / 5) break;
     throw_if(database.read([&](sql_connection& connection) {
       is_done = read_absent_nodes(connection, order, out) && out.unresponsive.empty();
     }));

@@ -3,6 +3,7 @@
 #include <troupe/store.hpp>
 
 #include "runtime/modules/privacy/catalog.hpp"
+#include "runtime/modules/privacy/operations.hpp"
 
 // The module's tables, and how an export or erasure reaches the nodes: it stands in privacy_orders until each
 // running node has replied. Then its subject and the replies are removed, and only its number and time stay.
@@ -25,10 +26,8 @@ struct order_outcome {
 };
 
 /// `kind` is "export" or "erase". `erasure` is the number for `data_subject::redact`. Blocks.
-[[nodiscard]] order_outcome ask_nodes(const durable_store& database, const catalog& data,
-                                      const char* kind, const std::string& subject,
-                                      std::int64_t erasure,
-                                      const std::function<bool()>& should_stop);
+[[nodiscard]] order_outcome ask_nodes(const privacy_request& request, const char* kind,
+                                      const std::string& subject, std::int64_t erasure);
 
 /// Ends the orders whose command has died, and forgets nodes that have been gone for 30 days.
 void remove_abandoned(sql_connection& connection);

@@ -1,8 +1,8 @@
 #include <troupe/jobs.hpp>
 #include <troupe/module.hpp>
 #include <troupe/privacy.hpp>
+#include <troupe/published.hpp>
 #include <troupe/support/clean_text.hpp>
-#include <troupe/support/hex.hpp>
 #include <troupe/support/text.hpp>
 
 #include "runtime/interceptors/response_cache.hpp"
@@ -11,7 +11,6 @@
 #include "runtime/modules/privacy/order_follower.hpp"
 #include "runtime/modules/privacy/row_changes.hpp"
 #include "runtime/node/node_context.hpp"
-#include "runtime/service/supervised_group.hpp"
 
 namespace troupe::privacy {
 namespace {
@@ -34,16 +33,15 @@ bool is_node_of_command(const options& settings) {
 }
 
 /// The routes, the task "services/privacy" that follows orders, and the job "retention". As a holder it stands for
-/// the caches of services, which belong to no module. In a simulation it follows no orders.
+/// the caches of services, which belong to no module.
 class privacy_node final : public node_module, public personal_data_holder {
  public:
   explicit privacy_node(const module_context& node)
       : node_(node),
         database_(node.find<durable_store>()),
-        data_(node.parts.settings, node.runtime->declarations, node.parts.is_simulated),
+        data_(node.parts.settings, node.declarations(), node.parts.is_simulated),
         settings_(node.parts.settings) {
-    if (!node.parts.is_simulated && !is_node_of_command(settings_))
-      follower_.emplace(database_, data_, hex_number(node.runtime->tree.new_seed(), 16));
+    if (!is_node_of_command(node.parts.settings)) follower_.emplace(database_, data_, node);
     if (auto* jobs = node.find_if_present<jobs_handle>()) {
       jobs->schedule(
           "30 3 * * *", "retention", [this](const job_run& run) { return expire(run); },
@@ -69,11 +67,10 @@ class privacy_node final : public node_module, public personal_data_holder {
 
   void add_services(group& services) override {
     if (!follower_) return;
-    const auto view = services.implementation()->environment().observer->view;
-    running_.name = view ? view().self : node_.parts.settings.node.name;
-    running_.members = [view] { return view ? member_names(view()) : std::vector<std::string>(); };
-    for (const auto& module : *node_.runtime->modules) {
-      if (auto* holder = dynamic_cast<personal_data_holder*>(module.get()))
+    running_.name = node_.name();
+    running_.members = [this] { return member_names(node_.cluster().value_or(cluster_view{})); };
+    for (node_module* module : node_.modules()) {
+      if (auto* holder = dynamic_cast<personal_data_holder*>(module))
         running_.holders.push_back(holder);
     }
     for (const data_declaration* data : data_.all()) {
@@ -82,15 +79,12 @@ class privacy_node final : public node_module, public personal_data_holder {
     }
     services.every(order_period, "privacy",
                    [this] {
-                     if (node_.runtime->has_started()) follower_->tick(running_);
+                     if (node_.has_started()) follower_->tick(running_);
                    },
                    {.first_after = std::chrono::milliseconds(20)});
   }
 
-  void reload(const options& settings) override {
-    const std::lock_guard hold(settings_lock_);
-    settings_ = settings;
-  }
+  void reload(const options& settings) override { settings_.set(settings); }
 
   [[nodiscard]] std::vector<component_health> health_report() const override {
     const std::string problem = follower_ ? follower_->problem() : "";
@@ -121,14 +115,11 @@ class privacy_node final : public node_module, public personal_data_holder {
 
  private:
   [[nodiscard]] inspected_node inspect() const {
-    inspected_node node{.database = database_,
-                        .data = data_,
-                        .settings = {},
-                        .components = node_.runtime->health_report(),
-                        .objectives = node_.runtime->parts.objectives->statuses()};
-    const std::lock_guard hold(settings_lock_);
-    node.settings = settings_;
-    return node;
+    return {.database = database_,
+            .data = data_,
+            .settings = *settings_.get(),
+            .components = node_.health_report(),
+            .objectives = node_.objectives()};
   }
 
   // The subject is the body, because proxies log the query. The work goes on if the client leaves.
@@ -141,7 +132,8 @@ class privacy_node final : public node_module, public personal_data_holder {
                              .argument = request.body,
                              .user = request.user,
                              .reason = std::string(request.parameter("reason").value_or("")),
-                             .should_stop = [this] { return is_stopping_.load(); }});
+                             .should_stop = [this] { return is_stopping_.load(); },
+                             .clock = node_.actors.clock()});
       respond(outcome ? http_response{.body = json_text(*outcome)}
                       : error_response(outcome.error()));
     };
@@ -184,8 +176,7 @@ class privacy_node final : public node_module, public personal_data_holder {
   order_follower::running_node running_;
   std::optional<order_follower> follower_;
   std::atomic<bool> is_stopping_ = false;
-  mutable std::mutex settings_lock_;
-  options settings_;
+  published<options> settings_;
 };
 
 std::vector<config_key> privacy_keys() {

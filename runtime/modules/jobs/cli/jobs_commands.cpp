@@ -16,7 +16,6 @@
 #include "runtime/modules/jobs/job_routes.hpp"
 #include "runtime/modules/jobs/jobs_module.hpp"
 #include "runtime/modules/store/presence.hpp"
-#include "runtime/modules/store/shared_state.hpp"
 
 namespace troupe::jobs::commands {
 namespace {
@@ -163,7 +162,7 @@ bool asks_node(const remote_command& command, const loaded_options& settings) {
   return url.count() > 0 ||
          (cli::has_default(settings, "store.file") &&
           cli::has_default(settings, "store.postgresql") &&
-          store::check_absence(durable_store(settings.values.store).implementation()->settings) &&
+          store::check_absence(durable_store(settings.values.store).settings()) &&
           cli::holder_of_port(url.get_default_str()) == cli::port_holder::own_node);
 }
 
