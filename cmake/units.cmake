@@ -11,7 +11,7 @@ set(troupe_O2
   "runtime/.*/troupe_(traffic_split|detection_input)$" "chaos/(engine|cluster)/")
 set(troupe_O1 "runtime/" "chaos/" "bench/load/" "actors/(alerts|assessment|jobs|models|detection/(baseline|rules))/"
   "actors/learning/.*_import$" "actors/discovery/pipeline/formats/" "tests/.*/(overload_simulation|structure_rules)_test$")
-set(troupe_Og "chaos/.*/troupe(_operations|_selftest|-chaos)$"
+set(troupe_Og "chaos/.*/troupe(_operations|_selftest|_chaos_modules|-chaos)$"
   "runtime/modules/(alerts|anomalies|cluster|jobs|learning|models|privacy|rollouts|store|tracing)/.*_commands$")
 set(troupe_O0 "tests/")
 # Sanitized code takes longer to optimize than its tests take to run, except for this, which gets -O1.

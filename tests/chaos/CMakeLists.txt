@@ -1,11 +1,11 @@
 troupe_test(chaos_test
   SOURCES seeded_rng_test.cpp heap_test.cpp live_test.cpp model_test.cpp scenario_test.cpp simulation_test.cpp verdict_test.cpp
           operations_test.cpp
-  LIBRARIES troupe_chaos_services troupe_selftest)
+  LIBRARIES troupe_chaos_services troupe_chaos_modules troupe_selftest)
 
 troupe_test(chaos_scenarios_test
   SOURCES shipped_scenarios_test.cpp
-  LIBRARIES troupe_chaos troupe_chaos_services LABELS chaos)
+  LIBRARIES troupe_chaos troupe_chaos_services troupe_chaos_modules LABELS chaos)
 
 add_test(NAME chaos.clients_see_in_each_scenario_what_the_table_in_the_docs_says
   COMMAND troupe-chaos table --compare ${PROJECT_SOURCE_DIR}/docs/scenario_results.md)
@@ -13,7 +13,7 @@ set_tests_properties(chaos.clients_see_in_each_scenario_what_the_table_in_the_do
 
 troupe_test(live_integration_test
   SOURCES live_integration_test.cpp
-  LIBRARIES troupe_chaos troupe_chaos_services LABELS integration)
+  LIBRARIES troupe_chaos troupe_chaos_services troupe_chaos_modules LABELS integration)
 
 # It links no more than a program that tests its services and modules.
 troupe_test(simulation_kit_test

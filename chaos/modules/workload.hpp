@@ -1,0 +1,10 @@
+#pragma once
+
+#include "chaos/engine/scenario/workload.hpp"
+
+namespace troupe::chaos {
+
+/// A cluster with all modules of `troupe node` and an `office`. docs/chaos.md lists its invariants.
+[[nodiscard]] workload_ptr modules_workload();
+
+}  // namespace troupe::chaos
