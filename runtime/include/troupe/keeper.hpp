@@ -1,0 +1,129 @@
+#pragma once
+
+// The state of a module in one supervised worker, which may block. docs/modules.md is the guide.
+//
+//   struct stock_keeper {
+//     void tick();                            // once in each period; it may be left out
+//     int operator()(const delivery& added);  // for several kinds of messages, take a std::variant
+//   };
+//
+//   troupe::keeper<delivery, int> stock_;     // a member of the module
+//   stock_.start(node, services, "stock", {.period = 1s}, [](troupe::worker_context&) { return stock_keeper(); });
+//   stock_.send({"tea", 5});
+
+#include <troupe/module.hpp>
+#include <troupe/module/actor_base.hpp>
+#include <troupe/published.hpp>
+
+#include <prometheus/counter.h>
+
+namespace troupe {
+
+struct keeper_options {
+  duration period{0};       // of `tick`; 0: it is never called
+  duration first_after{0};  // each start of the worker; 0 stands for the period
+};
+
+namespace detail {
+
+/// A request that a node also takes while it drains, and that belongs to no trace.
+[[nodiscard]] outgoing_request inner_request(service_client& client, any_value content,
+                                             time_limit max_time);
+
+template <class Worker, class Message, class Response>
+class keeper_worker {
+ public:
+  template <class Make>
+  keeper_worker(const Make& make, worker_context& context, const keeper_options& options,
+                prometheus::Counter& failures)
+      : worker_(make(context)), failures_(failures), log_(context.log), path_(context.path) {
+    if constexpr (requires { worker_.tick(); }) {
+      if (options.period <= duration{0}) return;
+      const auto tick = [this](call_context&) { counting_failures([this] { worker_.tick(); }); };
+      context.timers.after(options.first_after > duration{0} ? options.first_after : options.period,
+                           [tick, period = options.period](call_context& first) {
+                             first.timers().every(period, tick);
+                             tick(first);
+                           });
+    }
+  }
+  keeper_worker(const keeper_worker&) = delete;  // Its timers refer to it.
+  keeper_worker& operator=(const keeper_worker&) = delete;
+
+  result<Response> operator()(const Message& message) {
+    if constexpr (std::is_void_v<decltype(worker_(message))>) {
+      counting_failures([&] { worker_(message); });
+      return success{};
+    } else {
+      return counting_failures([&] { return worker_(message); });
+    }
+  }
+
+ private:
+  template <class Work>
+  auto counting_failures(const Work& work) try {
+    return work();
+  } catch (...) {
+    failures_.Increment();
+    log_.error("task_failed", {{"path", path_}, {"reason", text_of(std::current_exception())}});
+    throw;
+  }
+
+  Worker worker_;
+  prometheus::Counter& failures_;
+  logger log_;
+  std::string path_;
+};
+
+}  // namespace detail
+
+/// Sends messages to a worker that has a thread of its own, and handles them one by one, between its ticks. If it
+/// throws, `troupe_task_failures_total` counts that, and a new worker takes its place. Messages that waited for the old
+/// one get an error, so a new worker reads what it needs from the store, from its heir or from a `published` value.
+///
+/// It is a `direct` and `blocking` service: up to 10,000 messages wait, and each is handled once at most. Thread-safe.
+template <class Message, class Response = success>
+class keeper {
+ public:
+  /// For `node_module::add_services`. `make(worker_context&)` returns a worker. Throws like `group::add`.
+  template <class Make>
+  void start(const module_context& node, group& parent, const std::string& name,
+             const keeper_options& options, Make make) {
+    using worker = std::invoke_result_t<const Make&, worker_context&>;
+    const auto make_worker = [make = std::move(make), options,
+                              metrics = node.parts.node_metrics](worker_context& context) {
+      return detail::keeper_worker<worker, Message, Response>(
+          make, context, options,
+          metrics->counter("troupe_task_failures_total", "Runs of a periodic task that threw",
+                           {{"task", context.path}}));
+    };
+    const service_options alone{.blocking = true, .direct = true, .retries = {.attempts = 1}};
+    client_.set(parent.add_workers(name, make_worker, alone).client());
+  }
+
+  /// Does not block. `done` is called exactly once, on any thread, and before `start` with `unavailable`.
+  void send(Message message, std::function<void(result<Response>)> done = {},
+            time_limit max_time = std::chrono::minutes(1)) const {
+    const std::shared_ptr<detail::service_client> client = *client_.get();
+    if (!client) return done ? done(not_started()) : void();
+    client->send(detail::inner_request(*client, detail::to_any(std::move(message)), max_time),
+                 [done = std::move(done)](detail::any_result response) {
+                   if (done) done(detail::typed<Response>(std::move(response)));
+                 });
+  }
+
+  /// Blocks like `service::call`. In a simulation, no worker or task can wait in this way.
+  [[nodiscard]] result<Response> call(Message message, time_limit max_time) const {
+    const std::shared_ptr<detail::service_client> client = *client_.get();
+    if (!client) return not_started();
+    return detail::typed<Response>(
+        client->call(detail::inner_request(*client, detail::to_any(std::move(message)), max_time)));
+  }
+
+ private:
+  static error not_started() { return {errc::unavailable, "the module has not started"}; }
+
+  published<std::shared_ptr<detail::service_client>> client_;
+};
+
+}  // namespace troupe
