@@ -11,6 +11,7 @@
 #include "runtime/routing/call_spans.hpp"
 #include "runtime/service/dispatcher.hpp"
 #include "runtime/service/fault_seam.hpp"
+#include "runtime/service/keyed_work.hpp"
 
 namespace troupe::detail {
 
@@ -100,6 +101,11 @@ shared_attributes passed_on(const shared_attributes& attributes) {
   out->trace_state = attributes->trace_state;
   out->sources.first = attributes;  // It may forward a cancellation.
   return out;
+}
+
+const std::string* key_of(const any_value& request) {
+  const auto* const envelope = envelope_of<key_envelope>(request);
+  return envelope == nullptr ? nullptr : &envelope->key;
 }
 
 void hosted_client::send(outgoing_request request, std::function<void(any_result)> done) {

@@ -47,6 +47,9 @@ void deliver_response(std::function<void(any_result)> done, any_result response,
 /// The attributes without those that are for one call alone.
 [[nodiscard]] shared_attributes passed_on(const shared_attributes& attributes);
 
+/// The key of a request to a keyed service; null for other requests.
+[[nodiscard]] const std::string* key_of(const any_value& request);
+
 /// Sends each call of a service to one of its versions. Thread-safe.
 class version_router : public interface {
  public:

@@ -89,12 +89,17 @@ class cluster_handle {
   /// without. It moves with its state when nodes join, drain or leave.
   template <keyed_worker Worker, class Make = detail::construct<Worker>>
   auto add_keyed(const std::string& name, const keyed_options& settings = {}, Make make = {}) {
-    add_keyed_service(name, settings, codecs_for<Worker>(),
-                      [make = std::move(make)](const std::string& key) {
-                        return std::make_shared<detail::typed_keyed_worker<Worker>>(make, key);
-                      });
+    add_keyed_service(name, settings, codecs_for<Worker>(), factory_for<Worker>(std::move(make)));
     return service<typename detail::handler_of<Worker>::request,
                    typename detail::handler_of<Worker>::response>(name);
+  }
+
+  /// Like `group::add_version`, for a service of `add_keyed`, whose options it has. Each node that has the
+  /// service needs the version. A key changes its version between two requests: the new worker gets what the
+  /// old one has saved. That also happens backwards, so each version must restore what the other saves.
+  template <keyed_worker Worker, class Make = detail::construct<Worker>>
+  void add_keyed_version(const std::string& name, const std::string& version, Make make = {}) {
+    add_version_of_keys(name, version, codecs_for<Worker>(), factory_for<Worker>(std::move(make)));
   }
 
   /// Adds a service with one `blocking` worker in the whole cluster, on one of the nodes that add it. The
@@ -145,10 +150,19 @@ class cluster_handle {
     return detail::codecs_of<detail::service_of<Worker>>();
   }
 
+  template <class Worker, class Make>
+  static detail::keyed_factory factory_for(Make make) {
+    return [make = std::move(make)](const std::string& key) {
+      return std::make_shared<detail::typed_keyed_worker<Worker>>(make, key);
+    };
+  }
+
   [[nodiscard]] std::shared_ptr<detail::service_client> make_client(
       const std::string& name, detail::service_codecs codecs, const call_options& calls) const;
   void add_keyed_service(const std::string& name, const keyed_options& settings,
                          const detail::service_codecs& codecs, detail::keyed_factory make);
+  void add_version_of_keys(const std::string& name, const std::string& version,
+                           const detail::service_codecs& codecs, detail::keyed_factory make);
   void add_singleton_service(const std::string& name, service_options settings,
                              const detail::service_codecs& codecs, detail::singleton_factory make);
 

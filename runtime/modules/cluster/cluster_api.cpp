@@ -33,14 +33,23 @@ std::shared_ptr<cluster::lease_slot> make_slot(const std::string& name,
                                                [host = hub.host] { return host->now(); });
 }
 
+detail::service_definition as_runners(detail::service_definition definition,
+                                      const detail::service_codecs& codecs) {
+  definition.work_id = [](const detail::any_value&) { return std::uint64_t{0}; };
+  definition.unoffered_codecs = codecs;
+  return definition;
+}
+
+auto key_runners(const cluster::key_runner_setup& setup) {
+  return [setup](worker_context&) { return cluster::make_key_runner(setup); };
+}
+
 // The workers are added without codecs, so the service is not offered before its caller has completed it.
 cluster::local_service add_runners(group& root, const cluster::cluster_hub& hub,
                                    detail::service_definition definition,
                                    const detail::service_codecs& codecs, Offer::Kind kind) {
   const auto name = definition.name;
-  definition.work_id = [](const detail::any_value&) { return std::uint64_t{0}; };
-  definition.unoffered_codecs = codecs;
-  root.implementation()->add_service(std::move(definition));
+  root.implementation()->add_service(as_runners(std::move(definition), codecs));
   auto added = *hub.desired.get()->services.at(name);
   added.codecs = codecs;
   added.offer.set_kind(kind);
@@ -114,13 +123,27 @@ void cluster_handle::add_keyed_service(const std::string& name, const keyed_opti
                                        detail::keyed_factory make) {
   if (settings.max_keys == 0) throw std::invalid_argument("max_keys: at least 1");
   auto& hub = *running_hub(module_);
-  const cluster::key_runner_setup setup{std::move(make), codecs.request.type, settings.max_timers};
-  const auto make_runner = [setup](worker_context&) { return cluster::make_key_runner(setup); };
+  const auto make_runner = key_runners({std::move(make), codecs.request.type, settings.max_timers});
   auto added = add_runners(
       module_.services(), hub, {name, settings.service, make_runner}, codecs,
       settings.recovery == key_recovery::store ? Offer::KEYED_IN_STORE : Offer::KEYED_IN_MEMORY);
   added.limits = {settings.max_keys, settings.idle_time, settings.max_timers};
   hub.offer(std::move(added));
+}
+
+void cluster_handle::add_version_of_keys(const std::string& name, const std::string& version,
+                                         const detail::service_codecs& codecs,
+                                         detail::keyed_factory make) {
+  const auto desired = running_hub(module_)->desired.get();
+  const cluster::local_service* first = desired->find(name);
+  if (first == nullptr || !cluster::is_keyed(first->offer))
+    throw std::invalid_argument(concat({"there is no keyed service '", name, "'; add it first"}));
+  module_.services().implementation()->add_version(as_runners(
+      {.name = name,
+       .options = {.version = version},
+       .make_worker = key_runners({std::move(make), codecs.request.type, first->limits.max_timers}),
+       .inherits_options = true},
+      codecs));
 }
 
 void cluster_handle::add_singleton_service(const std::string& name, service_options settings,

@@ -130,6 +130,7 @@ class order_handler {
   }
 
   const std::shared_ptr<cluster_hub> hub_;
+  // No worker owns the bucket, because orders must be limited while the links do not run.
   std::mutex lock_;
   resilience::token_bucket rate_{{.tokens = 1, .burst = 10}, hub_->host->now()};
 };

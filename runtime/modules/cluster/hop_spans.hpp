@@ -29,6 +29,7 @@ class hop_spans final : public attempt_observer {
 
  private:
   const std::shared_ptr<detail::tracer> traces_;
+  // No worker owns the spans, because the links note attempts and another thread ends the call.
   std::mutex lock_;
   std::vector<tracing::span> spans_;  // The first is that of the call.
 };

@@ -20,6 +20,16 @@ struct running_session : detail::key_session {
   std::weak_ptr<const void> content;  // The program may keep the session for any time.
 };
 
+/// The deleter of a key's worker.
+struct worker_owner {
+  std::shared_ptr<any_keyed_worker> worker;
+  std::shared_ptr<const void> origin;  // see `key_runner_setup`
+
+  void operator()(any_keyed_worker* /*address*/) {
+    detail::run_off_links([ending = std::move(worker)] {});
+  }
+};
+
 /// Brings a response from any thread to a function on the runner, where the state can be saved.
 class posted_response final : public detail::late_response {
  public:
@@ -81,14 +91,14 @@ class key_runner final : public detail::isolating_worker {
   };
 
   [[nodiscard]] std::shared_ptr<any_keyed_worker> worker_for(const keyed_request& job) const {
-    if (!job.is_worker_taken.exchange(true) && job.state.worker)
-      return std::static_pointer_cast<any_keyed_worker>(std::exchange(job.state.worker, {}));
+    if (!job.is_worker_taken.exchange(true) && job.state.worker) {
+      auto live = std::static_pointer_cast<any_keyed_worker>(std::exchange(job.state.worker, {}));
+      if (std::get_deleter<worker_owner>(live)->origin == setup_.origin) return live;
+    }
     std::shared_ptr<any_keyed_worker> fresh = setup_.make(job.key);
     if (job.state.bytes) fresh->restore(*job.state.bytes);
     auto* const address = fresh.get();
-    return {address, [owner = std::move(fresh)](any_keyed_worker*) mutable {
-              detail::run_off_links([ending = std::move(owner)] {});
-            }};
+    return {address, worker_owner{std::move(fresh), setup_.origin}};
   }
 
   [[nodiscard]] std::shared_ptr<detail::key_session> session_for(const any_value& content) const {

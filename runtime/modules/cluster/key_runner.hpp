@@ -37,10 +37,12 @@ struct key_runner_setup {
   detail::keyed_factory make;
   const std::type_info* request_type = nullptr;
   std::uint32_t max_timers = 0;
+  // The runners of one version of the service share it, and mark the workers that they make with it.
+  std::shared_ptr<const void> origin = std::make_shared<char>();
 };
 
 /// The supervised worker behind a keyed service. Each request brings the worker of its key along, and the
-/// response takes it back.
+/// response takes it back. A worker of another version is replaced by one that is restored from its state.
 [[nodiscard]] std::unique_ptr<detail::any_worker> make_key_runner(key_runner_setup setup);
 
 }  // namespace troupe::cluster

@@ -34,6 +34,7 @@ class lease_slot : public std::enable_shared_from_this<lease_slot> {
   const std::string name_;
   const durable_store store_;
   const std::function<time_point()> now_;
+  // No worker owns the rest, because the links and the watchdog end a lease while its worker blocks.
   mutable std::mutex lock_;
   std::uint64_t given_up_ = 0;    // a fencing number
   std::uint64_t generation_ = 0;  // counts the calls of `give_up`

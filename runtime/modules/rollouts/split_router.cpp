@@ -39,13 +39,19 @@ std::string shortened(const std::string& text) {
 
 }  // namespace
 
+// A keyed service is divided by its keys, so that a state does not change its version with each caller.
+std::string_view split_router::routing_key_of(const detail::outgoing_request& request) const {
+  const std::string* const key = is_keyed_ ? detail::key_of(request.content) : nullptr;
+  return key != nullptr ? *key : detail::or_defaults(request.attributes).routing_key;
+}
+
 error split_router::send(detail::outgoing_request& request, std::function<void(any_result)>& done) {
   const bool is_nested = static_cast<bool>(request.id);
   host_->assign_ids(request.id, request.trace);
   const call_attributes& attributes = detail::or_defaults(request.attributes);
   const time_point now = host_->now();
   auto chosen = split_.choose(
-      {attributes.version, attributes.routing_key, request.id, request.deadline - now}, now);
+      {attributes.version, routing_key_of(request), request.id, request.deadline - now}, now);
   if (!chosen) return chosen.error();
   chosen->trace = request.trace;
   const slot_ptr slot = chosen->slot;

@@ -19,11 +19,12 @@ class split_router final : public detail::version_router,
   static constexpr std::uint32_t max_open_copies = 32;
 
   split_router(std::string name, std::shared_ptr<detail::service_host> host, service_shadow shadow,
-               std::uint64_t seed, logger log)
+               std::uint64_t seed, logger log, bool is_keyed)
       : host_(std::move(host)),
         shadow_(std::move(shadow)),
         log_(std::move(log)),
         limit_text_(concat({"services/", name, interceptors::rate_limit_words})),
+        is_keyed_(is_keyed),
         split_(std::move(name), seed) {}
 
   [[nodiscard]] error send(detail::outgoing_request& request,
@@ -37,6 +38,7 @@ class split_router final : public detail::version_router,
   [[nodiscard]] traffic_split& split() noexcept { return split_; }
 
  private:
+  [[nodiscard]] std::string_view routing_key_of(const detail::outgoing_request& request) const;
   void finish(const traffic_split::ticket& chosen, const detail::any_result& response,
               const std::stop_token& cancel);
   void send_copy(const traffic_split::ticket& chosen, detail::outgoing_request copy,
@@ -48,6 +50,7 @@ class split_router final : public detail::version_router,
   const service_shadow shadow_;
   const logger log_;
   const std::string limit_text_;  // begins each rejection by the service's own rate limit
+  const bool is_keyed_;
   traffic_split split_;
   std::atomic<std::uint64_t> open_requests_ = 0;  // at the versions on this node
   std::atomic<std::uint32_t> open_copies_ = 0;

@@ -82,7 +82,7 @@ void versioned_service::begin_use() {
   const auto& host = deps_.root->environment().host;
   router_ = std::make_shared<split_router>(
       deps_.name, host, deps_.definition.options.shadow.value_or(service_shadow{}), deps_.seed,
-      host->parts().log);
+      host->parts().log, is_keyed());
   entry& first = versions_[first_] = {.definition = deps_.definition};
   first.main.is_wanted = true;
   if (deps_.client) first.main.actors.client = deps_.client->twin();
@@ -92,12 +92,16 @@ void versioned_service::begin_use() {
 }
 
 error versioned_service::check_types(const service_definition& workers) const {
-  const auto& [request, response] = deps_.definition.codecs;
-  if (request.type == nullptr)
-    return {errc::bad_input, "a keyed service or a singleton can have no versions"};
-  if (*request.type == *workers.codecs.request.type &&
-      *response.type == *workers.codecs.response.type)
-    return {};
+  // Only `add_keyed_version` gives workers these codecs, and only to a keyed service.
+  const auto codecs =
+      is_keyed() ? &service_definition::unoffered_codecs : &service_definition::codecs;
+  const auto& [request, response] = deps_.definition.*codecs;
+  const detail::service_codecs& added = workers.*codecs;
+  if (request.type == nullptr || added.request.type == nullptr) {
+    return {errc::bad_input,
+            "a keyed service gets versions by add_keyed_version, and a singleton can have none"};
+  }
+  if (*request.type == *added.request.type && *response.type == *added.response.type) return {};
   return {errc::bad_input, concat({"a version of '", deps_.name,
                                    "' must have its types for the request and the response"})};
 }
@@ -301,7 +305,9 @@ void versioned_service::apply(const plan& current, const surroundings& node) {
   }
   version_routes routes = routes_for(current);
   const std::string serving = routes.primary->version;
-  router_->split().update(std::move(routes), current.latest, node.rank_of_nodes, node.now);
+  // All calls of a key come to its node, so no other could count it.
+  router_->split().update(std::move(routes), current.latest,
+                          is_keyed() ? std::pair(0U, 1U) : node.rank_of_nodes, node.now);
   for (auto each = versions_.begin(); each != versions_.end();) {
     auto& [version, target] = *each;
     for (const bool is_shadow : {false, true}) lower(version, target, is_shadow, node.now);

@@ -105,6 +105,10 @@ class versioned_service {
     time_point called_until = {};
   };
 
+  /// It is also true for a singleton, which never has a second version.
+  [[nodiscard]] bool is_keyed() const noexcept {
+    return deps_.definition.unoffered_codecs.request.type != nullptr;
+  }
   [[nodiscard]] detail::service_definition completed(detail::service_definition definition) const;
   [[nodiscard]] std::string member_of(const std::string& version, bool is_shadow) const;
   [[nodiscard]] slot_ptr make_slot(
