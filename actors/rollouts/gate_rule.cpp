@@ -9,6 +9,38 @@
 #include "actors/rollouts/buckets.hpp"
 
 namespace troupe::rollouts {
+namespace {
+
+error check_order(const gate_rule& rule, const gate_order& order) {
+  const auto is_tenant = [](const std::string& name) {
+    return !name.empty() && name.size() <= max_caller_bytes && clean_text(name) == name;
+  };
+  if (!std::ranges::all_of(order.tenants, is_tenant))
+    return {errc::bad_input, "the name of a tenant is 1 to 256 bytes of text"};
+  if (rule.allowed.size() + rule.denied.size() + order.tenants.size() > gate_rule::max_tenants)
+    return {errc::bad_input, "the lists of a gate have 10,000 tenants at most"};
+  if (!(order.percent >= 0 && order.percent <= 100))
+    return {errc::bad_input, "a share is 0 to 100 %"};
+  return {};
+}
+
+result<std::optional<rollout>> opening_of(const gate_order& order, std::uint64_t salt,
+                                          order_moment moment) {
+  if (order.steps.empty()) {
+    if (options_of(order) == options_of({})) return std::optional<rollout>();
+    return error{errc::bad_input, "criteria, slow, objectives and alerts need steps"};
+  }
+  if (order.kind != gate_order::action::share || order.steps.front().percent == 100)
+    return error{errc::bad_input, "only a share has steps, and the first is below 100 %"};
+  plan trial{closed_side};
+  if (const result<change> started = start(trial, {open_side}, options_of(order), moment); !started)
+    return started.error();
+  trial.latest.salt = salt;  // So the canary divides the keys as the gate does.
+  trial.latest.phase = rollout_phase::running;
+  return std::optional(std::move(trial.latest));
+}
+
+}  // namespace
 
 gate_rule::decision gate_rule::decide(std::uint64_t salt, std::string_view tenant,
                                       std::string_view key) const noexcept {
@@ -23,17 +55,11 @@ bool gate_rule::is_same_for_all() const noexcept {
   return is_off || (percent == 0 && allowed.empty()) || (percent == 100 && denied.empty());
 }
 
-error gate_rule::apply(const gate_order& order) {
+error gate_rule::apply(const gate_order& order, std::uint64_t salt, order_moment moment) {
   using action = gate_order::action;
-  const auto is_tenant = [](const std::string& name) {
-    return !name.empty() && name.size() <= max_caller_bytes && clean_text(name) == name;
-  };
-  if (!std::ranges::all_of(order.tenants, is_tenant))
-    return {errc::bad_input, "the name of a tenant is 1 to 256 bytes of text"};
-  if (allowed.size() + denied.size() + order.tenants.size() > max_tenants)
-    return {errc::bad_input, "the lists of a gate have 10,000 tenants at most"};
-  if (!(order.percent >= 0 && order.percent <= 100))
-    return {errc::bad_input, "a share is 0 to 100 %"};
+  if (auto problem = check_order(*this, order)) return problem;
+  result<std::optional<rollout>> next_opening = opening_of(order, salt, moment);
+  if (!next_opening) return next_opening.error();
   for (const std::string& tenant : order.tenants) {
     (order.kind == action::off ? allowed : denied).erase(tenant);
     (order.kind == action::off ? denied : allowed).insert(tenant);
@@ -41,17 +67,33 @@ error gate_rule::apply(const gate_order& order) {
   if (order.kind != action::share && !order.tenants.empty()) return {};
   is_off = order.kind == action::off;
   if (!is_off) percent = order.kind == action::share ? order.percent : 100;
+  opening = *std::move(next_opening);
+  if (opening) percent = opening->total_percent();
   return {};
 }
 
 std::string gate_rule::summary() const {
   if (is_off) return "off";
   std::string text = percent == 100 ? "on" : concat({short_number(percent, 4), " %"});
+  if (is_opening()) {
+    text += concat({", step ", std::to_string(opening->step + 1), " of ",
+                    std::to_string(opening->options.steps.size())});
+  }
   if (!allowed.empty()) text += concat({", ", std::to_string(allowed.size()), " allowed"});
   if (!denied.empty()) text += concat({", ", std::to_string(denied.size()), " denied"});
   return text;
 }
 
 std::uint64_t salt_of_gate(std::string_view name) noexcept { return unit_of(name, 0); }
+
+std::string tally_name_of_gate(std::string_view name) { return concat({"gate:", name}); }
+
+rollout_options options_of(const gate_order& order) {
+  return {.steps = order.steps,
+          .criteria = order.criteria,
+          .slow = order.slow,
+          .objectives = order.objectives,
+          .alerts = order.alerts};
+}
 
 }  // namespace troupe::rollouts

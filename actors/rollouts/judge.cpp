@@ -73,6 +73,15 @@ void only_report_latency(rollout_options& options) {
   }
 }
 
+error check_watchers(const node_reports& nodes, const rollout_options& options) {
+  const auto older =
+      std::ranges::find(nodes, false, [](const auto& node) { return node.second.can_object; });
+  if (older == nodes.end() || !is_bound(options)) return {};
+  return {errc::bad_input,
+          concat({older->second.name,
+                  " cannot watch objectives and alerts for a rollout; upgrade it first"})};
+}
+
 change fail(plan& target, std::string reason, store_time now) {
   return target.latest.options.holds
              ? enter(target.latest, rollout_phase::held, std::move(reason))
@@ -202,12 +211,7 @@ error fit_to_nodes(const node_reports& nodes, const std::string& service, rollou
                                      " does not say on all nodes that it is safe to "
                                      "shadow; see service_options::shadow"})};
   }
-  const auto older =
-      std::ranges::find(nodes, false, [](const auto& node) { return node.second.can_object; });
-  if (older != nodes.end() && is_bound(started.options))
-    return {errc::bad_input,
-            concat({older->second.name,
-                    " cannot watch objectives and alerts for a rollout; upgrade it first"})};
+  if (auto problem = check_watchers(nodes, started.options)) return problem;
   const readiness ready = readiness_of(nodes, service, started);
   if (!ready.failure.empty() && !(started.is_rollback && ready.is_anywhere))
     return {errc::bad_input, ready.failure};
@@ -239,6 +243,38 @@ change advance(plan& target, const readiness& nodes, const step_tally& tally, st
   change outcome = advance_trial(target, current, tally, now);
   note_course(running, current, now, !outcome.action.empty());
   if (!outcome.action.empty()) running.course.back().percent = percent;
+  return outcome;
+}
+
+assessment assess_opening(const rollout& opening, const step_tally& tally) {
+  assessment out = assess(opening, closed_side, tally);
+  const rollout_criteria& criteria = opening.criteria();
+  const bool has_outcomes = tally.arms.back().requests > 0;
+  if (criteria.errors.only_reports && criteria.latency.only_reports) {
+    out.verdict = rollout_verdict::pass;
+    out.reason = "no criterion needs outcomes";
+  } else if (!has_outcomes) {
+    out.reason = "the program has reported no outcome of the open side yet";
+  }
+  return out;
+}
+
+change advance_gate(gate_rule& rule, const std::string& objection, const step_tally& tally,
+                    store_time now) {
+  plan trial{.primary = closed_side, .latest = rule.opening.value()};
+  change outcome = objection.empty()
+                       ? advance_trial(trial, assess_opening(trial.latest, tally), tally, now)
+                       : fail(trial, objection, now);
+  if (outcome.action.empty()) return outcome;
+  rollout& opening = rule.opening.emplace(std::move(trial.latest));
+  const bool has_failed = opening.phase == rollout_phase::rolled_back;
+  rule.percent = has_failed ? 0 : opening.total_percent();
+  if (has_failed) rule.reason = "it was closed again after a trial";  // Callers see it.
+  if (opening.phase == rollout_phase::promoted) {
+    rule.percent = 100;
+    opening.reason = "it has passed all steps";
+  }
+  outcome.detail = concat({rule.summary(), opening.reason.empty() ? "" : ": ", opening.reason});
   return outcome;
 }
 

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "actors/rollouts/gate_rule.hpp"
 #include "actors/rollouts/verdict.hpp"
 
 // Moves rollouts on by what the nodes report.
@@ -81,6 +82,12 @@ struct readiness {
 /// `ready_time` is how long its versions may load, or be missing.
 [[nodiscard]] change advance(plan& target, const readiness& nodes, const step_tally& tally,
                              store_time now, duration ready_time);
+
+/// Like `assess`, for the opening of a gate. A step whose criteria only report passes without outcomes.
+[[nodiscard]] assessment assess_opening(const rollout& opening, const step_tally& tally);
+/// Like `advance`, for a gate that `is_opening`. With an objection, or after a failure, its share becomes 0.
+[[nodiscard]] change advance_gate(gate_rule& rule, const std::string& objection,
+                                  const step_tally& tally, store_time now);
 
 /// See `rollouts_handle::promote`. `version` may be empty unless an experiment has several and no winner.
 [[nodiscard]] result<change> promote(plan& target, std::string version, const step_tally& tally,

@@ -28,8 +28,10 @@ void count_loss(loss_counts& counts, bool is_first_call, bool is_first_loss) {
 
 }  // namespace
 
-step_recorder::step_recorder(const rollout& running, std::uint64_t seed, duration slow)
+step_recorder::step_recorder(const rollout& running, std::uint64_t seed, duration slow,
+                             const char* active_name)
     : salt_(running.salt),
+      active_name_(active_name),
       versions_(running.versions),
       percents_(running.percents()),
       options_(running.options),
@@ -144,7 +146,7 @@ void step_recorder::count_streak(const open_call& ended) {
       criteria_.errors.only_reports || !tally_.alarm.empty())
     return;
   tally_.alarm = concat({versions_[ended.arm - 1],
-                         " has failed 30 calls in a row on one node, and the active version none"});
+                         " has failed 30 calls in a row on one node, and ", active_name_, " none"});
 }
 
 void step_recorder::count_own_error(std::uint32_t arm) {
@@ -160,7 +162,7 @@ void step_recorder::count_own_error(std::uint32_t arm) {
   tally_.alarm =
       concat({versions_[arm - 1], " had errors for ", std::to_string(own_errors_[arm]),
               " calls or keys on one node, in ", std::to_string(tally_.arms[arm].requests),
-              " calls; the active version for ", std::to_string(own_errors_[0]), " in ",
+              " calls; ", active_name_, " for ", std::to_string(own_errors_[0]), " in ",
               std::to_string(tally_.arms[0].requests)});
 }
 

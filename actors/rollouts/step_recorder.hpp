@@ -40,8 +40,9 @@ class step_recorder {
     std::optional<double> confidence = {};
   };
 
-  /// `slow` is the limit that the step before has measured, or 0.
-  step_recorder(const rollout& running, std::uint64_t seed, duration slow = {});
+  /// `slow` is the limit that the step before has measured, or 0. `active_name` is for the alarm.
+  step_recorder(const rollout& running, std::uint64_t seed, duration slow = {},
+                const char* active_name = "the active version");
 
   /// This node is one of `nodes` that get calls. Each key is evidence on only one of them.
   void set_rank(std::uint32_t rank, std::uint32_t nodes) noexcept;
@@ -80,6 +81,7 @@ class step_recorder {
   void measure_slow(duration elapsed);
 
   std::uint64_t salt_;
+  const char* active_name_;
   std::vector<std::string> versions_;
   std::vector<double> percents_;
   std::vector<std::uint32_t> bucket_ends_;  // of each new version

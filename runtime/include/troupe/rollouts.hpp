@@ -84,6 +84,13 @@ template <class Request>
   return out;
 }
 
+/// How a piece of work has ended for which the program had asked a gate.
+struct gate_outcome {
+  bool was_open = false;  // what `is_open` had said
+  bool has_failed = false;
+  duration elapsed{0};
+};
+
 /// A switch that operators turn while the program runs. Thread-safe, never blocks, and may outlive the node.
 class feature_gate : public interface, public std::enable_shared_from_this<feature_gate> {
  public:
@@ -92,6 +99,10 @@ class feature_gate : public interface, public std::enable_shared_from_this<featu
                                      std::string_view key = {}) const = 0;
   /// Returns `unavailable` with the reason if it is closed for the caller and the routing key.
   [[nodiscard]] virtual error check(const call_attributes& attributes) const = 0;
+  /// Gives evidence to the criteria `errors` and `latency` of a gate that opens in steps. Report both sides
+  /// alike, with the tenant and the key that `is_open` got. At other times it does nothing.
+  virtual void report(std::string_view /*tenant*/, std::string_view /*key*/,
+                      const gate_outcome& /*outcome*/) const {}
 
   /// Returns the route, which now answers 503 with the reason while the gate is closed.
   [[nodiscard]] http_route guard(http_route route) const {
@@ -116,6 +127,14 @@ struct gate_order {
   action kind = action::on;
   double percent = 0;
   std::vector<std::string> tenants = {};
+  // With steps, `share` goes through these in place of `percent`, as a canary does, and back to 0 % if a
+  // criterion fails. The rest is as in `rollout_options`, and needs steps. See docs/gates.md.
+  std::vector<rollout_step> steps = {};
+  // A criterion that does more than report needs `feature_gate::report`.
+  rollout_criteria criteria = {.errors = {0.005, true}, .latency = {0.025, true}};
+  duration slow{0};
+  std::vector<std::string> objectives = {};
+  std::vector<std::string> alerts = {};
 };
 
 struct rollout_status {

@@ -10,9 +10,29 @@
 namespace troupe::rollouts {
 namespace {
 
-json gates_json(const gate_table& gates) {
+json opening_json(const rollout& opening, const step_tally& own, const known_state& state,
+                  const std::string& name) {
+  step_tally tally = opening.empty_tally();
+  tally.add(own);
+  const assessment current = assess_opening(opening, state.with_others(name, std::move(tally)));
+  const bool has_failed = opening.phase == rollout_phase::rolled_back;
+  const rollout_verdict at_end = has_failed ? rollout_verdict::fail : rollout_verdict::pass;
+  json out{{"phase", to_string(opening.phase)},
+           {"step", opening.step + 1},
+           {"steps", json::array()},
+           {"since_ms", opening.since.count()},
+           {"verdict", to_string(opening.splits() ? current.verdict : at_end)},
+           {"reason", opening.splits() ? current.reason : opening.reason},
+           {"objectives", opening.options.objectives},
+           {"alerts", opening.options.alerts}};
+  for (const rollout_step& step : opening.options.steps) out["steps"].push_back(step.percent);
+  return out;
+}
+
+json gates_json(const rollouts_module& module) {
   json out{{"gates", json::array()}};
-  const auto rules = gates.rules();
+  const auto rules = module.gates().rules();
+  auto openings = module.gates().openings();
   for (const auto& [name, rule] : *rules) {
     out["gates"].push_back({{"name", name},
                             {"state", rule.summary()},
@@ -21,21 +41,26 @@ json gates_json(const gate_table& gates) {
                             {"allowed", rule.allowed},
                             {"denied", rule.denied},
                             {"reason", rule.reason}});
+    if (!rule.opening) continue;
+    const gate_table::seen_opening& seen = openings[name];
+    json& shown = out["gates"].back()["opening"] =
+        opening_json(*rule.opening, seen.tally, *module.follower().state(), name);
+    if (!seen.objection.empty()) shown.update({{"verdict", "fail"}, {"reason", seen.objection}});
   }
   return out;
 }
 
 result<json> change_gate(rollouts_module& module, gate_order::action kind,
                          const http_request& request) {
-  gate_order order{kind};
+  result<gate_order> order =
+      kind == gate_order::action::share ? share_order_in(request) : gate_order{kind};
+  if (!order) return order.error();
   for (const auto& [name, value] : request.parameters) {
-    if (name == "tenant") order.tenants.push_back(value);
+    if (name == "tenant") order->tenants.push_back(value);
   }
-  if (kind == gate_order::action::share)
-    order.percent = parse_percent(parameter_of(request, "share")).value_or(-1);
-  if (auto problem = module.change_gate(parameter_of(request, "name"), order, note_of(request)))
+  if (auto problem = module.change_gate(parameter_of(request, "name"), *order, note_of(request)))
     return problem;
-  return gates_json(module.gates());
+  return gates_json(module);
 }
 
 // The rest is OpenFeature's Remote Evaluation Protocol: https://github.com/open-feature/protocol
@@ -126,14 +151,13 @@ http_route flag_route(const gate_table& gates, const char* path, const char* des
 
 std::vector<http_route> gate_routes(rollouts_module& module) {
   using action = gate_order::action;
-  std::vector<http_route> routes{{.path = "/v1/gates",
-                                  .name = "gates",
-                                  .description = "Returns the feature gates.",
-                                  .access = http_access::local,
-                                  .executor = http_executor::status,
-                                  .handler = json_handler([&module](const http_request&) {
-                                    return gates_json(module.gates());
-                                  })}};
+  std::vector<http_route> routes{
+      {.path = "/v1/gates",
+       .name = "gates",
+       .description = "Returns the feature gates.",
+       .access = http_access::local,
+       .executor = http_executor::status,
+       .handler = json_handler([&module](const http_request&) { return gates_json(module); })}};
   const auto add = [&](const char* name, action kind, const char* description,
                        std::vector<http_parameter> parameters) {
     parameters.insert(parameters.begin(),
@@ -145,9 +169,11 @@ std::vector<http_route> gate_routes(rollouts_module& module) {
   const http_parameter tenant{.name = "tenant", .description = "It may be repeated."};
   add("on", action::on, "Opens a gate, or allows tenants.", {tenant});
   add("off", action::off, "Closes a gate for all, or denies tenants.", {tenant});
+  std::vector<http_parameter> to_share = opening_parameters();
+  to_share.insert(to_share.begin(),
+                  {{.name = "share", .description = "In percent.", .type = "number"}, tenant});
   add("share", action::share, "Opens a gate for a share of the tenants or keys.",
-      {{.name = "share", .description = "In percent.", .type = "number", .required = true},
-       tenant});
+      std::move(to_share));
   add("remove", action::remove, "Forgets what was ordered for a gate.", {});
   routes.push_back(flag_route(module.gates(), "/ofrep/v1/evaluate/flags/{key}",
                               "Evaluates one gate for an OpenFeature provider.", evaluate_flag));

@@ -63,7 +63,7 @@ std::string troubled_binding(const module_context& node, const rollout_options& 
 }
 
 std::string crash_by(const std::string& service, const rollout& running,
-                     const std::optional<detail::process_crash>& crash, store_time node_start) {
+                     const std::optional<process_crash>& crash, store_time node_start) {
   const bool is_its_crash = crash && crash->site.service == service &&
                             running.started < node_start &&
                             std::ranges::count(running.versions, crash->site.version) > 0;

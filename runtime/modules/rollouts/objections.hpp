@@ -6,7 +6,6 @@
 #include <string>
 
 #include "actors/rollouts/plan.hpp"
-#include "runtime/node/fatal_signal.hpp"
 
 // What speaks against a rollout on this node, apart from the outcomes of its calls.
 
@@ -21,7 +20,7 @@ namespace troupe::rollouts {
                                            const rollout_options& options);
 /// A rollout that began after this start of the node is a new attempt.
 [[nodiscard]] std::string crash_by(const std::string& service, const rollout& running,
-                                   const std::optional<detail::process_crash>& crash,
+                                   const std::optional<process_crash>& crash,
                                    store_time node_start);
 
 }  // namespace troupe::rollouts

@@ -2,12 +2,13 @@
 
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
+#include <troupe/support/setting_text.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
 #include <array>
 
-#include "runtime/config/units.hpp"
+#include "actors/rollouts/gate_rule.hpp"
 
 namespace troupe::rollouts {
 namespace {
@@ -161,6 +162,20 @@ std::optional<std::string_view> value_of(const http_request& request, std::strin
   return value == "false" ? std::nullopt : value;
 }
 
+error read_row(const parameter_row& row, const http_request& request, draft& out) {
+  const auto text =
+      row.example == nullptr ? value_of(request, row.name) : request.parameter(row.name);
+  if (!text || row.read(*text, out)) return {};
+  return {errc::bad_input,
+          concat({row.name, ": '", clean_text(text->substr(0, 100)), "' is not written like ",
+                  row.example != nullptr ? row.example : "true"})};
+}
+
+bool is_for_gates(std::string_view name) {
+  constexpr std::array names{"criteria", "step_time", "steps", "slow", "objectives", "alerts"};
+  return std::ranges::count(names, name) > 0;
+}
+
 }  // namespace
 
 std::vector<std::string> split_at(std::string_view text, char separator) {
@@ -200,14 +215,41 @@ result<rollout_options> options_in(const http_request& request) {
     return error{errc::bad_input, "choose one of steps, share, shadow, ab and skip_analysis"};
   draft out;
   for (const parameter_row& row : rows) {
-    const auto text =
-        row.example == nullptr ? value_of(request, row.name) : request.parameter(row.name);
-    if (!text || row.read(*text, out)) continue;
-    return error{errc::bad_input,
-                 concat({row.name, ": '", clean_text(text->substr(0, 100)),
-                         "' is not written like ", row.example != nullptr ? row.example : "true"})};
+    if (auto problem = read_row(row, request, out)) return problem;
   }
   return out.options;
+}
+
+std::vector<http_parameter> opening_parameters() {
+  std::vector<http_parameter> out = start_parameters();
+  std::erase_if(out, [](const http_parameter& known) { return !is_for_gates(known.name); });
+  for (http_parameter& known : out) {
+    if (known.name == "steps")
+      known.description = "Opens it in these percentages, in place of a share.";
+    if (known.name == "criteria")
+      known.description = "Margins for the errors and the latency that the program reports.";
+  }
+  return out;
+}
+
+result<gate_order> share_order_in(const http_request& request) {
+  const std::optional<std::string_view> share = request.parameter("share");
+  if (share.has_value() == request.parameter("steps").has_value())
+    return error{errc::bad_input, "give either a share or steps"};
+  if (share && request.parameter("step_time"))
+    return error{errc::bad_input, "step_time needs steps"};
+  draft out{options_of({})};
+  for (const parameter_row& row : rows) {
+    if (!is_for_gates(row.name)) continue;
+    if (auto problem = read_row(row, request, out)) return problem;
+  }
+  return gate_order{.kind = gate_order::action::share,
+                    .percent = parse_percent(share.value_or("0")).value_or(-1),
+                    .steps = out.options.steps,
+                    .criteria = out.options.criteria,
+                    .slow = out.options.slow,
+                    .objectives = out.options.objectives,
+                    .alerts = out.options.alerts};
 }
 
 }  // namespace troupe::rollouts

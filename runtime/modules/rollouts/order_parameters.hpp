@@ -2,7 +2,7 @@
 
 #include <troupe/http.hpp>
 #include <troupe/result.hpp>
-#include <troupe/rollout_options.hpp>
+#include <troupe/rollouts.hpp>
 
 #include <string>
 #include <vector>
@@ -15,6 +15,11 @@ namespace troupe::rollouts {
 
 /// Reads the values; their ranges are for `start` to check. The error names the parameter.
 [[nodiscard]] result<rollout_options> options_in(const http_request& request);
+
+/// Those of them that a gate takes to open in steps.
+[[nodiscard]] std::vector<http_parameter> opening_parameters();
+/// The order `share`, without its tenants.
+[[nodiscard]] result<gate_order> share_order_in(const http_request& request);
 
 [[nodiscard]] std::vector<std::string> split_at(std::string_view text, char separator);
 /// Takes "25" and "25%".

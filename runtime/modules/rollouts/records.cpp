@@ -66,7 +66,8 @@ void members(is<step_tally> auto& r, auto visit) {
         "alarm", r.alarm, "failed_trace", r.failed_trace);
 }
 void members(is<gate_rule> auto& r, auto visit) {
-  visit("is_off", r.is_off, "percent", r.percent, "allowed", r.allowed, "denied", r.denied, "reason", r.reason);
+  visit("is_off", r.is_off, "percent", r.percent, "allowed", r.allowed, "denied", r.denied, "reason", r.reason,
+        "opening", r.opening);
 }
 void members(is<passed_reward> auto& r, auto visit) { visit("service", r.service, "call", r.call, "value", r.value); }
 void members(is<reward_batch> auto& r, auto visit) { visit("rewards", r.rewards); }
@@ -150,12 +151,15 @@ void from_tree(const json_tree& tree, T& value) {
 
 // What the rest of the module takes for granted.
 bool is_consistent(const auto& /*record*/) { return true; }
-bool is_consistent(const plan& record) {
-  const rollout& latest = record.latest;
+bool is_consistent(const rollout& latest) {
   if (latest.phase == rollout_phase::none) return true;
   const bool is_canary = latest.options.kind == rollout_kind::canary;
   return (!is_canary || latest.step < latest.options.steps.size()) && !latest.versions.empty() &&
          latest.versions.size() <= 7 && latest.percents().size() == latest.versions.size();
+}
+bool is_consistent(const plan& record) { return is_consistent(record.latest); }
+bool is_consistent(const gate_rule& record) {
+  return !record.opening || is_consistent(*record.opening);
 }
 
 }  // namespace

@@ -33,15 +33,22 @@ class example_holder final : public personal_data_holder {
     return records;
   }
 
-  // The tick waits for a report that is under way, and replaces it.
+  // The keeper may have written its examples after the table was erased, so they are replaced.
   [[nodiscard]] error erase_data(const data_subject& subject) override {
-    for (const auto& [service, tally] : owner_.versions().own_tallies()) {
-      if (const auto router = owner_.versions().router_of(service))
+    version_table& versions = owner_.versions();
+    bool has_had_examples = false;
+    for (const auto& [service, tally] : versions.own_tallies()) {
+      has_had_examples |= tally.shadow.different + tally.shadow.failed > 0;
+      if (const auto router = versions.router_of(service))
         router->split().remove_examples(std::bind_front(is_about, &subject));
     }
-    owner_.follower().tick();
+    const auto replace = [&](sql_connection& connection) {
+      for (const auto& [service, tally] : versions.own_tallies())
+        write_tally(connection, service, versions.node().id, tally);
+    };
+    error problem = has_had_examples ? owner_.store().transaction(replace) : error{};
     owner_.follower().catch_up();
-    return {};
+    return problem;
   }
 
  private:

@@ -1,14 +1,12 @@
 #include "runtime/modules/rollouts/rollout_tables.hpp"
 
+#include <troupe/audit.hpp>
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/hex.hpp>
 #include <troupe/support/mix.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
-
-#include "runtime/modules/store/audit_log.hpp"
-#include "runtime/modules/store/shared_state.hpp"
 
 namespace troupe::rollouts {
 namespace {
@@ -56,10 +54,8 @@ std::vector<migration> migrations() {
 }
 
 error read_tables(const durable_store& source, const std::function<void(sql_connection&)>& work) {
-  store::shared_state& state = *source.implementation();
-  if (auto problem = state.prepare_module_tables()) return problem;
   error damage;  // It is no failure of the database.
-  error problem = state.pool.run([&](sql_connection& connection) {
+  error problem = source.read([&](sql_connection& connection) {
     try {
       work(connection);
     } catch (const store::sql_error&) {
@@ -99,8 +95,13 @@ void write_plan(sql_connection& connection, const std::string& service, const pl
   raise_revision(connection);
 }
 
-std::map<std::string, gate_rule> read_gates(sql_connection& connection) {
+gate_map read_gates(sql_connection& connection) {
   return decode_rows<gate_rule>(connection.execute("SELECT name, record FROM rollout_gates"));
+}
+
+std::optional<gate_rule> read_gate(sql_connection& connection, const std::string& name) {
+  const auto rows = connection.execute("SELECT record FROM rollout_gates WHERE name = $1", {name});
+  return rows.empty() ? std::nullopt : std::optional(decode<gate_rule>(rows[0].at(0)));
 }
 
 void write_gate(sql_connection& connection, const std::string& name,
@@ -109,6 +110,9 @@ void write_gate(sql_connection& connection, const std::string& name,
   if (rule)
     connection.execute("INSERT INTO rollout_gates (name, record) VALUES ($1, $2)",
                        {name, encode(*rule)});
+  const std::uint64_t running = rule && rule->is_opening() ? rule->opening->id : 0;
+  connection.execute("DELETE FROM rollout_tallies WHERE service = $1 AND rollout <> $2",
+                     {tally_name_of_gate(name), static_cast<std::int64_t>(running)});
   raise_revision(connection);
 }
 
@@ -189,12 +193,10 @@ void record_change(sql_connection& connection, std::string_view kind, const std:
   const std::size_t public_bytes =
       subject.size() + 2 +
       (kind == "gate" ? 0 : std::min<std::size_t>(happened.detail.size(), 1000));
-  store::append_record(connection,
-                       {.id = hex_number(mix(random, 1), 16) + hex_number(mix(random, 2), 16),
-                        .time_ms = read_head(connection).now.count(),
-                        .entry = {user, concat({kind, " ", happened.action}), clean_text(detail)},
-                        .public_bytes = clean_text(detail.substr(0, public_bytes)).size(),
-                        .seals_user = false});
+  store::append_audit(connection, {user, concat({kind, " ", happened.action}), clean_text(detail)},
+                      {.id = hex_number(mix(random, 1), 16) + hex_number(mix(random, 2), 16),
+                       .public_bytes = clean_text(detail.substr(0, public_bytes)).size(),
+                       .seals_user = false});
 }
 
 std::vector<history_entry> read_history(sql_connection& connection, const std::string& subject,

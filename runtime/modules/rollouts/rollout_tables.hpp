@@ -20,7 +20,7 @@ using store::sql_connection;
 [[nodiscard]] std::vector<std::string> table_names();
 [[nodiscard]] std::vector<migration> migrations();
 
-/// Calls `work` with a connection, outside of a transaction, so it takes no lock.
+/// Calls `work` with a connection, like `durable_store::read`. Returns `bad_config` for a damaged record.
 [[nodiscard]] error read_tables(const durable_store& source,
                                 const std::function<void(sql_connection&)>& work);
 
@@ -38,8 +38,10 @@ void raise_revision(sql_connection& connection);
 /// It also drops the tallies of an earlier rollout.
 void write_plan(sql_connection& connection, const std::string& service, const plan& changed);
 
-[[nodiscard]] std::map<std::string, gate_rule> read_gates(sql_connection& connection);
-/// `nullopt` removes it.
+[[nodiscard]] gate_map read_gates(sql_connection& connection);
+[[nodiscard]] std::optional<gate_rule> read_gate(sql_connection& connection,
+                                                 const std::string& name);
+/// `nullopt` removes it. It also drops the tallies of an opening that has ended.
 void write_gate(sql_connection& connection, const std::string& name,
                 const std::optional<gate_rule>& rule);
 

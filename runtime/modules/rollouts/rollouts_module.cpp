@@ -6,6 +6,8 @@
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 
+#include <prometheus/counter.h>
+
 #include <algorithm>
 #include <set>
 
@@ -38,7 +40,7 @@ error check_start(const node_reports& nodes, const std::string& service, plan& t
 
 result<change> apply_to_gate(sql_connection& connection, const gate_table& gates,
                              const std::string& name, const gate_order& order,
-                             const std::string& reason) {
+                             const std::string& reason, std::uint64_t random) {
   auto stored = read_gates(connection);
   if (order.kind == gate_order::action::remove) {
     if (!stored.contains(name))
@@ -54,7 +56,8 @@ result<change> apply_to_gate(sql_connection& connection, const gate_table& gates
   }
   gate_rule& rule = stored.try_emplace(name, gates.default_of(name)).first->second;
   if (stored.size() > max_gates) return error{errc::too_large, "there are 1,000 gates at most"};
-  if (auto invalid = rule.apply(order)) return invalid;
+  if (auto invalid = rule.apply(order, salt_of_gate(name), {read_head(connection).now, random}))
+    return invalid;
   if (order.tenants.empty() || !rule.is_off) rule.reason = clean_text(reason);
   write_gate(connection, name, rule);
   return change{"change", rule.summary()};
@@ -66,16 +69,25 @@ prometheus::Counter& seen_rollbacks(metric_registry& metrics) {
 }
 
 // If the event is rejected, the alert still fires from the counter.
-void raise_rollback(const module_context& node, const std::string& service, const rollout& ended) {
+void raise_failure(const module_context& node, const std::map<std::string, std::string>& labels,
+                   const rollout& ended) {
   if (auto* const alerts = node.find_if_present<alerts_handle>()) {
     static_cast<void>(alerts->raise(
         {.name = "rollback",
-         .labels = {{"service", service}, {"version", join(ended.versions, ", ")}},
+         .labels = labels,
          .detail = concat(
              {ended.reason, ended.failed_trace.empty() ? "" : "; see trace ", ended.failed_trace}),
          .lasts = std::chrono::minutes(15)}));
   }
   seen_rollbacks(*node.parts.node_metrics).Increment();
+}
+
+void raise_rollback(const module_context& node, const std::string& service, const rollout& ended) {
+  raise_failure(node, {{"service", service}, {"version", join(ended.versions, ", ")}}, ended);
+}
+
+void raise_closing(const module_context& node, const std::string& gate, const rollout& ended) {
+  raise_failure(node, {{"gate", gate}}, ended);
 }
 
 prometheus::Counter& changes_of(metric_registry& metrics, const std::string& action) {
@@ -110,22 +122,23 @@ void rollouts_module::add_services(group& services) {
       node_, root, version_table::identity{hex_number(random(), 16), node_.name(), random()},
       current_settings);
   *root->environment().versions = versions_;
-  follower_ = std::make_shared<store_follower>(
-      store_follower::dependencies{.store = store_,
+  follower_ = std::make_unique<store_follower>(
+      store_follower::dependencies{.node = node_,
+                                   .store = store_,
                                    .versions = *versions_,
                                    .gates = gates_,
-                                   .now = [host = root->environment().host] { return host->now(); },
                                    .random = [this] { return random(); },
                                    .settings = current_settings,
                                    .on_change = std::bind_front(&rollouts_module::announce, this),
-                                   .on_rollback = std::bind_front(raise_rollback, node_)});
+                                   .on_rollback = std::bind_front(raise_rollback, node_),
+                                   .on_closing = std::bind_front(raise_closing, node_)});
   // Services that are added from now on begin with their active versions.
   if (follower_->is_awake()) follower_->catch_up();
   // An alert needs a series before its first step.
   for (const char* action : {"rolled_back", "held"}) changes_of(*parts_.node_metrics, action);
   seen_rollbacks(*parts_.node_metrics);
   has_started_ = true;
-  services.every(store_follower::period, "rollouts", [follower = follower_] { follower->tick(); });
+  follower_->start(services);
 }
 
 std::vector<http_route> rollouts_module::routes() {
@@ -161,11 +174,15 @@ void rollouts_module::release() {
   if (versions_) versions_->release();
 }
 
-void rollouts_module::announce(const std::string& service, const change& happened) const {
+void rollouts_module::announce(std::string_view kind, const std::string& subject,
+                               const change& happened) const {
   if (happened.action.empty()) return;
   changes_of(*parts_.node_metrics, happened.action).Increment();
-  parts_.log.warn("rollout_changed",
-                  {{"service", service}, {"action", happened.action}, {"detail", happened.detail}});
+  const bool is_gate = kind == "gate";
+  parts_.log.warn(is_gate ? "gate_changed" : "rollout_changed",
+                  {{is_gate ? "gate" : "service", subject},
+                   {"action", happened.action},
+                   {"detail", happened.detail}});
 }
 
 error rollouts_module::give_order(const order_note& note,
@@ -216,7 +233,7 @@ error rollouts_module::change_plan(const std::string& service, const order_note&
     return {};
   });
   if (problem) return problem;
-  for (const change& each : changes) announce(service, each);
+  for (const change& each : changes) announce("rollout", service, each);
   return {};
 }
 
@@ -261,9 +278,11 @@ error rollouts_module::change_gate(const std::string& name, const gate_order& or
                                    const order_note& note) {
   if (!is_plain_file_name(name))
     return {errc::bad_input, concat({"that is no name of a gate: ", plain_name_rule})};
+  if (auto problem = check_bindings(node_, options_of(order))) return problem;
   change happened;
   error problem = give_order(note, [&](sql_connection& connection) -> error {
-    const result<change> applied = apply_to_gate(connection, gates_, name, order, note.reason);
+    const result<change> applied =
+        apply_to_gate(connection, gates_, name, order, note.reason, random());
     if (!applied) return applied.error();
     happened = *applied;
     record_change(connection, "gate", name, happened, &note, random());
@@ -291,9 +310,9 @@ result<rollout_status> rollouts_module::status(const std::string& service) const
 }
 
 error rollouts_module::reward(const std::string& service, request_id call, double value) {
-  const known_state state = versions_->state();
-  const auto found = state.plans->find(service);
-  if (found == state.plans->end() || !found->second.latest.splits() ||
+  const published<known_state>::version state = follower_->state();
+  const auto found = state->plans->find(service);
+  if (found == state->plans->end() || !found->second.latest.splits() ||
       !found->second.latest.options.rewards)
     return {errc::bad_input, "no rollout with rewards runs for this service"};
   const rollout_rewards& range = *found->second.latest.options.rewards;
@@ -302,7 +321,7 @@ error rollouts_module::reward(const std::string& service, request_id call, doubl
                                      " to ", exact_number(range.max)})};
   }
   const auto router = versions_->router_of(service);
-  if ((router && router->split().add_reward(call, value)) || state.others->empty() ||
+  if ((router && router->split().add_reward(call, value)) || state->others->empty() ||
       follower_->pass_on({service, call.value, value})) {
     return {};
   }

@@ -11,7 +11,7 @@
 
 namespace troupe::rollouts {
 
-/// Rollouts and gates as a module of a node: the orders, and the task "services/rollouts" that follows the
+/// Rollouts and gates as a module of a node: the orders, and the keeper "services/rollouts" that follows the
 /// store. Most functions may be used only after `add_services`.
 class rollouts_module final : public node_module, public rollouts_handle {
  public:
@@ -61,7 +61,7 @@ class rollouts_module final : public node_module, public rollouts_handle {
 
   [[nodiscard]] error change_plan(const std::string& service, const order_note& note,
                                   const plan_order& order);
-  void announce(const std::string& service, const change& happened) const;
+  void announce(std::string_view kind, const std::string& subject, const change& happened) const;
   [[nodiscard]] rollout_settings settings() const { return *settings_.get(); }
 
   const module_context node_;
@@ -72,7 +72,7 @@ class rollouts_module final : public node_module, public rollouts_handle {
   published<rollout_settings> settings_;
   gate_table gates_;
   std::shared_ptr<version_table> versions_;
-  std::shared_ptr<store_follower> follower_;
+  std::unique_ptr<store_follower> follower_;
   std::atomic<bool> has_started_ = false;
 };
 

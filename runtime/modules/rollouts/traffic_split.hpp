@@ -107,6 +107,7 @@ class traffic_split {
   [[nodiscard]] slot_ptr best_for(const detail::version_query& query, time_point now) const;
 
   const std::string name_;
+  // No worker owns the rest, because each call of the service passes it twice, on its own thread.
   mutable std::mutex lock_;
   rng random_;
   version_routes routes_;

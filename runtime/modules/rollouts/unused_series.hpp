@@ -1,11 +1,12 @@
 #pragma once
 
+#include <troupe/ids.hpp>
+#include <troupe/module/metric_registry.hpp>
+
 #include <map>
 #include <memory>
 #include <string>
 #include <vector>
-
-#include "runtime/telemetry/metrics.hpp"
 
 namespace troupe::rollouts {
 
@@ -16,13 +17,13 @@ class unused_series {
   /// A scraper must still see their last values.
   static constexpr duration grace_time = std::chrono::minutes(5);
 
-  /// The series that `metrics::remove_series` selects stay for as long as any of their users exists.
+  /// The series that `metric_registry::remove_series` selects stay for as long as any of their users exists.
   void keep_for(const std::weak_ptr<const void>& user, const char* prefix,
-                prometheus::Labels labels) {
+                metric_registry::label_values labels) {
     entries_[{prefix, std::move(labels)}].users.push_back(user);
   }
 
-  void sweep(telemetry::metrics& metrics, time_point now) {
+  void sweep(metric_registry& metrics, time_point now) {
     for (auto position = entries_.begin(); position != entries_.end();) {
       auto& [selector, use] = *position;
       if (!use.users.empty()) use.last_use = now;
@@ -39,7 +40,7 @@ class unused_series {
     time_point last_use;
   };
 
-  std::map<std::pair<std::string, prometheus::Labels>, entry> entries_;
+  std::map<std::pair<std::string, metric_registry::label_values>, entry> entries_;
 };
 
 }  // namespace troupe::rollouts

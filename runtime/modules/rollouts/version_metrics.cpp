@@ -1,5 +1,10 @@
 #include "runtime/modules/rollouts/version_metrics.hpp"
 
+#include <prometheus/counter.h>
+#include <prometheus/gauge.h>
+#include <prometheus/histogram.h>
+#include <prometheus/registry.h>
+
 #include <algorithm>
 #include <numeric>
 
@@ -43,7 +48,7 @@ double percent_of(const plan& current, const std::string& version) {
   return loses_calls ? 100 - latest.total_percent() : 100;
 }
 
-void version_metrics::count(const std::string& version, fresh_figures& figures) const {
+void version_metrics::count(const std::string& version, const fresh_figures& figures) const {
   const prometheus::Labels labels{{"service", service_}, {"version", version}};
   const auto add = [&](const char* name, const char* help, std::uint64_t count) {
     metrics_->counter(name, help, labels).Increment(static_cast<double>(count));
@@ -56,12 +61,13 @@ void version_metrics::count(const std::string& version, fresh_figures& figures) 
   add("troupe_variant_requests_total",
       "Calls that a canary or an experiment has assigned to a version", figures.as_variant);
   for (std::size_t mode = 0; mode < max_modes; ++mode) {
-    if (figures.latency[mode] == latency_histogram{}) continue;
+    const latency_histogram& times = figures.latency[mode];
+    if (times == latency_histogram{}) continue;
     prometheus::Labels by_mode = labels;
     by_mode.emplace("mode", mode < modes_.size() ? modes_[mode] : "default");
-    telemetry::flush(
-        figures.latency[mode],
-        metrics_->latency("troupe_version_seconds", "Time of the calls of a version", by_mode));
+    metrics_->latency("troupe_version_seconds", "Time of the calls of a version", by_mode)
+        .ObserveMultiple({times.buckets.begin(), times.buckets.end()},
+                         std::chrono::duration<double>(times.sum).count());
   }
   if (std::reduce(figures.confidence.begin(), figures.confidence.end()) == 0) return;
   std::vector<double> counts(figures.confidence.begin(), figures.confidence.end());
@@ -98,7 +104,7 @@ void version_metrics::publish(const versioned_service& versions, const plan& cur
     if (figures.fresh.requests + figures.fresh.as_variant > 0)
       taken.emplace(version, std::exchange(figures.fresh, {}));
   });
-  for (auto& [version, figures] : taken) count(version, figures);
+  for (const auto& [version, figures] : taken) count(version, figures);
   std::map<series, double> values;
   for (const slot_ptr& slot : split.ready_slots()) {
     prometheus::Labels labels{{"service", service_}, {"version", slot->version}};

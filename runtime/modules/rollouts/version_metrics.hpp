@@ -17,7 +17,7 @@ namespace troupe::rollouts {
 /// Publishes the figures of the versions of one service. Not thread-safe.
 class version_metrics {
  public:
-  version_metrics(std::shared_ptr<telemetry::metrics> metrics, std::string service,
+  version_metrics(std::shared_ptr<metric_registry> metrics, std::string service,
                   std::vector<std::string> modes = {})
       : metrics_(std::move(metrics)), service_(std::move(service)), modes_(std::move(modes)) {}
 
@@ -26,12 +26,12 @@ class version_metrics {
   void clear() { set_gauges({}); }
 
  private:
-  using series = std::pair<std::string_view, prometheus::Labels>;
+  using series = std::pair<std::string_view, metric_registry::label_values>;
 
-  void count(const std::string& version, fresh_figures& figures) const;
+  void count(const std::string& version, const fresh_figures& figures) const;
   void set_gauges(std::map<series, double> values);
 
-  std::shared_ptr<telemetry::metrics> metrics_;
+  std::shared_ptr<metric_registry> metrics_;
   std::string service_;
   std::vector<std::string> modes_;
   std::map<series, double> gauges_;

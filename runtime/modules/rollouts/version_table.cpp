@@ -8,8 +8,6 @@
 #include <stdexcept>
 #include <utility>
 
-#include "runtime/interceptors/response_cache.hpp"
-
 namespace troupe::rollouts {
 namespace {
 
@@ -57,9 +55,9 @@ void version_table::add_row(versioned_service::dependencies deps, std::vector<st
   deps.seed = mix(node_.seed, services_.size() + 1);
   deps.series = &series_;
   row added{versioned_service(std::move(deps)),
-            version_metrics(host_->parts().readable_metrics, name, std::move(modes))};
+            version_metrics(context_.parts.node_metrics, name, std::move(modes))};
   if (services_.try_emplace(name, std::move(added)).second) return;
-  host_->parts().log.warn("service_without_versions",
+  context_.parts.log.warn("service_without_versions",
                           {{"service", name}, {"reason", "a model of a module has this name"}});
 }
 
@@ -180,11 +178,6 @@ void version_table::set_state(known_state state) {
   apply_locked();
 }
 
-known_state version_table::state() const {
-  const std::lock_guard hold(lock_);
-  return state_;
-}
-
 void version_table::apply() {
   const std::lock_guard hold(lock_);
   apply_locked();
@@ -215,7 +208,7 @@ void version_table::apply_locked() {
   for (versioned_service& each : retired_) each.apply({}, {host_->now()});
   std::erase_if(retired_, std::not_fn(&versioned_service::has_branches));
   empty_caches_if_due();
-  series_.sweep(*host_->parts().readable_metrics, host_->now());
+  series_.sweep(*context_.parts.node_metrics, host_->now());
 }
 
 // An objection stays until its rollout has ended.
@@ -226,7 +219,7 @@ void version_table::renew_objections() {
     if (!latest.is_open() || latest.is_rollback) continue;
     const std::string id = std::to_string(latest.id);
     std::string reason = std::move(earlier[id]);
-    if (reason.empty()) reason = crash_by(name, latest, *host_->parts().last_crash, started_);
+    if (reason.empty()) reason = crash_by(name, latest, context_.last_crash(), started_);
     if (reason.empty() && latest.splits()) reason = troubled_binding(context_, latest.options);
     if (!reason.empty()) objections_.emplace(id, std::move(reason));
   }
@@ -236,8 +229,7 @@ void version_table::renew_objections() {
 plan version_table::without_objected(const std::string& name, plan current) const {
   rollout& latest = current.latest;
   if (objections_.contains(std::to_string(latest.id)) &&
-      (!latest.options.holds ||
-       !crash_by(name, latest, *host_->parts().last_crash, started_).empty())) {
+      (!latest.options.holds || !crash_by(name, latest, context_.last_crash(), started_).empty())) {
     static_cast<void>(conclude(current, rollout_phase::rolled_back, {}, state_.now));
   }
   return current;
@@ -245,10 +237,8 @@ plan version_table::without_objected(const std::string& name, plan current) cons
 
 // Nobody knows which responses were made from those of the version, so all caches of services are emptied.
 void version_table::empty_caches_if_due() {
-  if (std::erase_if(cache_clearings_,
-                    [now = host_->now()](time_point due) { return due <= now; }) == 0)
-    return;
-  for (const auto& cache : host_->parts().caches->all()) cache->invalidate(nullptr);
+  const auto is_due = [now = host_->now()](time_point due) { return due <= now; };
+  if (std::erase_if(cache_clearings_, is_due) > 0) context_.empty_caches();
 }
 
 // A node that starts learns of old rollouts, so the change gets the time at which it happened.
@@ -261,10 +251,10 @@ void version_table::note_change(const std::string& name, row& service,
   if (state == service.noted_state) return;
   service.noted_state = state;
   const store_time age = std::max(state_.now - std::max(latest.since, latest.started), 0ms);
-  host_->parts().changes->add({.type = detail::node_change::kind::rollout,
-                               .subject = name,
-                               .text = std::move(state),
-                               .time = host_->now() - age});
+  context_.note_change({.type = node_change::kind::rollout,
+                        .subject = name,
+                        .text = std::move(state),
+                        .time = host_->now() - age});
 }
 
 void version_table::release() {

@@ -17,12 +17,24 @@ using plan_map = std::map<std::string, plan>;
 
 /// What this node has last read from the store. The parts do not change; a new reading replaces them.
 struct known_state {
+  std::int64_t revision = -1;
   store_time now{0};
   std::shared_ptr<const plan_map> plans = std::make_shared<const plan_map>();
+  std::shared_ptr<const gate_map> gates = std::make_shared<const gate_map>();
   std::shared_ptr<const node_reports> others = std::make_shared<const node_reports>();
-  // The sums of the tallies of all other starts of nodes, by service.
+  // The sums of the tallies of all other starts of nodes, by service or `tally_name_of_gate`.
   std::shared_ptr<const std::map<std::string, step_tally>> tallies =
       std::make_shared<const std::map<std::string, step_tally>>();
+  std::string judge = {};  // the owner of the lease
+
+  /// It orders readings.
+  [[nodiscard]] std::pair<std::int64_t, store_time> moment() const { return {revision, now}; }
+  /// This node's tally of a gate, with those of the others.
+  [[nodiscard]] step_tally with_others(const std::string& gate, step_tally own) const {
+    if (const auto found = tallies->find(tally_name_of_gate(gate)); found != tallies->end())
+      own.add(found->second);
+    return own;
+  }
 };
 
 /// One service as this node sees it.
@@ -67,7 +79,6 @@ class version_table final : public detail::version_keeper {
   void wait_for_branches(const std::string& name, duration min_time = {});
 
   void set_state(known_state state);
-  [[nodiscard]] known_state state() const;
   /// Takes each service one step towards its plan, and publishes the metrics.
   void apply();
   /// Ends the use of the node.
@@ -107,6 +118,8 @@ class version_table final : public detail::version_keeper {
   const identity node_;
   const std::function<rollout_settings()> settings_;
   const time_point start_;
+  // No worker owns the rest, because `group::add`, `add_version` and orders must have changed it when they
+  // return, and workers that cannot wait for another call them too.
   mutable std::mutex lock_;
   known_state state_;
   store_time started_{0};                          // 0 until the store has given its time

@@ -83,7 +83,7 @@ TEST_F(a_cluster_with_rollouts, follows_a_rollback_and_a_kill_switch_within_one_
   ASSERT_FALSE(on("n2").roll_back("pricing"));
   ASSERT_FALSE(on("n2").change_gate("checkout", {gate_order::action::off}));
   EXPECT_EQ(version_on("n2"), 1);
-  wait(201ms);
+  wait(251ms);
   for (const std::string& name : names_) EXPECT_EQ(version_on(name), 1);
   EXPECT_FALSE(gate->is_open());
 }
@@ -137,6 +137,27 @@ TEST_F(a_cluster_with_rollouts, rolls_back_errors_on_one_node_while_its_judges_d
                  [&] { return on("n3").status("pricing")->phase == rollout_phase::rolled_back; });
   const simulation_report report = world_.run(40s);
   EXPECT_TRUE(report.passed()) << report;
+}
+
+TEST_F(a_cluster_with_rollouts, promotes_a_good_version_while_its_keepers_are_killed) {
+  add_nodes_with_both(3);
+  ASSERT_FALSE(on("n1").start("pricing", {"2.0"}, quick_steps()));
+  load_all();
+  world_.inject("crash", "how: kill, target: '*/services/rollouts', every: 500ms");
+  world_.require("it is promoted", [&] { return on("n3").status("pricing")->active == "2.0"; });
+  const simulation_report report = world_.run(20s);
+  EXPECT_TRUE(report.passed() && report.errors.empty() && report.restarts > 10) << report;
+}
+
+TEST_F(a_cluster_with_rollouts, lets_no_more_than_10000_rewards_wait_for_the_store) {
+  add_nodes_with_both(2);
+  ASSERT_FALSE(on("n1").start("pricing", {"2.0"}, {.kind = rollout_kind::experiment, .lasts = 1h}));
+  wait(1s);
+  for (std::uint64_t call = 1; call <= 10'000; ++call)
+    ASSERT_FALSE(on("n2").reward("pricing", {call}, 1));
+  EXPECT_EQ(on("n2").reward("pricing", {10'001}, 1).code, errc::overloaded);
+  wait(1s);
+  EXPECT_FALSE(on("n2").reward("pricing", {10'001}, 1));
 }
 
 TEST_F(a_cluster_with_rollouts, counts_a_reward_that_another_node_gets) {

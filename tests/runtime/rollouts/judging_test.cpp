@@ -41,7 +41,8 @@ class a_judged_rollout : public simulated_shop {
     const auto prices = node_.add<times<1>>("pricing");
     node_.add_version<times<2>>("pricing", "2.0");
     const auto forward = [prices, is_strict = options.cache.time_to_live == 0s](
-                             const int& number, call_context& context, const reply<int>& respond) {
+                             const int& number, call_context& context,
+                             const troupe::reply<int>& respond) {
       prices.call(number, context, [=](const result<int>& price) {
         respond(is_strict && price && *price != number ? error{errc::internal, "a wrong price"}
                                                        : price);

@@ -7,6 +7,7 @@
 
 #include "runtime/cli/table.hpp"
 #include "runtime/modules/rollouts/cli/rollout_commands.hpp"
+#include "runtime/modules/rollouts/order_parameters.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -18,6 +19,11 @@ void print_gates(const nlohmann::json& response, console& io) {
         {{clean_text(gate.at("name").get<std::string>())},
          {clean_text(gate.at("state").get<std::string>()), gate.at("off") ? ink::bad : ink::plain},
          {clean_text(gate.at("reason").get<std::string>())}});
+    if (gate.contains("opening")) {
+      const nlohmann::json& opening = gate["opening"];
+      rows.note(clean_text(concat({opening.value("phase", ""), ": ", opening.value("reason", "")})),
+                1);
+    }
     for (const char* list : {"allowed", "denied"}) {
       const auto tenants = gate.at(list).get<std::vector<std::string>>();
       if (!tenants.empty()) rows.note(clean_text(concat({list, ": ", join(tenants, ", ")})), 1);
@@ -57,10 +63,12 @@ void add_gate_command(command_table& commands) {
       "  troupe gate off discovery --reason 'maintenance'\n  troupe gate off new-checkout --tenant "
       "acme")
       .parameters("--tenant", "only adds this one to the denied tenants");
-  add("share", "Open a gate for a share of the tenants or keys",
-      "  troupe gate share new-checkout 25")
-      .parameter("share", "in percent")
-      .required();
+  remote_command& share = add(
+      "share", "Open a gate for a share of the tenants or keys, or in steps",
+      "  troupe gate share new-checkout 25\n"
+      "  troupe gate share new-checkout --steps 10:5m,25,50,100 --objectives services.checkout");
+  share.parameter("share", "in percent");
+  add_options(share, rollouts::opening_parameters());
   add("remove", "Forget what was ordered for a gate", "  troupe gate remove new-checkout");
 }
 

@@ -91,15 +91,7 @@ result<exit_code> watch(remote_command& command, console& io) {
 
 void add_start_options(remote_command& start) {
   start.parameter("version", "an experiment takes several, with commas").required();
-  for (const http_parameter& each : rollouts::start_parameters()) {
-    std::string option = concat({"--", each.name});
-    std::ranges::replace(option, '_', '-');
-    if (each.example.empty()) {
-      start.flag(option, each.description);
-    } else {
-      start.parameter(option, concat({each.description, " Such as ", each.example}));
-    }
-  }
+  add_options(start, rollouts::start_parameters());
 }
 
 void add_orders(CLI::App& parent, chosen_command& chosen) {
@@ -173,6 +165,18 @@ void add_rollout_command(command_table& commands) {
 }
 
 }  // namespace
+
+void add_options(remote_command& command, const std::vector<http_parameter>& parameters) {
+  for (const http_parameter& parameter : parameters) {
+    std::string option = concat({"--", parameter.name});
+    std::ranges::replace(option, '_', '-');
+    if (parameter.example.empty()) {
+      command.flag(option, parameter.description);
+    } else {
+      command.parameter(option, concat({parameter.description, " Such as ", parameter.example}));
+    }
+  }
+}
 
 result<exit_code> order_rollout(remote_command& command, const std::string& order,
                                 const http_fields& parameters, console& io) {

@@ -5,6 +5,8 @@
 namespace troupe::cli {
 
 void add_gate_command(command_table& commands);
+/// Makes an option of each parameter of a route.
+void add_options(remote_command& command, const std::vector<http_parameter>& parameters);
 
 /// Gives an order such as "activate" with these parameters, waits until its version is loaded, and prints the
 /// state of the service.

@@ -73,7 +73,8 @@ async function refresh() {
     byId('rollouts-problem').textContent = problem;
     update(byId('rollouts-services'), ...services.length > 0 ? services.map(serviceSection) : [muted('No service has versions.')]);
     update(byId('rollouts-gates'), table(['Gate', 'State', 'Reason'], gates.map(gate => [
-      gate.name, badge(gate.state, gate.off ? 'bad' : 'good'), gate.reason])));
+      gate.name, badge(gate.state, gate.off || gate.opening?.verdict === 'fail' ? 'bad' : 'good'),
+      [gate.reason, gate.opening?.reason].filter(Boolean).join('; ')])));
   } catch (error) {
     byId('rollouts-problem').textContent = error.message;
   }
