@@ -2,6 +2,7 @@
 
 #include <troupe/support/hex.hpp>
 #include <troupe/support/number_text.hpp>
+#include <troupe/support/sha256.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
@@ -9,8 +10,6 @@
 #include <limits>
 #include <map>
 #include <random>
-
-#include "runtime/http/tokens.hpp"
 
 namespace troupe::store {
 namespace {
@@ -218,8 +217,14 @@ void append_record(sql_connection& connection, const audited_write& write) {
   append_to_chain(connection, chained);
 }
 
-void append_entry(sql_connection& connection, audit_entry entry) {
-  append_record(connection, write_of(connection, std::move(entry)));
+std::int64_t append_audit(sql_connection& connection, audit_entry entry,
+                          const audit_options& options) {
+  audited_write write = write_of(connection, std::move(entry));
+  if (!options.id.empty()) write.id = options.id;
+  write.public_bytes = std::min(options.public_bytes, write.entry.detail.size());
+  write.seals_user = options.seals_user;
+  append_record(connection, write);
+  return connection.select<std::int64_t>("SELECT sequence FROM troupe_audit_head").at(0);
 }
 
 bool is_seal_intact(sql_connection& connection, const std::string& seal) {

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <troupe/audit.hpp>
+
 #include "runtime/modules/store/database.hpp"
 
 // The audit log, and the settings whose changes it records. Each record has the hash of the one before it.
@@ -32,14 +34,10 @@ void apply_write(sql_connection& connection, const audited_write& write);
 [[nodiscard]] std::optional<std::string> read_setting(sql_connection& connection,
                                                       const std::string& name);
 
-/// What to select from: the columns of troupe_audit, and `plain_user` and `plain_detail` without seals.
-[[nodiscard]] std::string unsealed_audit(sql_connection& connection);
 /// Whether the text of this seal is the one that the log vouches for.
 [[nodiscard]] bool is_seal_intact(sql_connection& connection, const std::string& seal);
 /// Vouches for the text of a seal that the caller's transaction has changed.
 void record_redaction(sql_connection& connection, const std::string& seal);
-/// Appends a record with a random id and the database's time, within a transaction of the caller.
-void append_entry(sql_connection& connection, audit_entry entry);
 
 /// See `durable_store::audit_records` and `verify_audit`.
 [[nodiscard]] std::vector<audit_record> read_audit(sql_connection& connection, std::int64_t after);

@@ -3,14 +3,13 @@
 #include <troupe/sql.hpp>
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
+#include <troupe/support/sha256.hpp>
 #include <troupe/support/text.hpp>
 
 #include <fmt/core.h>
 
 #include <array>
 #include <istream>
-
-#include "runtime/http/tokens.hpp"
 
 namespace troupe::store {
 namespace {

@@ -1,6 +1,7 @@
 #include "runtime/modules/store/crash_note.hpp"
 
 #include <troupe/support/clean_text.hpp>
+#include <troupe/support/sha256.hpp>
 #include <troupe/support/text.hpp>
 
 #include <fcntl.h>
@@ -10,8 +11,6 @@
 
 #include <array>
 #include <sstream>
-
-#include "runtime/http/tokens.hpp"
 
 namespace troupe::store {
 namespace {

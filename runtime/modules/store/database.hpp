@@ -61,13 +61,14 @@ class database {
   void record(const error& outcome);
 
   const options settings_;
+  // A lock, because each call takes a connection on its own thread, also in a program without a node.
   mutable std::mutex lock_;
   std::vector<std::unique_ptr<sql_connection>> idle_;
   std::uint32_t in_use_ = 0;
   std::list<std::condition_variable> waiters_;  // They are served in order, so that none starves.
   store_status status_;
   std::uint64_t exhausted_ = 0;
-  std::mutex observer_lock_;
+  std::mutex observer_lock_;  // because the observer runs on the thread of each call
   observer observer_;
 };
 

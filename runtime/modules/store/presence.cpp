@@ -1,5 +1,6 @@
 #include "runtime/modules/store/presence.hpp"
 
+#include <troupe/support/sha256.hpp>
 #include <troupe/support/text.hpp>
 
 #include <dirent.h>
@@ -7,7 +8,6 @@
 
 #include <filesystem>
 
-#include "runtime/http/tokens.hpp"
 #include "runtime/modules/store/catalog.hpp"
 #include "runtime/modules/store/migrations.hpp"
 #include "runtime/modules/store/postgresql.hpp"

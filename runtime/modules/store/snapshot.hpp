@@ -53,7 +53,7 @@ class snapshot {
   }
 
   const std::uint64_t max_bytes_;
-  mutable std::mutex lock_;
+  mutable std::mutex lock_;  // because each read and write of the store passes it, on its own thread
   std::list<entry> entries_;  // the oldest first
   std::map<key, std::list<entry>::iterator> index_;
   std::uint64_t bytes_ = 0;

@@ -1,5 +1,7 @@
 #include "runtime/modules/store/store_module.hpp"
 
+#include <prometheus/histogram.h>
+
 #include <algorithm>
 #include <stdexcept>
 
@@ -12,7 +14,7 @@ namespace troupe::store {
 namespace {
 
 struct call_histograms {
-  explicit call_histograms(telemetry::metrics& metrics)
+  explicit call_histograms(metric_registry& metrics)
       : waits(metrics.latency("troupe_database_wait_seconds",
                               "Time that a call to the store has waited for a connection")),
         queries(metrics.latency("troupe_database_query_seconds",
@@ -22,7 +24,7 @@ struct call_histograms {
   prometheus::Histogram& queries;
 };
 
-void define_pool_metrics(telemetry::metrics& metrics, const durable_store& store) {
+void define_pool_metrics(metric_registry& metrics, const durable_store& store) {
   using status = database::pool_status;
   const auto reader = [&](std::uint64_t status::*number) {
     return [state = store.implementation(), number] {
@@ -46,7 +48,7 @@ void define_pool_metrics(telemetry::metrics& metrics, const durable_store& store
 
 // A store that is used on demand gets its series and its note with its first call. The times are those of the
 // machine, so a simulation, which must be repeatable, counts them as 0.
-void observe_calls(const std::shared_ptr<telemetry::metrics>& metrics, const durable_store& store,
+void observe_calls(const std::shared_ptr<metric_registry>& metrics, const durable_store& store,
                    crash_note* note) {
   const double seconds_per_ms = store.implementation()->simulated.clock_ms ? 0 : 1e-3;
   store.implementation()->pool.observe(
@@ -64,7 +66,7 @@ void observe_calls(const std::shared_ptr<telemetry::metrics>& metrics, const dur
 
 }  // namespace
 
-void define_store_metrics(telemetry::metrics& metrics, const durable_store& store) {
+void define_store_metrics(metric_registry& metrics, const durable_store& store) {
   const auto reader = [&](std::uint64_t store_status::*number) {
     return [store, number] { return static_cast<double>(store.status().*number); };
   };
@@ -85,7 +87,7 @@ void define_store_metrics(telemetry::metrics& metrics, const durable_store& stor
 
 store_module::store_module(const module_context& node)
     : durable_store(node.parts.settings.store, node.parts.log), node_(node) {
-  const auto modules = node.runtime->declarations;
+  const auto modules = node.declarations();
   implementation()->modules = tables_of(modules);
   if (const auto& simulated = node.runtime->tree.surroundings().store) {
     implementation()->simulated = {
@@ -123,17 +125,38 @@ error store_module::check_tables() const {
 // A database that is down does not keep a node from starting. The store logs and counts its failures itself.
 void store_module::add_services(group& services) {
   presence_ = mark_presence(implementation()->settings);
-  observe_calls(node_.runtime->parts.readable_metrics, *this, crash_note_.get());
+  observe_calls(node_.parts.node_metrics, *this, crash_note_.get());
+  parent_of_watch_ = services;
+  start_watching();
   if (!serves_modules_ && !serves_cluster_) return;
   if (const error problem = check_tables(); problem.code == errc::bad_config)
     throw std::runtime_error(problem.text);
-  define_store_metrics(*node_.runtime->parts.readable_metrics, *this);
+  define_store_metrics(*node_.parts.node_metrics, *this);
   if (serves_cluster_) return;
   services.every(std::chrono::seconds(1), "store-outbox",
                  [store = durable_store(*this)] { static_cast<void>(store.recover()); });
 }
 
+void store_module::add_listener(std::string query, listener notify) {
+  watched_->update([&](std::vector<watched_query>& all) {
+    all.push_back({std::move(query), std::move(notify)});
+  });
+  start_watching();
+}
+
+// A node without listeners does not get the thread.
+void store_module::start_watching() {
+  if (!parent_of_watch_ || watched_->get()->empty()) return;
+  const auto make_worker = [node = node_, store = durable_store(*this),
+                            queries = watched_](worker_context& context) {
+    return watch_worker(node, store, queries, context);
+  };
+  std::exchange(parent_of_watch_, std::nullopt)
+      ->add_workers("store-watch", make_worker, {.blocking = true, .direct = true});
+}
+
 void store_module::release() {
+  parent_of_watch_.reset();
   implementation()->pool.observe({});
   presence_.reset();
   crash_note_.reset();

@@ -1,1 +1,2 @@
-troupe_test(store_test SOURCES store_test.cpp store_faults_test.cpp erratic_store_test.cpp pgbouncer_test.cpp LIBRARIES troupe_store TIMEOUT 600)
+troupe_test(store_test SOURCES store_test.cpp store_faults_test.cpp erratic_store_test.cpp pgbouncer_test.cpp watch_test.cpp
+  LIBRARIES troupe_store troupe_simulation TIMEOUT 600)

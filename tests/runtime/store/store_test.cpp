@@ -1,3 +1,6 @@
+#include <troupe/audit.hpp>
+#include <troupe/store_watch.hpp>
+
 #include <thread>
 
 #include "runtime/modules/store/leases.hpp"
@@ -44,6 +47,48 @@ TEST_P(any_store, a_lease_has_one_owner_and_a_former_one_can_do_nothing) {
   EXPECT_FALSE(second.release());
   EXPECT_EQ(second.put("key", "late").code, errc::fenced);
   EXPECT_GT(store.acquire("job", "a", 1h)->fencing(), second.fencing());
+}
+
+TEST_P(any_store, has_one_leader_and_confirms_no_former_one) {
+  store_leader first(store, "import", "a", 1h);
+  store_leader second(store, "import", "b", 1h);
+  const auto state_of = [&](const store_leader& leader) {
+    std::string state;
+    EXPECT_FALSE(store.transaction([&](sql_connection& connection) {
+      state = concat({leader.confirm(connection) ? "confirmed " : "",
+                      leader.holder(connection).value_or(lease_holder{"nobody"}).owner});
+    }));
+    return state;
+  };
+  EXPECT_FALSE(first.hold() || second.hold() || first.hold());
+  EXPECT_EQ(state_of(first), "confirmed a");
+  EXPECT_EQ(state_of(second), "a");
+  EXPECT_FALSE(first.lease()->renew(-1s));
+  EXPECT_EQ(state_of(second), "nobody");
+  EXPECT_FALSE(second.hold());
+  EXPECT_EQ(state_of(first), "b");
+  EXPECT_FALSE(first.hold() || first.is_leader());
+
+  store_leader heir(store, "import", "b", 1h);
+  EXPECT_FALSE(heir.hold() || second.release());
+  EXPECT_EQ(state_of(heir), "confirmed b");
+  EXPECT_FALSE(store.transaction([&](sql_connection& connection) { first.seize(connection); }));
+  EXPECT_FALSE(store.transaction([&](sql_connection& connection) { heir.release(connection); }));
+  EXPECT_EQ(state_of(first), "confirmed a");
+  EXPECT_FALSE(first.release());
+  EXPECT_EQ(state_of(first), "nobody");
+}
+
+TEST_P(any_store, keeps_an_audit_record_only_with_its_transaction) {
+  EXPECT_TRUE(store.transaction([](sql_connection& connection) {
+    append_audit(connection, {"ann", "refund"});
+    throw std::runtime_error("no money");
+  }));
+  EXPECT_FALSE(store.transaction([](sql_connection& connection) {
+    EXPECT_EQ(append_audit(connection, {"bob", "refund"}, {.id = "r1"}), 1);
+  }));
+  EXPECT_EQ(store.audit_records(0)->at(0).id, "r1");
+  EXPECT_EQ(store.verify_audit()->problem, "");
 }
 
 TEST_P(any_store, only_the_owner_writes_two_values_at_once_or_erases_all) {
