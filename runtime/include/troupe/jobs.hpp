@@ -33,6 +33,9 @@ struct job_settings {
   int threads = 2;
   duration lease_time = std::chrono::seconds(30);
   int history = 100;  // attempts that are kept for each job
+  // It has no key. The commands `jobs` set it in a node of their own, which has only the modules that jobs rest
+  // on, and ends with the command.
+  bool is_command = false;
 };
 
 /// What becomes of times at which no node could start a job, also because its last run had not ended.

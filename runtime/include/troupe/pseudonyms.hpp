@@ -10,6 +10,9 @@
 namespace troupe {
 
 struct options;
+namespace store {
+class sql_connection;
+}  // namespace store
 
 struct pseudonym_settings {
   std::string key_file;  // `privacy.pseudonym_key_file`
@@ -25,6 +28,9 @@ class address_pseudonyms {
   [[nodiscard]] bool is_enabled() const noexcept { return !key_.empty(); }
   /// Replaces each address in plain text or JSON. Call it before a text is stored or hashed.
   [[nodiscard]] std::string apply(std::string_view text) const;
+  /// Notes in the store that this key has written to it, so that an erasure under another key says what it cannot
+  /// reach. Call it in each transaction that stores pseudonyms, before it does so. Without a key it does nothing.
+  void record_key(store::sql_connection& connection) const;
 
  private:
   std::string key_;

@@ -3,9 +3,6 @@
 #include <troupe/personal_data.hpp>
 #include <troupe/support/text.hpp>
 
-#include "runtime/modules/store/leases.hpp"
-#include "runtime/modules/store/maintenance.hpp"
-
 namespace troupe::jobs {
 namespace {
 
@@ -13,29 +10,37 @@ constexpr std::string_view select_jobs = R"(
     SELECT name, description, calendar, time_zone, next_ms, open_ms, attempts, retry_ms, last_success_ms,
       failed_runs FROM job_states )";
 
-run_state state_in(const std::vector<std::string>& row) {
-  return {.next_ms = std::stoll(row[4]),
-          .open_ms = std::stoll(row[5]),
-          .attempts = std::stoll(row[6]),
-          .retry_ms = std::stoll(row[7]),
-          .last_success_ms = std::stoll(row[8]),
-          .failed_runs = std::stoll(row[9])};
-}
+struct state_row {
+  job_status status;
+  run_state state;
 
-job_status status_in(store::sql_connection& connection, const std::vector<std::string>& row) {
-  const run_state state = state_in(row);
-  job_status out{.name = row[0],
-                 .description = row[1],
-                 .calendar = row[2],
-                 .time_zone = row[3],
-                 .state = state.open_ms != 0 ? "retrying" : "waiting",
-                 .next_ms = state.due_ms(),
-                 .last_success_ms = state.last_success_ms,
-                 .failed_runs = static_cast<std::uint32_t>(state.failed_runs)};
+  auto columns() {
+    return std::tie(status.name, status.description, status.calendar, status.time_zone,
+                    state.next_ms, state.open_ms, state.attempts, state.retry_ms,
+                    state.last_success_ms, state.failed_runs);
+  }
+};
+
+struct history_row : job_attempt {
+  auto columns() {
+    return std::tie(number, scheduled_ms, started_ms, ended_ms, attempt, node, outcome, detail);
+  }
+};
+
+constexpr std::string_view select_attempts = R"(
+    SELECT number, scheduled_ms, started_ms, ended_ms, attempt, node, outcome, detail FROM job_history
+    WHERE name = $1 )";
+
+job_status status_in(store::sql_connection& connection, const state_row& row) {
+  job_status out = row.status;
+  out.state = row.state.open_ms != 0 ? "retrying" : "waiting";
+  out.next_ms = row.state.due_ms();
+  out.last_success_ms = row.state.last_success_ms;
+  out.failed_runs = static_cast<std::uint32_t>(row.state.failed_runs);
   for (job_attempt& last : read_attempts(connection, out.name, 1)) out.last = std::move(last);
   if (out.last && out.last->outcome == "running") {
     out.state = "running";
-    out.next_ms = state.next_ms;
+    out.next_ms = row.state.next_ms;
   }
   return out;
 }
@@ -54,22 +59,30 @@ std::vector<migration> job_migrations() {
            .keeps_older_programs = true}};
 }
 
+time_point job_step::due(time_point start) const {
+  const bool runs_elsewhere = busy_until_ms != 0;
+  const std::int64_t wake_ms =
+      runs_elsewhere ? std::min(busy_until_ms, now_ms + 5000) : state.due_ms();
+  return start + time_limit(std::chrono::milliseconds(wake_ms - now_ms)).value;
+}
+
 job_record::job_record(store::sql_connection& connection, const job_definition& job,
-                       const std::string& node, const job_settings& settings)
+                       const std::string& node, std::int64_t max_history, store_leader candidate)
     : connection_(connection),
       job_(job),
       node_(node),
-      settings_(settings),
-      step_{.now_ms = store::database_time_ms(connection)} {
-  store::sql_rows rows = connection.execute(concat({select_jobs, "WHERE name = $1"}), {job.name});
+      max_history_(max_history),
+      candidate_(std::move(candidate)),
+      step_{.now_ms = database_time_ms(connection)} {
+  auto rows = connection.select<state_row>(concat({select_jobs, "WHERE name = $1"}), {job.name});
   if (rows.empty()) {
-    rows = connection.execute(
+    rows = connection.select<state_row>(
         "INSERT INTO job_states VALUES ($1, $2, $3, $4, $5, 0, 0, 0, 0, 0) RETURNING *",
         {job.name, job.rules.description, job.calendar_text, job.rules.time_zone,
          job.times.next_after(step_.now_ms)});
   }
   stored_ = status_in(connection, rows.at(0));
-  step_.state = before_ = state_in(rows.at(0));
+  step_.state = before_ = rows[0].state;
 }
 
 void job_record::publish_definition() {
@@ -87,17 +100,15 @@ void job_record::publish_definition() {
 
 bool job_record::is_busy() {
   if (stored_.state != "running") return false;
-  const store::sql_rows lease = connection_.execute(
-      "SELECT expires_ms FROM troupe_leases WHERE name = $1 AND expires_ms > $2",
-      {job_.lease_name(), step_.now_ms});
-  if (!lease.empty()) {
-    step_.busy_until_ms = std::stoll(lease[0][0]);
+  if (const std::optional<lease_holder> holder = candidate_.holder(connection_)) {
+    step_.busy_until_ms = holder->expires_ms;
     return true;
   }
-  job_claim lost{*stored_.last, store::acquire_lease(connection_, job_.lease_name(), "", {})};
+  job_claim lost{*stored_.last, candidate_};
+  lost.leader.seize(connection_);
   lost.attempt.outcome = "lost";
   lost.attempt.detail = "its node has died or lost the store, and its lease has expired";
-  finish(lost);
+  finish(std::move(lost));
   return false;
 }
 
@@ -124,12 +135,11 @@ void job_record::begin_by_order() {
 
 void job_record::begin(std::int64_t scheduled_ms, std::int64_t attempt) {
   // The history says that no attempt runs. A restore may have kept the lease of a later one.
-  connection_.execute("UPDATE troupe_leases SET expires_ms = 0 WHERE name = $1",
-                      {job_.lease_name()});
+  candidate_.seize(connection_);
   step_.claim = {append({.scheduled_ms = scheduled_ms,
                          .attempt = static_cast<std::uint32_t>(attempt),
                          .outcome = "running"}),
-                 store::acquire_lease(connection_, job_.lease_name(), node_, settings_.lease_time)};
+                 candidate_};
 }
 
 job_attempt job_record::append(job_attempt row) {
@@ -141,15 +151,23 @@ job_attempt job_record::append(job_attempt row) {
                        std::int64_t{row.attempt}, row.node, row.outcome, row.detail});
   if (!has_legal_hold(connection_)) {
     connection_.execute("DELETE FROM job_history WHERE name = $1 AND number <= $2",
-                        {job_.name, row.number - settings_.history});
+                        {job_.name, row.number - max_history_});
   }
   stored_.last = row;
   return row;
 }
 
-void job_record::finish(const job_claim& claim) {
-  if (!holds_lease(connection_, job_.lease_name(), claim.fencing)) return;
-  store::release_lease(connection_, {job_.lease_name(), claim.fencing});
+job_attempt job_record::finish(job_claim claim) {
+  if (!claim.leader.confirm(connection_)) {
+    const auto ended = connection_.select<history_row>(
+        concat({select_attempts, "AND number = $2 AND ended_ms > 0"}),
+        {job_.name, claim.attempt.number});
+    if (!ended.empty()) return static_cast<const job_attempt&>(ended[0]);
+    claim.attempt.outcome = "lost";
+    claim.attempt.ended_ms = step_.now_ms;
+    return claim.attempt;
+  }
+  claim.leader.release(connection_);
   job_attempt& row = step_.ended.emplace_back(claim.attempt);
   row.ended_ms = step_.now_ms;
   connection_.execute(
@@ -162,6 +180,7 @@ void job_record::finish(const job_claim& claim) {
   } else {
     step_.state.count_run(has_succeeded, step_.now_ms);
   }
+  return row;
 }
 
 job_step job_record::save() {
@@ -175,39 +194,22 @@ job_step job_record::save() {
   return step_;
 }
 
-bool holds_lease(store::sql_connection& connection, const std::string& lease_name,
-                 std::uint64_t fencing) {
-  return !connection
-              .execute("SELECT 1 FROM troupe_leases WHERE name = $1 AND fencing = $2",
-                       {lease_name, static_cast<std::int64_t>(fencing)})
-              .empty();
+std::int64_t database_time_ms(store::sql_connection& connection) {
+  return connection.select<std::int64_t>("SELECT troupe_now()").at(0);
 }
 
 std::vector<job_status> read_jobs(store::sql_connection& connection) {
   std::vector<job_status> out;
-  for (const auto& row : connection.execute(std::string(select_jobs)))
+  for (const state_row& row : connection.select<state_row>(std::string(select_jobs)))
     out.push_back(status_in(connection, row));
   return out;
 }
 
 std::vector<job_attempt> read_attempts(store::sql_connection& connection, const std::string& name,
                                        std::int64_t count) {
-  const store::sql_rows rows = connection.execute(R"(
-      SELECT number, scheduled_ms, started_ms, ended_ms, attempt, node, outcome, detail FROM job_history
-      WHERE name = $1 ORDER BY number DESC LIMIT $2)",
-                                                  {name, count});
-  std::vector<job_attempt> out;
-  for (const auto& row : rows) {
-    out.push_back({.number = std::stoll(row[0]),
-                   .scheduled_ms = std::stoll(row[1]),
-                   .started_ms = std::stoll(row[2]),
-                   .ended_ms = std::stoll(row[3]),
-                   .attempt = static_cast<std::uint32_t>(std::stoul(row[4])),
-                   .node = row[5],
-                   .outcome = row[6],
-                   .detail = row[7]});
-  }
-  return out;
+  const auto rows = connection.select<history_row>(
+      concat({select_attempts, "ORDER BY number DESC LIMIT $2"}), {name, count});
+  return {rows.begin(), rows.end()};
 }
 
 }  // namespace troupe::jobs

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <troupe/module_declaration.hpp>
+#include <troupe/store_watch.hpp>
 
 #include "actors/jobs/run_state.hpp"
 
@@ -23,7 +24,7 @@ struct job_definition {
 /// An attempt that has the lease.
 struct job_claim {
   job_attempt attempt;
-  std::uint64_t fencing = 0;
+  store_leader leader;
 };
 
 /// What a transaction has found and done.
@@ -33,6 +34,9 @@ struct job_step {
   std::int64_t busy_until_ms = 0;  // the end of another attempt's lease; 0 if none runs
   std::optional<job_claim> claim = {};
   std::vector<job_attempt> ended = {};  // rows of the history that it has completed
+
+  /// When there may be something to do, for a transaction that began at `start`.
+  [[nodiscard]] time_point due(time_point start) const;
 };
 
 /// The rows of one job, for one transaction. They are created if they are missing. The state, the history
@@ -40,15 +44,15 @@ struct job_step {
 class job_record {
  public:
   job_record(store::sql_connection& connection, const job_definition& job, const std::string& node,
-             const job_settings& settings);
+             std::int64_t max_history, store_leader candidate);
 
   /// Makes this node's calendar that of all. A changed one begins now.
   void publish_definition();
   /// Both end an attempt whose lease has expired, and begin none while another runs.
   void begin_if_due();
   void begin_by_order();
-  /// Takes `outcome` and `detail` from the claim. Does nothing if it has lost the lease.
-  void finish(const job_claim& claim);
+  /// Takes `outcome` and `detail` from the claim, unless it has lost the lease. Returns how the attempt has ended.
+  job_attempt finish(job_claim claim);
 
   [[nodiscard]] job_step save();
 
@@ -60,14 +64,14 @@ class job_record {
   store::sql_connection& connection_;
   const job_definition& job_;
   const std::string& node_;
-  const job_settings& settings_;
+  const std::int64_t max_history_;
+  store_leader candidate_;
   job_status stored_;
   run_state before_;
   job_step step_;
 };
 
-[[nodiscard]] bool holds_lease(store::sql_connection& connection, const std::string& lease_name,
-                               std::uint64_t fencing);
+[[nodiscard]] std::int64_t database_time_ms(store::sql_connection& connection);
 [[nodiscard]] std::vector<job_status> read_jobs(store::sql_connection& connection);
 [[nodiscard]] std::vector<job_attempt> read_attempts(store::sql_connection& connection,
                                                      const std::string& name, std::int64_t count);

@@ -1,6 +1,6 @@
 #include "runtime/modules/jobs/jobs_module.hpp"
 
-#include <troupe/module.hpp>
+#include <troupe/keeper.hpp>
 #include <troupe/personal_data.hpp>
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/text.hpp>
@@ -8,7 +8,7 @@
 #include <set>
 
 #include "runtime/modules/jobs/job_routes.hpp"
-#include "runtime/modules/jobs/scheduler.hpp"
+#include "runtime/modules/jobs/planner.hpp"
 
 template troupe::jobs_handle& troupe::detail::find_module(const module_list&);
 
@@ -23,18 +23,51 @@ error spot_check_store(const durable_store& store, const job_run& run) {
   return problems->empty() ? error{} : error{errc::internal, join(*problems, "; ")};
 }
 
-/// Gives the scheduler its threads. They share it, since a task that hangs outlives the node.
+/// The message that a runner is free again. The next tick would see that too.
+struct attempt_ended {};
+
+/// The workers share it, since a task that hangs outlives the node.
+struct job_workers {
+  explicit job_workers(int threads) : runners(static_cast<std::size_t>(threads)) {}
+
+  keeper<attempt_ended> leases;
+  std::vector<keeper<std::shared_ptr<open_attempt>>> runners;
+};
+
+/// The worker "services/job-runner-N". It responds before it begins, because an open request would count as one of
+/// the node's, and hold up its drain.
+struct job_runner {
+  void operator()(const std::shared_ptr<open_attempt>& attempt) const {
+    timers.after(duration{0}, [attempt, shared = workers](call_context&) {
+      if (!attempt->begin()) return;
+      static_cast<void>(attempt->execute());  // It logs and counts its outcome itself.
+      shared->leases.send({});
+    });
+  }
+
+  std::shared_ptr<const job_workers> workers;
+  worker_timers timers;
+};
+
+/// No task starts before the node is ready.
+struct gated_planner {
+  void tick() { return node.has_started() ? plans.tick() : plans.tend_attempts(); }
+  void operator()(const attempt_ended& /*message*/) { tick(); }
+
+  module_context node;
+  planner plans;
+};
+
 class scheduling_module final : public node_module, public jobs_handle {
  public:
   explicit scheduling_module(const module_context& node)
       : node_(node),
-        jobs_(std::make_shared<scheduler>(
-            job_surroundings{.store = node.find<durable_store>(),
-                             .node = name_,
-                             .settings = node.settings<job_settings>(),
-                             .metrics = node.parts.node_metrics,
-                             .log = node.parts.log,
-                             .now = [clock = node.actors.clock()] { return clock->now(); }})) {
+        surroundings_(
+            new job_surroundings{.store = node.find<durable_store>(),
+                                 .settings = node.settings<job_settings>(),
+                                 .metrics = node.parts.node_metrics,
+                                 .log = node.parts.log,
+                                 .now = [clock = node.actors.clock()] { return clock->now(); }}) {
     if (const auto times = calendar::parse("@daily", node.settings<job_settings>().time_zone);
         !times)
       throw std::runtime_error(concat({"jobs.time_zone: ", times.error().text}));
@@ -57,29 +90,37 @@ class scheduling_module final : public node_module, public jobs_handle {
     return jobs_->run(name);
   }
 
-  // The runners take turns within each second.
   void add_services(group& services) override {
-    *name_ = clean_text(node_.name());
-    constexpr duration period = std::chrono::seconds(1);
-    const int threads = node_.settings<job_settings>().threads;
-    const auto run_due = [jobs = jobs_, node = node_] {
-      if (!jobs->is_stopping() && node.has_started()) jobs->run_due();
-    };
-    for (int number = 1; number <= threads; ++number) {
-      services.every(period, concat({"job-runner-", std::to_string(number)}), run_due,
-                     {.first_after = period * (2 * number - 1) / (2 * threads)});
+    surroundings_->name = clean_text(node_.name());
+    for (std::size_t index = 0; index < workers_->runners.size(); ++index) {
+      workers_->runners[index].start(node_, services,
+                                     concat({"job-runner-", std::to_string(index + 1)}), {},
+                                     [workers = workers_](worker_context& context) {
+                                       return job_runner{workers, context.timers};
+                                     });
     }
-    services.every(period, "job-leases", [jobs = jobs_] { jobs->maintain(); });
+    const planner::dispatcher dispatch = [workers = workers_](
+                                             int runner, std::shared_ptr<open_attempt> attempt) {
+      workers->runners.at(static_cast<std::size_t>(runner)).send(std::move(attempt));
+    };
+    workers_->leases.start(
+        node_, services, "job-leases",
+        {.period = std::chrono::milliseconds(500), .first_after = std::chrono::milliseconds(250)},
+        [node = node_, jobs = jobs_, dispatch](worker_context& context) {
+          return gated_planner{node, {jobs, dispatch, context.heir}};
+        });
   }
 
   [[nodiscard]] std::vector<http_route> routes() override { return job_routes(*jobs_); }
   void reload(const options& settings) override { jobs_->reload(settings.of<job_settings>()); }
-  void prepare_stop(time_point /*until*/) override { jobs_->stop(); }
+  void prepare_stop(time_point /*until*/) override { surroundings_->is_stopping = true; }
 
  private:
   const module_context node_;
-  const std::shared_ptr<std::string> name_ = std::make_shared<std::string>();
-  const std::shared_ptr<scheduler> jobs_;
+  const std::shared_ptr<job_surroundings> surroundings_;
+  const std::shared_ptr<scheduler> jobs_ = std::make_shared<scheduler>(surroundings_);
+  const std::shared_ptr<job_workers> workers_ =
+      std::make_shared<job_workers>(surroundings_->settings.threads);
 };
 
 std::vector<config_key> job_keys() {

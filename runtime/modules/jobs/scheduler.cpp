@@ -5,8 +5,6 @@
 
 #include <fmt/core.h>
 
-#include "runtime/modules/store/maintenance.hpp"
-
 namespace troupe::jobs {
 namespace {
 
@@ -14,6 +12,13 @@ void show_local_state(job_status& job, bool is_paused, bool is_planned) {
   if (job.state == "running" || (!is_paused && is_planned)) return;
   job.state = is_paused ? "paused" : "idle";
   job.next_ms = 0;
+}
+
+// A predicate that throws must not hold up the other jobs. The task will show what is wrong.
+bool is_needed(const job_definition& job) try {
+  return !job.rules.is_needed || job.rules.is_needed();
+} catch (...) {
+  return true;
 }
 
 }  // namespace
@@ -27,45 +32,32 @@ void scheduler::schedule(const std::string& calendar_text, const std::string& na
   if (const error problem = check_job(name, options)) throw invalid(problem.text);
   job_options rules = options;
   rules.description = clean_text(rules.description);
-  if (rules.time_zone.empty()) rules.time_zone = node_.settings.time_zone;
+  if (rules.time_zone.empty()) rules.time_zone = node_->settings.time_zone;
   const result<calendar> times = calendar::parse(calendar_text, rules.time_zone);
   if (!times) throw invalid(times.error().text);
-  auto job = std::make_unique<local_job>(job_definition{.name = name,
-                                                        .calendar_text = calendar_text,
-                                                        .times = *times,
-                                                        .rules = rules,
-                                                        .task = task},
-                                         node_);
-  const std::lock_guard hold(lock_);
-  if (jobs_.size() >= 256) throw invalid("a node has 256 jobs at most");
-  if (!jobs_.try_emplace(name, std::move(job)).second) throw invalid("the name is taken");
+  const auto added = std::make_shared<const job_definition>(job_definition{
+      .name = name, .calendar_text = calendar_text, .times = *times, .rules = rules, .task = task});
+  jobs_.update([&](job_map& all) {
+    if (all.size() >= 256) throw invalid("a node has 256 jobs at most");
+    if (!all.try_emplace(name, added).second) throw invalid("the name is taken");
+  });
 }
 
-std::vector<local_job*> scheduler::all() const {
-  const std::lock_guard hold(lock_);
-  std::vector<local_job*> out;
-  out.reserve(jobs_.size());
-  for (const auto& [name, job] : jobs_) out.push_back(job.get());
-  return out;
-}
-
-result<local_job*> scheduler::find(const std::string& name) const {
-  const std::lock_guard hold(lock_);
-  if (const auto found = jobs_.find(name); found != jobs_.end()) return found->second.get();
+result<scheduler::job> scheduler::find(const std::string& name) const {
+  const auto all = jobs();
+  if (const auto found = all->find(name); found != all->end()) return found->second;
   return error{
       errc::bad_input,
       fmt::format("this program has no job '{}'; it has {}", clean_text(name.substr(0, 80)),
-                  join(jobs_, ", ", [](const auto& job) { return job.first; }))};
+                  join(*all, ", ", [](const auto& known) { return known.first; }))};
 }
 
-bool scheduler::is_paused(const local_job& job) const {
-  const std::lock_guard hold(lock_);
-  return std::ranges::count(current_.paused, job.definition().name) > 0;
+bool scheduler::is_paused(const std::string& name) const {
+  return std::ranges::count(*paused_.get(), name) > 0;
 }
 
-void scheduler::reload(const job_settings& settings) {
-  const std::lock_guard hold(lock_);
-  current_ = settings;
+bool scheduler::should_start(const job_definition& definition) const {
+  return node_->settings.enabled && !is_paused(definition.name) && is_needed(definition);
 }
 
 result<std::vector<job_status>> scheduler::list() const {
@@ -73,14 +65,15 @@ result<std::vector<job_status>> scheduler::list() const {
   std::int64_t now_ms = 0;  // Without a store, no job is planned yet.
   const auto read = [&](store::sql_connection& connection) {
     out = read_jobs(connection);
-    now_ms = store::database_time_ms(connection);
+    now_ms = database_time_ms(connection);
   };
-  if (auto problem = node_.store.exists() ? node_.store.read(read) : error{}) return problem;
-  for (const local_job* job : all()) {
-    const job_definition& own = job->definition();
+  if (auto problem = node_->store.exists() ? node_->store.read(read) : error{}) return problem;
+  const auto all = jobs();
+  for (const auto& named : *all) {
+    const job_definition& own = *named.second;
     auto found = std::ranges::find(out, own.name, &job_status::name);
     // A process that starts no jobs, such as a command, shows what the others have recorded.
-    const bool is_planned = (found != out.end() && !node_.settings.enabled) || job->is_needed();
+    const bool is_planned = (found != out.end() && !node_->settings.enabled) || is_needed(own);
     if (found == out.end()) {
       found = out.insert(found, {.name = own.name,
                                  .description = own.rules.description,
@@ -89,7 +82,7 @@ result<std::vector<job_status>> scheduler::list() const {
                                  .state = "waiting",
                                  .next_ms = now_ms == 0 ? 0 : own.times.next_after(now_ms)});
     }
-    show_local_state(*found, is_paused(*job), is_planned);
+    show_local_state(*found, is_paused(own.name), is_planned);
   }
   std::ranges::sort(out, {}, &job_status::name);
   return out;
@@ -98,52 +91,62 @@ result<std::vector<job_status>> scheduler::list() const {
 result<std::vector<job_attempt>> scheduler::history(const std::string& name) const {
   std::vector<job_attempt> out;
   const auto read = [&](store::sql_connection& connection) {
-    out = read_attempts(connection, clean_text(name), node_.settings.history);
+    out = read_attempts(connection, clean_text(name), node_->settings.history);
   };
-  if (auto problem = node_.store.exists() ? node_.store.read(read) : error{}) return problem;
-  if (const result<local_job*> job = find(name); out.empty() && !job) return job.error();
+  if (auto problem = node_->store.exists() ? node_->store.read(read) : error{}) return problem;
+  if (const result<job> known = find(name); out.empty() && !known) return known.error();
   return out;
 }
 
 result<job_attempt> scheduler::run(const std::string& name) {
-  const result<local_job*> job = find(name);
-  if (!job) return job.error();
-  const result<job_attempt> begun = (*job)->claim_by_order();
-  return begun ? (*job)->execute() : begun;
+  const result<job> ordered = find(name);
+  if (!ordered) return ordered.error();
+  return start_by_order(*ordered, executor::caller);
 }
 
 result<job_attempt> scheduler::order(const std::string& name, const std::string& user) {
-  if (is_stopping()) return error{errc::stopping, "the node is stopping"};
-  const result<local_job*> job = find(name);
-  if (!job) return job.error();
-  if (auto problem = node_.store.audit({user, "job run", name})) return problem;
-  result<job_attempt> begun = (*job)->claim_by_order();
-  const std::lock_guard hold(lock_);
-  if (begun) ordered_.push_back(*job);
-  return begun;
+  if (node_->is_stopping) return error{errc::stopping, "the node is stopping"};
+  const result<job> ordered = find(name);
+  if (!ordered) return ordered.error();
+  if (auto problem = node_->store.audit({user, "job run", name})) return problem;
+  return start_by_order(*ordered, executor::runner);
 }
 
-local_job* scheduler::take_order() {
-  const std::lock_guard hold(lock_);
-  if (ordered_.empty()) return nullptr;
-  local_job* const job = ordered_.front();
-  ordered_.pop_front();
-  return job;
-}
-
-// A job logs and counts its outcomes itself.
-void scheduler::run_due() {
-  while (local_job* job = take_order()) static_cast<void>(job->execute());
-  for (local_job* job : all()) {
-    if (is_stopping() || !node_.settings.enabled || is_paused(*job)) continue;
-    const result<bool> has_claimed = job->claim_if_due();
-    if (!has_claimed) return;  // Each further job might wait for the store as long.
-    if (*has_claimed) static_cast<void>(job->execute());
+result<job_attempt> scheduler::start_by_order(const job& ordered, executor thread) {
+  const time_point start = node_->now();
+  const result<job_step> step = is_open(ordered->name)
+                                    ? result<job_step>(job_step{})
+                                    : apply_step(*node_, *ordered, &job_record::begin_by_order);
+  if (!step) return step.error();
+  if (!step->claim) {
+    return error{errc::fenced,
+                 concat({"the job ", ordered->name, " is running; try again when it has ended"})};
   }
+  const std::shared_ptr<open_attempt> attempt = attempt_of(ordered, *step->claim, start);
+  // It begins before the planner can see it, and give it to a runner.
+  const bool runs_on_caller = thread == executor::caller && attempt->begin();
+  add(attempt);
+  if (runs_on_caller) return attempt->execute();
+  return step->claim->attempt;
 }
 
-void scheduler::maintain() {
-  for (local_job* job : all()) job->maintain(node_.settings.enabled && !is_paused(*job));
+bool scheduler::is_open(const std::string& name) const {
+  return std::ranges::any_of(*attempts(), [&](const std::shared_ptr<open_attempt>& attempt) {
+    return attempt->job().name == name && !(attempt->has_returned() && attempt->next_due());
+  });
+}
+
+std::shared_ptr<open_attempt> scheduler::attempt_of(const job& claimed, const job_claim& claim,
+                                                    time_point start) const {
+  return std::make_shared<open_attempt>(node_, claimed, claim, start);
+}
+
+void scheduler::add(const std::shared_ptr<open_attempt>& attempt) {
+  attempts_.update([&](attempt_list& all) { all.push_back(attempt); });
+}
+
+void scheduler::forget(const std::shared_ptr<open_attempt>& attempt) {
+  attempts_.update([&](attempt_list& all) { std::erase(all, attempt); });
 }
 
 }  // namespace troupe::jobs

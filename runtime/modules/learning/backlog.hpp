@@ -8,7 +8,8 @@
 
 namespace troupe::learning {
 
-/// The findings that wait in memory for the store, with their repeats merged. Thread-safe.
+/// The findings that wait in memory for the store, with their repeats merged. They belong to no worker, so
+/// a crash loses none. Thread-safe.
 class backlog {
  public:
   static constexpr const char* data_name = "findings in memory";
@@ -33,14 +34,16 @@ class backlog {
   const workspace& team_;
   const std::uint64_t id_;
 
+  // A lock, because `learning_handle::report` says at once, on any thread, whether there is room.
   mutable std::mutex lock_;
   std::map<std::pair<std::string, std::string>, incoming_finding>
       waiting_;           // by project and fingerprint
   std::size_t size_ = 0;  // Both include what is sealed.
   std::size_t example_bytes_ = 0;
 
-  // A sealed batch takes no more repeats, because the store may have it already.
+  // A lock, because `learning_handle::flush` writes on the thread of its caller, also while the node stops.
   std::mutex flush_lock_;
+  // A sealed batch takes no more repeats, since the store may have it already.
   std::vector<finding_batch> sealed_;
   std::uint64_t batches_ = 0;
   std::map<std::string, std::string> last_receipts_;  // by project

@@ -6,8 +6,6 @@
 
 #include <algorithm>
 
-#include "runtime/modules/privacy/key_fingerprints.hpp"
-
 namespace troupe::learning {
 namespace {
 
@@ -163,7 +161,7 @@ error store_feedback(const workspace& team, finding_feedback feedback) {
                         [&](sql_connection& connection, const finding_row& row) {
                           if (error closed = team.check_open(learning_part::feedback, row.project))
                             return closed;
-                          privacy::record_key(connection, team.pseudonyms);
+                          team.pseudonyms.record_key(connection);
                           return write_feedback(connection, feedback);
                         });
 }

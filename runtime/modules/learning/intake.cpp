@@ -1,11 +1,10 @@
 #include "runtime/modules/learning/intake.hpp"
 
+#include <troupe/support/sha256.hpp>
+
 #include <cmath>
 #include <filesystem>
 #include <set>
-
-#include "runtime/http/tokens.hpp"
-#include "runtime/modules/privacy/key_fingerprints.hpp"
 
 namespace troupe::learning {
 namespace {
@@ -140,11 +139,13 @@ void write_batch_once(sql_connection& connection, const finding_batch& batch,
 }
 
 // Tells two scans with equal reports apart. What comes through a pipe is always a new one.
-std::int64_t time_of_writing(const std::string& path) {
+std::int64_t time_of_writing(const workspace& team, const std::string& path) {
   std::error_code problem;
   const auto written = std::filesystem::last_write_time(path, problem);
   const bool is_file = path != "-" && std::filesystem::is_regular_file(path, problem);
-  return (is_file ? written : std::chrono::file_clock::now()).time_since_epoch().count();
+  return (is_file ? written : std::chrono::file_clock::from_sys(team.wall_time()))
+      .time_since_epoch()
+      .count();
 }
 
 // One run of `import_findings`.
@@ -154,7 +155,7 @@ struct running_import {
   intake_counts& counts;
   std::set<std::string> receipts = {};
   finding_batch batch{order.project};
-  std::int64_t written = time_of_writing(order.path);
+  std::int64_t written = time_of_writing(team, order.path);
   std::unordered_map<std::uint64_t, std::uint64_t> occurrences = {};  // by the hash of a record
 
   // Equal records of one file are numbered, since an event can happen twice in a second.
@@ -187,7 +188,7 @@ struct running_import {
     if (batch.findings.empty()) return {};
     intake_counts after = counts;
     error problem = team.database.transaction([&](sql_connection& connection) {
-      privacy::record_key(connection, team.pseudonyms);
+      team.pseudonyms.record_key(connection);
       write_batch_once(connection, batch, team.settings.max_findings, after);
       if (after.dropped > 0) throw store::sql_error(errc::too_large, project_is_full().text);
     });
@@ -252,7 +253,7 @@ result<incoming_finding> prepare_finding(const workspace& team, troupe::finding 
 error store_batch(const workspace& team, const finding_batch& batch, intake_counts& counts) {
   intake_counts after = counts;
   error problem = team.database.transaction([&](sql_connection& connection) {
-    privacy::record_key(connection, team.pseudonyms);
+    team.pseudonyms.record_key(connection);
     write_batch_once(connection, batch, team.settings.max_findings, after);
   });
   if (!problem) counts = after;

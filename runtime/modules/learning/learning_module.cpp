@@ -2,9 +2,10 @@
 
 #include <troupe/rollouts.hpp>
 
+#include <prometheus/histogram.h>
+
 #include "runtime/modules/learning/changes.hpp"
 #include "runtime/modules/learning/schema.hpp"
-#include "runtime/node/node_context.hpp"
 
 namespace troupe::learning {
 
@@ -35,15 +36,16 @@ prometheus::Counter& read_counter(const module_context& node, const char* source
 }
 
 prometheus::Histogram& computation_times(const module_context& node, const char* operation) {
-  return node.runtime->parts.readable_metrics->latency("troupe_learning_seconds",
-                                                       "Time of a computation, with its queries",
-                                                       {{"operation", operation}});
+  return node.parts.node_metrics->latency("troupe_learning_seconds",
+                                          "Time of a computation, with its queries",
+                                          {{"operation", operation}});
 }
 
 workspace workspace_of_node(const module_context& node) {
   const result<address_pseudonyms> pseudonyms = address_pseudonyms::load(node.parts.settings);
   if (!pseudonyms) throw std::runtime_error(pseudonyms.error().text);
   workspace team{node.find<durable_store>(), node.settings<learning_settings>(), *pseudonyms};
+  team.wall_time = [node] { return node.wall_time(); };
   if (const error problem = check_project_name(team.settings.project)) {
     throw std::runtime_error(fmt::format("learning.project: {}", problem.text));
   }
@@ -131,22 +133,57 @@ page_tab learning_tab(const char* id, const char* title) {
 
 }  // namespace
 
+/// The worker "services/learning". It writes the backlog, and publishes the figures for health and metrics. While
+/// the module is idle, it only waits for the message that the number of projects has changed.
+class learning_module::upkeep_worker {
+ public:
+  static constexpr std::chrono::seconds refresh_period{10};
+
+  explicit upkeep_worker(learning_module& module) : module_(module) {}
+
+  void tick() {
+    const bool refreshes = module_.is_active_ && module_.node_.now() >= next_refresh_;
+    if (!refreshes && module_.backlog_.size() == 0) return;
+    error problem = module_.flush();
+    if (refreshes) {
+      // The ticks are not exact, and one that is a little early must count.
+      next_refresh_ = module_.node_.now() + refresh_period - std::chrono::milliseconds(500);
+      if (const result<upkeep_status> status = module_.refresh_status(); !status)
+        problem = status.error();
+    }
+    module_.store_problem_.set(problem.text);
+  }
+
+  // After an error, a tick reads the figures and reports the problem.
+  void operator()(const store_change& projects) {
+    if (projects.number == 0) return;
+    module_.activate();
+    static_cast<void>(module_.refresh_status());
+  }
+
+ private:
+  learning_module& module_;
+  time_point next_refresh_ = time_point::min();
+};
+
 learning_module::learning_module(const module_context& node)
     : node_(node),
       jobs_(node.find<jobs_handle>()),
       team_(workspace_of_node(node)),
       views_(team_),
       backlog_(team_, node.seed()) {
-  team_.on_computed = [this](const char* operation, duration elapsed) {
-    if (!is_active_) return;
-    computation_times(node_, operation).Observe(std::chrono::duration<double>(elapsed).count());
+  team_.measure = [this](const char* operation, const std::function<error()>& work) {
+    const time_point start = node_.now();
+    error problem = work();
+    if (is_active_)
+      computation_times(node_, operation).Observe(in_milliseconds(node_.now() - start) / 1000);
+    return problem;
   };
   team_.on_read = [this](const char* source) {
     if (is_active_) read_counter(node_, source).Increment();
   };
-  // The node of `jobs list` is asked before its first tick has looked at the store.
-  const bool is_command =
-      node.parts.settings.node.name == "command" && !node.parts.settings.of<job_settings>().enabled;
+  // The node of `jobs list` is asked before its worker has looked at the store.
+  const bool is_command = node.settings<job_settings>().is_command;
   schedule_upkeep(jobs_, {team_, views_, node.find_if_present<alerts_handle>()},
                   [this, is_command] {
                     if (is_active_ || !is_command) return is_active_.load();
@@ -157,7 +194,10 @@ learning_module::learning_module(const module_context& node)
 
 void learning_module::add_services(group& services) {
   if (is_enabled()) activate();
-  services.every(std::chrono::seconds(1), "learning", [this] { tick(); });
+  const duration period = is_enabled() ? std::chrono::seconds(1) : upkeep_worker::refresh_period;
+  upkeep_.start(node_, services, "learning", {.period = period},
+                [this](worker_context&) { return upkeep_worker(*this); });
+  node_.find<store_watcher>().watch("SELECT count(*) FROM learning_projects", upkeep_);
 }
 
 void learning_module::activate() {
@@ -172,10 +212,8 @@ void learning_module::activate() {
   metrics.observable_gauge("troupe_learning_backlog", "Findings that wait for the store",
                            [this] { return static_cast<double>(backlog_.size()); });
   const auto gauge = [&](const char* name, const char* help, std::int64_t upkeep_status::*member) {
-    metrics.observable_gauge(name, help, [this, member] {
-      const std::lock_guard hold(lock_);
-      return static_cast<double>(status_.*member);
-    });
+    metrics.observable_gauge(
+        name, help, [this, member] { return static_cast<double>((*status_.get()).*member); });
   };
   gauge("troupe_learning_open_findings", "Findings without a judgement",
         &upkeep_status::open_findings);
@@ -187,30 +225,18 @@ void learning_module::activate() {
         &upkeep_status::failed_checks);
 }
 
-void learning_module::tick() {
-  const bool refreshes = ticks_++ % 10 == 0;
-  if (!refreshes && backlog_.size() == 0) return;
-  error problem = flush();
-  if (refreshes) {
-    if (const result<upkeep_status> status = refresh_status(); !status) problem = status.error();
-  }
-  const std::lock_guard hold(lock_);
-  if (is_active_) store_problem_ = problem.text;
-}
-
 result<upkeep_status> learning_module::refresh_status() {
   result<upkeep_status> status = read_upkeep_status(team_);
   if (!status) return status;
   if (status->projects > 0) activate();
-  const std::lock_guard hold(lock_);
-  status_ = *status;
+  status_.set(*status);
   return status;
 }
 
 std::vector<component_health> learning_module::health_report() const {
-  const std::lock_guard hold(lock_);
-  if (store_problem_.empty()) return {};
-  return {{"learning", health::degraded, store_problem_}};
+  const auto problem = store_problem_.get();
+  if (problem->empty()) return {};
+  return {{"learning", health::degraded, *problem}};
 }
 
 learning_health learning_module::check_health() {
@@ -228,8 +254,8 @@ learning_health learning_module::check_health() {
     out.jobs.push_back(job);
     if (job.failed_runs > 0) out.problems.push_back(fmt::format("the job {} fails", job.name));
   }
-  if (const std::lock_guard hold(lock_); !store_problem_.empty())
-    out.problems.push_back(store_problem_);
+  if (const auto problem = store_problem_.get(); !problem->empty())
+    out.problems.push_back(*problem);
   if (out.backlog * 2 > team_.settings.max_backlog)
     out.problems.emplace_back("the backlog is over half full");
   if (status->failed_checks > 0) out.problems.emplace_back("a check has found wrong figures");

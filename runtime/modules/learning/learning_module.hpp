@@ -1,6 +1,7 @@
 #pragma once
 
-#include <troupe/module.hpp>
+#include <troupe/keeper.hpp>
+#include <troupe/store_watch.hpp>
 
 #include <atomic>
 
@@ -35,7 +36,8 @@ class learning_module final : public node_module,
   [[nodiscard]] error erase_data(const data_subject& subject) override;
 
  private:
-  void tick();
+  class upkeep_worker;
+
   [[nodiscard]] result<upkeep_status> refresh_status();
   [[nodiscard]] learning_health check_health();
   void activate();
@@ -46,11 +48,9 @@ class learning_module final : public node_module,
   views views_;
   backlog backlog_;
   std::atomic<bool> is_active_ = false;
-  std::uint64_t ticks_ = 0;
-
-  mutable std::mutex lock_;
-  upkeep_status status_;
-  std::string store_problem_;
+  published<upkeep_status> status_;
+  published<std::string> store_problem_;
+  keeper<store_change> upkeep_;
 };
 
 }  // namespace troupe::learning

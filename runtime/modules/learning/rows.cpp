@@ -1,12 +1,11 @@
 #include "runtime/modules/learning/rows.hpp"
 
+#include <troupe/audit.hpp>
 #include <troupe/support/enum_named.hpp>
 #include <troupe/support/number_text.hpp>
 
 #include <algorithm>
 #include <cmath>
-
-#include "runtime/modules/store/audit_log.hpp"
 
 namespace troupe::learning {
 namespace {
@@ -346,10 +345,9 @@ threshold_table read_thresholds(sql_connection& connection, const std::string& p
 void audit_change(sql_connection& connection, const std::string& user, const std::string& action,
                   const std::string& detail) {
   const std::int64_t now_ms = select_number(connection, "SELECT troupe_now()");
-  store::append_record(
-      connection, {.id = fmt::format("{:016x}{:016x}", now_ms, take_numbers(connection, "audit")),
-                   .time_ms = now_ms,
-                   .entry = {user, action, detail}});
+  store::append_audit(
+      connection, {user, action, detail},
+      {.id = fmt::format("{:016x}{:016x}", now_ms, take_numbers(connection, "audit"))});
 }
 
 }  // namespace troupe::learning

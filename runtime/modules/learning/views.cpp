@@ -1,9 +1,10 @@
 #include "runtime/modules/learning/views.hpp"
 
+#include <troupe/support/sha256.hpp>
+
 #include <algorithm>
 
 #include "actors/learning/report.hpp"
-#include "runtime/http/tokens.hpp"
 #include "runtime/modules/learning/changes.hpp"
 #include "runtime/modules/learning/documents.hpp"
 
@@ -42,9 +43,9 @@ std::vector<pattern> read_patterns(sql_connection& connection, const project_row
   return find_patterns(records, project.now());
 }
 
-unix_seconds time_of_projects(const std::vector<project_row>& projects) {
+unix_seconds time_of_projects(const workspace& team, const std::vector<project_row>& projects) {
   if (!projects.empty()) return projects[0].now();
-  return std::chrono::system_clock::to_time_t(std::chrono::system_clock::now());
+  return std::chrono::system_clock::to_time_t(team.wall_time());
 }
 
 // Without a project there may be no database, and none is created.
@@ -97,10 +98,10 @@ result<std::vector<project_row>> views::ready_projects(const std::string& name) 
 std::string views::stamp_of(const std::vector<project_row>& projects,
                             std::int64_t period_ms) const {
   const learning_settings& settings = team_.settings;
-  std::string stamp =
-      fmt::format("{} {} {} {} {} {}", document_format,
-                  time_of_projects(projects) * 1000 / period_ms, settings.minutes_per_finding,
-                  settings.minutes_per_repeat, settings.minutes_per_fix, settings.max_repeats);
+  std::string stamp = fmt::format("{} {} {} {} {} {}", document_format,
+                                  time_of_projects(team_, projects) * 1000 / period_ms,
+                                  settings.minutes_per_finding, settings.minutes_per_repeat,
+                                  settings.minutes_per_fix, settings.max_repeats);
   for (const auto& [key, text] : settings.reading) stamp += fmt::format("\n{} {}", key, text);
   for (const project_row& project : projects) {
     stamp += fmt::format("\n{} {} {} {}", project.name, project.revision,
@@ -112,28 +113,30 @@ std::string views::stamp_of(const std::vector<project_row>& projects,
 
 result<std::string> views::cached(const std::string& name, const std::string& stamp,
                                   const std::function<result<std::string>()>& make) {
-  std::unique_lock hold(text_lock_);
-  const auto known = texts_.find(name);
-  const bool is_hit = known != texts_.end() && known->second.first == stamp;
+  const auto texts = texts_.get();
+  const auto known = texts->find(name);
+  const bool is_hit = known != texts->end() && known->second->stamp == stamp;
   if (team_.on_read) team_.on_read(is_hit ? "cache" : "store");
-  if (is_hit) return known->second.second;
-  hold.unlock();
+  if (is_hit) return known->second->text;
   result<std::string> text = make();
-  hold.lock();
-  if (texts_.size() >= max_cached_texts) texts_.clear();
-  if (text && text->size() <= max_cached_text_bytes) texts_[name] = {stamp, *text};
+  if (!text || text->size() > max_cached_text_bytes) return text;
+  texts_.update([&](text_map& all) {
+    if (all.size() >= max_cached_texts) all.clear();
+    all[name] = std::make_shared<const stamped_text>(stamped_text{stamp, *text});
+  });
   return text;
 }
 
+// A `set` could be undone by an update that has its copy already.
 void views::clear() {
-  const std::scoped_lock hold(ranking_lock_, text_lock_);
+  const std::lock_guard hold(ranking_lock_);
   rankings_.clear();
-  texts_.clear();
+  texts_.update([](text_map& all) { all.clear(); });
 }
 
 result<insights> views::figures(const std::vector<project_row>& projects) const {
   const learning_settings& settings = team_.settings;
-  const unix_seconds now = time_of_projects(projects);
+  const unix_seconds now = time_of_projects(team_, projects);
   const time_assumptions assumptions{.minutes_per_finding = settings.minutes_per_finding,
                                      .minutes_per_repeat = settings.minutes_per_repeat,
                                      .minutes_per_fix = settings.minutes_per_fix,
@@ -174,7 +177,7 @@ result<views::both_forms> views::compute(document_kind kind,
       thresholds[project.name] = read_thresholds(connection, project.name);
     };
     if (error problem = read_each_project(reader_, projects, read)) return problem;
-    const knowledge learned(sums, time_of_projects(projects));
+    const knowledge learned(sums, time_of_projects(team_, projects));
     return both_forms{precision_text(learned).append(thresholds_as_text(thresholds)),
                       json_text(learned, thresholds)};
   }

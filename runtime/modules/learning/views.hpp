@@ -1,5 +1,7 @@
 #pragma once
 
+#include <troupe/published.hpp>
+
 #include <mutex>
 
 #include "actors/learning/insights.hpp"
@@ -70,6 +72,11 @@ class views {
     std::string text;
     std::string json;
   };
+  struct stamped_text {
+    std::string stamp;
+    std::string text;
+  };
+  using text_map = std::map<std::string, std::shared_ptr<const stamped_text>>;  // by name
   using shared_ranking = std::shared_ptr<const project_ranking>;
 
   [[nodiscard]] result<shared_ranking> ranking_of(const project_row& project,
@@ -87,11 +94,11 @@ class views {
   const workspace& team_;
   const durable_store reader_;  // Long reads hold up neither writes nor what is cached.
   const workspace revisions_;   // only for reading the projects
-  std::mutex repair_lock_;
-  std::mutex ranking_lock_;  // It is held during a ranking, so that many requests cause only one.
+  // Locks, because `learning_handle::queue` and commands without a node compute on the thread of the caller.
+  std::mutex repair_lock_;   // Many requests cause only one repair,
+  std::mutex ranking_lock_;  // and only one ranking.
   std::map<std::string, shared_ranking> rankings_;
-  std::mutex text_lock_;
-  std::map<std::string, std::pair<std::string, std::string>> texts_;  // stamp and text, by name
+  published<text_map> texts_;
 };
 
 }  // namespace troupe::learning

@@ -26,10 +26,7 @@ result<std::vector<project_row>> workspace::projects(const std::string& name) co
 }
 
 error workspace::timed(const char* operation, const std::function<error()>& work) const {
-  const time_point start = std::chrono::steady_clock::now();
-  error problem = work();
-  if (on_computed) on_computed(operation, std::chrono::steady_clock::now() - start);
-  return problem;
+  return measure ? measure(operation, work) : work();
 }
 
 error check_project_name(std::string_view name) {

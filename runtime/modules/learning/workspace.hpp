@@ -22,8 +22,11 @@ struct workspace {
   learning_settings settings = {};
   address_pseudonyms pseudonyms = {};
   std::function<bool(std::string_view gate, std::string_view project)> is_gate_open = {};
+  std::function<std::chrono::system_clock::time_point()> wall_time = [] {
+    return std::chrono::system_clock::time_point();
+  };
   // For metrics; both may be empty.
-  std::function<void(const char* operation, duration elapsed)> on_computed = {};
+  std::function<error(const char* operation, const std::function<error()>& work)> measure = {};
   std::function<void(const char* source)> on_read = {};
 
   [[nodiscard]] bool is_open(learning_part part, std::string_view project) const;

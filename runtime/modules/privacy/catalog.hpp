@@ -17,6 +17,9 @@ namespace troupe::privacy {
 using json = nlohmann::ordered_json;
 using store::sql_connection;
 
+/// The users and details of audit records. The store writes it, if it is there.
+inline constexpr const char* audit_texts_table = "privacy_audit_texts";
+
 /// Within this module an error is thrown, like those of the store's connections.
 inline void throw_if(const error& problem) {
   if (problem) throw store::sql_error(problem.code, problem.text);

@@ -1,6 +1,7 @@
 #include "runtime/modules/privacy/compliance.hpp"
 
 #include <troupe/alerts.hpp>
+#include <troupe/audit.hpp>
 #include <troupe/support/text.hpp>
 
 #include <fmt/format.h>
@@ -11,7 +12,6 @@
 #include "runtime/modules/privacy/operations.hpp"
 #include "runtime/modules/privacy/orders.hpp"
 #include "runtime/modules/privacy/row_search.hpp"
-#include "runtime/modules/store/sqlite.hpp"
 
 namespace troupe::privacy {
 namespace {
@@ -122,7 +122,7 @@ facts check_changes(const inspected_node& node) {
 facts check_backups(const inspected_node& node) {
   const store_maintenance last = value_of(node.database.maintenance());
   if (last.last_backup_ms == 0) return {{false, "`store backup` has never run"}};
-  const std::chrono::milliseconds age(store::system_milliseconds() - last.last_backup_ms);
+  const std::chrono::milliseconds age(node.now_ms - last.last_backup_ms);
   const duration max_age = node.settings.of<privacy_settings>().max_backup_age;
   return {{age <= max_age,
            fmt::format("the last backup is {} minutes old; privacy.max_backup_age allows {}",
@@ -132,7 +132,7 @@ facts check_backups(const inspected_node& node) {
 facts check_integrity(const inspected_node& node) {
   const store_maintenance last = value_of(node.database.maintenance());
   if (last.last_check_ms == 0) return {{false, "`store check` has never run"}};
-  const std::chrono::milliseconds age(store::system_milliseconds() - last.last_check_ms);
+  const std::chrono::milliseconds age(node.now_ms - last.last_check_ms);
   facts found{
       {age < std::chrono::days(31),
        fmt::format("`store check` ran {} days ago; 30 are allowed", age / std::chrono::days(1))}};
@@ -240,8 +240,7 @@ facts facts_of(const control& checked, const inspected_node& node) try {
 }  // namespace
 
 json compliance_report(const inspected_node& node) {
-  json report{
-      {"format", 1}, {"node", node.settings.node.name}, {"time_ms", store::system_milliseconds()}};
+  json report{{"format", 1}, {"node", node.settings.node.name}, {"time_ms", node.now_ms}};
   for (const control& each : soc2_controls) {
     const facts found = facts_of(each, node);
     json evidence = json::array();

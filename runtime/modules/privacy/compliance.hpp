@@ -13,6 +13,7 @@ struct inspected_node {
   options settings;  // as of the last reload
   std::vector<component_health> components;
   std::vector<objective_status_ptr> objectives;
+  std::int64_t now_ms = 0;  // since 1970
 };
 
 /// Checks a node against the criteria of SOC 2 that it can show. A check whose evidence cannot be read fails.

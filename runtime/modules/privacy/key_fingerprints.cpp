@@ -1,12 +1,12 @@
 #include "runtime/modules/privacy/key_fingerprints.hpp"
 
+#include <troupe/support/sha256.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
 #include <array>
 
 #include "actors/privacy/subject.hpp"
-#include "runtime/http/tokens.hpp"
 
 namespace troupe::privacy {
 namespace {
@@ -65,9 +65,12 @@ recorded_keys read_recorded_keys(store::sql_connection& connection) {
   return keys;
 }
 
-void record_key(store::sql_connection& connection, const address_pseudonyms& pseudonyms) {
-  if (!pseudonyms.is_enabled()) return;
-  const std::string fingerprint = key_fingerprint(pseudonyms);
+}  // namespace troupe::privacy
+
+void troupe::address_pseudonyms::record_key(store::sql_connection& connection) const {
+  using namespace privacy;
+  if (!is_enabled()) return;
+  const std::string fingerprint = key_fingerprint(*this);
   const store::sql_rows known = connection.execute("SELECT 1 FROM troupe_settings WHERE name = $1",
                                                    {concat({key_row_prefix, fingerprint})});
   if (!known.empty()) return;
@@ -77,5 +80,3 @@ void record_key(store::sql_connection& connection, const address_pseudonyms& pse
     insert_key_row(connection, older_rows_mark);
   insert_key_row(connection, fingerprint);
 }
-
-}  // namespace troupe::privacy

@@ -18,7 +18,4 @@ struct recorded_keys {
 
 [[nodiscard]] recorded_keys read_recorded_keys(store::sql_connection& connection);
 
-/// Call it in each transaction that stores pseudonyms, before it does so. Without a key it does nothing.
-void record_key(store::sql_connection& connection, const address_pseudonyms& pseudonyms);
-
 }  // namespace troupe::privacy

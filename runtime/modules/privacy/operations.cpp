@@ -1,5 +1,6 @@
 #include "runtime/modules/privacy/operations.hpp"
 
+#include <troupe/audit.hpp>
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
@@ -18,9 +19,9 @@ namespace {
 std::int64_t record_request(sql_connection& connection, const privacy_request& request,
                             const std::string& action) {
   const std::string reason = request.data.pseudonyms().apply(clean_text(request.reason));
-  if (reason != clean_text(request.reason)) record_key(connection, request.data.pseudonyms());
-  store::append_entry(connection, {clean_text(request.user), concat({"privacy ", action}), reason});
-  return number_in(connection.execute("SELECT sequence FROM troupe_audit_head"));
+  if (reason != clean_text(request.reason)) request.data.pseudonyms().record_key(connection);
+  return store::append_audit(connection,
+                             {clean_text(request.user), concat({"privacy ", action}), reason});
 }
 
 void add_once(json& list, const json& item) {
@@ -47,7 +48,7 @@ std::vector<std::string> check_key(const privacy_request& request, const std::st
   // An erasure removes the proof, and must be repeatable.
   if (coverage.needs_record) {
     throw_if(request.database.transaction(
-        [&](sql_connection& connection) { record_key(connection, request.data.pseudonyms()); }));
+        [&](sql_connection& connection) { request.data.pseudonyms().record_key(connection); }));
   }
   return coverage.other_keys;
 }
@@ -219,7 +220,7 @@ json erase_subject(const privacy_request& request) {
   throw_if(request.database.recover());
   erase_in_nodes("Erasing in the nodes");
   begin_step(request, "Erasing in the tables");
-  const changed_rows changed = erase_rows(patient, request.data, matcher);
+  const changed_rows changed = erase_rows(patient, request.data, *request.clock, matcher);
   for (const std::string& problem : changed.problems) report["problems"].push_back(problem);
   erase_in_nodes("Dropping the nodes' copies of rows");
   clear_own_caches(request.data, report);
@@ -228,7 +229,7 @@ json erase_subject(const privacy_request& request) {
     report["remaining"] = remaining_rows(connection, request.data, matcher, changed.held);
   }));
   if (!changed.held.empty()) record_blocked(request, subject, number, report);
-  if (const error problem = scrub_files(patient))
+  if (const error problem = scrub_files(patient, *request.clock))
     report["problems"].push_back(concat({"the files of the database: ", problem.text}));
   add_unreached(report, "audit records of earlier releases",
                 "users and details; any that name the subject are counted under troupe_audit",

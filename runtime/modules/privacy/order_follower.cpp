@@ -2,13 +2,12 @@
 
 #include <troupe/support/hex.hpp>
 #include <troupe/support/json_limits.hpp>
+#include <troupe/support/sha256.hpp>
 #include <troupe/support/text.hpp>
 
 #include <unistd.h>
 
 #include <filesystem>
-
-#include "runtime/http/tokens.hpp"
 
 namespace troupe::privacy {
 namespace {
@@ -21,10 +20,19 @@ std::string home_of(const catalog& data) {
                                      settings.cluster.listen, data.cache_files()}));
 }
 
-bool is_older(const std::string& file, std::chrono::milliseconds age) {
+bool is_older(const std::string& file, std::chrono::system_clock::time_point time) {
   std::error_code missing;
   const auto written = std::filesystem::last_write_time(file, missing);
-  return !missing && std::filesystem::file_time_type::clock::now() - written > age;
+  return !missing && std::chrono::file_clock::to_sys(written) < time;
+}
+
+std::vector<std::string> member_names(const cluster_view& view) {
+  std::vector<std::string> names;
+  for (const cluster_member& member : view.members) {
+    if (member.state != member_state::left && member.state != member_state::down)
+      names.push_back(member.name);
+  }
+  return names;
 }
 
 void export_memory(const subject_matcher& subject, personal_data_holder& holder, json& reply) try {
@@ -43,145 +51,170 @@ void export_memory(const subject_matcher& subject, personal_data_holder& holder,
 
 }  // namespace
 
-// If the store is down, the first tick that reaches it does the same, and also empties the memory.
-order_follower::order_follower(durable_store database, const catalog& data,
-                               const module_context& node)
-    : database_(std::move(database)),
-      data_(data),
-      id_(hex_number(node.seed(), 16)),
-      home_(node.parts.is_simulated ? node.name() : home_of(data)),
-      clock_(node.actors.clock()) {
-  if (!database_.exists() || join_store() || !has_missed_erasure_) return;
-  clear_caches();
-  has_missed_erasure_ = !failed_.empty();
+followed_node::followed_node(const module_context& node, const catalog& declared)
+    : context(node),
+      database(node.find<durable_store>()),
+      data(declared),
+      id(hex_number(node.seed(), 16)),
+      home(node.parts.is_simulated ? node.name() : home_of(declared)),
+      start(node.now()) {}
+
+// If the store is down, the first worker that reaches it does the same, and also empties the memory.
+void order_follower::prepare(followed_node& node) {
+  order_follower first(node, {});
+  if (!node.database.exists() || first.join_store()) return;
+  if (first.progress_.has_missed_erasure) first.clear_caches();
+  first.progress_.has_missed_erasure = !first.progress_.failed.empty();
+  node.progress.set(first.progress_);
+}
+
+void order_follower::tick() {
+  if (!progress_.has_left && node_.context.has_started()) repeat_failed_steps();
+  follow();
+}
+
+void order_follower::operator()(const follower_message& message) {
+  return std::holds_alternative<leave_notice>(message) ? leave() : follow();
+}
+
+// The store logs and counts its failures.
+void order_follower::follow() {
+  if (progress_.has_left || !node_.context.has_started() || !node_.database.exists()) return;
+  error problem = progress_.started_after ? error{} : join_store();
+  if (!problem) problem = execute_new_orders();
+  if (!problem) problem = report();
+  node_.progress.set(progress_);
+  retry_.cancel();
+  if (problem) retry_ = timers_.after(store_watcher::period, [this](call_context&) { follow(); });
 }
 
 error order_follower::join_store() {
-  const auto rows = database_.select<std::tuple<std::int64_t, std::chrono::milliseconds, int>>(
+  const auto rows = node_.database.select<std::tuple<std::int64_t, std::chrono::milliseconds, int>>(
       R"(
       SELECT number, troupe_now() - time_ms,
              (SELECT count(*) FROM privacy_nodes WHERE home = $1 AND finished < number)
       FROM privacy_orders WHERE time_ms < troupe_now() - $2 AND kind = 'erase' ORDER BY number DESC LIMIT 1)",
-      {home_, (clock_->now() - start_) / std::chrono::milliseconds(1)});
+      {node_.home, (node_.context.now() - node_.start) / std::chrono::milliseconds(1)});
   if (!rows) return rows.error();
   for (const auto& [number, age, unfinished] : *rows) {
-    seen_ = number;
-    has_missed_erasure_ =
-        unfinished > 0 || std::ranges::any_of(data_.cache_files(), [age = age](const auto& file) {
-          return is_older(file, age);
-        });
+    const auto predates_it = [time = node_.context.wall_time() - age](const std::string& file) {
+      return is_older(file, time);
+    };
+    progress_.seen = number;
+    progress_.has_missed_erasure =
+        unfinished > 0 || std::ranges::any_of(node_.data.cache_files(), predates_it);
   }
-  started_after_ = seen_;
+  progress_.started_after = progress_.seen;
   return {};
 }
 
-// The store logs and counts its failures, and the next tick tries again.
-void order_follower::tick(const running_node& node) {
-  const std::lock_guard hold(tick_lock_);
-  if (has_left_ || (!started_after_ && (!database_.exists() || join_store()))) return;
-  const auto orders = database_.select<order_row>(
+error order_follower::execute_new_orders() {
+  const auto orders = node_.database.select<order_row>(
       "SELECT number, kind, subject, erasure FROM privacy_orders WHERE number > $1 ORDER BY number",
-      {seen_});
-  if (!orders) return;
-  const time_point now = clock_->now();
-  if (orders->empty() && unsent_replies_.empty() && now < next_report_) return;
-  if (now >= next_report_ || !orders->empty()) {
-    next_report_ = now + presence_period;
-    for (auto& [work, reason] : std::exchange(failed_, {})) attempt(std::move(work));
-  }
-  if (std::exchange(has_missed_erasure_, false) ||
+      {progress_.seen});
+  if (!orders) return orders.error();
+  if (!orders->empty()) repeat_failed_steps();
+  if (std::exchange(progress_.has_missed_erasure, false) ||
       std::ranges::any_of(*orders, &order_row::is_missed)) {
     clear_caches();
-    erase_memory({}, 0, node);
+    erase_memory({}, 0);
   }
-  for (const auto& order : *orders) execute(order, node);
-  report(node.name);
-  problem_.set(failed_.empty() ? ""
-                               : concat({"an erasure is not finished: ", failed_.front().second}));
+  for (const order_row& order : *orders) execute(order);
+  return {};
 }
 
-void order_follower::execute(const order_row& order, const running_node& node) {
-  seen_ = order.number;
+void order_follower::execute(const order_row& order) {
+  progress_.seen = order.number;
   const std::string& subject = order.subject;
   if (subject.empty()) return;
-  json reply{{"format", reply_format},    {"node", node.name},        {"members", node.members()},
-             {"records", json::object()}, {"cleared", json::array()}, {"problems", json::array()}};
-  if (const error problem = database_.recover())
+  json reply{{"format", reply_format},
+             {"node", node_.name},
+             {"members", member_names(node_.context.cluster().value_or(cluster_view{}))},
+             {"records", json::object()},
+             {"cleared", json::array()},
+             {"problems", json::array()}};
+  if (const error problem = node_.database.recover())
     reply["problems"].push_back(concat({"its outbox: ", problem.text}));
   if (order.kind == "erase") {
     // Redis comes first, or the memory could be filled from there again.
     reply["cleared"] = clear_caches();
-    erase_memory(subject, order.erasure, node);
-    for (const auto& [work, reason] : failed_) reply["problems"].push_back(reason);
+    erase_memory(subject, order.erasure);
+    for (const erasure_step& step : progress_.failed) reply["problems"].push_back(step.problem);
   } else {
-    for (personal_data_holder* holder : node.holders)
-      export_memory(data_.matcher(subject), *holder, reply);
+    for (personal_data_holder* holder : node_.holders)
+      export_memory(node_.data.matcher(subject), *holder, reply);
   }
-  unsent_replies_[seen_] = json_text(reply);
+  progress_.unsent_replies[order.number] = json_text(reply);
 }
 
-void order_follower::erase_memory(const std::string& subject, std::int64_t erasure,
-                                  const running_node& node) {
-  for (personal_data_holder* holder : node.holders)
-    attempt([this, holder, subject, erasure] {
-      return holder->erase_data(data_.matcher(subject, erasure));
-    });
+void order_follower::erase_memory(const std::string& subject, std::int64_t erasure) {
+  for (personal_data_holder* holder : node_.holders)
+    attempt({.holder = holder, .subject = subject, .erasure = erasure});
 }
 
 std::vector<std::string> order_follower::clear_caches() {
-  const auto cleared = std::make_shared<std::vector<std::string>>();
-  for (const data_declaration* cache : data_.all()) {
-    const auto is_waiting = [&](const auto& each) {
-      return each.second.starts_with(cache->name + ": ");
-    };
-    if (cache->medium != data_medium::cache || std::ranges::any_of(failed_, is_waiting)) continue;
-    attempt([this, cache, cleared]() -> error {
-      const result<bool> is_used = data_.clear(*cache);
-      if (!is_used)
-        return {is_used.error().code, concat({cache->name, ": ", is_used.error().text})};
-      if (*is_used) cleared->push_back(cache->name);
-      return {};
-    });
+  std::vector<std::string> cleared;
+  for (const data_declaration* cache : node_.data.all()) {
+    const bool is_waiting = std::ranges::count(progress_.failed, cache, &erasure_step::cache) > 0;
+    if (cache->medium == data_medium::cache && !is_waiting && attempt({.cache = cache}))
+      cleared.push_back(cache->name);
   }
-  return *cleared;
+  return cleared;
 }
 
-void order_follower::attempt(step work) try {
-  throw_if(work());
-} catch (const std::exception& failure) {
-  failed_.emplace_back(std::move(work), failure.what());
+// A holder that throws must not keep the others from erasing.
+bool order_follower::attempt(erasure_step step) {
+  try {
+    if (step.cache != nullptr) return value_of(node_.data.clear(*step.cache));
+    throw_if(step.holder->erase_data(node_.data.matcher(step.subject, step.erasure)));
+    return false;
+  } catch (const std::exception& failure) {
+    step.problem = failure.what();
+  } catch (...) {
+    step.problem = "it threw something that is no std::exception";
+  }
+  if (step.cache != nullptr) step.problem = concat({step.cache->name, ": ", step.problem});
+  progress_.failed.push_back(std::move(step));
+  return false;
 }
 
-void order_follower::report(const std::string& name) {
-  const error problem = database_.transaction([&](sql_connection& connection) {
+void order_follower::repeat_failed_steps() {
+  for (erasure_step& step : std::exchange(progress_.failed, {})) attempt(std::move(step));
+}
+
+error order_follower::report() {
+  error problem = node_.database.transaction([&](sql_connection& connection) {
     connection.execute(
         "DELETE FROM privacy_nodes WHERE id = $1 OR (home = $2 AND (stopped = 1 OR time_ms < "
         "troupe_now() - $3))",
-        {id_, home_, presence_life_ms});
+        {node_.id, node_.home, presence_life_ms});
     connection.execute("INSERT INTO privacy_nodes VALUES ($1, $2, $3, $4, $5, 0, troupe_now())",
-                       {id_, name, home_, *started_after_, failed_.empty() ? seen_ : 0});
-    for (const auto& [order, reply] : unsent_replies_) {
+                       {node_.id, node_.name, node_.home, *progress_.started_after,
+                        progress_.failed.empty() ? progress_.seen : 0});
+    for (const auto& [order, reply] : progress_.unsent_replies) {
       connection.execute("INSERT INTO privacy_replies VALUES ($1, $2, $3) ON CONFLICT DO NOTHING",
-                         {order, id_, reply});
+                         {order, node_.id, reply});
     }
     remove_abandoned(connection);
   });
-  if (!problem) unsent_replies_.clear();
+  if (!problem) progress_.unsent_replies.clear();
+  return problem;
 }
 
 // A node that leaves nothing behind is forgotten. If this fails, its report runs out by itself.
 void order_follower::leave() {
-  has_left_ = true;
-  const std::unique_lock hold(tick_lock_, order_period);
-  if (!hold || !started_after_ || !database_.status().problem.empty()) return;
-  const bool leaves_data = !data_.cache_files().empty() ||
-                           data_.settings().cache.tier != "memory" ||
-                           data_.find("responses of services in Redis") != nullptr ||
-                           !failed_.empty() || database_.status().queued_writes > 0;
-  static_cast<void>(database_.transaction([&](sql_connection& connection) {
+  progress_.has_left = true;
+  node_.progress.set(progress_);
+  const store_status status = node_.database.status();
+  if (!progress_.started_after || !status.problem.empty()) return;
+  const bool leaves_data = !node_.data.cache_files().empty() ||
+                           node_.data.settings().cache.tier != "memory" ||
+                           node_.data.find("responses of services in Redis") != nullptr ||
+                           !progress_.failed.empty() || status.queued_writes > 0;
+  static_cast<void>(node_.database.transaction([&](sql_connection& connection) {
     connection.execute(leaves_data ? "UPDATE privacy_nodes SET stopped = 1 WHERE id = $1"
                                    : "DELETE FROM privacy_nodes WHERE id = $1",
-                       {id_});
+                       {node_.id});
   }));
 }
 

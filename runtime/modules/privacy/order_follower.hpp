@@ -2,36 +2,70 @@
 
 #include <troupe/module.hpp>
 #include <troupe/published.hpp>
+#include <troupe/store_watch.hpp>
 
-#include <atomic>
-#include <mutex>
 #include <optional>
+#include <variant>
 
 #include "runtime/modules/privacy/orders.hpp"
 
 namespace troupe::privacy {
 
-/// A node's side of the orders in the store: it reports that the node runs, exports and erases what the node has
-/// in memory and in its caches, and makes up for erasures that the node has missed. It creates no database.
+/// A part of an erasure: it empties a cache, or erases a subject in a holder.
+struct erasure_step {
+  const data_declaration* cache = nullptr;
+  personal_data_holder* holder = nullptr;
+  std::string subject = {};  // empty stands for all
+  std::int64_t erasure = 0;
+  std::string problem = {};  // of its last attempt
+};
+
+/// How far a node has got with the orders.
+struct order_progress {
+  std::optional<std::int64_t> started_after = {};  // the last order before the node's start
+  std::int64_t seen = 0;
+  bool has_missed_erasure = false;
+  bool has_left = false;
+  std::vector<erasure_step> failed = {};  // They are repeated with each tick.
+  std::map<std::int64_t, std::string> unsent_replies = {};
+};
+
+/// What the followers of a node share, one after the other.
+struct followed_node {
+  followed_node(const module_context& node, const catalog& declared);
+
+  const module_context context;
+  const durable_store database;
+  const catalog& data;
+  const std::string id;
+  const std::string home;
+  const time_point start;
+  std::string name;  // These two are set before the first worker starts.
+  std::vector<personal_data_holder*> holders;
+  published<order_progress> progress;
+};
+
+/// The message that the node stops.
+struct leave_notice {};
+using follower_message = std::variant<store_change, leave_notice>;
+
+/// The worker "services/privacy", a node's side of the orders in the store: it reports that the node runs, exports
+/// and erases what the node has in memory and in its caches, and makes up for erasures that the node has missed.
+/// It publishes its progress only after the work, so a new worker may repeat a step but skips none. It creates no
+/// database.
 class order_follower {
  public:
-  struct running_node {
-    std::string name;
-    std::vector<personal_data_holder*> holders;
-    std::function<std::vector<std::string>()> members;
-  };
+  order_follower(followed_node& node, worker_timers timers)
+      : node_(node), timers_(std::move(timers)), progress_(*node.progress.get()) {}
 
   /// Empties the caches that are older than an erasure, before any module reads them. Blocks like the store.
-  order_follower(durable_store database, const catalog& data, const module_context& node);
+  static void prepare(followed_node& node);
 
-  /// To be called once in each `order_period`.
-  void tick(const running_node& node);
-  void leave();
-  /// What it has yet to erase, and why; empty if nothing. Thread-safe, and does not block.
-  [[nodiscard]] std::string problem() const { return *problem_.get(); }
+  /// To be called once in each `presence_period`.
+  void tick();
+  void operator()(const follower_message& message);
 
  private:
-  using step = std::function<error()>;
   struct order_row {
     std::int64_t number = 0;
     std::string kind;
@@ -42,30 +76,22 @@ class order_follower {
     [[nodiscard]] bool is_missed() const { return kind == "erase" && subject.empty(); }
   };
 
+  void follow();
   [[nodiscard]] error join_store();
-  void execute(const order_row& order, const running_node& node);
-  void erase_memory(const std::string& subject, std::int64_t erasure, const running_node& node);
+  [[nodiscard]] error execute_new_orders();
+  void execute(const order_row& order);
+  void erase_memory(const std::string& subject, std::int64_t erasure);
   std::vector<std::string> clear_caches();
-  void attempt(step work);
-  void report(const std::string& name);
+  /// Returns whether it has emptied a cache that the settings have.
+  bool attempt(erasure_step step);
+  void repeat_failed_steps();
+  [[nodiscard]] error report();
+  void leave();
 
-  const durable_store database_;
-  const catalog& data_;
-  const std::string id_;
-  const std::string home_;
-  const std::shared_ptr<const thread_clock> clock_;
-  const time_point start_ = clock_->now();
-
-  std::timed_mutex tick_lock_;
-  std::atomic<bool> has_left_ = false;
-  std::optional<std::int64_t> started_after_;  // the last order before the node's start
-  std::int64_t seen_ = 0;
-  bool has_missed_erasure_ = false;
-  std::vector<std::pair<step, std::string>> failed_;  // with the reason; repeated with each report
-  std::map<std::int64_t, std::string> unsent_replies_;
-  time_point next_report_;
-
-  published<std::string> problem_;
+  followed_node& node_;
+  worker_timers timers_;
+  worker_timer retry_;
+  order_progress progress_;
 };
 
 }  // namespace troupe::privacy

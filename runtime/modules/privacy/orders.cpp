@@ -1,8 +1,8 @@
 #include "runtime/modules/privacy/orders.hpp"
 
-#include <troupe/support/awaited_value.hpp>
+#include <troupe/store_watch.hpp>
 
-#include "runtime/modules/store/audit_log.hpp"
+#include "runtime/modules/privacy/row_changes.hpp"
 
 namespace troupe::privacy {
 namespace {
@@ -18,7 +18,7 @@ bool read_absent_nodes(sql_connection& connection, std::int64_t order, order_out
   for (const auto& row : rows) (row.at(1) == "1" ? out.unresponsive : out.down).push_back(row[0]);
   return number_in(connection.execute(
              "SELECT abs(troupe_now() - time_ms) FROM privacy_orders WHERE number = 0")) >
-         6 * order_period.count();
+         2 * store_watcher::period_without_store.count();
 }
 
 }  // namespace
@@ -64,7 +64,7 @@ std::vector<data_declaration> privacy_declarations() {
        .kept = "until it is erased again after the release",
        .key = {"erasure"},
        .columns = {{"subject", data_form::user, on_erasure::remove_row}}},
-      {.name = store::sealed_texts_table,
+      {.name = audit_texts_table,
        .holds = "users and details of audit records",
        .kept = "until they are erased",
        .key = {"seal"},
@@ -96,11 +96,11 @@ order_outcome ask_nodes(const privacy_request& request, const char* kind,
   const time_point deadline = clock.now() + request.data.settings().of<privacy_settings>().wait;
   order_outcome out;
   for (bool is_done = false; !is_done && !request.should_stop() && clock.now() < deadline;) {
-    // The database passes on no event from other processes. A simulated node that has crashed lets no time pass.
-    const time_point next = clock.now() + order_period / 5;
-    static_cast<void>(
-        awaited_value<bool>().wait_until(clock.prepare_wait([] { return false; }, next)));
-    if (clock.now() <= next - order_period / 5) break;
+    // The database passes on no event from other processes. A simulation lets time pass only up to its last
+    // event, and the watcher has one within the longer pause.
+    if (!pause_for(clock, store_watcher::period / 5) &&
+        !pause_for(clock, store_watcher::period_without_store))
+      break;
     throw_if(database.read([&](sql_connection& connection) {
       is_done = read_absent_nodes(connection, order, out) && out.unresponsive.empty();
     }));

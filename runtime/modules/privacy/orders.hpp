@@ -10,7 +10,6 @@
 
 namespace troupe::privacy {
 
-inline constexpr std::chrono::milliseconds order_period(250);
 inline constexpr std::chrono::milliseconds presence_period(5000);
 inline constexpr std::int64_t presence_life_ms = 15'000;
 inline constexpr int reply_format = 1;

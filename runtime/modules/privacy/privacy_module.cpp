@@ -1,38 +1,21 @@
 #include <troupe/jobs.hpp>
-#include <troupe/module.hpp>
+#include <troupe/keeper.hpp>
 #include <troupe/privacy.hpp>
 #include <troupe/published.hpp>
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/text.hpp>
 
-#include "runtime/interceptors/response_cache.hpp"
 #include "runtime/modules/privacy/compliance.hpp"
 #include "runtime/modules/privacy/operations.hpp"
 #include "runtime/modules/privacy/order_follower.hpp"
 #include "runtime/modules/privacy/row_changes.hpp"
-#include "runtime/node/node_context.hpp"
 
 namespace troupe::privacy {
 namespace {
 
 constexpr const char* service_caches = "caches of services";
 
-std::vector<std::string> member_names(const cluster_view& view) {
-  std::vector<std::string> names;
-  for (const cluster_member& member : view.members) {
-    if (member.state != member_state::left && member.state != member_state::down)
-      names.push_back(member.name);
-  }
-  return names;
-}
-
-// The node of `jobs run` has only the declarations of most modules, and keeps nothing.
-bool is_node_of_command(const options& settings) {
-  return settings.node.name == "command" && !settings.http.enabled &&
-         !settings.of<job_settings>().enabled;
-}
-
-/// The routes, the task "services/privacy" that follows orders, and the job "retention". As a holder it stands for
+/// The routes, the worker "services/privacy" that follows orders, and the job "retention". As a holder it stands for
 /// the caches of services, which belong to no module.
 class privacy_node final : public node_module, public personal_data_holder {
  public:
@@ -41,7 +24,9 @@ class privacy_node final : public node_module, public personal_data_holder {
         database_(node.find<durable_store>()),
         data_(node.parts.settings, node.declarations(), node.parts.is_simulated),
         settings_(node.parts.settings) {
-    if (!is_node_of_command(node.parts.settings)) follower_.emplace(database_, data_, node);
+    // The node of `jobs run` has only the declarations of most modules, and keeps nothing.
+    if (!node.settings<job_settings>().is_command)
+      order_follower::prepare(followed_.emplace(node, data_));
     if (auto* jobs = node.find_if_present<jobs_handle>()) {
       jobs->schedule(
           "30 3 * * *", "retention", [this](const job_run& run) { return expire(run); },
@@ -66,50 +51,50 @@ class privacy_node final : public node_module, public personal_data_holder {
   }
 
   void add_services(group& services) override {
-    if (!follower_) return;
-    running_.name = node_.name();
-    running_.members = [this] { return member_names(node_.cluster().value_or(cluster_view{})); };
+    if (!followed_) return;
+    followed_->name = node_.name();
     for (node_module* module : node_.modules()) {
       if (auto* holder = dynamic_cast<personal_data_holder*>(module))
-        running_.holders.push_back(holder);
+        followed_->holders.push_back(holder);
     }
     for (const data_declaration* data : data_.all()) {
       if (data->holder)
-        running_.holders.push_back(own_holders_.emplace_back(data->holder(node_)).get());
+        followed_->holders.push_back(own_holders_.emplace_back(data->holder(node_)).get());
     }
-    services.every(order_period, "privacy",
-                   [this] {
-                     if (node_.has_started()) follower_->tick(running_);
-                   },
-                   {.first_after = std::chrono::milliseconds(20)});
+    follower_.start(
+        node_, services, "privacy",
+        {.period = presence_period, .first_after = std::chrono::milliseconds(20)},
+        [this](worker_context& context) { return order_follower(*followed_, context.timers); });
+    node_.find<store_watcher>().watch("SELECT max(number) FROM privacy_orders", follower_);
   }
 
   void reload(const options& settings) override { settings_.set(settings); }
 
   [[nodiscard]] std::vector<component_health> health_report() const override {
-    const std::string problem = follower_ ? follower_->problem() : "";
-    if (problem.empty()) return {};
-    return {{"privacy", health::degraded, problem}};
+    const auto progress = followed_ ? followed_->progress.get() : nullptr;
+    if (!progress || progress->failed.empty()) return {};
+    return {{"privacy", health::degraded,
+             concat({"an erasure is not finished: ", progress->failed.front().problem})}};
   }
 
+  // A store that hangs must not delay the stop.
   void prepare_stop(time_point /*until*/) override {
     is_stopping_ = true;
-    if (follower_) follower_->leave();
+    if (database_.exists() && database_.status().problem.empty())
+      static_cast<void>(follower_.call(leave_notice{}, std::chrono::seconds(1)));
   }
 
   [[nodiscard]] result<std::vector<personal_record>> export_data(
       const data_subject& subject) override {
     std::vector<personal_record> records;
-    for (const auto& cache : node_.runtime->parts.caches->all()) {
-      for (const std::string& bytes : cache->encoded_responses()) {
-        if (subject.occurs_in_bytes(bytes)) records.push_back({service_caches, clean_text(bytes)});
-      }
+    for (const std::string& bytes : node_.cached_responses()) {
+      if (subject.occurs_in_bytes(bytes)) records.push_back({service_caches, clean_text(bytes)});
     }
     return records;
   }
 
   [[nodiscard]] error erase_data(const data_subject& /*subject*/) override {
-    for (const auto& cache : node_.runtime->parts.caches->all()) cache->invalidate(nullptr);
+    node_.empty_caches();
     return {};
   }
 
@@ -119,7 +104,8 @@ class privacy_node final : public node_module, public personal_data_holder {
             .data = data_,
             .settings = *settings_.get(),
             .components = node_.health_report(),
-            .objectives = node_.objectives()};
+            .objectives = node_.objectives(),
+            .now_ms = node_.wall_time().time_since_epoch() / std::chrono::milliseconds(1)};
   }
 
   // The subject is the body, because proxies log the query. The work goes on if the client leaves.
@@ -154,8 +140,9 @@ class privacy_node final : public node_module, public personal_data_holder {
   }
 
   [[nodiscard]] error expire(const job_run& run) const {
-    const changed_rows changed = expire_rows(database_.with_timeout(search_timeout), data_,
-                                             [&] { return run.should_stop(); });
+    const changed_rows changed =
+        expire_rows(database_.with_timeout(search_timeout), data_, *node_.actors.clock(),
+                    [&] { return run.should_stop(); });
     std::vector<std::string> notes;
     notes.reserve(changed.counts.size() + changed.held.size());
     for (const auto& [table, rows] : changed.counts)
@@ -173,8 +160,8 @@ class privacy_node final : public node_module, public personal_data_holder {
   const durable_store database_;
   const catalog data_;
   std::vector<std::unique_ptr<personal_data_holder>> own_holders_;
-  order_follower::running_node running_;
-  std::optional<order_follower> follower_;
+  std::optional<followed_node> followed_;
+  keeper<follower_message> follower_;
   std::atomic<bool> is_stopping_ = false;
   published<options> settings_;
 };

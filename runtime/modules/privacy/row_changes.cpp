@@ -1,13 +1,12 @@
 #include "runtime/modules/privacy/row_changes.hpp"
 
+#include <troupe/support/awaited_value.hpp>
 #include <troupe/support/text.hpp>
 
 #include <fmt/format.h>
 
-#include <thread>
-
 #include "runtime/modules/privacy/cells.hpp"
-#include "runtime/modules/store/shared_state.hpp"
+#include "runtime/modules/store/audit_log.hpp"
 
 namespace troupe::privacy {
 namespace {
@@ -16,13 +15,13 @@ namespace {
 using batch_change =
     std::function<std::size_t(sql_connection&, const data_declaration&, std::span<const row_key>)>;
 
-error in_batches(const std::set<row_key>& selected,
+error in_batches(const std::set<row_key>& selected, const thread_clock& clock,
                  const std::function<error(std::span<const row_key>)>& apply) {
   constexpr std::size_t batch_rows = 500;
   const std::vector<row_key> keys(selected.begin(), selected.end());
   for (std::size_t done = 0; done < keys.size(); done += batch_rows) {
     // SQLite has no queue of writers: the others poll.
-    if (done > 0) std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    if (done > 0) pause_for(clock, std::chrono::milliseconds(20));
     const std::size_t count = std::min(batch_rows, keys.size() - done);
     if (auto problem = apply(std::span(keys).subspan(done, count))) return problem;
   }
@@ -30,6 +29,7 @@ error in_batches(const std::set<row_key>& selected,
 }
 
 changed_rows change_rows(const durable_store& database, const catalog& data,
+                         const thread_clock& clock,
                          const std::function<selection(sql_connection&)>& select,
                          const batch_change& change) {
   changed_rows out;
@@ -52,7 +52,8 @@ changed_rows change_rows(const durable_store& database, const catalog& data,
     return problem;
   };
   for (const auto& [name, selected] : rows) {
-    const error problem = in_batches(selected, std::bind_front(apply, std::cref(*data.find(name))));
+    const error problem =
+        in_batches(selected, clock, std::bind_front(apply, std::cref(*data.find(name))));
     if (problem) out.problems.push_back(concat({name, ": ", problem.text}));
   }
   return out;
@@ -78,7 +79,7 @@ bool erase_row(sql_connection& connection, const data_declaration& table, const 
       return true;
     }
     // The audit log verifies only if nothing else is left of a user.
-    const bool is_whole = table.name == store::sealed_texts_table && column.form == data_form::user;
+    const bool is_whole = table.name == audit_texts_table && column.form == data_form::user;
     values.emplace_back(is_whole ? subject.replacement()
                                  : redacted(column.form, rows[0][index], subject));
     assignments.push_back(fmt::format("{} = ${}", column.name, values.size()));
@@ -86,7 +87,7 @@ bool erase_row(sql_connection& connection, const data_declaration& table, const 
   if (values.empty()) return false;
   // An erasure must not vouch for a text that was tampered with.
   const bool is_vouched =
-      table.name == store::sealed_texts_table && store::is_seal_intact(connection, key.at(0));
+      table.name == audit_texts_table && store::is_seal_intact(connection, key.at(0));
   execute_on_row(connection, concat({"UPDATE ", table.name, " SET ", join(assignments, ", ")}),
                  table, key, values);
   if (is_vouched) store::record_redaction(connection, key[0]);
@@ -94,7 +95,7 @@ bool erase_row(sql_connection& connection, const data_declaration& table, const 
 }
 
 changed_rows erase_once(const durable_store& database, const catalog& data,
-                        const subject_matcher& subject) {
+                        const thread_clock& clock, const subject_matcher& subject) {
   const auto select = [&](sql_connection& connection) {
     return rows_naming(connection, data, {subject.text()});
   };
@@ -107,19 +108,19 @@ changed_rows erase_once(const durable_store& database, const catalog& data,
     }
     return count;
   };
-  return change_rows(database, data, select, erase);
+  return change_rows(database, data, clock, select, erase);
 }
 
 }  // namespace
 
 // A node may copy a row between the search and its change, as when an alert ends and enters the history.
 changed_rows erase_rows(const durable_store& database, const catalog& data,
-                        const subject_matcher& subject) {
+                        const thread_clock& clock, const subject_matcher& subject) {
   constexpr int max_passes = 4;
-  changed_rows total = erase_once(database, data, subject);
+  changed_rows total = erase_once(database, data, clock, subject);
   bool has_changed = !total.counts.empty();
   for (int pass = 1; pass < max_passes && has_changed; ++pass) {
-    changed_rows next = erase_once(database, data, subject);
+    changed_rows next = erase_once(database, data, clock, subject);
     // A module that erases by itself may rightly leave a row that the search finds again.
     std::erase_if(next.counts,
                   [&](const auto& each) { return data.find(each.first)->erase != nullptr; });
@@ -131,7 +132,7 @@ changed_rows erase_rows(const durable_store& database, const catalog& data,
 }
 
 changed_rows expire_rows(const durable_store& database, const catalog& data,
-                         const std::function<bool()>& should_stop) {
+                         const thread_clock& clock, const std::function<bool()>& should_stop) {
   const auto select = [&](sql_connection& connection) { return expired_rows(connection, data); };
   const auto expire = [&](sql_connection& connection, const data_declaration& table,
                           std::span<const row_key> keys) {
@@ -149,23 +150,30 @@ changed_rows expire_rows(const durable_store& database, const catalog& data,
     }
     return count;
   };
-  return change_rows(database, data, select, expire);
+  return change_rows(database, data, clock, select, expire);
 }
 
 // A checkpoint that waits for a reader holds up the writers, so each attempt is short.
-error scrub_files(const durable_store& database) {
-  return database.implementation()->pool.run([](sql_connection& connection) {
-    constexpr std::chrono::milliseconds pause(250);
-    if (connection.language() != store::dialect::sqlite) return;
-    connection.execute_script("VACUUM");
-    for (int attempt = 0;
-         attempt < 40 && connection.begin_use(std::chrono::steady_clock::now() + pause);
-         ++attempt) {
-      if (connection.execute("PRAGMA wal_checkpoint(TRUNCATE)").at(0).at(0) == "0") return;
-      std::this_thread::sleep_for(pause);
-    }
-    throw_if({errc::overloaded, "a long read, such as a backup, keeps the old pages in use"});
-  });
+error scrub_files(const durable_store& database, const thread_clock& clock) {
+  constexpr std::chrono::milliseconds attempt_time(250);
+  if (!database.settings().postgresql.empty()) return {};
+  if (const auto rewritten = database.query("VACUUM"); !rewritten) return rewritten.error();
+  constexpr int max_attempts = 40;
+  const durable_store hasty = database.with_timeout(attempt_time);
+  for (int attempt = 1; attempt <= max_attempts; ++attempt) {
+    const result<store::sql_rows> rows = hasty.query("PRAGMA wal_checkpoint(TRUNCATE)");
+    if (rows && rows->at(0).at(0) == "0") return {};
+    if (!rows && attempt == max_attempts) return rows.error();
+    pause_for(clock, attempt_time);
+  }
+  return {errc::overloaded, "a long read, such as a backup, keeps the old pages in use"};
+}
+
+bool pause_for(const thread_clock& clock, duration time) {
+  const time_point start = clock.now();
+  static_cast<void>(
+      awaited_value<bool>().wait_until(clock.prepare_wait([] { return false; }, start + time)));
+  return clock.now() > start;
 }
 
 }  // namespace troupe::privacy

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <troupe/module/thread_clock.hpp>
 #include <troupe/store.hpp>
 
 #include "runtime/modules/privacy/row_search.hpp"
@@ -16,11 +17,16 @@ struct changed_rows {
 };
 
 [[nodiscard]] changed_rows erase_rows(const durable_store& database, const catalog& data,
-                                      const subject_matcher& subject);
+                                      const thread_clock& clock, const subject_matcher& subject);
 [[nodiscard]] changed_rows expire_rows(const durable_store& database, const catalog& data,
+                                       const thread_clock& clock,
                                        const std::function<bool()>& should_stop);
 
 /// Writes a SQLite database anew and empties its log, so that its files keep nothing of deleted rows.
-[[nodiscard]] error scrub_files(const durable_store& database);
+[[nodiscard]] error scrub_files(const durable_store& database, const thread_clock& clock);
+
+/// Blocks, for other processes, whose progress the database does not signal. Returns false if no time has passed,
+/// as on a simulated node that has crashed.
+bool pause_for(const thread_clock& clock, duration time);
 
 }  // namespace troupe::privacy

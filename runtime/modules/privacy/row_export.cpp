@@ -1,10 +1,10 @@
 #include "runtime/modules/privacy/row_export.hpp"
 
+#include <troupe/audit.hpp>
 #include <troupe/support/hex.hpp>
 #include <troupe/support/text.hpp>
 
 #include "runtime/modules/privacy/row_search.hpp"
-#include "runtime/modules/store/audit_log.hpp"
 
 namespace troupe::privacy {
 namespace {
@@ -58,7 +58,7 @@ json export_rows(sql_connection& connection, const catalog& data, const std::str
   const subject_matcher matcher = data.matcher(subject);
   selection rows = rows_naming(connection, data, {subject});
   add_dependents(connection, data, rows);
-  rows.erase(store::sealed_texts_table);
+  rows.erase(audit_texts_table);
   exported_tables out;
   std::set<std::string> aliases;
   for (const auto& stored : stored_tables(connection)) {

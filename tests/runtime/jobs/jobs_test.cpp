@@ -4,9 +4,10 @@
 
 #include <sstream>
 
-#include "runtime/modules/jobs/scheduler.hpp"
+#include "runtime/modules/jobs/planner.hpp"
 #include "runtime/modules/store/backup_file.hpp"
 #include "runtime/modules/store/store_module.hpp"
+#include "runtime/telemetry/metrics.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 
 namespace troupe::jobs::node_tests {
@@ -17,6 +18,27 @@ using namespace std::chrono_literals;
 std::string outcomes_of(const jobs_handle& jobs) {
   return join(*jobs.history("report"), " ", &job_attempt::outcome);
 }
+
+/// The workers of a node, without their threads.
+struct driven_node {
+  void tick() {
+    if (!plans) {
+      plans.emplace(
+          jobs, [this](int, const auto& attempt) { mailbox.push_back(attempt); }, heir);
+    }
+    plans->tick();
+  }
+  void run_attempts() {
+    for (const auto& attempt : std::exchange(mailbox, {})) {
+      if (attempt->begin()) static_cast<void>(attempt->execute());
+    }
+  }
+
+  std::shared_ptr<scheduler> jobs;
+  heir_slot heir = {};
+  std::optional<planner> plans = {};  // `reset` is its crash.
+  scheduler::attempt_list mailbox = {};
+};
 
 /// Two nodes on one store. The test is their threads, and sets the time.
 class two_schedulers : public store::store_fixture {
@@ -31,24 +53,26 @@ class two_schedulers : public store::store_fixture {
                                          }};
   }
 
-  scheduler make_node(const char* name) {
-    return scheduler({.store = store,
-                      .node = std::make_shared<std::string>(name),
-                      .settings = {.history = 10},
-                      .metrics = metrics_,
-                      .log = {},
-                      .now = [this] { return now_; }});
+  driven_node make_node(const char* name) {
+    const std::shared_ptr<job_surroundings> node(
+        new job_surroundings{.store = store,
+                             .settings = {.threads = 1, .history = 10},
+                             .metrics = metrics_,
+                             .log = {},
+                             .now = [this] { return now_; },
+                             .name = name});
+    return {std::make_shared<scheduler>(node)};
   }
   void schedule(const job_task& task, const job_options& options = {}) {
     first_.schedule("@hourly", "report", task, options);
     second_.schedule(
         "@hourly", "report", [this] { ++runs_on_second_; }, options);
   }
-  void pass(duration time, std::initializer_list<scheduler*> nodes) {
+  void pass(duration time, std::initializer_list<driven_node*> nodes) {
     for (const time_point end = now_ + time; now_ < end;) {
       now_ += 1s;
-      for (scheduler* each : nodes) each->maintain();
-      for (scheduler* each : nodes) each->run_due();
+      for (driven_node* node : nodes) node->tick();
+      for (driven_node* node : nodes) node->run_attempts();
     }
   }
 
@@ -56,57 +80,97 @@ class two_schedulers : public store::store_fixture {
   bool is_down_ = false;
   int runs_on_second_ = 0;
   std::shared_ptr<telemetry::metrics> metrics_ = std::make_shared<telemetry::metrics>();
-  scheduler first_ = make_node("first");
-  scheduler second_ = make_node("second");
+  driven_node first_node_ = make_node("first");
+  driven_node second_node_ = make_node("second");
+  scheduler& first_ = *first_node_.jobs;
+  scheduler& second_ = *second_node_.jobs;
 };
 
 TEST_F(two_schedulers, keep_the_lease_of_a_long_run_and_reject_an_order_meanwhile) {
   schedule([&](const job_run& run) {
-    pass(10min, {&first_, &second_});
+    pass(10min, {&first_node_, &second_node_});
     EXPECT_FALSE(run.should_stop());
     EXPECT_EQ(second_.run("report").error().code, errc::fenced);
   });
-  pass(90min, {&first_, &second_});
+  pass(90min, {&first_node_, &second_node_});
   EXPECT_EQ(outcomes_of(second_), "succeeded");
   EXPECT_EQ(runs_on_second_, 0);
 }
 
+TEST_F(two_schedulers, keep_a_lease_and_the_later_calendar_through_a_crash_of_the_planner) {
+  first_.schedule("* * * * *", "report",
+                  [&](const job_run& run) {
+                    first_node_.plans.reset();
+                    pass(10min, {&first_node_, &second_node_});
+                    EXPECT_FALSE(run.should_stop());
+                  },
+                  {});
+  second_.schedule("@hourly", "report", [] {}, {});
+  pass(90min, {&first_node_, &second_node_});
+  EXPECT_EQ(outcomes_of(first_), "succeeded");
+  EXPECT_EQ(first_.list()->at(0).calendar, "@hourly");
+}
+
+TEST_F(two_schedulers, execute_an_order_once_although_its_message_is_lost_and_repeated) {
+  int runs = 0;
+  schedule([&] { ++runs; });
+  ASSERT_TRUE(first_.order("report", "ann"));
+  first_node_.tick();
+  first_node_.mailbox.clear();
+  first_node_.plans.reset();
+  first_node_.tick();
+  pass(1min, {&first_node_, &second_node_});
+  EXPECT_EQ(runs, 1);
+  EXPECT_EQ(outcomes_of(first_), "succeeded");
+  EXPECT_TRUE(first_.attempts()->empty());
+}
+
+TEST_F(two_schedulers, let_jobs_take_turns_on_one_runner) {
+  std::string order;
+  for (const char* name : {"a", "b"})
+    first_.schedule("* * * * * *", name, [&order, name] { order += name; }, {});
+  pass(5s, {&first_node_});
+  EXPECT_EQ(order, "abab");
+}
+
 TEST_F(two_schedulers, take_over_from_a_paused_node_and_fence_its_writes) {
   schedule([&](const job_run& run) {
-    pass(29s, {&second_});
+    pass(29s, {&second_node_});
     EXPECT_FALSE(run.should_stop());
-    pass(11s, {&second_});
+    pass(11s, {&second_node_});
     EXPECT_TRUE(run.should_stop());
     EXPECT_EQ(run.lease().put("key", "value").code, errc::fenced);
     EXPECT_EQ(run.transaction([](store::sql_connection&) { ADD_FAILURE(); }).code, errc::fenced);
   });
-  pass(1h, {&first_, &second_});
+  pass(1h, {&first_node_, &second_node_});
   EXPECT_EQ(outcomes_of(first_), "succeeded lost");
   EXPECT_EQ(runs_on_second_, 1);
 }
 
 TEST_F(two_schedulers, record_an_outcome_when_the_database_is_back_without_a_second_run) {
   schedule([&] { is_down_ = true; });
-  pass(70min, {&first_});
+  pass(70min, {&first_node_});
   is_down_ = false;
-  pass(10min, {&first_, &second_});
+  pass(10min, {&first_node_, &second_node_});
   EXPECT_EQ(outcomes_of(first_), "succeeded");
 }
 
 TEST_F(two_schedulers, fail_an_attempt_after_max_time_and_retry_it_elsewhere) {
-  schedule([&] { pass(3min, {&first_, &second_}); }, {.max_time = 2min});
-  pass(1h, {&first_});
+  schedule([&] { pass(3min, {&first_node_, &second_node_}); }, {.max_time = 2min});
+  pass(1h, {&first_node_});
   EXPECT_EQ(outcomes_of(first_), "succeeded failed");
   EXPECT_EQ(runs_on_second_, 1);
 }
 
 TEST_F(two_schedulers, record_missed_times_and_bound_the_history) {
   schedule([] {});
-  pass(1s, {&first_});
+  pass(1s, {&first_node_});
   now_ += 5h;
-  first_.maintain();
+  is_down_ = true;
+  first_node_.tick();
+  is_down_ = false;
   EXPECT_PRED2(contains, metrics_->text(), R"(troupe_job_overdue_seconds{name="report"} 14401)");
-  pass(1s, {&second_});
+  pass(1s, {&second_node_});
   EXPECT_EQ(outcomes_of(first_), "succeeded missed");
   for (int count = 0; count < 20; ++count) ASSERT_TRUE(first_.run("report"));
   EXPECT_EQ(sql("SELECT 1 FROM job_history")->size(), 10U);
@@ -116,22 +180,22 @@ TEST_F(two_schedulers, record_missed_times_and_bound_the_history) {
 TEST_F(two_schedulers, use_the_calendar_of_the_node_that_has_started_last) {
   first_.schedule("* * * * *", "report", [] {}, {});
   second_.schedule("@hourly", "report", [] {}, {});
-  pass(61min, {&first_, &second_});
+  pass(61min, {&first_node_, &second_node_});
   EXPECT_EQ(outcomes_of(first_), "succeeded");
 }
 
 TEST_F(two_schedulers, leave_no_file_and_no_series_for_an_idle_or_paused_job) {
   bool is_needed = false;
   schedule([] {}, {.is_needed = [&] { return is_needed; }});
-  pass(1h, {&first_});
+  pass(1h, {&first_node_});
   EXPECT_EQ(first_.list()->at(0).state, "idle");
   is_needed = true;
   first_.reload({.paused = {"report"}});
-  pass(1h, {&first_});
+  pass(1h, {&first_node_});
   EXPECT_FALSE(store.exists());
   EXPECT_EQ(metrics_->text(), "");
   first_.reload({});
-  pass(1h, {&first_});
+  pass(1h, {&first_node_});
   EXPECT_EQ(outcomes_of(first_), "succeeded");
 }
 
@@ -223,6 +287,7 @@ simulation_report play_jobs(const simulation_options& options) {
                      {jobs_module(), reporting_module("*/2 * * * * *", task)});
   }
   world.inject("node_crash", "target: 'n2/*', from: 3s, down: 1s");
+  world.inject("crash", "how: kill, target: '*/services/job-*', every: 300ms");
   world.inject("store_stall", "from: 8s, lasts: 5s");
   world.inject("partition", "how: alone, from: 18s, lasts: 5s");
   world.require("each time has its run", [&] {

@@ -1,3 +1,5 @@
+troupe_test(privacy_test SOURCES follower_test.cpp LIBRARIES troupe_privacy troupe_simulation LABELS chaos)
+
 troupe_executable(guest_book SOURCES guest_book.cpp
   LIBRARIES troupe_privacy_commands troupe_jobs_commands troupe_store_commands troupe_rollouts_commands troupe_alerts
             troupe_tracing troupe_redis)

@@ -173,6 +173,7 @@ result<exit_code> execute(job_action action, const cli::settings_request& reques
   options& settings = loaded->values;
   if (asks_node(command, *loaded)) return action(command, nullptr, settings, io);
   settings.of<job_settings>().enabled = false;
+  settings.of<job_settings>().is_command = true;
   settings.node.name = "command";
   settings.http.enabled = false;
   settings.cluster = {};

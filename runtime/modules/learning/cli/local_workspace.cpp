@@ -15,6 +15,7 @@ result<workspace> local_workspace(const options& settings,
       settings.store;  // A person would rather wait for another writer than fail.
   patient.timeout = std::max<duration>(patient.timeout, std::chrono::seconds(30));
   workspace team{durable_store(patient), settings.of<learning_settings>(), *pseudonyms};
+  team.wall_time = [] { return std::chrono::system_clock::now(); };
   team.database.implementation()->modules = {{"learning", migrations()}};
   // Without the tables of that module, an audit record could never be erased.
   for (const store::module_tables& module : store::tables_of(declarations_of(modules))) {

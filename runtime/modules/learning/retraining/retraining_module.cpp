@@ -1,6 +1,7 @@
 // The module "retraining": the trainers of a node, and the job that runs them.
 
 #include <troupe/personal_data.hpp>
+#include <troupe/published.hpp>
 #include <troupe/support/text.hpp>
 
 #include "runtime/modules/learning/retraining/training_run.hpp"
@@ -26,18 +27,16 @@ class trainers_module final : public node_module, public retraining_handle {
 
   void add_trainer(const std::string& model,
                    std::shared_ptr<const model_trainer> trainer) override {
-    const std::lock_guard hold(lock_);
-    if (!trainer || !trainers_.emplace(model, std::move(trainer)).second)
-      throw std::invalid_argument(concat({"the model '", model, "' takes exactly one trainer"}));
+    trainers_.update([&](trainer_table& all) {
+      if (!trainer || !all.emplace(model, std::move(trainer)).second)
+        throw std::invalid_argument(concat({"the model '", model, "' takes exactly one trainer"}));
+    });
   }
 
  private:
   using trainer_table = std::map<std::string, std::shared_ptr<const model_trainer>>;
 
-  trainer_table trainers() {
-    const std::lock_guard hold(lock_);
-    return trainers_;
-  }
+  [[nodiscard]] trainer_table trainers() const { return *trainers_.get(); }
 
   // A model that fails does not hold up the others. It comes first, because the history cuts its lines.
   error run(const job_run& job) {
@@ -61,8 +60,7 @@ class trainers_module final : public node_module, public retraining_handle {
 
   const training_parts parts_;
   const logger log_;
-  std::mutex lock_;
-  trainer_table trainers_;
+  published<trainer_table> trainers_;
 };
 
 }  // namespace
