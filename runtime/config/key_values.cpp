@@ -5,7 +5,6 @@
 #include <cmath>
 #include <utility>
 
-#include "runtime/config/in_quotes.hpp"
 #include "runtime/config/keys.hpp"
 #include "runtime/config/reader.hpp"
 #include "runtime/config/units.hpp"

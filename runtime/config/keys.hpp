@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <troupe/module_declaration.hpp>
+#include <troupe/support/setting_text.hpp>
 
 namespace troupe {
 
@@ -19,9 +20,6 @@ namespace troupe {
 /// is declared twice.
 [[nodiscard]] result<std::vector<config_key>> config_keys(
     std::span<const module_declaration* const> modules);
-
-/// Whether the text can name a module, a key, a table or an objective: 1 to 64 of a-z, 0-9 and _.
-[[nodiscard]] bool is_plain_name(std::string_view text);
 
 /// The key with this name, for example "http.port"; null if there is none.
 [[nodiscard]] const config_key* find_key(std::string_view name);

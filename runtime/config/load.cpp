@@ -11,7 +11,6 @@
 #include <map>
 #include <stdexcept>
 
-#include "runtime/config/in_quotes.hpp"
 #include "runtime/config/keys.hpp"
 #include "runtime/config/objectives.hpp"
 #include "runtime/config/reader.hpp"

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "runtime/config/in_quotes.hpp"
 #include "runtime/config/keys.hpp"
 #include "runtime/config/objectives.hpp"
 #include "runtime/config/service_keys.hpp"

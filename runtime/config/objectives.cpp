@@ -9,7 +9,6 @@
 #include <cmath>
 
 #include "actors/sla/burn_rate.hpp"
-#include "runtime/config/in_quotes.hpp"
 #include "runtime/config/keys.hpp"
 #include "runtime/config/units.hpp"
 

@@ -1,8 +1,8 @@
 #include "runtime/config/reader.hpp"
 
+#include <troupe/support/setting_text.hpp>
 #include <troupe/support/text.hpp>
 #include <troupe/tables/saved_text.hpp>
-#include "runtime/config/in_quotes.hpp"
 #include "runtime/config/objectives.hpp"
 #include "runtime/config/service_keys.hpp"
 #include "runtime/config/yaml_advice.hpp"

@@ -1,12 +1,11 @@
 #include "runtime/config/service_keys.hpp"
 
+#include <troupe/support/setting_text.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
 #include <array>
 #include <vector>
-
-#include "runtime/config/in_quotes.hpp"
 
 namespace troupe {
 namespace {

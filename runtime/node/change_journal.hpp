@@ -1,9 +1,8 @@
 #pragma once
 
-#include <troupe/ids.hpp>
+#include <troupe/module/node_history.hpp>
 
 #include <algorithm>
-#include <cstdint>
 #include <deque>
 #include <mutex>
 #include <string>
@@ -12,15 +11,7 @@
 
 namespace troupe::detail {
 
-/// Something that happened to a node and may explain what its metrics do.
-struct node_change {
-  enum class kind : std::uint8_t { restart, reload, rollout };
-
-  kind type = kind::restart;
-  std::string subject;  // the path of an actor, or a service; empty for the whole node
-  std::string text;     // for people
-  time_point time;      // of the clock of the tree
-};
+using troupe::node_change;
 
 /// The latest changes of a node. Of one kind and subject it keeps only the last, so that an actor that
 /// crashes all the time does not displace a rollout. Thread-safe.

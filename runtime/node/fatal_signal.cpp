@@ -51,10 +51,10 @@ class signal_text {
   }
   [[nodiscard]] std::string_view view() const { return {bytes_.data(), size_}; }
   /// A pipe that nobody reads must not keep the process alive.
-  bool write_to(int descriptor) const {
+  void write_to(int descriptor) const {
     pollfd wanted{.fd = descriptor, .events = POLLOUT, .revents = 0};
-    return descriptor >= 0 && ::poll(&wanted, 1, 100) == 1 && wanted.revents == POLLOUT &&
-           ::write(descriptor, bytes_.data(), size_) > 0;
+    if (descriptor < 0 || ::poll(&wanted, 1, 100) != 1 || wanted.revents != POLLOUT) return;
+    [[maybe_unused]] const ssize_t written = ::write(descriptor, bytes_.data(), size_);
   }
 
  private:
@@ -142,14 +142,6 @@ class signal_stack {
 };
 
 }  // namespace
-
-std::string process_crash::text() const {
-  if (signal.empty())
-    return "the process has ended without a stop, as after SIGKILL or a lack of memory";
-  if (site.service.empty()) return concat({signal, ", not from the worker of a service"});
-  const std::string call = trace.empty() ? "" : concat({", request ", request, ", trace ", trace});
-  return concat({signal, " in ", site.service, " ", site.version, call});
-}
 
 void report_fatal_signals(const log_section& log) {
   if (fatal_outputs.process.exchange(::getpid()) != ::getpid()) fatal_outputs.note = -1;

@@ -1,18 +1,14 @@
 #pragma once
 
+#include <troupe/module/node_history.hpp>
 #include <troupe/options.hpp>
-
-#include <string>
 
 // Says whose code has ended the process with SIGSEGV, SIGBUS, SIGFPE, SIGILL or SIGABRT.
 
 namespace troupe::detail {
 
-/// Both are plain names, which need no quoting.
-struct code_site {
-  std::string service = {};
-  std::string version = {};
-};
+using troupe::code_site;
+using troupe::process_crash;
 
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): each thread has its own
 inline constinit thread_local const code_site* site_of_thread = nullptr;
@@ -24,17 +20,6 @@ class site_scope {
   site_scope(const site_scope&) = delete;
   site_scope& operator=(const site_scope&) = delete;
   ~site_scope() { site_of_thread = nullptr; }
-};
-
-/// How an earlier process has ended. What is not known is empty.
-struct process_crash {
-  std::string signal = {};
-  code_site site = {};
-  std::string request = {};
-  std::string trace = {};
-
-  /// Such as "SIGSEGV in pricing 2.0, request 7, trace 4bf9...".
-  [[nodiscard]] std::string text() const;
 };
 
 /// Handles those of the signals for which the process has no handler: writes a line to the standard error,

@@ -1,6 +1,17 @@
+#include <troupe/support/text.hpp>
+
+#include "runtime/interceptors/response_cache.hpp"
 #include "runtime/node/node_context.hpp"
 
 namespace troupe {
+
+std::string process_crash::text() const {
+  if (signal.empty())
+    return "the process has ended without a stop, as after SIGKILL or a lack of memory";
+  if (site.service.empty()) return concat({signal, ", not from the worker of a service"});
+  const std::string call = trace.empty() ? "" : concat({", request ", request, ", trace ", trace});
+  return concat({signal, " in ", site.service, " ", site.version, call});
+}
 
 std::vector<node_module*> module_context::modules() const {
   std::vector<node_module*> constructed;
@@ -42,6 +53,34 @@ std::vector<component_health> module_context::health_report() const {
 
 std::vector<objective_status_ptr> module_context::objectives() const {
   return runtime->parts.objectives->statuses();
+}
+
+void module_context::note_change(node_change change) const {
+  runtime->parts.changes->add(std::move(change));
+}
+
+std::vector<node_change> module_context::changes_since(time_point start) const {
+  return runtime->parts.changes->since(start);
+}
+
+const std::optional<process_crash>& module_context::last_crash() const {
+  return *runtime->parts.last_crash;
+}
+
+std::vector<std::string> module_context::cached_responses() const {
+  std::vector<std::string> responses;
+  for (const auto& cache : runtime->parts.caches->all())
+    std::ranges::move(cache->encoded_responses(), std::back_inserter(responses));
+  return responses;
+}
+
+void module_context::empty_caches() const {
+  for (const auto& cache : runtime->parts.caches->all()) cache->invalidate(nullptr);
+}
+
+std::optional<std::uint64_t> module_context::simulated_memory_bytes() const {
+  const auto& work = runtime->tree.work();
+  return work ? std::optional(work->memory_bytes()) : std::nullopt;
 }
 
 }  // namespace troupe

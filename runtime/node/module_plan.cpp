@@ -6,7 +6,6 @@
 #include <map>
 #include <numeric>
 
-#include "runtime/config/in_quotes.hpp"
 #include "runtime/config/keys.hpp"
 #include "runtime/config/objectives.hpp"
 

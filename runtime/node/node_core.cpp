@@ -16,6 +16,7 @@
 #include "runtime/node/watchdog.hpp"
 #include "runtime/page/page_routes.hpp"
 #include "runtime/telemetry/tracer.hpp"
+#include "runtime/telemetry/open_metrics.hpp"
 
 namespace troupe::detail {
 
@@ -102,6 +103,9 @@ node_core::node_core(options settings, const std::vector<module_factory>& module
   parts_.traces = std::make_shared<tracer>(
       tree_.clock(), hooks.simulated ? hooks.simulated->boot : tree_.new_seed(),
       tracing::resource{.program = "troupe", .node = parts_.settings.node.name});
+  parts_.traces->observe_kept([metrics = std::weak_ptr(telemetry_.metrics)](const auto& kept) {
+    if (const auto alive = metrics.lock()) alive->exemplars().add(kept);
+  });
   if (hooks.simulated && hooks.simulated->prepare_tracer)
     hooks.simulated->prepare_tracer(*parts_.traces);
   try {

@@ -18,6 +18,11 @@ prometheus::Labels labels_of(const prometheus::ClientMetric& series) {
   return labels;
 }
 
+bool fits(const prometheus::MetricFamily& family, const prometheus::ClientMetric& series,
+          std::string_view prefix, const prometheus::Labels& labels) {
+  return family.name.starts_with(prefix) && std::ranges::includes(labels_of(series), labels);
+}
+
 // Registering a family and adding a series return the existing ones.
 void remove_registered(prometheus::Registry& registry, const prometheus::MetricFamily& found,
                        const prometheus::Labels& labels) {
@@ -43,12 +48,6 @@ prometheus::Counter& metrics::counter(const std::string& name, const std::string
 prometheus::Gauge& metrics::gauge(const std::string& name, const std::string& help,
                                   const prometheus::Labels& labels) {
   return prometheus::BuildGauge().Name(name).Help(help).Register(registry_).Add(labels);
-}
-
-prometheus::Histogram& metrics::latency(const std::string& name, const std::string& help,
-                                        const prometheus::Labels& labels) {
-  return prometheus::BuildHistogram().Name(name).Help(help).Register(registry_).Add(
-      labels, latency_bounds());
 }
 
 void metrics::observable_counter(const std::string& name, const std::string& help,
@@ -83,18 +82,11 @@ void metrics::add_callback(prometheus::MetricFamily family, value_callback callb
 }
 
 void metrics::remove_series(std::string_view prefix, const label_values& labels) {
-  const auto fits = [&](const prometheus::MetricFamily& family,
-                        const prometheus::ClientMetric& series) {
-    return family.name.starts_with(prefix) && std::ranges::includes(labels_of(series), labels);
-  };
-  for (const prometheus::MetricFamily& family : registry_.Collect()) {
-    for (const prometheus::ClientMetric& series : family.metric)
-      if (fits(family, series)) remove_registered(registry_, family, labels_of(series));
-  }
+  metric_registry::remove_series(prefix, labels);
   const std::lock_guard lock(mutex_);
   for (auto& [family, callbacks] : callback_families_) {
     for (std::ptrdiff_t index = std::ssize(callbacks); index-- > 0;) {
-      if (!fits(family, family.metric.begin()[index])) continue;
+      if (!fits(family, family.metric.begin()[index], prefix, labels)) continue;
       family.metric.erase(family.metric.begin() + index);
       callbacks.erase(callbacks.begin() + index);
     }
@@ -121,10 +113,12 @@ void metrics::visit_samples(std::string_view name, const sample_visitor& visit) 
   }
 }
 
-std::vector<prometheus::MetricFamily> metrics::collect() const {
+std::vector<prometheus::MetricFamily> metrics::collect(const name_filter& wanted) const {
   auto families = registry_.Collect();
+  if (wanted) std::erase_if(families, [&](const auto& family) { return !wanted(family.name); });
   const std::lock_guard lock(mutex_);
   for (const auto& [family, callbacks] : callback_families_) {
+    if (wanted && !wanted(family.name)) continue;
     auto sampled = family;
     for (std::size_t i = 0; i < callbacks.size(); ++i) {
       // A sample has one member for each type of metric; the serialiser reads the one for the
@@ -161,3 +155,26 @@ void flush(latency_histogram& counts, prometheus::Histogram& histogram) {
 }
 
 }  // namespace troupe::telemetry
+
+namespace troupe {
+
+prometheus::Histogram& metric_registry::latency(const std::string& name, const std::string& help,
+                                                const label_values& labels) {
+  return prometheus::BuildHistogram().Name(name).Help(help).Register(registry()).Add(
+      labels, telemetry::latency_bounds());
+}
+
+void metric_registry::remove_series(std::string_view prefix, const label_values& labels) {
+  for (const prometheus::MetricFamily& family : registry().Collect()) {
+    for (const prometheus::ClientMetric& series : family.metric) {
+      if (telemetry::fits(family, series, prefix, labels))
+        telemetry::remove_registered(registry(), family, telemetry::labels_of(series));
+    }
+  }
+}
+
+std::vector<prometheus::MetricFamily> metric_registry::collect(const name_filter&) const {
+  return {};
+}
+
+}  // namespace troupe

@@ -39,18 +39,13 @@ class metrics final : public metric_registry {
                                const label_values& labels = {}) override;
   prometheus::Gauge& gauge(const std::string& name, const std::string& help,
                            const label_values& labels = {}) override;
-  /// Defines a histogram in seconds, with the buckets of `latency_histogram`.
-  prometheus::Histogram& latency(const std::string& name, const std::string& help,
-                                 const prometheus::Labels& labels = {});
 
   void observable_counter(const std::string& name, const std::string& help, value_callback callback,
                           const label_values& labels = {}) override;
   void observable_gauge(const std::string& name, const std::string& help, value_callback callback,
                         const label_values& labels = {}) override;
 
-  /// Removes the counters, gauges and histograms whose names begin like this and that have these labels, among
-  /// others. Nobody may use a reference to one of them any more.
-  void remove_series(std::string_view prefix, const label_values& labels);
+  void remove_series(std::string_view prefix, const label_values& labels) override;
   /// Removes all metrics that have a callback, before the objects that the callbacks read are
   /// destroyed. Waits for callbacks that are running.
   void remove_callbacks();
@@ -62,8 +57,8 @@ class metrics final : public metric_registry {
       std::function<void(const std::vector<prometheus::ClientMetric::Label>&, double)>;
   void visit_samples(std::string_view name, const sample_visitor& visit) const;
 
-  /// Returns all families with their current samples.
-  [[nodiscard]] std::vector<prometheus::MetricFamily> collect() const;
+  [[nodiscard]] std::vector<prometheus::MetricFamily> collect(
+      const name_filter& wanted = {}) const override;
   [[nodiscard]] std::string text() const;
   /// The same in OpenMetrics, where histograms carry exemplars.
   [[nodiscard]] std::string text_with_exemplars() const;

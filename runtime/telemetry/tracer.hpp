@@ -30,6 +30,13 @@ class tracer : public std::enable_shared_from_this<tracer> {
   [[nodiscard]] const tracing::resource& process() const noexcept { return *process_; }
   /// To be called before anybody reads spans.
   void describe(tracing::resource process) { *process_ = std::move(process); }
+  /// `observer` sees what the module "tracing" passes to `note_kept`.
+  void observe_kept(std::function<void(const tracing::span&)> observer) {
+    kept_observer_ = std::move(observer);
+  }
+  void note_kept(const tracing::span& kept) const {
+    if (kept_observer_) kept_observer_(kept);
+  }
   // The next two are for simulations, where a task that collects spans would change the order of events.
   /// `observer` sees each span that is recorded.
   void observe(std::function<void(const tracing::span&)> observer) {
@@ -83,6 +90,7 @@ class tracer : public std::enable_shared_from_this<tracer> {
   const std::uint64_t seed_;
   const std::shared_ptr<tracing::resource> process_;
   std::function<void(const tracing::span&)> observer_;
+  std::function<void(const tracing::span&)> kept_observer_;
   std::function<void()> collect_;
   std::atomic<bool> is_on_ = false;
   std::atomic<std::uint64_t> span_count_ = 0;

@@ -10,6 +10,7 @@
 #include <troupe/interface.hpp>
 #include <troupe/module/configured_children.hpp>
 #include <troupe/module/module_parts.hpp>
+#include <troupe/module/node_history.hpp>
 #include <troupe/module/running_actors.hpp>
 #include <troupe/module_declaration.hpp>
 #include <troupe/node.hpp>
@@ -74,6 +75,18 @@ struct module_context {
   /// As in `node`, from `add_services` on. The report blocks, and asks each module for its own.
   [[nodiscard]] std::vector<component_health> health_report() const;
   [[nodiscard]] std::vector<objective_status_ptr> objectives() const;
+
+  /// The node keeps the latest 256 changes, and of one kind and subject only the last.
+  void note_change(node_change change) const;
+  /// The oldest first.
+  [[nodiscard]] std::vector<node_change> changes_since(time_point start) const;
+  /// Set if the last process of this node has not stopped in order. Ask from `add_services` on.
+  [[nodiscard]] const std::optional<process_crash>& last_crash() const;
+  /// What the caches of the node's services hold, encoded.
+  [[nodiscard]] std::vector<std::string> cached_responses() const;
+  void empty_caches() const;
+  /// What workers have leaked in a simulation, which knows no other memory. `nullopt` outside of one.
+  [[nodiscard]] std::optional<std::uint64_t> simulated_memory_bytes() const;
 };
 
 /// The actors that one module adds to a node's supervision tree.

@@ -5,11 +5,15 @@
 #include <functional>
 #include <map>
 #include <string>
+#include <string_view>
+#include <vector>
 
 namespace prometheus {  // A module that uses these includes the headers of prometheus-cpp itself.
 class Counter;
 class Gauge;
+class Histogram;
 class Registry;
+struct MetricFamily;
 }  // namespace prometheus
 
 namespace troupe {
@@ -22,6 +26,7 @@ class metric_registry : public interface {
  public:
   using label_values = std::map<std::string, std::string>;
   using value_callback = std::function<double()>;
+  using name_filter = std::function<bool(const std::string&)>;
 
   /// The returned metric is valid for as long as this object.
   virtual prometheus::Counter& counter(const std::string& name, const std::string& help,
@@ -39,6 +44,16 @@ class metric_registry : public interface {
 
   /// For all other kinds of metrics.
   [[nodiscard]] virtual prometheus::Registry& registry() noexcept = 0;
+
+  /// A histogram in seconds, with the buckets of the node's own latencies.
+  prometheus::Histogram& latency(const std::string& name, const std::string& help,
+                                 const label_values& labels = {});
+  /// Removes the counters, gauges and histograms whose names begin like this and that have these labels, among
+  /// others. Nobody may use a reference to one of them any more.
+  virtual void remove_series(std::string_view prefix, const label_values& labels);
+  /// Returns the current samples of all families, or of the wanted ones. No `value_callback` may call it.
+  [[nodiscard]] virtual std::vector<prometheus::MetricFamily> collect(
+      const name_filter& wanted = {}) const;
 };
 
 }  // namespace troupe
