@@ -21,6 +21,10 @@ class rule_state {
   static constexpr std::size_t max_alerts = 50;
 
   void update(const rule& definition, time_point now, const finding_map& findings);
+  /// Takes over an alert. If it fires, its condition counts as holding until `held_until`.
+  void resume(const alert& earlier, time_point now, time_point held_until) {
+    instances_[earlier.labels] = {now, held_until, earlier.detail, earlier.is_firing};
+  }
   [[nodiscard]] std::vector<alert> alerts(const rule& definition) const;
   /// Drops the alerts for which `is_removed(labels, detail)` is true.
   void remove_if(const auto& is_removed) {

@@ -1,5 +1,5 @@
 # Which traces are kept, and what they say.
 troupe_core_library(tracing
   SOURCES trace_tree.cpp waterfall.cpp latency.cpp service_map.cpp origins.cpp root_cause.cpp tail_sampler.cpp trace_store.cpp
-          export_queue.cpp
+          trace_index.cpp export_queue.cpp
   LIBRARIES troupe_spans)

@@ -30,7 +30,7 @@ struct operation_sums {
   double queued_ms = 0;
   double critical_ms = 0;
 };
-using operation_key = std::tuple<string_view, string_view, string_view>;  // service, name, suffix
+using operation_key = std::tuple<string_view, std::string, string_view>;  // service, name, suffix
 
 operation_key key_of(const tree_span& each) {
   const operation& source = *each.data.source;
@@ -56,13 +56,8 @@ void add_trace(const trace_tree& tree, std::map<operation_key, operation_sums>& 
   }
 }
 
-std::vector<operation_latency> operations_of(std::span<const trace_tree> traces) {
-  std::map<operation_key, operation_sums> operations;
-  double total_ms = 0;
-  for (const trace_tree& tree : traces) {
-    add_trace(tree, operations);
-    total_ms += tree.weight * in_milliseconds(tree.root().elapsed());
-  }
+std::vector<operation_latency> operations_of(std::map<operation_key, operation_sums> operations,
+                                             double total_ms) {
   std::vector<operation_latency> out;
   for (auto& [key, sums] : operations) {
     if (sums.times.empty()) continue;
@@ -92,6 +87,7 @@ class slow_comparison {
   void add(const trace_tree& tree) {
     const std::size_t side = tree.root().elapsed() > threshold_ ? 1 : 0;
     weights_.at(side) += tree.weight;
+    ++traces_;
     for (const tree_span& each : tree.spans) {
       const span_role role = each.data.source->role;
       const string_view waits_in = role == span_role::hop ? "the way to " : "the queue of ";
@@ -127,13 +123,13 @@ class slow_comparison {
   using phrase = std::array<string_view, 4>;
   struct tally {
     std::array<double, 2> sums = {};
-    const trace_tree* last = nullptr;  // A trait counts once in a trace.
+    std::size_t last_trace = 0;  // A trait counts once in a trace.
   };
 
   void add_traits(const trace_tree& tree, const tree_span& each, std::size_t side) {
     const auto count = [&](const phrase& words) {
       tally& seen = traits_[words];
-      if (std::exchange(seen.last, &tree) != &tree) seen.sums.at(side) += tree.weight;
+      if (std::exchange(seen.last_trace, traces_) != traces_) seen.sums.at(side) += tree.weight;
     };
     if (each.data.attempt > 1)
       count({each.data.is_hedge ? "a hedge of " : "a retry of ", each.service});
@@ -145,35 +141,56 @@ class slow_comparison {
   }
 
   duration threshold_;
+  std::size_t traces_ = 0;
   std::array<double, 2> weights_ = {};
   std::map<phrase, tally> times_;
   std::map<phrase, tally> traits_;
 };
 
-slow_requests compare(const std::vector<const trace_tree*>& traces) {
-  weighted_times times;
-  for (const trace_tree* tree : traces) times.emplace_back(tree->root().elapsed(), tree->weight);
-  std::ranges::sort(times);
-  slow_comparison comparison(std::min(2 * quantile_of(times, 0.5), quantile_of(times, 0.95)));
-  for (const trace_tree* tree : traces) comparison.add(*tree);
-  return comparison.result(traces.front()->root().name());
+using comparison_list = std::vector<std::pair<operation_key, slow_comparison>>;
+
+/// For the most frequent roots, in that order.
+comparison_list comparisons_for(std::map<operation_key, weighted_times> roots) {
+  std::vector<std::pair<const operation_key, weighted_times>*> frequent;
+  for (auto& root : roots) {
+    if (root.second.size() >= min_traces) frequent.push_back(&root);
+  }
+  std::ranges::stable_sort(frequent, std::greater{},
+                           [](const auto* root) { return root->second.size(); });
+  frequent.resize(std::min(frequent.size(), max_roots));
+  comparison_list out;
+  out.reserve(frequent.size());
+  for (auto* root : frequent) {
+    weighted_times& times = root->second;
+    std::ranges::sort(times);
+    out.emplace_back(root->first, std::min(2 * quantile_of(times, 0.5), quantile_of(times, 0.95)));
+  }
+  return out;
 }
 
 }  // namespace
 
-latency_report analyse_latency(std::span<const trace_tree> traces) {
-  latency_report out{operations_of(traces), {}};
-  std::map<operation_key, std::vector<const trace_tree*>> by_root;
-  for (const trace_tree& tree : traces) {
-    if (!tree.spans.front().is_orphan) by_root[key_of(tree.spans.front())].push_back(&tree);
-  }
-  std::vector<const std::vector<const trace_tree*>*> groups;
-  for (const auto& [key, group] : by_root) {
-    if (group.size() >= min_traces) groups.push_back(&group);
-  }
-  std::ranges::stable_sort(groups, std::greater{}, [](const auto* group) { return group->size(); });
-  groups.resize(std::min(groups.size(), max_roots));
-  for (const auto* group : groups) out.slow.push_back(compare(*group));
+latency_report analyse_latency(const trace_sequence& traces) {
+  std::map<operation_key, operation_sums> operations;
+  std::map<operation_key, weighted_times> roots;
+  double total_ms = 0;
+  traces.for_each([&](const trace_tree& tree) {
+    add_trace(tree, operations);
+    total_ms += tree.weight * in_milliseconds(tree.root().elapsed());
+    if (!tree.spans.front().is_orphan)
+      roots[key_of(tree.spans.front())].emplace_back(tree.root().elapsed(), tree.weight);
+  });
+  latency_report out{operations_of(std::move(operations), total_ms), {}};
+  comparison_list comparisons = comparisons_for(std::move(roots));
+  traces.for_each([&](const trace_tree& tree) {
+    if (tree.spans.front().is_orphan) return;
+    const operation_key root = key_of(tree.spans.front());
+    for (auto& [key, comparison] : comparisons) {
+      if (key == root) comparison.add(tree);
+    }
+  });
+  for (const auto& [key, comparison] : comparisons)
+    out.slow.push_back(comparison.result(std::get<1>(key)));
   std::erase_if(out.slow, [](const slow_requests& found) { return found.times.empty(); });
   return out;
 }

@@ -48,6 +48,6 @@ struct latency_report {
   std::vector<slow_requests> slow;  // for the five most frequent roots with ten traces or more
 };
 
-[[nodiscard]] latency_report analyse_latency(std::span<const trace_tree> traces);
+[[nodiscard]] latency_report analyse_latency(const trace_sequence& traces);
 
 }  // namespace troupe::tracing

@@ -8,6 +8,7 @@ namespace {
 constexpr double usual_rank = 0.2;
 constexpr int unusual_factor = 5;
 constexpr duration min_delay = std::chrono::milliseconds(1);
+constexpr std::size_t max_path = 64;  // spans
 
 bool lacks_remote_spans(const tree_span& each) {
   return each.data.source->role == span_role::hop && each.size == 1;
@@ -79,17 +80,46 @@ void add_delays(const trace_tree& tree, const std::vector<duration>& usual,
   if (worst != out.end()) worst->effect = consequence::slow_request;
 }
 
+std::vector<std::string_view> path_of(const origin& found) {
+  std::vector<std::string_view> path;
+  std::size_t index = found.index;
+  for (std::size_t steps = 0; index != tree_span::none && steps < max_path; ++steps) {
+    const tree_span& each = found.trace->spans[index];
+    if (path.empty() || path.back() != each.service) path.push_back(each.service);
+    index = each.parent;
+  }
+  return path;
+}
+
 }  // namespace
 
-usual_times::usual_times(std::span<const trace_tree> traces) {
+const noted_origin& origin_notes::add(const origin& found, std::size_t trace) {
+  const tree_span& where = found.where();
+  origin_place place{.node = where.node,
+                     .version = where.version,
+                     .error = std::string(where.data.error_type()),
+                     .root = found.trace->root().name(),
+                     .path = path_of(found)};
+  origins_.push_back({.place = &*places_.insert(std::move(place)).first,
+                      .trace = trace,
+                      .weight = found.trace->weight,
+                      .start = where.data.start,
+                      .end = where.data.end,
+                      .delay = found.delay,
+                      .kind = found.kind,
+                      .effect = found.effect});
+  return origins_.back();
+}
+
+usual_times::usual_times(const trace_sequence& traces) {
   std::map<key, weighted_times> seen;
-  for (const trace_tree& tree : traces) {
+  traces.for_each([&](const trace_tree& tree) {
     for (const tree_span& each : tree.spans) {
       if (each.data.code != errc::none) continue;
       seen[{each.service, each.data.name(), each.data.source->role}].emplace_back(each.own,
                                                                                   tree.weight);
     }
-  }
+  });
   for (auto& [operation_key, times] : seen) {
     std::ranges::sort(times);
     times_[operation_key] = quantile_of(times, usual_rank);

@@ -1,6 +1,8 @@
 #pragma once
 
+#include <deque>
 #include <map>
+#include <set>
 #include <tuple>
 #include <vector>
 
@@ -35,16 +37,52 @@ struct origin {
   [[nodiscard]] const tree_span& where() const { return trace->spans[index]; }
 };
 
+/// What many origins have in common.
+struct origin_place {
+  std::string_view node;
+  std::string_view version;
+  std::string error;
+  std::string root;                    // the name of the trace's root
+  std::vector<std::string_view> path;  // the services from the origin up to that
+
+  friend bool operator<(const origin_place& a, const origin_place& b) {
+    return std::tie(a.node, a.version, a.error, a.root, a.path) <
+           std::tie(b.node, b.version, b.error, b.root, b.path);
+  }
+};
+
+/// What is left of an `origin` when its tree is gone.
+struct noted_origin {
+  const origin_place* place = nullptr;
+  std::size_t trace = 0;  // its position among the traces
+  double weight = 1;
+  duration start{0};
+  duration end{0};
+  duration delay{0};
+  symptom kind = symptom::error;
+  consequence effect = consequence::none;
+};
+
+class origin_notes {
+ public:
+  /// The result is valid for as long as this object.
+  [[nodiscard]] const noted_origin& add(const origin& found, std::size_t trace);
+
+ private:
+  std::set<origin_place> places_;
+  std::deque<noted_origin> origins_;
+};
+
 /// The own time that each operation usually has. It is a low quantile, so that a fault may last for most of
 /// the time that the traces cover.
 class usual_times {
  public:
-  explicit usual_times(std::span<const trace_tree> traces);
+  explicit usual_times(const trace_sequence& traces);
   /// 0 for an operation that has never succeeded.
   [[nodiscard]] duration of(const tree_span& each) const;
 
  private:
-  using key = std::tuple<std::string_view, std::string_view, span_role>;
+  using key = std::tuple<std::string_view, std::string, span_role>;
   std::map<key, duration> times_;
 };
 

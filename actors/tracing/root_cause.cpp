@@ -13,14 +13,13 @@ namespace troupe::tracing {
 namespace {
 
 using std::string_view;
-using origin_list = std::vector<origin>;
+using origin_list = std::vector<std::reference_wrapper<const noted_origin>>;
 
 constexpr std::size_t periods = 32;
 constexpr double min_surprise = 11;  // the logarithm of a likelihood ratio
 constexpr double min_increase = 4;
 constexpr double min_steady_ratio = 0.15;
 constexpr std::size_t max_suspects = 10;
-constexpr std::size_t max_path = 64;  // spans
 
 /// A sum of weighted values that knows how many independent ones it is worth (Kish).
 struct weighted_sum {
@@ -37,17 +36,18 @@ struct weighted_sum {
 /// Cuts the time into periods with about equal numbers of requests.
 class timeline {
  public:
-  explicit timeline(std::span<const trace_tree> traces) : first_(traces.data()) {
-    for (const trace_tree& tree : traces) {
-      total_.add(tree.weight);
-      max_weight_ = std::max(max_weight_, tree.weight);
+  explicit timeline(const std::vector<double>& weights) {
+    for (const double weight : weights) {
+      total_.add(weight);
+      max_weight_ = std::max(max_weight_, weight);
     }
     double before = 0;
-    for (const trace_tree& tree : traces) {
+    period_of_.reserve(weights.size());
+    for (const double weight : weights) {
       period_of_.push_back(
           std::min(periods - 1, static_cast<std::size_t>(before / total_.sum * periods)));
-      ratios_.at(period_of_.back()) += tree.weight / total_.sum;
-      before += tree.weight;
+      ratios_.at(period_of_.back()) += weight / total_.sum;
+      before += weight;
     }
   }
 
@@ -56,9 +56,9 @@ class timeline {
   [[nodiscard]] origin_list surge_of(const origin_list& origins) const {
     std::array<double, periods> values = {};
     weighted_sum total;
-    for (const origin& each : origins) {
+    for (const noted_origin& each : origins) {
       const double value =
-          each.trace->weight * (each.delay > duration{0} ? in_milliseconds(each.delay) : 1);
+          each.weight * (each.delay > duration{0} ? in_milliseconds(each.delay) : 1);
       values.at(period_of(each)) += value;
       total.add(value);
     }
@@ -76,7 +76,7 @@ class timeline {
       }
     }
     origin_list out;
-    std::ranges::copy_if(origins, std::back_inserter(out), [&](const origin& each) {
+    std::ranges::copy_if(origins, std::back_inserter(out), [&](const noted_origin& each) {
       return period_of(each) >= std::get<1>(best) && period_of(each) <= std::get<2>(best);
     });
     return out;
@@ -93,11 +93,10 @@ class timeline {
     const double rest = seen < 1 ? (1 - seen) * std::log((1 - seen) / (1 - expected)) : 0;
     return seen * std::log(seen / expected) + rest;
   }
-  [[nodiscard]] std::size_t period_of(const origin& each) const {
-    return period_of_[static_cast<std::size_t>(each.trace - first_)];
+  [[nodiscard]] std::size_t period_of(const noted_origin& each) const {
+    return period_of_[each.trace];
   }
 
-  const trace_tree* first_;
   weighted_sum total_;
   double max_weight_ = 1;
   std::vector<std::size_t> period_of_;
@@ -111,15 +110,15 @@ struct dossier {
   std::array<origin_list, 2> passive = {};  // queues, rejections and open breakers
   origin_list unseen = {};
   weighted_sum requests = {};  // that have reached it
-  const trace_tree* last_trace = nullptr;
+  std::size_t last_trace = SIZE_MAX;
   origin_list unusual = {};    // what makes it a cause
   origin_list followers = {};  // passive symptoms of its callers
 
-  void add(const origin& found) {
-    if (found.kind == symptom::unseen) return unseen.push_back(found);
+  void add(const noted_origin& found) {
+    if (found.kind == symptom::unseen) return unseen.push_back(std::cref(found));
     (found.kind >= symptom::queue ? passive : own)
         .at(found.delay > duration{0} ? 1 : 0)
-        .push_back(found);
+        .emplace_back(found);
   }
   [[nodiscard]] origin_list all() const {
     origin_list out;
@@ -134,7 +133,7 @@ using dossiers = std::map<string_view, dossier>;
 // The lower end of Wilson's interval keeps one failure in a few calls of many services from counting.
 bool is_steadily_bad(const origin_list& failures, const dossier& service, const timeline& time) {
   double failed = 0;
-  for (const origin& each : failures) failed += each.trace->weight;
+  for (const noted_origin& each : failures) failed += each.weight;
   const double ratio = std::min(1.0, failed / (service.requests.sum + time.unseen_requests()));
   const double count = service.requests.effective_count();
   const double lower =
@@ -151,24 +150,11 @@ void find_unusual(const std::array<origin_list, 2>& origins, dossier& service,
     service.unusual.insert(service.unusual.end(), part.begin(), part.end());
 }
 
-/// The services from the origin up to the root.
-std::vector<string_view> path_of(const origin& found) {
-  std::vector<string_view> path;
-  std::size_t index = found.index;
-  for (std::size_t steps = 0; index != tree_span::none && steps < max_path; ++steps) {
-    const tree_span& each = found.trace->spans[index];
-    if (path.empty() || path.back() != each.service) path.push_back(each.service);
-    index = each.parent;
-  }
-  return path;
-}
-
 void explain_passive_symptoms(dossiers& services, const timeline& time) {
   std::map<string_view, std::map<string_view, double>> causes_behind;
   for (const auto& [name, service] : services) {
-    for (const origin& each : service.unusual) {
-      for (const string_view caller : path_of(each))
-        causes_behind[caller][name] += each.trace->weight;
+    for (const noted_origin& each : service.unusual) {
+      for (const string_view caller : each.place->path) causes_behind[caller][name] += each.weight;
     }
   }
   for (auto& [name, service] : services) {
@@ -192,29 +178,29 @@ template <class Project>
 auto most_common(const origin_list& origins, const Project& project) {
   std::map<decltype(project(origins.front())), double> weights;
   double total = 0;
-  for (const origin& each : origins) {
-    weights[project(each)] += each.trace->weight;
-    total += each.trace->weight;
+  for (const noted_origin& each : origins) {
+    weights[project(each)] += each.weight;
+    total += each.weight;
   }
   const auto best =
       std::ranges::max_element(weights, {}, [](const auto& entry) { return entry.second; });
   return std::pair(best->first, best->second / total);
 }
 
-std::string common_text(const origin_list& origins, string_view tree_span::*member) {
+std::string common_text(const origin_list& origins, string_view origin_place::*member) {
   const auto [text, ratio] =
-      most_common(origins, [member](const origin& each) { return each.where().*member; });
+      most_common(origins, [member](const noted_origin& each) { return each.place->*member; });
   return std::string(ratio >= 0.8 ? text : "");
 }
 
 std::string verb_of(const origin_list& origins, bool is_first) {
-  const symptom kind = most_common(origins, [](const origin& each) { return each.kind; }).first;
-  const origin& example = *std::ranges::find(origins, kind, &origin::kind);
+  const symptom kind =
+      most_common(origins, [](const noted_origin& each) { return each.kind; }).first;
+  const noted_origin& example = *std::ranges::find(origins, kind, &noted_origin::kind);
   const string_view first = is_first ? " first" : "";
   switch (kind) {
     case symptom::crash: return concat({"crashed", first});
-    case symptom::error:
-      return concat({"failed", first, " (", example.where().data.error_type(), ")"});
+    case symptom::error: return concat({"failed", first, " (", example.place->error, ")"});
     case symptom::timeout: return "took too long";
     case symptom::no_reply: return "did not respond";
     case symptom::slow: return concat({"was slow, by ", time_text(example.delay), " for example"});
@@ -227,8 +213,8 @@ std::string verb_of(const origin_list& origins, bool is_first) {
 }
 
 std::string effects_of(const suspect& found, const origin_list& origins) {
-  const string_view root = most_common(origins, [](const origin& each) {
-                             return string_view(each.trace->root().name());
+  const string_view root = most_common(origins, [](const noted_origin& each) {
+                             return string_view(each.place->root);
                            }).first;
   const auto counted = [](double count, string_view noun) {
     return count == 0 ? "" : concat({count_text(count), " ", noun, count < 1.5 ? "" : "s"});
@@ -243,22 +229,23 @@ std::string effects_of(const suspect& found, const origin_list& origins) {
 
 suspect suspect_of(string_view name, const dossier& service, duration first_start) {
   origin_list origins = service.unusual.empty() ? service.all() : service.unusual;
-  const auto start_of = [](const origin& each) { return each.where().data.start; };
+  const auto start_of = [](const noted_origin& each) { return each.start; };
   const duration since = start_of(std::ranges::min(origins, {}, start_of));
-  const auto path = most_common(origins, path_of).first;
+  const auto path =
+      most_common(origins, [](const noted_origin& each) { return each.place->path; }).first;
   suspect out{.service = std::string(name),
-              .node = common_text(origins, &tree_span::node),
-              .version = common_text(origins, &tree_span::version),
+              .node = common_text(origins, &origin_place::node),
+              .version = common_text(origins, &origin_place::version),
               .is_cause = !service.unusual.empty(),
               .path = {path.begin(), path.end()},
               .since = std::chrono::system_clock::time_point(since)};
   const std::string verb = verb_of(origins, out.is_cause && since <= first_start);
   // What came before the cause does not follow from it.
   std::ranges::copy_if(service.followers, std::back_inserter(origins),
-                       [&](const origin& each) { return each.where().data.end >= since; });
-  for (const origin& each : origins) {
-    if (each.effect == consequence::failed_request) out.failed_requests += each.trace->weight;
-    if (each.effect == consequence::slow_request) out.slow_requests += each.trace->weight;
+                       [&](const noted_origin& each) { return each.end >= since; });
+  for (const noted_origin& each : origins) {
+    if (each.effect == consequence::failed_request) out.failed_requests += each.weight;
+    if (each.effect == consequence::slow_request) out.slow_requests += each.weight;
   }
   out.evidence = concat({name, out.node.empty() ? "" : " on ", out.node,
                          out.version.empty() ? " " : ", version ", out.version,
@@ -269,8 +256,8 @@ suspect suspect_of(string_view name, const dossier& service, duration first_star
 std::vector<suspect> rank(const dossiers& services) {
   duration first_start = duration::max();
   for (const auto& [name, service] : services) {
-    for (const origin& each : service.unusual)
-      first_start = std::min(first_start, each.where().data.start);
+    for (const noted_origin& each : service.unusual)
+      first_start = std::min(first_start, each.start);
   }
   std::vector<suspect> out;
   for (const auto& [name, service] : services) {
@@ -288,31 +275,39 @@ std::vector<suspect> rank(const dossiers& services) {
   return out;
 }
 
-dossiers collect(std::span<const trace_tree> traces, const usual_times& usual) {
-  dossiers services;
-  for (const trace_tree& tree : traces) {
+struct evidence {
+  void add(const trace_tree& tree, const usual_times& usual) {
+    const std::size_t number = weights.size();
+    weights.push_back(tree.weight);
     for (const tree_span& each : tree.spans) {
       dossier& service = services[each.service];
-      if (std::exchange(service.last_trace, &tree) != &tree) service.requests.add(tree.weight);
+      if (std::exchange(service.last_trace, number) != number) service.requests.add(tree.weight);
     }
-    for (const origin& found : origins_of(tree, usual)) services[found.where().service].add(found);
+    for (const origin& found : origins_of(tree, usual))
+      services[found.where().service].add(notes.add(found, number));
   }
-  return services;
-}
+
+  origin_notes notes;
+  dossiers services;
+  std::vector<double> weights;  // of the traces
+};
 
 }  // namespace
 
-root_cause find_root_cause(std::span<const trace_tree> traces) {
-  if (traces.empty()) return {"The cause is not known: there are no traces of this time."};
-  dossiers services = collect(traces, usual_times(traces));
-  const timeline time(traces);
+root_cause find_root_cause(const trace_sequence& traces) {
+  const usual_times usual(traces);
+  evidence found;
+  traces.for_each([&](const trace_tree& tree) { found.add(tree, usual); });
+  if (found.weights.empty()) return {"The cause is not known: there are no traces of this time."};
+  dossiers& services = found.services;
+  const timeline time(found.weights);
   for (auto& [name, service] : services) find_unusual(service.own, service, time);
   explain_passive_symptoms(services, time);
   root_cause out{
       .summary =
           "No cause stands out: no traced request has failed, and no service has become slower.",
       .suspects = rank(services),
-      .traces = traces.size()};
+      .traces = found.weights.size()};
   if (out.is_known()) {
     out.summary = out.suspects.front().evidence;
   } else if (!out.suspects.empty() && !services.at(out.suspects.front().service).unseen.empty()) {
@@ -324,13 +319,16 @@ root_cause find_root_cause(std::span<const trace_tree> traces) {
   return out;
 }
 
-root_cause find_root_cause(const trace_tree& trace, std::span<const trace_tree> all) {
+root_cause find_root_cause(const trace_tree& trace, const trace_sequence& all) {
   trace_tree alone = trace;
   alone.weight = 1;
-  dossiers services = collect({&alone, 1}, usual_times(all));
+  evidence found;
+  found.add(alone, usual_times(all));
+  dossiers& services = found.services;
   for (auto& [name, service] : services) {
     service.unusual = service.all();
-    std::erase_if(service.unusual, [](const origin& each) { return each.kind == symptom::unseen; });
+    std::erase_if(service.unusual,
+                  [](const noted_origin& each) { return each.kind == symptom::unseen; });
   }
   root_cause out{
       .summary = "This request has not failed, and nothing in it is known to be slower than usual.",

@@ -16,6 +16,6 @@ struct service_link {
 };
 
 /// In the order of caller and callee.
-[[nodiscard]] std::vector<service_link> map_services(std::span<const trace_tree> traces);
+[[nodiscard]] std::vector<service_link> map_services(const trace_sequence& traces);
 
 }  // namespace troupe::tracing

@@ -13,20 +13,45 @@ double recency_of(duration time) { return std::chrono::duration<double>(time).co
 
 }  // namespace
 
+void shared_trace::append_to(std::vector<span>& out) const {
+  for (const span& each : *spans) {
+    float& probability = out.emplace_back(each).trace.position.probability;
+    probability = std::min(probability, survival);
+  }
+}
+
+std::vector<span> spans_in(const std::vector<shared_trace>& traces) {
+  std::vector<span> out;
+  for (const shared_trace& trace : traces) trace.append_to(out);
+  return out;
+}
+
+std::vector<span>& trace_store::entry::own_spans() {
+  if (is_shared) {
+    auto copy = std::make_shared<std::vector<span>>();
+    copy->reserve(spans->capacity());  // with which it was counted
+    copy->assign(spans->begin(), spans->end());
+    spans = std::move(copy);
+    is_shared = false;
+  }
+  return *spans;
+}
+
 bool trace_store::add(span kept) {
   const auto [found, is_new] = traces_.try_emplace(kept.trace);
   entry& trace = found->second;
   const bool is_important = kept.has_failed() || kept.parent_at != parent_place::node;
-  if (trace.spans.size() >= max_spans_of_trace * (is_important ? 2 : 1)) return false;
+  if (trace.spans->size() >= max_spans_of_trace * (is_important ? 2 : 1)) return false;
   if (is_new) {
     trace.time = kept.end;
     latest_.push_back(kept.trace);
   }
-  const std::size_t capacity = trace.spans.capacity();
-  if (trace.spans.size() == capacity) trace.spans.reserve(capacity + capacity / 4 + 2);
+  std::vector<span>& spans = trace.own_spans();
+  const std::size_t capacity = spans.capacity();
+  if (spans.size() == capacity) spans.reserve(capacity + capacity / 4 + 2);
   const std::size_t added = (is_new ? bytes_of_entry : 0) + kept.bytes() - sizeof(span) +
-                            (trace.spans.capacity() - capacity) * sizeof(span);
-  trace.spans.push_back(std::move(kept));
+                            (spans.capacity() - capacity) * sizeof(span);
+  spans.push_back(std::move(kept));
   trace.bytes += added;
   (trace.is_older ? older_bytes_ : latest_bytes_) += added;
   make_room();
@@ -49,33 +74,30 @@ void trace_store::make_room() {
   }
 }
 
-void trace_store::append(const entry& trace, std::vector<span>& out) const {
+shared_trace trace_store::lend(entry& trace) const {
+  trace.is_shared = true;
   const double survival =
       trace.is_older ? std::exp(std::min(0.0, recency_of(trace.time) - cutoff_)) : 1;
-  for (const span& each : trace.spans) {
-    float& probability = out.emplace_back(each).trace.position.probability;
-    probability = std::min(probability, static_cast<float>(survival));
-  }
+  return {trace.spans, static_cast<float>(survival)};
 }
 
-std::vector<span> trace_store::spans_since(duration since, std::size_t max_spans) const {
-  std::vector<const entry*> chosen;
-  for (const auto& [id, trace] : traces_) {
+std::vector<shared_trace> trace_store::share_since(duration since) {
+  std::vector<entry*> chosen;
+  chosen.reserve(traces_.size());
+  for (auto& [id, trace] : traces_) {
     if (trace.time >= since) chosen.push_back(&trace);
   }
   std::ranges::stable_sort(chosen, std::greater{}, &entry::time);
-  std::vector<span> out;
-  for (const entry* trace : chosen) {
-    if (out.size() + trace->spans.size() > max_spans) break;
-    append(*trace, out);
-  }
+  std::vector<shared_trace> out;
+  out.reserve(chosen.size());
+  for (entry* trace : chosen) out.push_back(lend(*trace));
   return out;
 }
 
-std::vector<span> trace_store::spans_of(const trace_id& id) const {
-  std::vector<span> out;
-  if (const auto found = traces_.find(id); found != traces_.end()) append(found->second, out);
-  return out;
+std::vector<shared_trace> trace_store::share(const trace_id& id) {
+  const auto found = traces_.find(id);
+  if (found == traces_.end()) return {};
+  return {lend(found->second)};
 }
 
 }  // namespace troupe::tracing

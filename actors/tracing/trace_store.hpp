@@ -3,12 +3,25 @@
 #include <deque>
 #include <limits>
 #include <map>
+#include <memory>
 #include <set>
 #include <vector>
 
 #include "messages/span.hpp"
 
 namespace troupe::tracing {
+
+/// The spans of one trace as they were when a reader asked. Reading them copies nothing, and needs no lock.
+struct shared_trace {
+  std::shared_ptr<const std::vector<span>> spans;  // never empty
+  float survival = 1;                              // the probability that the store still has it
+
+  [[nodiscard]] const trace_id& id() const { return spans->front().trace; }
+  /// With the probability that they have by now.
+  void append_to(std::vector<span>& out) const;
+};
+
+[[nodiscard]] std::vector<span> spans_in(const std::vector<shared_trace>& traces);
 
 /// The kept traces of one node. Half of its memory holds the latest ones. The other half holds a sample of the
 /// older ones that thins out with their age, so a flood of failures does not push out how it began. That is
@@ -22,14 +35,15 @@ class trace_store {
   /// Returns false if the trace is full.
   bool add(span kept);
 
-  /// The spans of the latest traces that began at `since` or later, at most `max_spans`.
-  [[nodiscard]] std::vector<span> spans_since(duration since, std::size_t max_spans) const;
-  [[nodiscard]] std::vector<span> spans_of(const trace_id& id) const;
+  /// Those that began at `since` or later, the latest first.
+  [[nodiscard]] std::vector<shared_trace> share_since(duration since);
+  /// That one, or none.
+  [[nodiscard]] std::vector<shared_trace> share(const trace_id& id);
 
   /// Calls `change` with each span. A trace keeps the size with which it was counted.
   void rewrite(const auto& change) {
     for (auto& [id, trace] : traces_) {
-      for (span& each : trace.spans) change(each);
+      for (span& each : trace.own_spans()) change(each);
     }
   }
 
@@ -38,14 +52,18 @@ class trace_store {
 
  private:
   struct entry {
-    std::vector<span> spans;
+    /// For a change. Readers keep what they have got.
+    [[nodiscard]] std::vector<span>& own_spans();
+
+    std::shared_ptr<std::vector<span>> spans = std::make_shared<std::vector<span>>();
     duration time{0};  // the end of its first span
     std::size_t bytes = 0;
     bool is_older = false;
+    bool is_shared = false;
   };
 
   void make_room();
-  void append(const entry& trace, std::vector<span>& out) const;
+  [[nodiscard]] shared_trace lend(entry& trace) const;
 
   std::size_t max_bytes_ = 0;
   std::map<trace_id, entry> traces_;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <span>
 #include <string_view>
 #include <utility>
@@ -50,6 +51,26 @@ struct trace_tree {
 /// without their parent or in a circle become further roots, and spans of another process that cannot have
 /// had their times are moved into their parent.
 [[nodiscard]] std::vector<trace_tree> assemble(std::vector<span> spans);
+
+/// Traces in the order of their start. The analysis walks through them more than once and keeps no tree, since trees
+/// need twice the memory of their spans.
+class trace_sequence {
+ public:
+  using visitor = std::function<void(const trace_tree&)>;
+
+  explicit trace_sequence(std::function<void(const visitor&)> walk) : walk_(std::move(walk)) {}
+  // NOLINTNEXTLINE(google-explicit-constructor): it is a view of them
+  trace_sequence(const std::vector<trace_tree>& trees)
+      : walk_([&trees](const visitor& visit) {
+          for (const trace_tree& tree : trees) visit(tree);
+        }) {}
+
+  /// The tree is valid during the call. The texts of its operations outlast it.
+  void for_each(const visitor& visit) const { walk_(visit); }
+
+ private:
+  std::function<void(const visitor&)> walk_;
+};
 
 /// Values with their weights.
 using weighted_times = std::vector<std::pair<duration, double>>;

@@ -4,8 +4,8 @@
 #include <troupe/tables/saved_text.hpp>
 
 #include "actors/anomalies/table_scores.hpp"
+#include "runtime/modules/anomalies/cli/replay_report.hpp"
 #include "runtime/modules/anomalies/files/number_table.hpp"
-#include "runtime/modules/anomalies/files/replay_report.hpp"
 #include "runtime/modules/anomalies/files/saved_series.hpp"
 #include "tests/fuzz/must.hpp"
 

@@ -34,9 +34,7 @@ int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   troupe::fuzz::must(state.find_first_of("\r\n") == std::string::npos &&
                      tracing::probability_in(state) == 1.0F);
   if (const auto read = tracing::read_otlp_json(text)) tracing::analyse_any(read->spans);
-  tracing::otlp::Traces message;
   tracing::span_set of_member;
-  if (message.ParseFromString(text) && !read_otlp(message, of_member))
-    tracing::analyse_any(of_member.spans);
+  if (!read_otlp(tracing::encoded_traces{text}, of_member)) tracing::analyse_any(of_member.spans);
   return 0;
 }

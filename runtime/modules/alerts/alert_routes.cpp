@@ -2,15 +2,15 @@
 
 #include <troupe/support/hex.hpp>
 #include <troupe/support/number_text.hpp>
+#include <troupe/support/setting_text.hpp>
 #include <troupe/support/text.hpp>
 
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
 
-#include "runtime/config/units.hpp"
 #include "runtime/modules/alerts/alerts_module.hpp"
-#include "runtime/modules/privacy/key_fingerprints.hpp"
+#include "runtime/modules/alerts/channel_sender.hpp"
 
 namespace troupe::alerts {
 namespace {
@@ -60,14 +60,14 @@ json alerts_json(const stored_view& stored, const node_report& own) {
   return out;
 }
 
-result<json> list_alerts(alerts_module& module, const http_request& /*request*/) {
-  const local_view local = module.view();
+result<json> list_alerts(alerts_parts& parts, const http_request& /*request*/) {
+  const local_view local = *parts.view.get();
   result<stored_view> read =
-      module.has_store() ? read_view(module.store()) : stored_view{.state = local.unstored};
-  const std::string problem = read ? local.store_problem : read.error().text;
+      parts.has_store() ? read_view(parts.store) : stored_view{.state = local.unstored};
+  const std::string problem = read ? local.store_problem.text : read.error().text;
   stored_view stored = read ? *std::move(read) : stored_view{.channels = local.channels};
   json out{
-      {"alerts", alerts_json(stored, {.name = module.node_name(), .alerts = local.latest.alerts})},
+      {"alerts", alerts_json(stored, {.name = parts.node_name, .alerts = local.latest.alerts})},
       {"silences", json::array()},
       {"channels", json::array()},
       {"rules", json::array()},
@@ -75,15 +75,15 @@ result<json> list_alerts(alerts_module& module, const http_request& /*request*/)
   for (const silence& each : stored.state.silences) {
     if (each.until > stored.now) out["silences"].push_back(silence_json(each));
   }
-  for (const auto& sender : module.senders()) {
-    const channel& target = sender->target();
+  for (const channel_line& line : parts.channels) {
+    const channel& target = line.target;
     const channel_state& state = stored.channels[target.name()];
     json severities = json::array();
     for (const alert_severity each : target.route.severities) severities.push_back(to_string(each));
     out["channels"].push_back({{"name", target.name()},
                                {"type", to_string(target.kind)},
                                {"severities", severities},
-                               {"waiting", state.waiting + sender->unstored()},
+                               {"waiting", state.waiting + line.unstored.get()->size()},
                                {"problem", state.problem}});
   }
   for (const rule_status& each : local.latest.rules) {
@@ -96,23 +96,22 @@ result<json> list_alerts(alerts_module& module, const http_request& /*request*/)
   return out;
 }
 
-result<history> history_of(const alerts_module& module, const std::string& name,
-                           std::int64_t limit) {
-  if (module.has_store()) return read_history(module.store(), name, limit);
-  history kept = module.view().unstored_history;
+result<history> history_of(const alerts_parts& parts, const std::string& name, std::int64_t limit) {
+  if (parts.has_store()) return read_history(parts.store, name, limit);
+  history kept = parts.view.get()->unstored_history;
   std::erase_if(kept,
                 [&](const history_entry& each) { return !name.empty() && each.rule != name; });
   kept.erase(kept.begin(), kept.end() - std::min(std::ssize(kept), limit));
   return kept;
 }
 
-result<json> list_history(alerts_module& module, const http_request& request) {
+result<json> list_history(alerts_parts& parts, const http_request& request) {
   const auto limit = parse_number<std::int64_t>(request.parameter("limit").value_or("100"));
   if (!limit || *limit < 1 || *limit > 10'000)
     return error{errc::bad_input, "parameter \"limit\": expected 1 to 10000"};
   json out{{"events", json::array()}};
   const result<history> entries =
-      history_of(module, bounded_label(parameter_in(request, "rule")), *limit);
+      history_of(parts, bounded_label(parameter_in(request, "rule")), *limit);
   if (!entries) return entries.error();
   for (const history_entry& each : *entries) {
     out["events"].push_back({{"time_ms", each.time.count()},
@@ -163,24 +162,24 @@ void record_silence(sql_connection& connection, const stored_view& stored, const
                                .detail = concat({entry.id, " ", detail})}});
 }
 
-result<json> add_silence(alerts_module& module, const http_request& request) {
-  result<silence> added = silence_in(request, module.pseudonyms());
+result<json> add_silence(alerts_parts& parts, const http_request& request) {
+  result<silence> added = silence_in(request, parts.pseudonyms);
   if (!added) return added.error();
   const auto time = parse_duration(request.parameter("for").value_or("1h"));
   if (!time || *time < std::chrono::seconds(1) || *time > std::chrono::days(90))
     return error{errc::bad_input,
                  "parameter \"for\": expected a duration from 1s to 2160h (s, m, h)"};
-  added->id = hex_number(module.random() >> 16U, 12);
-  const local_view local = module.view();
-  error rejection = module.has_store() ? error{} : check_silenced_rule(added->rule, local, {});
+  added->id = hex_number(parts.random() >> 16U, 12);
+  const local_view local = *parts.view.get();
+  error rejection = parts.has_store() ? error{} : check_silenced_rule(added->rule, local, {});
   if (rejection) return rejection;
-  const error problem = module.store().transaction([&](sql_connection& connection) {
+  const error problem = parts.store.transaction([&](sql_connection& connection) {
     stored_view stored = read_view(connection);
     added->until = stored.now + std::chrono::ceil<store_time>(*time);
     rejection = check_silenced_rule(added->rule, local, stored.state);
     if (!rejection) rejection = stored.state.add_silence(*added, stored.now);
     if (rejection) return;
-    privacy::record_key(connection, module.pseudonyms());
+    parts.pseudonyms.record_key(connection);
     record_silence(connection, stored, "silenced", *added,
                    concat({"for ", duration_text(*time), " by ", added->user,
                            added->reason.empty() ? "" : ": ", added->reason}));
@@ -189,10 +188,10 @@ result<json> add_silence(alerts_module& module, const http_request& request) {
   return json{{"silences", json::array({silence_json(*added)})}};
 }
 
-result<json> end_silence(alerts_module& module, const http_request& request) {
+result<json> end_silence(alerts_parts& parts, const http_request& request) {
   error rejection{errc::bad_input, "there is no silence with this id; see `alerts list`"};
-  if (!module.has_store()) return rejection;
-  const error problem = module.store().transaction([&](sql_connection& connection) {
+  if (!parts.has_store()) return rejection;
+  const error problem = parts.store.transaction([&](sql_connection& connection) {
     stored_view stored = read_view(connection);
     std::vector<silence>& all = stored.state.silences;
     const auto found = std::ranges::find(all, parameter_in(request, "id"), &silence::id);
@@ -207,31 +206,31 @@ result<json> end_silence(alerts_module& module, const http_request& request) {
   return json{{"ended", true}};
 }
 
-result<json> test_channel(alerts_module& module, const http_request& request) {
+result<json> test_channel(alerts_parts& parts, const http_request& request) {
   const std::string name = parameter_in(request, "channel");
-  const auto name_of = [](const auto& sender) { return sender->target().name(); };
-  const auto found = std::ranges::find(module.senders(), name, name_of);
-  if (found == module.senders().end()) {
+  const auto name_of = [](const channel_line& line) { return line.name(); };
+  const auto found = std::ranges::find(parts.channels, name, name_of);
+  if (found == parts.channels.end()) {
     return error{errc::bad_input,
                  concat({"there is no channel '", bounded_label(name), "'; ",
-                         module.senders().empty() ? "add one to alerts.channels" : "there are: ",
-                         join(module.senders(), ", ", name_of)})};
+                         parts.channels.empty() ? "add one to alerts.channels" : "there are: ",
+                         join(parts.channels, ", ", name_of)})};
   }
-  if (auto problem = (*found)->test(module.node_name())) return problem;
+  if (auto problem = send_test(parts, found->target)) return problem;
   json out{{"accepted", true}, {"problem", ""}};
-  if (module.view().channels.contains(name) && module.has_store()) {
+  if (parts.view.get()->channels.contains(name) && parts.has_store()) {
     out["problem"] =
-        module.store().transaction([&](sql_connection& each) { resume_channel(each, name); }).text;
+        parts.store.transaction([&](sql_connection& each) { resume_channel(each, name); }).text;
   }
   return out;
 }
 
 }  // namespace
 
-std::vector<http_route> alert_routes(alerts_module& module) {
-  const auto handler = [&module](result<json> (*answer)(alerts_module&, const http_request&)) {
-    return [&module, answer](const http_request& request, const http_responder& respond) {
-      const result<json> body = answer(module, request);
+std::vector<http_route> alert_routes(alerts_parts& parts) {
+  const auto handler = [&parts](result<json> (*answer)(alerts_parts&, const http_request&)) {
+    return [&parts, answer](const http_request& request, const http_responder& respond) {
+      const result<json> body = answer(parts, request);
       if (!body) return respond(error_response(body.error()));
       respond({.body = concat({body->dump(-1, ' ', false, json::error_handler_t::replace), "\n"})});
     };

@@ -1,44 +1,21 @@
 #pragma once
 
-#include <troupe/module/metric_registry.hpp>
-
-#include <atomic>
-#include <deque>
-#include <mutex>
-
-#include "runtime/modules/alerts/alert_tables.hpp"
-#include "runtime/modules/alerts/transport.hpp"
+#include "runtime/modules/alerts/alerts_parts.hpp"
 
 namespace troupe::alerts {
 
-/// Sends the notifications of one channel. Each channel has a task of its own that calls `tick`, so one that
-/// hangs delays no other. The other functions are thread-safe.
+/// The worker "services/alerts-NAME". Each channel has its own, so one that hangs delays no other.
 ///
 /// A notification leaves the store only after the receiver has accepted it. If the node is killed between
-/// the two, another node sends it again with the same id.
+/// the two, another node sends it again with the same id. If only this worker is, its heir knows of the attempt.
 class channel_sender {
  public:
   static constexpr duration period = std::chrono::milliseconds(200);
 
-  struct dependencies {
-    durable_store store;
-    send_context context;
-    std::shared_ptr<metric_registry> metrics;
-    std::function<time_point()> now;
-    std::function<std::uint64_t()> random;
-  };
+  channel_sender(alerts_parts& parts, channel_line& line, worker_context& context);
 
-  channel_sender(channel target, dependencies deps);
-
-  [[nodiscard]] const channel& target() const noexcept { return target_; }
-  /// The store has notifications for this channel. Until then, `tick` does not use it.
-  void wake() { stored_due_ = time_point::min(); }
-  /// For a notification that cannot be stored. It waits in memory.
-  void add_unstored(notification message);
-  [[nodiscard]] std::size_t unstored() const;
   void tick();
-  /// Sends a notification of the rule "test" at once, and returns why it was not accepted.
-  [[nodiscard]] error test(const std::string& node);
+  void operator()(const notifications_wait& /*notice*/) { state_->stored_due = time_point::min(); }
 
  private:
   struct finished_attempt {
@@ -47,6 +24,12 @@ class channel_sender {
     delivery_decision decision;
     std::string problem;
   };
+  struct progress {
+    time_point stored_due = time_point::max();
+    std::optional<finished_attempt> unrecorded = {};  // The store has failed after this attempt.
+    time_point unstored_due = time_point::min();
+    std::int64_t unstored_failures = 0;
+  };
 
   // These return whether there may be more to send.
   bool send_unstored();
@@ -54,14 +37,14 @@ class channel_sender {
   [[nodiscard]] finished_attempt deliver(notification message, std::int64_t failures);
   bool record_attempt();
 
-  const channel target_;
-  const dependencies deps_;
-  std::atomic<time_point> stored_due_ = time_point::max();
-  std::optional<finished_attempt> unrecorded_;  // The store has failed after this attempt.
-  mutable std::mutex unstored_lock_;
-  std::deque<notification> unstored_;
-  time_point unstored_due_ = time_point::min();
-  std::int64_t unstored_failures_ = 0;
+  alerts_parts& parts_;
+  channel_line& line_;
+  const channel& target_;
+  const std::stop_token worker_stop_;
+  const std::shared_ptr<progress> state_;
 };
+
+/// Sends a notification of the rule "test" at once, and returns why it was not accepted. Thread-safe.
+[[nodiscard]] error send_test(alerts_parts& parts, const channel& target);
 
 }  // namespace troupe::alerts

@@ -3,8 +3,11 @@
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 
+#include <prometheus/metric_family.h>
+
 #include <algorithm>
 #include <cmath>
+#include <utility>
 
 #include "runtime/modules/alerts/rule_settings.hpp"
 
@@ -23,21 +26,17 @@ struct rule_result {
 /// The sources as they are in one round.
 class source_snapshot {
  public:
-  explicit source_snapshot(const rule_sources& sources) : sources_(sources) {}
+  source_snapshot(const rule_sources& sources, const std::set<std::string>& metric_names)
+      : sources_(sources), metric_names_(metric_names) {}
 
-  /// Returns null if the metric has no series. One with callbacks is untyped.
+  /// Returns null if the metric has no series.
   const MetricFamily* family(const std::string& name) {
     if (!families_) {
+      std::vector<MetricFamily> all = sources_.metrics->collect(
+          [this](const std::string& offered) { return metric_names_.contains(offered); });
       families_.emplace();
-      for (MetricFamily& each : sources_.metrics->registry().Collect())
+      for (MetricFamily& each : all)
         families_->try_emplace(std::string(each.name), std::move(each));
-    }
-    if (!families_->contains(name) && sources_.metrics->has_callback(name)) {
-      MetricFamily& added = (*families_)[name];
-      sources_.metrics->visit_samples(name, [&](const auto& labels, double value) {
-        added.metric.emplace_back().label = labels;
-        added.metric.back().untyped.value = value;
-      });
     }
     const auto found = families_->find(name);
     return found == families_->end() ? nullptr : &found->second;
@@ -50,6 +49,7 @@ class source_snapshot {
 
  private:
   const rule_sources& sources_;
+  const std::set<std::string>& metric_names_;
   std::optional<std::map<std::string, MetricFamily>> families_;
   std::optional<std::vector<component_health>> health_;
 };
@@ -63,7 +63,8 @@ std::string_view label_in(const ClientMetric& series, const std::string& name) {
 double number_in(const ClientMetric& series, MetricType type) {
   if (type == MetricType::Histogram) return static_cast<double>(series.histogram.sample_count);
   if (type == MetricType::Summary) return static_cast<double>(series.summary.sample_count);
-  return series.counter.value + series.gauge.value + series.untyped.value;
+  if (type == MetricType::Counter) return series.counter.value;
+  return series.gauge.value + series.untyped.value;
 }
 
 void add_buckets(const ClientMetric::Histogram& histogram, metric_sample& sum) {
@@ -284,7 +285,10 @@ void evaluator::set_rules(std::vector<rule> rules, std::optional<time_point> sta
   for (watched_rule& each : rules_)
     known.emplace(std::string(each.definition.name), std::move(each));
   rules_.clear();
+  metric_names_.clear();
   for (rule& definition : rules) {
+    metric_names_.insert(definition.query.metric.name);
+    if (definition.query.of) metric_names_.insert(definition.query.of->name);
     metric_window window(definition.query, start);
     rule_state state;
     if (const auto found = known.find(definition.name); found != known.end()) {
@@ -293,6 +297,27 @@ void evaluator::set_rules(std::vector<rule> rules, std::optional<time_point> sta
       state = std::move(found->second.state);
     }
     rules_.push_back({std::move(definition), std::move(window), std::move(state)});
+  }
+}
+
+void evaluator::resume(const std::vector<alert>& alerts, time_point now) {
+  for (watched_rule& watched : rules_) {
+    const rule& definition = watched.definition;
+    const bool has_window = definition.source == rule_source::metric &&
+                            definition.query.aggregation != rule_aggregation::value;
+    for (const alert& earlier : alerts) {
+      if (earlier.rule != definition.name) continue;
+      watched.state.resume(earlier, now, has_window ? now + definition.query.window : now);
+      if (!definition.explained_by.empty()) watched.explanation[earlier.labels] = earlier.detail;
+    }
+  }
+}
+
+void evaluator::remove_if(const alert_filter& is_removed) {
+  for (watched_rule& watched : rules_) {
+    watched.state.remove_if(is_removed);
+    std::erase_if(watched.explanation,
+                  [&](const auto& found) { return is_removed(found.first, found.second); });
   }
 }
 
@@ -306,8 +331,8 @@ void evaluator::explain(watched_rule& watched, finding_map& findings) const {
 }
 
 evaluation evaluator::evaluate(time_point now) {
-  source_snapshot snapshot(sources_);
-  events_.advance(now);
+  source_snapshot snapshot(sources_, metric_names_);
+  events_.advance(now, std::exchange(has_evaluated_, true));
   const auto read = [&](watched_rule& each) {
     switch (each.definition.source) {
       case rule_source::objective: return read_objectives(each.definition, sources_.objectives());
@@ -321,12 +346,18 @@ evaluation evaluator::evaluate(time_point now) {
   evaluation out;
   for (watched_rule& each : rules_) {
     const rule& definition = each.definition;
-    rule_result latest = read(each);
-    if (!definition.explained_by.empty()) explain(each, latest.findings);
-    each.state.update(definition, now, latest.findings);
+    rule_status& status = out.rules.emplace_back(status_of(definition));
+    try {
+      rule_result latest = read(each);
+      if (!definition.explained_by.empty()) explain(each, latest.findings);
+      each.state.update(definition, now, latest.findings);
+      status.problem = std::move(latest.problem);
+    } catch (const std::exception& defect) {  // of the program, which no new worker would mend
+      status.problem = bounded_text(concat({"its source has thrown: ", defect.what()}));
+      status.has_thrown = true;
+    }
     std::ranges::move(each.state.alerts(definition), std::back_inserter(out.alerts));
-    out.rules.push_back(status_of(definition));
-    out.rules.back().problem = latest.problem;
+    out.explanations.insert(each.explanation.begin(), each.explanation.end());
   }
   std::ranges::stable_sort(out.alerts, std::greater(), [](const alert& each) {
     return std::pair(each.is_firing, each.severity);

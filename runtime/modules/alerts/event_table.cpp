@@ -1,6 +1,6 @@
 #include "runtime/modules/alerts/event_table.hpp"
 
-#include "runtime/config/keys.hpp"
+#include <troupe/support/setting_text.hpp>
 
 namespace troupe::alerts {
 
@@ -31,11 +31,11 @@ error event_table::raise(const alert_event& event) {
   return {};
 }
 
-void event_table::advance(time_point now) {
+void event_table::advance(time_point now, bool expires) {
   const std::lock_guard hold(lock_);
   for (auto& [kind, lasting] : kinds_) {
-    std::erase_if(lasting, [now](const auto& each) {
-      return !each.second.lasts && each.second.until <= now;
+    std::erase_if(lasting, [=](const auto& each) {
+      return expires && !each.second.lasts && each.second.until <= now;
     });
     for (auto& [labels, each] : lasting) {
       if (each.lasts) each.until = now + *each.lasts;

@@ -16,8 +16,9 @@ class event_table {
   static constexpr std::size_t max_of_kind = 1000;
 
   [[nodiscard]] error raise(const alert_event& event);
-  /// Begins an evaluation. The time of new events starts now, so each is seen at least once.
-  void advance(time_point now);
+  /// Begins an evaluation. The time of new events starts now, so each is seen at least once. After an
+  /// evaluation that has not ended, `expires` must be false.
+  void advance(time_point now, bool expires = true);
   [[nodiscard]] finding_map findings(const rule& definition) const;
   /// Drops the events for which `is_removed(labels, detail)` is true.
   void remove_if(const auto& is_removed) {
@@ -34,7 +35,7 @@ class event_table {
     std::optional<time_point> until = {};  // is not set before its first evaluation
   };
 
-  mutable std::mutex lock_;
+  mutable std::mutex lock_;  // because `raise` says at once, on any thread, whether there is room
   std::map<std::pair<std::string, event_level>, std::map<label_map, entry>> kinds_;
 };
 

@@ -1,13 +1,10 @@
 #include "runtime/modules/alerts/fields.hpp"
 
 #include <troupe/support/number_text.hpp>
+#include <troupe/support/setting_text.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
-
-#include "runtime/config/in_quotes.hpp"
-#include "runtime/config/keys.hpp"
-#include "runtime/config/units.hpp"
 
 namespace troupe::alerts {
 

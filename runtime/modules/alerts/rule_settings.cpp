@@ -1,12 +1,11 @@
 #include "runtime/modules/alerts/rule_settings.hpp"
 
 #include <troupe/support/number_text.hpp>
+#include <troupe/support/setting_text.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
 
-#include "runtime/config/in_quotes.hpp"
-#include "runtime/config/units.hpp"
 #include "runtime/modules/alerts/fields.hpp"
 
 namespace troupe::alerts {

@@ -29,7 +29,7 @@ struct transfer_state {
   bool is_deferred = false;
 };
 
-/// Cuts the connections of an attempt at its timeout or at the stop of the node. At the end of a mail, libcurl
+/// Cuts the connections of a mail at its timeout or at the stop of the node. At the end of a mail, libcurl
 /// waits for the server without regard to either.
 class connection_cutter {
  public:
@@ -58,7 +58,7 @@ class connection_cutter {
     }
   }
 
-  std::mutex lock_;
+  std::mutex lock_;  // because the worker that opens the sockets is blocked in libcurl
   std::vector<int> sockets_;
   bool has_cut_ = false;
   std::jthread thread_;
@@ -172,32 +172,28 @@ attempt outcome_of(const http_response& response, CURLcode code, const channel& 
 
 attempt transfer_to(const channel& target, const channel_access& access, const payload& content,
                     const send_context& context) {
-  transfer_state state{.unsent = content.body,
-
-                       .waits_for_deferred = context.waits_for_deferred};
-  // A little later than the timeout of libcurl, whose error says more.
-  connection_cutter cutter(target.timeout + std::chrono::milliseconds(500), context.stop);
+  transfer_state state{.unsent = content.body, .waits_for_deferred = context.waits_for_deferred};
+  std::optional<connection_cutter> cutter;
+  text_list recipients = list_of({});
   http::transfer request;
   request.prepare(request_of(target, access.url, content, context.stop));
-  const text_list recipients = target.kind == channel_kind::mail
-                                   ? prepare_mail(request.handle(), target, access, state)
-                                   : list_of({});
-  curl_easy_setopt(request.handle(), CURLOPT_SOCKOPTFUNCTION, &connection_cutter::on_socket);
-  curl_easy_setopt(request.handle(), CURLOPT_SOCKOPTDATA, &cutter);
+  if (target.kind == channel_kind::mail) {
+    recipients = prepare_mail(request.handle(), target, access, state);
+    // A little later than the timeout of libcurl, whose error says more.
+    cutter.emplace(target.timeout + std::chrono::milliseconds(500), context.stop);
+    curl_easy_setopt(request.handle(), CURLOPT_SOCKOPTFUNCTION, &connection_cutter::on_socket);
+    curl_easy_setopt(request.handle(), CURLOPT_SOCKOPTDATA, &*cutter);
+  }
   const CURLcode code = request.perform();
   return outcome_of(request.take_response(), code, target, state);
 }
 
 }  // namespace
 
-store_time wall_time() {
-  return std::chrono::floor<store_time>(std::chrono::system_clock::now().time_since_epoch());
-}
-
 attempt send(const channel& target, const notification& message, const send_context& context) {
   const result<channel_access> access = read_access(target);
   if (!access) return {.problem = access.error().text};
-  const payload content = payload_of(target, *access, message, context.cluster, wall_time());
+  const payload content = payload_of(target, *access, message, context.cluster, context.now);
   if (target.kind != channel_kind::log) return transfer_to(target, *access, content, context);
   const bool is_resolved = message.is_resolved();
   const std::array<log_field, 4> fields{{{"group", message.group},

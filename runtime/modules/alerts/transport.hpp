@@ -12,6 +12,7 @@ struct send_context {
   std::string cluster = {};
   logger log = {};
   std::stop_token stop = {};  // ends an attempt within about a second
+  store_time now{0};          // by the clock of this machine
   // A mail goes to nobody while its server says "later" (4xx) to one of the recipients.
   bool waits_for_deferred = false;
 };
@@ -20,8 +21,5 @@ struct send_context {
 /// certificate of the receiver. Thread-safe.
 [[nodiscard]] attempt send(const channel& target, const notification& message,
                            const send_context& context);
-
-/// By the clock of this machine.
-[[nodiscard]] store_time wall_time();
 
 }  // namespace troupe::alerts

@@ -1,8 +1,8 @@
-// The module "anomalies": a task that reads the metrics in each step, and the shards that it feeds. Both are
+// The module "anomalies": a worker that reads the metrics in each step, and the shards that it feeds. Both are
 // in the group "services/anomalies".
 
 #include <troupe/anomalies.hpp>
-#include <troupe/module.hpp>
+#include <troupe/keeper.hpp>
 #include <troupe/personal_data.hpp>
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/enum_named.hpp>
@@ -14,7 +14,6 @@
 #include "runtime/modules/anomalies/incident_forms.hpp"
 #include "runtime/modules/anomalies/incident_route.hpp"
 #include "runtime/modules/anomalies/series_feed.hpp"
-#include "runtime/node/node_context.hpp"
 
 namespace troupe::anomalies {
 namespace {
@@ -36,6 +35,15 @@ void check_metric_name(std::string_view name) {
               "': name a metric without its labels, in at most 200 letters, digits, _ and :"}));
 }
 
+/// The metrics that are watched in addition to the node's own signals.
+struct watched_names {
+  std::set<std::string> of_program = {};
+  std::vector<std::string> of_settings = {};
+};
+
+/// The node stops. The reader responds with its feed, and uses it no more.
+struct hand_over_feed {};
+
 class anomalies_module final : public node_module, public anomalies_handle {
  public:
   explicit anomalies_module(const module_context& node)
@@ -51,20 +59,22 @@ class anomalies_module final : public node_module, public anomalies_handle {
 
   void watch(const std::string& metric) override {
     check_metric_name(metric);
-    const std::lock_guard hold(names_lock_);
-    if (of_program_.size() == max_watched_metrics && !of_program_.contains(metric))
-      throw std::invalid_argument(concat({"cannot watch '", metric, "': 256 are watched already"}));
-    of_program_.insert(metric);
+    names_.update([&](watched_names& names) {
+      if (names.of_program.size() == max_watched_metrics && !names.of_program.contains(metric))
+        throw std::invalid_argument(
+            concat({"cannot watch '", metric, "': 256 are watched already"}));
+      names.of_program.insert(metric);
+    });
   }
 
   void reload(const options& settings) override { configure(settings.of<anomalies_settings>()); }
 
   [[nodiscard]] std::vector<http_route> routes() override {
     return {incident_route([this] {
-      const std::lock_guard hold(names_lock_);
+      const auto missing = missing_.get();
       return watch_status{.series = counters_->series,
                           .unwatched_series = counters_->unwatched,
-                          .missing_metrics = {missing_.begin(), missing_.end()},
+                          .missing_metrics = {missing->begin(), missing->end()},
                           .incidents = incidents()};
     })};
   }
@@ -91,35 +101,58 @@ class anomalies_module final : public node_module, public anomalies_handle {
           [detection](worker_context& context) { return shard(context, detection); },
           {.waiting_limit = 100'000, .direct = true}));
     }
-    feed_.emplace(std::move(deps));
     define_metrics();
-    node_.runtime->parts.changes->add({.type = detail::node_change::kind::restart,
-                                       .subject = {},
-                                       .text = "start of the node",
-                                       .time = node_.now()});
-    own.every(settings_.step, "reader", [this] { step(); });
+    node_.note_change({.type = node_change::kind::restart,
+                       .subject = {},
+                       .text = "start of the node",
+                       .time = node_.now()});
+    reader_.start(node_, own, "reader", {.period = settings_.step},
+                  [this, deps](worker_context& context) {
+                    return reader{*this, context.heir.get<reading_state>(deps)};
+                  });
+    has_reader_ = true;
   }
 
   // The requests of the node get at least half of the time.
   void prepare_stop(time_point until) override {
     is_stopping_ = true;
-    const time_point now = node_.now();
-    const std::unique_lock hold(step_lock_, (until - now) / 2);
-    if (!feed_) return;
-    if (!hold) return node_.parts.log.warn("anomalies_not_saved", {{"reason", "a step hangs"}});
-    feed_->collect_all(now + (until - now) / 2);
-    has_collected_ = true;
+    if (!has_reader_ || store_ == nullptr) return;
+    const duration max_time = (until - node_.now()) / 2;
+    const time_point deadline = node_.now() + max_time;
+    const result<std::shared_ptr<reading_state>> state = reader_.call({}, max_time);
+    if (!state)
+      return node_.parts.log.warn("anomalies_not_saved", {{"reason", state.error().text}});
+    last_state_ = *state;
+    last_state_->feed.collect_all(deadline);
   }
 
   void save(bool /*was_ready*/) override {
-    if (has_collected_) feed_->write();
+    if (last_state_) last_state_->feed.write();
   }
 
  private:
+  /// The heir of the reader.
+  struct reading_state {
+    explicit reading_state(series_feed::dependencies deps) : feed(std::move(deps)) {}
+
+    series_feed feed;
+    std::map<std::string, std::string> reported;  // severities by the id of the incident
+  };
+  struct reader {
+    void tick() {
+      if (!module.is_stopping_) module.step(*state);
+    }
+    std::shared_ptr<reading_state> operator()(const hand_over_feed& /*order*/) const {
+      return state;
+    }
+
+    anomalies_module& module;
+    std::shared_ptr<reading_state> state;
+  };
+
   void configure(const anomalies_settings& settings) {
     for (const std::string& metric : settings.watch) check_metric_name(metric);
-    const std::lock_guard hold(names_lock_);
-    of_settings_ = settings.watch;
+    names_.update([&](watched_names& names) { names.of_settings = settings.watch; });
   }
 
   void define_metrics() const {
@@ -148,49 +181,43 @@ class anomalies_module final : public node_module, public anomalies_handle {
                                reader(&feed_counters::store_failures));
   }
 
-  void step() {
-    const std::unique_lock hold(step_lock_, std::try_to_lock);
-    if (!hold || is_stopping_) return;
-    const std::vector<prometheus::MetricFamily> metrics =
-        node_.runtime->parts.readable_metrics->collect();
+  void step(reading_state& state) {
+    const std::vector<prometheus::MetricFamily> metrics = node_.parts.node_metrics->collect();
     const time_point clock = node_.now();
     const moment time = node_.wall_time();
     load_sample load =
-        feed_->step(clock, time, [&](const reading_visitor& visit) { read(metrics, visit); });
-    book_->advance(std::move(load), *node_.runtime->parts.changes, clock);
-    if (learning_ != nullptr && learning_->is_enabled()) report_findings();
+        state.feed.step(clock, time, [&](const reading_visitor& visit) { read(metrics, visit); });
+    book_->advance(std::move(load), node_.changes_since(time_point::min()), clock);
+    if (learning_ != nullptr && learning_->is_enabled()) report_findings(state.reported);
     if (tracing_ == nullptr) return;
     if (const auto last = book_->wanted_traces(time))
       book_->explain(tracing_->find_cause(std::chrono::duration_cast<duration>(*last)));
   }
 
   // An incident is a finding once for each severity. Most begin as low, so that one waits for their end.
-  void report_findings() {
+  void report_findings(std::map<std::string, std::string>& earlier) const {
     std::map<std::string, std::string> reported;
     for (const node_incident& each : incidents()) {
       if (each.is_open && each.severity == "low") continue;
       reported[each.id] = each.severity;
       // The module counts what it drops.
-      if (reported_[each.id] != each.severity) (void)learning_->report(finding_of(each));
+      if (earlier[each.id] != each.severity) (void)learning_->report(finding_of(each));
     }
-    reported_ = std::move(reported);
+    earlier = std::move(reported);
   }
 
   void read(const std::vector<prometheus::MetricFamily>& metrics, const reading_visitor& visit) {
     read_own_signals(metrics, visit);
-    if (const auto& simulated = node_.runtime->tree.work())
-      visit(identity_of(signal::memory),
-            {.amount = static_cast<double>(simulated->memory_bytes())});
+    if (const auto bytes = node_.simulated_memory_bytes())
+      visit(identity_of(signal::memory), {.amount = static_cast<double>(*bytes)});
     if (const auto cluster = node_.cluster()) read_cluster_signals(*cluster, visit);
-    std::unique_lock hold(names_lock_);
-    std::set<std::string> wanted = of_program_;
-    wanted.insert(of_settings_.begin(), of_settings_.end());
-    hold.unlock();
+    const auto names = names_.get();
+    std::set<std::string> wanted = names->of_program;
+    wanted.insert(names->of_settings.begin(), names->of_settings.end());
     for (const prometheus::MetricFamily& metric : metrics) {
       if (wanted.erase(metric.name) > 0) read_watched(metric, visit);
     }
-    hold.lock();
-    missing_ = std::move(wanted);
+    missing_.set(std::move(wanted));
   }
 
   const module_context node_;
@@ -200,17 +227,13 @@ class anomalies_module final : public node_module, public anomalies_handle {
   const std::shared_ptr<incident_book> book_;
   const std::shared_ptr<feed_counters> counters_ = std::make_shared<feed_counters>();
 
-  std::mutex names_lock_;
-  std::set<std::string> of_program_;
-  std::vector<std::string> of_settings_;
-  std::set<std::string> missing_;
-
-  std::timed_mutex step_lock_;  // for `feed_`
-  std::optional<series_feed> feed_;
+  published<watched_names> names_;
+  published<std::set<std::string>> missing_;
   learning_handle* learning_ = nullptr;
-  std::map<std::string, std::string> reported_;  // severities by the id of the incident
+  keeper<hand_over_feed, std::shared_ptr<reading_state>> reader_;
   std::atomic<bool> is_stopping_ = false;
-  bool has_collected_ = false;
+  bool has_reader_ = false;
+  std::shared_ptr<reading_state> last_state_;
 };
 
 std::vector<config_key> anomalies_keys() {

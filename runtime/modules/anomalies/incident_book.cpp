@@ -13,8 +13,6 @@
 namespace troupe::anomalies {
 namespace {
 
-using detail::node_change;
-
 // In steps.
 constexpr double join_window = 12;
 constexpr double quiet_time = 30;
@@ -60,6 +58,13 @@ void note_change(std::vector<node_change>& named, const node_change& change) {
     return;
   }
   named.insert(std::ranges::upper_bound(named, change.time, {}, &node_change::time), change);
+}
+
+void note_changes(std::vector<node_change>& named, const std::vector<node_change>& changes,
+                  time_point since) {
+  for (const node_change& change : changes) {
+    if (change.time >= since) note_change(named, change);
+  }
 }
 
 bool has_signal(const std::map<std::string, series_ptr>& series, signal first, signal last) {
@@ -108,7 +113,7 @@ void incident_book::add(moment time, const shard_findings& findings) {
   for (const std::string& name : findings.anomalous) correlator_.extend(name, time);
 }
 
-void incident_book::advance(load_sample load, const detail::change_journal& journal,
+void incident_book::advance(load_sample load, const std::vector<node_change>& changes,
                             time_point clock) {
   const std::lock_guard hold(lock_);
   const moment now = load.time;
@@ -122,9 +127,7 @@ void incident_book::advance(load_sample load, const detail::change_journal& jour
     if (!found.is_open) continue;
     explanation& notes = open_[found.id];
     const seconds age = now - found.since + change_window * step_;
-    for (const node_change& change :
-         journal.since(clock - std::chrono::duration_cast<duration>(age)))
-      note_change(notes.changes, change);
+    note_changes(notes.changes, changes, clock - std::chrono::duration_cast<duration>(age));
     if (!notes.root_cause.empty() || !has_signal(notes.series, signal::memory, signal::memory))
       continue;
     notes.cause_service = leaking_service(loads_);

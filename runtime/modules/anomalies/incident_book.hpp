@@ -2,6 +2,7 @@
 
 #include <troupe/anomalies.hpp>
 #include <troupe/log.hpp>
+#include <troupe/module/node_history.hpp>
 #include <troupe/tracing.hpp>
 
 #include <deque>
@@ -13,7 +14,6 @@
 
 #include "actors/anomalies/correlator.hpp"
 #include "runtime/modules/anomalies/shard.hpp"
-#include "runtime/node/change_journal.hpp"
 
 namespace troupe::anomalies {
 
@@ -39,8 +39,8 @@ class incident_book {
   incident_book(seconds step, moment start, logger log);
 
   void add(moment time, const shard_findings& findings);
-  /// Is called at each reading. It names changes and closes what is over; `clock` is the time of the journal.
-  void advance(load_sample load, const detail::change_journal& journal, time_point clock);
+  /// Is called at each reading. It names changes and closes what is over; `clock` is the time of the changes.
+  void advance(load_sample load, const std::vector<node_change>& changes, time_point clock);
 
   /// The time over which traces should be searched now, if an open incident still lacks its cause.
   [[nodiscard]] std::optional<seconds> wanted_traces(moment now);
@@ -53,7 +53,7 @@ class incident_book {
  private:
   struct explanation {
     std::map<std::string, series_ptr> series = {};
-    std::vector<detail::node_change> changes = {};
+    std::vector<node_change> changes = {};
     std::string root_cause = {};
     std::string cause_service = {};
     moment next_search = {};
@@ -66,6 +66,7 @@ class incident_book {
   const seconds step_;
   const std::string id_prefix_;
   const logger log_;
+  // because the findings of shards count at once, also while the reader waits for the store or for traces
   mutable std::mutex lock_;
   correlator correlator_;
   std::map<std::uint64_t, explanation> open_;

@@ -67,7 +67,7 @@ class series_feed {
   };
   /// What the responses of the shards leave for the next step.
   struct inbox {
-    std::mutex lock;
+    std::mutex lock;  // because they arrive on any thread, also after the reader has handed over
     std::vector<std::string> unknown;
     std::map<std::string, std::string> saved;
   };

@@ -4,11 +4,12 @@
 
 #include <array>
 #include <deque>
+#include <functional>
 #include <span>
 #include <string>
 #include <vector>
 
-#include "messages/span.hpp"
+#include "actors/tracing/trace_store.hpp"
 #include "messages/tracing/otlp.pb.h"
 
 // Spans as messages of the OpenTelemetry Protocol, and those as its JSON.
@@ -20,6 +21,7 @@ struct span_set {
   std::vector<span> spans = {};
   std::unique_ptr<std::deque<operation>> operations = std::make_unique<std::deque<operation>>();
   std::vector<std::string> missing_members = {};  // that have not responded
+  std::vector<shared_trace> kept = {};            // further spans, of this node
 };
 
 [[nodiscard]] otlp::Traces to_otlp(std::span<const span> spans);
@@ -29,6 +31,31 @@ struct span_set {
 [[nodiscard]] error read_otlp(const otlp::Traces& traces, span_set& out);
 
 [[nodiscard]] std::string to_json(const otlp::Traces& traces);
+
+// A span in a message needs ten times its own memory. So the following make messages of a few hundred spans at a time,
+// each of which names its processes again.
+
+void for_each_batch(const span_set& spans, const std::function<void(const otlp::Traces&)>& visit);
+[[nodiscard]] std::string to_json(const span_set& spans);
+
+/// An `otlp::Traces` between members, as its bytes.
+struct encoded_traces {
+  std::string bytes = {};
+
+  // NOLINTBEGIN(readability-identifier-naming): the functions of a `protobuf_message`
+  [[nodiscard]] std::string SerializeAsString() const { return bytes; }
+  bool ParseFromString(const std::string& received) {
+    bytes = received;
+    return true;
+  }
+  [[nodiscard]] static std::string GetTypeName() { return otlp::Traces().GetTypeName(); }
+  // NOLINTEND(readability-identifier-naming)
+};
+
+/// The first traces that fit into both limits.
+[[nodiscard]] encoded_traces encode_traces(const std::vector<shared_trace>& traces,
+                                           std::size_t max_spans, std::size_t max_bytes);
+[[nodiscard]] error read_otlp(const encoded_traces& traces, span_set& out);
 
 inline constexpr std::size_t max_trace_file_bytes = std::size_t{256} << 20U;
 

@@ -48,7 +48,7 @@ otlp_exporter::outcome otlp_exporter::send(std::span<const span> batch) {
                        .ca_file = setup_.certificate_file,
                        .certificate_file = setup_.client_certificate_file,
                        .key_file = setup_.client_key_file,
-                       .should_stop = [this] { return has_given_up(); }});
+                       .should_stop = should_stop_});
   curl_easy_setopt(connection_.handle(), CURLOPT_USERAGENT, "Troupe-OTLP-Exporter/" TROUPE_VERSION);
   curl_easy_setopt(connection_.handle(), CURLOPT_ACCEPT_ENCODING, "gzip");
   if (const CURLcode code = connection_.perform(); code != CURLE_OK)

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <atomic>
+#include <functional>
 #include <span>
 #include <string>
 
@@ -9,8 +9,7 @@
 
 namespace troupe::tracing {
 
-/// Posts batches to a collector, over one connection that it keeps. For one thread at a time, apart from
-/// `give_up_at`.
+/// Posts batches to a collector, over one connection that it keeps. For one thread at a time.
 class otlp_exporter {
  public:
   struct outcome {
@@ -18,20 +17,18 @@ class otlp_exporter {
     std::string problem;  // for people, and without secrets; empty after a whole success
   };
 
-  explicit otlp_exporter(exporter_setup setup) : setup_(std::move(setup)) {}
+  /// `should_stop` is asked about once a second, and ends the request that is under way.
+  otlp_exporter(exporter_setup setup, std::function<bool()> should_stop)
+      : setup_(std::move(setup)), should_stop_(std::move(should_stop)) {}
 
   /// Blocks for the timeout of the setup at most.
   [[nodiscard]] outcome send(std::span<const span> batch);
-  /// Ends the request that is under way at this time, or up to a second later, and all later ones.
-  void give_up_at(time_point time) noexcept { give_up_at_ = time; }
-  [[nodiscard]] bool has_given_up() const noexcept {
-    return std::chrono::steady_clock::now() >= give_up_at_.load();
-  }
+  [[nodiscard]] bool has_given_up() const { return should_stop_(); }
 
  private:
   const exporter_setup setup_;
+  const std::function<bool()> should_stop_;
   http::transfer connection_;
-  std::atomic<time_point> give_up_at_ = time_point::max();
 };
 
 }  // namespace troupe::tracing

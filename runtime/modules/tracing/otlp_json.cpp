@@ -210,10 +210,8 @@ error read_text(std::string_view text, span_set& out) {
   return {};
 }
 
-}  // namespace
-
 // Each span is written by itself, since a whole document would need ten times the memory of its text.
-std::string to_json(const otlp::Traces& traces) {
+std::string text_of_processes(const otlp::Traces& traces) {
   const auto text_of_scope = [](const otlp::ScopeSpans& scope) {
     return concat(
         {R"({"scope":)",
@@ -227,8 +225,29 @@ std::string to_json(const otlp::Traces& traces) {
                    dumped(json_of(process.resource().attributes())), R"(},"scopeSpans":[)",
                    join(process.scope_spans(), ",", text_of_scope), "]}"});
   };
-  return concat(
-      {R"({"resourceSpans":[)", join(traces.resource_spans(), ",", text_of_process), "]}\n"});
+  return join(traces.resource_spans(), ",", text_of_process);
+}
+
+constexpr std::string_view document_start = R"({"resourceSpans":[)";
+
+}  // namespace
+
+std::string to_json(const otlp::Traces& traces) {
+  return concat({document_start, text_of_processes(traces), "]}\n"});
+}
+
+// A text that grows by itself is there twice while it moves. Pages that are only reserved need no memory.
+std::string to_json(const span_set& spans) {
+  constexpr std::size_t reserved_bytes_of_span = 1024;
+  std::size_t count = spans.spans.size();
+  for (const shared_trace& trace : spans.kept) count += trace.spans->size();
+  std::string text(document_start);
+  text.reserve(count * reserved_bytes_of_span);
+  for_each_batch(spans, [&](const otlp::Traces& batch) {
+    text.append(text.size() > document_start.size() ? "," : "").append(text_of_processes(batch));
+  });
+  text += "]}\n";
+  return text;
 }
 
 result<span_set> read_otlp_json(std::string_view text) {

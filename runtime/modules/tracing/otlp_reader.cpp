@@ -1,6 +1,8 @@
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 
+#include <google/protobuf/io/coded_stream.h>
+
 #include <algorithm>
 #include <map>
 
@@ -199,6 +201,21 @@ error read_otlp(const otlp::Traces& traces, span_set& out) {
         if (auto problem = reader.add(each)) return problem;
       }
     }
+  }
+  return {};
+}
+
+// The message has one field, which is repeated.
+error read_otlp(const encoded_traces& traces, span_set& out) {
+  const std::span<const std::uint8_t> bytes = as_bytes(traces.bytes);
+  google::protobuf::io::CodedInputStream in(bytes.data(), static_cast<int>(bytes.size()));
+  for (int start = 0; start < std::ssize(bytes); start = in.CurrentPosition()) {
+    int size = 0;
+    otlp::Traces part;
+    if (in.ReadTag() == 0 || !in.ReadVarintSizeAsInt(&size) || !in.Skip(size) ||
+        !part.ParseFromArray(&bytes[static_cast<std::size_t>(start)], in.CurrentPosition() - start))
+      return {errc::bad_input, "that is no OTLP"};
+    if (error problem = read_otlp(part, out)) return problem;
   }
   return {};
 }

@@ -1,4 +1,5 @@
 #include <map>
+#include <utility>
 
 #include "runtime/modules/tracing/otlp.hpp"
 #include "runtime/telemetry/trace_state.hpp"
@@ -6,6 +7,7 @@
 namespace troupe::tracing {
 namespace {
 
+constexpr std::size_t spans_in_batch = 256;
 constexpr std::uint32_t flag_sampled = 1;
 constexpr std::uint32_t flag_knows_parent = 0x100;
 
@@ -114,6 +116,43 @@ otlp::Traces to_otlp(std::span<const span> spans) {
     if (scope == nullptr) scope = add_process(*each.source->process, out);
     write_span(each, *scope->add_spans());
   }
+  return out;
+}
+
+void for_each_batch(const span_set& spans, const std::function<void(const otlp::Traces&)>& visit) {
+  const auto visit_all = [&](std::span<const span> rest) {
+    for (std::size_t count = 0; !rest.empty(); rest = rest.subspan(count)) {
+      count = std::min(rest.size(), spans_in_batch);
+      visit(to_otlp(rest.first(count)));
+    }
+  };
+  std::vector<span> batch;
+  for (const shared_trace& trace : spans.kept) {
+    trace.append_to(batch);
+    if (batch.size() >= spans_in_batch) visit_all(std::exchange(batch, {}));
+  }
+  visit_all(batch);
+  visit_all(spans.spans);
+}
+
+// Messages that follow each other read as one.
+encoded_traces encode_traces(const std::vector<shared_trace>& traces, std::size_t max_spans,
+                             std::size_t max_bytes) {
+  encoded_traces out;
+  std::vector<span> batch;
+  const auto add_batch = [&] {
+    const otlp::Traces message = to_otlp(std::exchange(batch, {}));
+    return out.bytes.size() + message.ByteSizeLong() <= max_bytes &&
+           message.AppendToString(&out.bytes);
+  };
+  const std::size_t batch_size = std::min(spans_in_batch, max_bytes / 8192);
+  for (const shared_trace& trace : traces) {
+    if (trace.spans->size() > max_spans) break;
+    max_spans -= trace.spans->size();
+    trace.append_to(batch);
+    if (batch.size() >= batch_size && !add_batch()) return out;
+  }
+  add_batch();
   return out;
 }
 

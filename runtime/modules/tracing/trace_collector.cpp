@@ -1,31 +1,43 @@
 #include "runtime/modules/tracing/trace_collector.hpp"
 
-#include "runtime/node/simulated_process.hpp"
-#include "runtime/telemetry/open_metrics.hpp"
-
 namespace troupe::tracing {
 namespace {
 
 using direction = detail::tracer::direction;
 
-export_queue::rules queue_rules(const trace_collector::dependencies& deps) {
-  export_queue::rules out = deps.exporter.batches;
-  out.max_bytes = deps.memory_bytes / 8;
-  return out;
+export_queue::rules queue_rules(export_queue::rules batches, std::uint64_t memory_bytes) {
+  batches.max_bytes = memory_bytes / 8;
+  return batches;
 }
 
 }  // namespace
 
-trace_collector::trace_collector(dependencies deps)
-    : deps_(std::move(deps)), queue_(queue_rules(deps_)) {
-  if (!deps_.exporter.url.empty()) exporter_.emplace(deps_.exporter);
-  if (deps_.is_simulated) wall_clock_offset_ = detail::simulated_store::epoch;
-  store_.configure(deps_.memory_bytes / 8 * 3);
+trace_collector::trace_collector(const module_context& node, const exporter_setup& exporter,
+                                 std::uint64_t memory_bytes)
+    : node_(node),
+      traces_(node.parts.traces),
+      memory_bytes_(memory_bytes),
+      exports_(!exporter.url.empty()),
+      wall_clock_offset_(current_offset()),
+      queue_(queue_rules(exporter.batches, memory_bytes)) {
+  renew();
   define_metrics();
 }
 
+void trace_collector::renew() {
+  batch_.clear();
+  tail_ = {};
+  tail_.configure(tail_rules_);
+  store_ = {};
+  store_.configure(memory_bytes_ / 8 * 3);
+}
+
+duration trace_collector::current_offset() const {
+  return node_.wall_time().time_since_epoch() - node_.now().time_since_epoch();
+}
+
 void trace_collector::define_metrics() {
-  telemetry::metrics& metrics = *deps_.metrics;
+  metric_registry& metrics = *node_.parts.node_metrics;
   const auto locked = [this](auto read) {
     return [this, read] {
       const std::lock_guard hold(lock_);
@@ -37,7 +49,7 @@ void trace_collector::define_metrics() {
                                locked(read), {{"outcome", outcome}});
   };
   spans("kept", [this] { return kept_spans_; });
-  spans("not_collected", [this] { return deps_.traces->dropped(); });
+  spans("not_collected", [this] { return traces_->dropped(); });
   spans("not_decided", [this] { return tail_.dropped().spans_without_room; });
   spans("trace_full", [this] { return spans_of_full_traces_; });
   metrics.observable_counter(
@@ -47,7 +59,7 @@ void trace_collector::define_metrics() {
   metrics.observable_gauge(
       "troupe_tracing_memory_bytes", "Memory of the spans that wait or are kept",
       locked([this] { return tail_.bytes() + store_.bytes() + queue_.bytes(); }));
-  if (!exporter_) return;
+  if (!exports_) return;
   spans("exported", [this] { return queue_.totals().sent; });
   spans("export_queue_full", [this] { return queue_.totals().without_room; });
   spans("export_rejected", [this] { return queue_.totals().rejected; });
@@ -59,52 +71,50 @@ void trace_collector::define_metrics() {
 
 void trace_collector::configure(const tracing_settings& settings, const sampling_rules& sampling) {
   const std::lock_guard hold(lock_);
-  tail_.configure({settings.slow, settings.error_rate, settings.wait, deps_.memory_bytes / 4});
-  deps_.traces->configure(sampling, deps_.memory_bytes / 8);
+  tail_rules_ = {settings.slow, settings.error_rate, settings.wait, memory_bytes_ / 4};
+  tail_.configure(tail_rules_);
+  traces_->configure(sampling, memory_bytes_ / 8);
 }
 
 void trace_collector::collect() {
   const std::lock_guard hold(lock_);
-  const time_point now = last_collection_ = deps_.traces->now();
-  if (!deps_.is_simulated) {
+  if (std::exchange(is_half_written_, true)) renew();
+  const time_point now = last_collection_ = traces_->now();
+  if (!node_.parts.is_simulated) {
     // Only a real change counts, or children would seem to begin before their parents.
-    const duration offset =
-        std::chrono::system_clock::now().time_since_epoch() - now.time_since_epoch();
+    const duration offset = current_offset();
     if (std::chrono::abs(offset - wall_clock_offset_) > period) wall_clock_offset_ = offset;
   }
-  deps_.traces->take(batch_);
+  traces_->take(batch_);
   for (span& each : batch_) {
     each.start += wall_clock_offset_;
     each.end += wall_clock_offset_;
   }
   auto [kept, for_members] =
-      tail_.add(batch_, deps_.traces->take_kept(direction::from_members, SIZE_MAX),
+      tail_.add(batch_, traces_->take_kept(direction::from_members, SIZE_MAX),
                 now.time_since_epoch() + wall_clock_offset_);
-  deps_.traces->pass_kept(direction::to_members, for_members);
+  traces_->pass_kept(direction::to_members, for_members);
   for (const span& each : kept) {
     const bool has_room = store_.add(each);
     ++(has_room ? kept_spans_ : spans_of_full_traces_);
-    if (has_room) deps_.metrics->exemplars().add(each);
-    if (has_room && exporter_) queue_.add(each, now);
+    if (has_room) traces_->note_kept(each);
+    if (has_room && exports_) queue_.add(each, now);
   }
+  is_half_written_ = false;
 }
 
 void trace_collector::collect_if_due() {
   std::unique_lock hold(lock_);
-  const bool is_due = std::chrono::abs(deps_.traces->now() - last_collection_) >= period;
+  const bool is_due = std::chrono::abs(traces_->now() - last_collection_) >= period;
   hold.unlock();
   if (is_due) collect();
 }
 
-std::vector<span> trace_collector::find(const trace_id& trace, duration last,
-                                        std::size_t max_spans) {
+std::vector<shared_trace> trace_collector::find(const trace_id& trace, duration last) {
   collect();
   const std::lock_guard hold(lock_);
   const duration now = last_collection_.time_since_epoch() + wall_clock_offset_;
-  std::vector<span> out =
-      trace == trace_id{} ? store_.spans_since(now - last, max_spans) : store_.spans_of(trace);
-  out.resize(std::min(out.size(), max_spans));
-  return out;
+  return trace == trace_id{} ? store_.share_since(now - last) : store_.share(trace);
 }
 
 void trace_collector::rewrite(const std::function<void(span&)>& change) {
@@ -115,40 +125,27 @@ void trace_collector::rewrite(const std::function<void(span&)>& change) {
   queue_.rewrite(change);
 }
 
-bool trace_collector::export_batch(bool is_last) {
-  std::unique_lock hold(lock_);
-  std::vector<span> batch = queue_.next_batch(deps_.traces->now(), is_last);
+std::vector<span> trace_collector::next_batch(bool is_last) {
+  const std::lock_guard hold(lock_);
+  std::vector<span> batch = queue_.next_batch(traces_->now(), is_last);
   for (span& each : batch) tail_.update_probability(each);
-  hold.unlock();
-  if (batch.empty() || exporter_.value().has_given_up()) return false;
-  auto [response, problem] = exporter_->send(batch);
-  hold.lock();
-  queue_.handle(response, deps_.traces->now(), randomness_of(deps_.traces->new_trace_id()));
-  if (problem != export_problem_ && !problem.empty())
-    deps_.log.warn("trace_export_failed", {{"reason", problem}});
-  if (problem != export_problem_ && problem.empty()) deps_.log.info("trace_export_back");
-  export_problem_ = std::move(problem);
-  return response.status / 100 == 2;
+  return batch;
 }
 
-void trace_collector::export_due() {
-  const std::lock_guard hold(export_lock_);
-  while (export_batch(false)) {
-  }
+void trace_collector::end_batch(const otlp_exporter::outcome& outcome) {
+  const std::lock_guard hold(lock_);
+  queue_.handle(outcome.response, traces_->now(), randomness_of(traces_->new_trace_id()));
+  if (outcome.problem == std::exchange(export_problem_, outcome.problem)) return;
+  if (outcome.problem.empty()) return node_.parts.log.info("trace_export_back");
+  node_.parts.log.warn("trace_export_failed", {{"reason", outcome.problem}});
 }
 
-void trace_collector::export_rest() {
-  if (!exporter_) return;
-  exporter_->give_up_at(deps_.traces->now() + std::chrono::seconds(2));
-  collect();
-  const std::lock_guard hold_export(export_lock_);
-  while (export_batch(true)) {
-  }
+void trace_collector::abandon_export() {
   const std::lock_guard hold(lock_);
   const std::uint64_t before = queue_.totals().given_up;
   queue_.abandon();
   if (const std::uint64_t lost = queue_.totals().given_up - before; lost > 0)
-    deps_.log.warn("spans_not_exported", {{"count", std::to_string(lost)}});
+    node_.parts.log.warn("spans_not_exported", {{"count", std::to_string(lost)}});
 }
 
 std::string trace_collector::export_problem() const {

@@ -2,6 +2,7 @@
 
 #include <troupe/support/hex.hpp>
 #include <troupe/support/number_text.hpp>
+#include <troupe/support/setting_text.hpp>
 #include <troupe/support/text.hpp>
 
 #include <nlohmann/json.hpp>
@@ -11,14 +12,13 @@
 #include "actors/tracing/latency.hpp"
 #include "actors/tracing/root_cause.hpp"
 #include "actors/tracing/service_map.hpp"
+#include "actors/tracing/trace_index.hpp"
 #include "actors/tracing/waterfall.hpp"
-#include "runtime/config/units.hpp"
 
 namespace troupe::tracing {
 namespace {
 
 using json = nlohmann::json;
-using trace_list = std::vector<trace_tree>;
 
 constexpr std::size_t max_listed = 1000;
 constexpr std::size_t max_rows = 500;  // operations or links
@@ -45,12 +45,13 @@ error apply_parameter(const std::string& name, const std::string& value, trace_q
   return {};
 }
 
-json list_report(const trace_list& traces, const trace_query& query) {
+json list_report(const trace_index& traces, const trace_query& query) {
   json rows = json::array();
   std::size_t matches = 0;
-  for (auto tree = traces.rbegin(); tree != traces.rend(); ++tree) {
-    const span& root = tree->root();
-    const auto errors = std::ranges::count_if(tree->spans, &span::has_failed, &tree_span::data);
+  for (std::size_t position = traces.size(); position-- > 0;) {
+    const trace_tree tree = traces.at(position);
+    const span& root = tree.root();
+    const auto errors = std::ranges::count_if(tree.spans, &span::has_failed, &tree_span::data);
     if ((query.only_failed && errors == 0) || root.elapsed() < query.slower_than ||
         ++matches > query.limit)
       continue;
@@ -58,10 +59,10 @@ json list_report(const trace_list& traces, const trace_query& query) {
                     {"name", root.name()},
                     {"start_ms", unix_ms(root.start)},
                     {"duration_ms", in_milliseconds(root.elapsed())},
-                    {"spans", tree->spans.size()},
+                    {"spans", tree.spans.size()},
                     {"failed_spans", errors},
                     {"error", root.has_failed() ? root.error_type() : ""},
-                    {"probability", 1 / tree->weight}});
+                    {"probability", 1 / tree.weight}});
   }
   return {{"traces", std::move(rows)}, {"matches", matches}};
 }
@@ -121,7 +122,7 @@ json slow_json(const slow_requests& slow) {
   return out;
 }
 
-json latency_json(const trace_list& traces) {
+json latency_json(const trace_sequence& traces) {
   const latency_report report = analyse_latency(traces);
   json out{{"operations", json::array()},
            {"operation_count", report.operations.size()},
@@ -160,7 +161,7 @@ json cause_json(const root_cause& cause) {
   return out;
 }
 
-json map_json(const trace_list& traces) {
+json map_json(const trace_sequence& traces) {
   std::vector<service_link> links = map_services(traces);
   std::ranges::stable_sort(links, std::greater{}, &service_link::calls);
   json out{{"links", json::array()}, {"link_count", links.size()}};
@@ -187,14 +188,9 @@ result<trace_query> parse_query(const http_fields& parameters) {
 }
 
 result<json> make_report(report_kind kind, const trace_query& query, span_set spans) {
-  trace_list traces = assemble(std::move(spans.spans));
-  std::erase_if(traces, [&](const trace_tree& tree) {
-    return !query.service.empty() &&
-           std::ranges::count(tree.spans, query.service, &tree_span::service) == 0;
-  });
-  const auto named = std::ranges::find(traces, query.trace,
-                                       [](const trace_tree& tree) { return tree.root().trace; });
-  if (named == traces.end() && (kind == report_kind::show || query.trace != trace_id{})) {
+  const trace_index traces(std::move(spans.kept), std::move(spans.spans), query.service);
+  const std::optional<trace_tree> named = traces.find(query.trace);
+  if (!named && (kind == report_kind::show || query.trace != trace_id{})) {
     return error{errc::bad_input,
                  concat({"there is no trace ", to_string(query.trace),
                          "; it may not have been sampled, or has made room for others"})};
@@ -202,12 +198,12 @@ result<json> make_report(report_kind kind, const trace_query& query, span_set sp
   json out;
   switch (kind) {
     case report_kind::list: out = list_report(traces, query); break;
-    case report_kind::show: out = trace_report(*named); break;
-    case report_kind::latency: out = latency_json(traces); break;
-    case report_kind::map: out = map_json(traces); break;
+    case report_kind::show: out = trace_report(named.value()); break;
+    case report_kind::latency: out = latency_json(traces.all()); break;
+    case report_kind::map: out = map_json(traces.all()); break;
     case report_kind::cause:
-      out = cause_json(named == traces.end() ? find_root_cause(traces)
-                                             : find_root_cause(*named, traces));
+      out =
+          cause_json(named ? find_root_cause(*named, traces.all()) : find_root_cause(traces.all()));
   }
   out["trace_count"] = traces.size();
   out["missing_members"] = spans.missing_members;

@@ -12,9 +12,10 @@ result<std::string> answer(const span_search& search, std::optional<report_kind>
   trace_query wanted = *query;
   if (kind == report_kind::cause) wanted.trace = {};  // The other traces tell what is usual.
   span_set spans = search(wanted);
-  if (!kind) return to_json(to_otlp(spans.spans));
-  const auto is_named = [&](const span& each) { return each.trace == query->trace; };
-  if (wanted.trace != query->trace && std::ranges::none_of(spans.spans, is_named))
+  if (!kind) return to_json(spans);
+  if (wanted.trace != query->trace &&
+      std::ranges::count(spans.spans, query->trace, &span::trace) == 0 &&
+      std::ranges::count(spans.kept, query->trace, &shared_trace::id) == 0)
     spans = search(*query);
   const result<nlohmann::json> report = make_report(*kind, *query, std::move(spans));
   if (!report) return report.error();
@@ -23,7 +24,7 @@ result<std::string> answer(const span_search& search, std::optional<report_kind>
 
 }  // namespace
 
-std::vector<http_route> trace_routes(const span_search& search) {
+std::vector<http_route> trace_routes(const span_search& search, const size_observer& on_answer) {
   const http_parameter last{
       .name = "last", .description = "How far it looks back; the default is 15m.", .example = "5m"};
   const http_parameter service{.name = "service",
@@ -42,8 +43,10 @@ std::vector<http_route> trace_routes(const span_search& search) {
         .access = http_access::viewer,
         .executor = http_executor::status,
         .parameters = std::move(parameters),
-        .handler = [search, kind](const http_request& request, const http_responder& respond) {
+        .handler = [search, on_answer, kind](const http_request& request,
+                                             const http_responder& respond) {
           result<std::string> body = answer(search, kind, request);
+          if (body) on_answer(body->size());
           respond(body ? http_response{.body = *std::move(body)} : error_response(body.error()));
         }};
   };

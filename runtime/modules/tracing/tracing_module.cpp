@@ -1,4 +1,4 @@
-#include <troupe/module.hpp>
+#include <troupe/keeper.hpp>
 #include <troupe/personal_data.hpp>
 #include <troupe/support/awaited_value.hpp>
 #include <troupe/support/text.hpp>
@@ -7,11 +7,11 @@
 #include <cstdlib>
 
 #include "actors/tracing/root_cause.hpp"
-#include "runtime/modules/tracing/trace_collector.hpp"
+#include "actors/tracing/trace_index.hpp"
+#include "actors/tracing/waterfall.hpp"
+#include "runtime/modules/tracing/trace_keepers.hpp"
 #include "runtime/modules/tracing/trace_routes.hpp"
-#include "runtime/node/node_context.hpp"
 #include "runtime/service/supervised_group.hpp"
-#include "runtime/telemetry/trace_text.hpp"
 
 namespace troupe::tracing {
 
@@ -21,24 +21,13 @@ std::map<std::string_view, std::string_view> page_files();
 namespace {
 
 using namespace std::chrono_literals;
-using member_service = service<otlp::TraceQuery, otlp::Traces>;
+using member_service = service<otlp::TraceQuery, encoded_traces>;
 
 constexpr const char* service_name = "traces";
 constexpr duration default_last = 15min;
 constexpr duration member_time = 3s;
 constexpr std::size_t max_spans_of_members = 200'000;  // in one answer, all together
-
-/// What a member responds with: the latest traces that fit into a message.
-otlp::Traces answer_member(trace_collector& collector, const otlp::TraceQuery& query,
-                           std::size_t max_bytes) {
-  const duration last = std::clamp<duration>(duration(query.last_ns()), 0s, std::chrono::years(1));
-  for (std::size_t max_spans = std::min<std::size_t>(query.max_spans(), max_bytes / 200);;
-       max_spans /= 2) {
-    otlp::Traces out =
-        to_otlp(collector.find({query.trace_high(), query.trace_low()}, last, max_spans));
-    if (out.ByteSizeLong() <= max_bytes) return out;
-  }
-}
+constexpr std::size_t large_answer_bytes = 256U << 10U;
 
 /// Returns null if the span does not name the subject.
 std::shared_ptr<const span_details> details_without(const data_subject& subject,
@@ -72,15 +61,11 @@ class tracing_module final : public node_module,
                              public personal_data_holder {
  public:
   explicit tracing_module(const module_context& node)
-      : parts_(node.runtime->parts),
+      : node_(node),
+        parts_(node.parts),
         setup_(setup_of(node.settings<tracing_settings>())),
-        collector_(std::make_shared<trace_collector>(trace_collector::dependencies{
-            .traces = parts_.traces,
-            .metrics = parts_.readable_metrics,
-            .log = parts_.log,
-            .exporter = setup_.exporter,
-            .memory_bytes = node.settings<tracing_settings>().memory_bytes,
-            .is_simulated = parts_.is_simulated})) {
+        collector_(std::make_shared<trace_collector>(
+            node, setup_.exporter, node.settings<tracing_settings>().memory_bytes)) {
     for (const std::string& problem : setup_.problems)
       parts_.log.warn("tracing_setting_ignored", {{"reason", problem}});
     collector_->configure(node.settings<tracing_settings>(), setup_.sampling);
@@ -95,24 +80,27 @@ class tracing_module final : public node_module,
     cluster_ = *services.implementation()->environment().observer;
     resource process = setup_.process;
     if (process.program.empty()) process.program = parts_.settings.node.name;
-    if (process.node.empty())
-      process.node = cluster_.view ? cluster_.view().self : parts_.settings.node.name;
+    if (process.node.empty()) process.node = node_.name();
     parts_.traces->describe(std::move(process));
-    services.every(trace_collector::period, "tracing",
-                   [collector = collector_] { collector->collect(); });
-    if (collector_->exports())
-      services.every(trace_collector::period, "trace-export",
-                     [collector = collector_] { collector->export_due(); });
+    const keeper_options ticks{.period = trace_collector::period};
+    collection_.start(node_, services, "tracing", ticks,
+                      [this](worker_context&) { return collection_keeper(*collector_); });
+    if (collector_->exports()) {
+      export_.start(node_, services, "trace-export", ticks, [this](worker_context& context) {
+        return export_keeper(
+            *collector_, setup_.exporter, [this] { return node_.now() >= give_up_at_.load(); },
+            context);
+      });
+    }
     if (!cluster_.view) return;
-    const auto answer =
-        [collector = collector_, max_bytes = parts_.settings.cluster.message_limit_bytes / 4 * 3](
-            const otlp::TraceQuery& query) { return answer_member(*collector, query, max_bytes); };
+    const auto answer = [this](const otlp::TraceQuery& query) { return answer_member(query); };
     services.add_function(service_name, answer,
                           {.blocking = true, .waiting_limit = 16, .breaker = {.enabled = false}});
   }
 
   [[nodiscard]] std::vector<http_route> routes() override {
-    return trace_routes([this](const trace_query& query) { return search(query); });
+    return trace_routes([this](const trace_query& query) { return search(query); },
+                        [this](std::size_t bytes) { note_answer(bytes); });
   }
 
   void reload(const options& settings) override {
@@ -129,22 +117,29 @@ class tracing_module final : public node_module,
         {"tracing", problems.empty() ? health::healthy : health::degraded, join(problems, "; ")}};
   }
 
-  void save(bool /*was_ready*/) override { collector_->export_rest(); }
+  void save(bool /*was_ready*/) override {
+    if (!collector_->exports()) return;
+    give_up_at_ = node_.now() + 2s;
+    collector_->collect();
+    static_cast<void>(export_.call({}, 4s));  // What is left counts as lost.
+    collector_->abandon_export();
+  }
 
   [[nodiscard]] root_cause find_cause(duration last) override {
     span_set found = search({.last = last});
-    return find_root_cause(assemble(std::move(found.spans)));
+    return find_root_cause(trace_index(std::move(found.kept), std::move(found.spans)).all());
   }
 
   [[nodiscard]] result<std::string> show(const trace_id& trace) override {
     span_set found = trace == trace_id{} ? span_set{} : search({.trace = trace});
-    if (found.spans.empty())
+    const trace_index traces(std::move(found.kept), std::move(found.spans));
+    if (traces.size() == 0)
       return error{errc::bad_input, concat({"the trace ", to_string(trace), " is not kept"})};
-    return text_of_trace(std::move(found.spans));
+    return waterfall_text(traces.at(0));
   }
 
   [[nodiscard]] std::string export_json(duration last) override {
-    return to_json(to_otlp(search({.last = last}).spans));
+    return to_json(search({.last = last}));
   }
 
   [[nodiscard]] result<std::vector<personal_record>> export_data(
@@ -179,9 +174,24 @@ class tracing_module final : public node_module,
   [[nodiscard]] span_set search(const trace_query& query) {
     const duration last =
         std::min<duration>(query.last.value_or(default_last), std::chrono::years(1));
-    span_set out{.spans = collector_->find(query.trace, last, SIZE_MAX)};
+    span_set out{.kept = collector_->find(query.trace, last)};
     if (cluster_.view && !query.is_local) ask_members(query.trace, last, out);
     return out;
+  }
+
+  void note_answer(std::size_t bytes) const {
+    if (bytes >= large_answer_bytes) collection_.send({});
+  }
+
+  /// The latest traces that fit into a message.
+  [[nodiscard]] encoded_traces answer_member(const otlp::TraceQuery& query) const {
+    const duration last =
+        std::clamp<duration>(duration(query.last_ns()), 0s, std::chrono::years(1));
+    encoded_traces answer =
+        encode_traces(collector_->find({query.trace_high(), query.trace_low()}, last),
+                      query.max_spans(), parts_.settings.cluster.message_limit_bytes / 4 * 3);
+    note_answer(answer.bytes.size());
+    return answer;
   }
 
   void ask_members(const trace_id& trace, duration last, span_set& out) const {
@@ -195,11 +205,11 @@ class tracing_module final : public node_module,
     trace_id untraced = parts_.traces->new_trace_id();
     untraced.position = trace_position::untraced();
     const time_point deadline = parts_.traces->now() + member_time;
-    std::map<std::string, std::shared_ptr<awaited_value<result<otlp::Traces>>>> responses;
+    std::map<std::string, std::shared_ptr<awaited_value<result<encoded_traces>>>> responses;
     for (const cluster_member& member : view.members) {
       if (member.name == view.self || member.state == member_state::left) continue;
       const auto response = responses[member.name] =
-          std::make_shared<awaited_value<result<otlp::Traces>>>();
+          std::make_shared<awaited_value<result<encoded_traces>>>();
       if (member.state == member_state::down ||
           std::ranges::count(member.services, service_name) == 0) {
         response->set(error{errc::unavailable, {}});
@@ -208,17 +218,22 @@ class tracing_module final : public node_module,
       member_service(
           cluster_.member_client(service_name, detail::codecs_of<member_service>(), member.name))
           .call(query, deadline, {{}, untraced},
-                [response](result<otlp::Traces> traces) { response->set(std::move(traces)); });
+                [response](result<encoded_traces> traces) { response->set(std::move(traces)); });
     }
     for (const auto& [name, response] : responses) {
       const auto traces = response->wait_until(deadline);
       if (!traces || !*traces || read_otlp(**traces, out)) out.missing_members.push_back(name);
+      if (traces && *traces) note_answer((*traces)->bytes.size());
     }
   }
 
-  const detail::tree_parts& parts_;
+  const module_context node_;
+  const module_parts& parts_;
   const tracing_setup setup_;
   const std::shared_ptr<trace_collector> collector_;
+  keeper<large_answer> collection_;
+  keeper<last_export> export_;
+  std::atomic<time_point> give_up_at_ = time_point::max();
   detail::group_observer cluster_;  // Its functions are empty without a cluster.
 };
 

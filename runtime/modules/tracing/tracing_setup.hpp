@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "actors/tracing/export_queue.hpp"
-#include "runtime/telemetry/head_sampler.hpp"
+#include "runtime/telemetry/tracer.hpp"
 
 namespace troupe::tracing {
 

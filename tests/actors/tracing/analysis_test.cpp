@@ -1,9 +1,11 @@
 #include <gtest/gtest.h>
 #include <troupe/rng.hpp>
+#include <troupe/support/text.hpp>
 
 #include "actors/tracing/latency.hpp"
 #include "actors/tracing/root_cause.hpp"
 #include "actors/tracing/service_map.hpp"
+#include "actors/tracing/trace_index.hpp"
 #include "actors/tracing/waterfall.hpp"
 #include "tests/actors/tracing/span_maker.hpp"
 #include "tests/support/contains.hpp"
@@ -147,6 +149,26 @@ TEST_F(trace_analysis, the_cause_is_unknown_if_the_spans_of_the_failing_node_are
     spans.back().has_reply = true;
   }
   EXPECT_TRUE(cause().summary.starts_with("The cause is not known")) << cause().summary;
+}
+
+TEST_F(trace_analysis, an_index_joins_kept_and_foreign_spans_as_assemble_does) {
+  for (std::uint64_t trace = 1; trace <= 40; ++trace) add_order(trace, trace > 30);
+  add(41, {{1, 0, "search"}});
+  trace_store store;
+  store.configure(1U << 20U);
+  std::vector<span> others;
+  for (const span& ended : spans) {
+    if (ended.id() == 3 || ended.trace.high % 10 == 0) others.push_back(ended);
+    if (ended.id() != 3 && ended.trace.high % 20 != 0) store.add(ended);
+  }
+  const trace_index index(store.share_since(0s), others);
+  std::string walked;
+  index.all().for_each([&](const trace_tree& found) { walked += waterfall_text(found); });
+  EXPECT_EQ(walked, join(assemble(spans), "", [](const auto& all) { return waterfall_text(all); }));
+  EXPECT_EQ(find_root_cause(index.all()).summary, cause().summary);
+  const trace_index of_stock(store.share_since(0s), others, "stock");
+  EXPECT_EQ(of_stock.size(), 40U);
+  EXPECT_FALSE(of_stock.find(numbered_trace(41)));
 }
 
 }  // namespace

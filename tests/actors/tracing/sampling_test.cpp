@@ -153,8 +153,8 @@ TEST(kept_traces, thin_out_within_their_memory_and_still_give_the_true_count) {
     store.add(next);
     ASSERT_LE(store.bytes(), 2U << 20U);
   }
-  EXPECT_EQ(store.spans_of(next.trace).size(), 1U);
-  EXPECT_NEAR(requests_behind(store.spans_since(0s, SIZE_MAX)) / 50'000, 1, 4 / std::sqrt(2000));
+  EXPECT_EQ(store.share(next.trace).size(), 1U);
+  EXPECT_NEAR(requests_behind(spans_in(store.share_since(0s))) / 50'000, 1, 4 / std::sqrt(2000));
 }
 
 TEST(kept_traces, one_that_is_full_still_takes_its_root) {
@@ -164,6 +164,21 @@ TEST(kept_traces, one_that_is_full_still_takes_its_root) {
   for (int count = 0; count < 10'000; ++count) ASSERT_TRUE(store.add(maker.make(1, {2, 1})));
   EXPECT_FALSE(store.add(maker.make(1, {2, 1})));
   EXPECT_TRUE(store.add(maker.make(1, {})));
+}
+
+TEST(kept_traces, are_read_without_a_copy_and_do_not_change_under_their_reader) {
+  span_maker maker;
+  trace_store store;
+  store.configure(1U << 20U);
+  store.add(maker.make(1, {2, 1}));
+  const shared_trace first = store.share_since(0s).at(0);
+  EXPECT_EQ(store.share(first.id()).at(0).spans, first.spans);
+  store.add(maker.make(1, {}));
+  const shared_trace second = store.share(first.id()).at(0);
+  store.rewrite([](span& kept) { kept.status = 500; });
+  EXPECT_EQ(first.spans->size(), 1U);
+  EXPECT_EQ(second.spans->at(1).status, 0);
+  EXPECT_EQ(spans_in(store.share(first.id())).at(1).status, 500);
 }
 
 TEST(a_tracer, counts_what_nobody_collects_and_leaves_room_for_failures) {

@@ -9,6 +9,7 @@
 
 #include "runtime/modules/alerts/alerts_module.hpp"
 #include "runtime/modules/alerts/rule_settings.hpp"
+#include "runtime/telemetry/metrics.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 
 namespace troupe::alerts {
@@ -38,8 +39,9 @@ class alert_evaluator : public testing::Test, public anomalies_handle {
   std::vector<component_health> health_;
   std::vector<objective_status_ptr> objectives_;
   std::shared_ptr<telemetry::metrics> metrics_ = std::make_shared<telemetry::metrics>();
-  evaluator evaluator_{
-      {metrics_, [this] { return objectives_; }, [this] { return health_; }, this}};
+  event_table events_;
+  evaluator evaluator_{{metrics_, [this] { return objectives_; }, [this] { return health_; }, this},
+                       events_};
 };
 
 TEST_F(alert_evaluator, names_a_missing_metric_and_nan_and_compares_infinity) {
@@ -51,6 +53,22 @@ TEST_F(alert_evaluator, names_a_missing_metric_and_nan_and_compares_infinity) {
   EXPECT_EQ(firing_rules(after(1s)), "a");
   use({{"b.metric", "other"}, {"b.threshold", "1"}, {"b.when_missing", "fire"}});
   EXPECT_EQ(firing_rules(after(1s)), "b");
+}
+
+TEST_F(alert_evaluator, a_source_that_throws_resolves_nothing_and_stops_no_other_rule) {
+  use({{"a.metric", "depth_total"},
+       {"a.threshold", "1"},
+       {"a.keep_firing", "0s"},
+       {"b.event", "b"}});
+  metrics_->observable_counter("depth_total", "", [] { return 2; });
+  metrics_->observable_gauge("unread", "", []() -> double { throw std::runtime_error("unread"); });
+  EXPECT_EQ(after(1s).alerts.at(0).detail, "depth_total is 2 > 1");
+  metrics_->observable_counter("depth_total", "",
+                               []() -> double { throw std::runtime_error("gone"); });
+  ASSERT_FALSE(events_.raise({"b"}));
+  const evaluation latest = after(1s);
+  EXPECT_EQ(firing_rules(latest), "a b");
+  EXPECT_EQ(latest.rules.at(0).problem, "its source has thrown: gone");
 }
 
 TEST_F(alert_evaluator, any_number_of_label_values_gives_51_alerts) {
@@ -201,11 +219,100 @@ TEST(simulated_alerts, a_cluster_notifies_once_through_a_crash_and_a_stalled_sto
             "firing sent resolved sent");
 }
 
+/// What it throws is no std::exception, so it ends the evaluation half-way.
+struct moody_module final : node_module {
+  explicit moody_module(const module_context& node)
+      : orders(node.parts.node_metrics->counter("orders_total", "")) {}
+  [[nodiscard]] std::vector<component_health> health_report() const override {
+    if (std::exchange(throws, false)) throw 7;
+    return {};
+  }
+
+  prometheus::Counter& orders;
+  mutable bool throws = false;
+};
+
+/// The rule "orders" holds from 2 s to 22 s, by what its window remembers.
+class crashing_alerts : public testing::Test {
+ protected:
+  crashing_alerts() {
+    world_.node("shop",
+                {define_module<moody_module>("moody"), troupe::alerts_module(), store_module()});
+    world_.at(1500ms, [this] { moody().orders.Increment(); });
+    world_.at(20s, [this] { EXPECT_EQ(course_of("orders"), "firing sent"); });
+    world_.at(39s, [this] {
+      EXPECT_EQ(course_of("orders"), "firing sent resolved sent");
+      EXPECT_EQ(course_of("fraud"), "firing sent resolved sent");
+    });
+  }
+
+  static simulation_options settings() {
+    simulation_options options;
+    alerts_settings& alerts = options.settings.of<alerts_settings>() = quick_alerts(1s);
+    alerts.rules.insert({{"orders.metric", "orders_total"},
+                         {"orders.aggregation", "increase"},
+                         {"orders.window", "20s"},
+                         {"orders.threshold", "0"},
+                         {"orders.keep_firing", "0s"}});
+    return options;
+  }
+  moody_module& moody() { return world_.find_module<moody_module>("shop"); }
+  alerts_module& module() { return world_.find_module<alerts_module>("shop"); }
+  void raise_once() { EXPECT_FALSE(module().raise({.name = "fraud", .lasts = 0s})); }
+  std::string course_of(const char* rule) {
+    return join(*read_history(module().store(), rule, 100), " ", &history_entry::event);
+  }
+
+  simulation world_{settings()};
+};
+
+TEST_F(crashing_alerts, killed_workers_resolve_nothing_lose_no_event_and_notify_once) {
+  world_.inject("crash", "how: kill, every: 2500ms, from: 2s, lasts: 16s, target: '*/alerts*'");
+  world_.at(7100ms, [this] { raise_once(); });
+  EXPECT_GE(world_.run(40s).restarts, 5U);
+}
+
+TEST_F(crashing_alerts, an_evaluation_that_ends_half_way_does_neither) {
+  world_.at(5500ms, [this] {
+    raise_once();
+    moody().throws = true;
+  });
+  EXPECT_EQ(world_.run(40s).restarts, 1U);
+}
+
+struct named_subject final : data_subject {
+  [[nodiscard]] const std::string& text() const noexcept override { return name; }
+  [[nodiscard]] const std::string& address_bytes() const noexcept override { return name; }
+  [[nodiscard]] bool occurs_in(std::string_view in) const override { return in.ends_with(name); }
+  [[nodiscard]] bool occurs_in_bytes(std::string_view in) const override { return occurs_in(in); }
+  [[nodiscard]] std::string redact(std::string_view /*in*/) const override { return {}; }
+
+  std::string name = "alice";
+};
+
+TEST(simulated_alerts, an_erasure_counts_at_once_and_outlasts_the_next_evaluation) {
+  simulation_options options;
+  options.settings.of<alerts_settings>() = {.interval = 1s, .rules = {{"fraud.event", "fraud"}}};
+  simulation world(options);
+  world.node("shop", {troupe::alerts_module(), store_module()});
+  auto& module = world.find_module<alerts_module>("shop");
+  for (const char* user : {"alice", "bob"})
+    ASSERT_FALSE(module.raise({.name = "fraud", .labels = {{"user", user}}, .detail = user}));
+  world.at(2500ms, [&] {
+    EXPECT_EQ(module.export_data(named_subject())->size(), 1U);
+    EXPECT_FALSE(module.erase_data(named_subject()));
+    EXPECT_TRUE(module.export_data(named_subject())->empty());
+  });
+  world.at(4500ms,
+           [&] { EXPECT_EQ(join(module.view().latest.alerts, " ", &alert::detail), "bob"); });
+  EXPECT_TRUE(world.run(5s).passed());
+}
+
 void await_alerts(const std::function<bool()>& condition) {
   while (!condition()) ::poll(nullptr, 0, 20);
 }
 
-TEST(node_alerts, without_configuration_a_firing_default_creates_no_store) {
+TEST(node_alerts, without_configuration_a_firing_default_creates_no_store_and_can_be_erased) {
   const test::temporary_folder folder;
   options settings;
   settings.log.level = "off";
@@ -220,6 +327,10 @@ TEST(node_alerts, without_configuration_a_firing_default_creates_no_store) {
   auto& module = running.find_module<alerts_module>();
   ASSERT_FALSE(module.raise({"fraud"}));
   await_alerts([&] { return !module.view().unstored_history.empty(); });
+  ASSERT_FALSE(module.raise({.name = "fraud", .labels = {{"user", "alice"}}}));
+  await_alerts([&] { return module.view().unstored_history.size() == 2; });
+  EXPECT_FALSE(module.erase_data(named_subject()));
+  EXPECT_EQ(module.view().unstored_history.size(), 1U);
   EXPECT_TRUE(std::filesystem::is_empty(folder / ""));
 }
 

@@ -172,6 +172,16 @@ TEST_F(a_watched_shop, keeps_what_it_has_learned_when_its_shards_crash) {
   EXPECT_TRUE(contains(join(found.changes, "\n"), "restart of services/anomalies/shard"));
 }
 
+TEST_F(a_watched_shop, keeps_what_it_has_learned_when_its_reader_is_killed) {
+  open();
+  world_.inject("crash",
+                "how: kill, every: 2s, from: 135s, lasts: 5s, target: '*/anomalies/reader'");
+  slow_down_pricing();
+  const node_incident found = incident_after();
+  EXPECT_EQ(found.service, "pricing");
+  EXPECT_TRUE(contains(join(found.changes, "\n"), "restart of services/anomalies/reader"));
+}
+
 class a_calm_shop : public a_watched_shop {
  protected:
   a_calm_shop() : a_watched_shop(10s) {}

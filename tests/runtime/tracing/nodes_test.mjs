@@ -62,7 +62,7 @@ async function startCollector(context, tls) {
 }
 
 async function startShop(context, name, variables, settings, cluster) {
-  const assignments = Object.entries({ BSP_SCHEDULE_DELAY: 1, SERVICE_NAME: 'shop', ...variables }).map(([key, value]) => `OTEL_${key}='${value}'`);
+  const assignments = Object.entries({ BSP_SCHEDULE_DELAY: 1, SERVICE_NAME: 'shop', ...variables }).map(([key, value]) => `${key === 'http_proxy' ? '' : 'OTEL_'}${key}='${value}'`);
   const node = await startMember(context, name, cluster, settings, saved(`#!/bin/sh\n${assignments.join(' ')} exec '${shop}' "$@"\n`, 0o700));
   return Object.assign(node, {
     trace: (...args) => node.troupe('trace', ...args, '--node', node.url),
@@ -213,6 +213,19 @@ for (const protocol of ['http/protobuf', 'http/json']) {
     assert.match(node.log(), /spans_not_exported/);
   });
 }
+
+test('a stop exports the rest, and a collector on loopback gets its key without the proxy', async context => {
+  const [collector, proxy] = [await startCollector(context), await startCollector(context)];
+  const node = await startShop(context, 'alone',
+    { http_proxy: proxy.url, EXPORTER_OTLP_ENDPOINT: collector.url, EXPORTER_OTLP_HEADERS: 'api-key=key', BSP_SCHEDULE_DELAY: 600_000 });
+  assert.match(readText(`/proc/${node.child.pid}/environ`), /(^|\0)http_proxy=http/);
+  await eventually(async () => await node.call('/v1/services/checkout?deadline_ms=20',
+    { method: 'POST', body: '""', token: node.token(), headers: { 'Content-Type': 'application/json' } }) && await node.spans('kept') > 0);
+  assert.equal(collector.requests.length, 0);
+  node.child.kill('SIGTERM');
+  await node.child.ended;
+  assert.deepEqual([proxy, collector].map(({ requests }) => requests.map(({ headers }) => headers['api-key'])), [[], ['key']]);
+});
 
 test('a file that the SDK has written is analysed, and a broken one is rejected with the place', () => {
   const { tracer, exporter } = newTracer();

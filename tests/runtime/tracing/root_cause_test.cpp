@@ -8,7 +8,6 @@
 
 #include "actors/tracing/root_cause.hpp"
 #include "runtime/modules/tracing/trace_collector.hpp"
-#include "runtime/node/node_context.hpp"
 #include "tests/runtime/tracing/drawn_system.hpp"
 
 namespace troupe::tracing {
@@ -24,15 +23,10 @@ std::uint64_t variable_or(const char* name, std::uint64_t fallback) {
 /// Collects like the module "tracing" with its defaults, and hands out the spans without the detour over JSON.
 struct collecting_module final : node_module {
   explicit collecting_module(const module_context& node)
-      : collector(std::make_shared<trace_collector>(
-            trace_collector::dependencies{.traces = node.runtime->parts.traces,
-                                          .metrics = node.runtime->parts.readable_metrics,
-                                          .log = {},
-                                          .exporter = {},
-                                          .memory_bytes = tracing_settings().memory_bytes,
-                                          .is_simulated = true})) {
+      : collector(std::make_shared<trace_collector>(node, exporter_setup(),
+                                                    tracing_settings().memory_bytes)) {
     collector->configure({}, make_setup({}, [](const std::string&) { return ""; }).sampling);
-    node.runtime->parts.traces->collect_by([weak = std::weak_ptr(collector)] {
+    node.parts.traces->collect_by([weak = std::weak_ptr(collector)] {
       if (const auto alive = weak.lock()) alive->collect_if_due();
     });
   }
@@ -52,7 +46,7 @@ struct traced_run {
                          std::chrono::seconds(3));  // for the last heartbeats
       for (const cluster_view view = cluster.view(); const cluster_member& member : view.members) {
         collectors.push_back(system.world.find_module<collecting_module>(member.name).collector);
-        std::ranges::copy(collectors.back()->find({}, std::chrono::hours(1), SIZE_MAX),
+        std::ranges::copy(spans_in(collectors.back()->find({}, std::chrono::hours(1))),
                           std::back_inserter(spans));
       }
       return !spans.empty();

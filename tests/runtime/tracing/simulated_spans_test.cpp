@@ -5,6 +5,7 @@
 #include "actors/tracing/waterfall.hpp"
 #include "runtime/modules/tracing/otlp.hpp"
 #include "runtime/modules/tracing/tracing_setup.hpp"
+#include "tests/actors/tracing/span_maker.hpp"
 #include "tests/runtime/tracing/drawn_system.hpp"
 #include "tests/support/contains.hpp"
 
@@ -131,6 +132,28 @@ TEST_F(recorded_spans, of_parallel_coroutines_keep_their_own_children) {
   for (const trace_tree tree = traces().at(0); const tree_span& each : tree.spans)
     outline += fmt::format("{}:{} ", each.depth, each.data.name());
   EXPECT_EQ(outline, "0:cart 1:attempt 2:left 3:stock 2:right 3:stock 2:stock ");
+}
+
+TEST(many_spans, become_one_document_and_one_message_that_earlier_releases_read) {
+  span_maker maker;
+  trace_store store;
+  store.configure(1U << 20U);
+  for (std::uint64_t trace = 1; trace <= 700; ++trace) store.add(maker.make(trace, {}));
+  maker.add(701, {{}});
+  const span_set all{.spans = maker.spans, .kept = store.share_since(0s)};
+  EXPECT_EQ(read_otlp_json(to_json(all))->spans.size(), 701U);
+  encoded_traces sent = encode_traces(all.kept, 600, 1U << 20U);
+  otlp::Traces whole;
+  span_set earlier;
+  span_set later;
+  ASSERT_TRUE(whole.ParseFromString(sent.bytes));
+  ASSERT_FALSE(read_otlp(whole, earlier) || read_otlp(sent, later));
+  EXPECT_EQ(std::pair(earlier.spans.size(), later.spans.size()), std::pair(600UL, 600UL));
+  EXPECT_EQ(later.spans.front().trace, numbered_trace(700));
+  EXPECT_EQ(sent.GetTypeName(), "troupe.tracing.otlp.Traces");
+  EXPECT_NEAR(static_cast<double>(encode_traces(all.kept, 600, 20'000).bytes.size()), 19'000, 1000);
+  sent.bytes.pop_back();
+  EXPECT_TRUE(read_otlp(sent, later));
 }
 
 tracing_setup setup_from(std::map<std::string, std::string> variables,

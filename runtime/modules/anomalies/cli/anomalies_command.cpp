@@ -13,8 +13,8 @@
 #include "actors/anomalies/table_scores.hpp"
 #include "runtime/cli/kept_findings.hpp"
 #include "runtime/cli/remote_command.hpp"
+#include "runtime/modules/anomalies/cli/replay_report.hpp"
 #include "runtime/modules/anomalies/files/number_table.hpp"
-#include "runtime/modules/anomalies/files/replay_report.hpp"
 #include "runtime/modules/anomalies/files/saved_series.hpp"
 #include "runtime/modules/anomalies/incident_forms.hpp"
 

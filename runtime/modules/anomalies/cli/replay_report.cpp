@@ -1,4 +1,4 @@
-#include "runtime/modules/anomalies/files/replay_report.hpp"
+#include "runtime/modules/anomalies/cli/replay_report.hpp"
 
 #include <fmt/chrono.h>
 #include <troupe/support/text.hpp>

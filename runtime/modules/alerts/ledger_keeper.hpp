@@ -1,0 +1,48 @@
+#pragma once
+
+#include "runtime/modules/alerts/alerts_parts.hpp"
+
+namespace troupe::alerts {
+
+/// The keeper responds when it has applied `alerts_parts::erasures`.
+struct apply_erasures {};
+
+/// The worker "services/alerts". It evaluates the rules, and then updates the `ledger` in the store.
+///
+/// Its heir has the rules with their windows. If the heir is lost or half-written, the alerts of the published view
+/// go on. The ledger notifies only changes, so a repeated update notifies nothing.
+class ledger_keeper {
+ public:
+  ledger_keeper(alerts_parts& parts, worker_context& context);
+
+  void tick();
+  void operator()(const apply_erasures& /*order*/) { erase(); }
+
+ private:
+  struct rule_memory {
+    std::optional<evaluator> rules = {};
+    published<std::vector<rule>>::version definitions = {};
+    std::set<std::string> logged_problems = {};
+    bool is_whole = false;
+  };
+
+  void erase();
+  void evaluate(time_point now, bool has_store);
+  void log_rule_problems();
+  void keep_in_memory();
+  [[nodiscard]] result<channel_states> exchange(time_point now);
+  void update_ledger(sql_connection& connection, stored_view& stored, std::vector<alert> own,
+                     time_point now) const;
+  void notify_without_store(time_point now);
+  /// Whether the store has worked, or failed, for as long as the alerts of a lost node stay.
+  [[nodiscard]] bool is_store_settled(time_point now) const {
+    return now - view_.store_changed >= node_timeout_;
+  }
+
+  alerts_parts& parts_;
+  const duration node_timeout_;
+  const std::shared_ptr<rule_memory> memory_;
+  local_view view_;
+};
+
+}  // namespace troupe::alerts
