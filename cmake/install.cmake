@@ -71,7 +71,7 @@ set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libtroupe-dev)
 # libtroupe-dev depends on the packages of the runtime, and recommends those of the other components.
 troupe_packages_of(depends troupe_runtime)
 troupe_packages_of(recommends ${troupe_public_libraries})
-list(REMOVE_ITEM recommends ${depends})
+list(REMOVE_ITEM recommends ${depends} psl)
 list(REMOVE_ITEM depends Boost)
 foreach(relation DEPENDS RECOMMENDS)
   string(TOLOWER ${relation} packages)

@@ -19,7 +19,7 @@ set(troupe_arithmetic
   "^actors/(anomalies|explanation|resilience|rollouts|tracing|trees|discovery/pipeline/(classifier|grammar|parser|statistics))")
 # These files are units of their own, with -O3.
 string(JOIN | troupe_kernels "grammar/(matrix_product|network|predictor|checksum_screen|crc_algebra)" parser/checksums
-  classifier/ensemble "ingest/(link_layer|pcap_file)")
+  classifier/ensemble "packets/(link_layer|pcap_file)")
 
 # Sets `result` to the level, such as O2, or to nothing if the build type decides.
 function(troupe_optimization_of result path has_actors)

@@ -3,7 +3,7 @@ add_subdirectory(support)
 add_subdirectory(structure)
 add_subdirectory(messages)
 foreach(folder base resilience sla cluster rollouts models tracing anomalies alerts trees detection explanation assessment
-               jobs learning privacy)
+               jobs learning privacy packets)
   add_subdirectory(actors/${folder})
 endforeach()
 foreach(folder ingest ingest/logs pipeline/statistics pipeline/grammar pipeline/grammar_training pipeline/parser pipeline/classifier

@@ -5,7 +5,7 @@ troupe_core_library(detection
   SOURCES packets/payload_facts.cpp packets/open_flow.cpp packets/flow_table.cpp features/flow_features.cpp
           features/domain_history.cpp features/pair_history.cpp features/traffic_history.cpp
           statistics/statistics.cpp vote.cpp pipeline.cpp
-  LIBRARIES troupe_core_detection_base spdlog::spdlog)
+  LIBRARIES troupe_core_detection_base spdlog::spdlog $<BUILD_INTERFACE:troupe_psl> $<INSTALL_INTERFACE:-l:libpsl.so.5>)
 
 add_subdirectory(records)
 add_subdirectory(rules)

@@ -15,7 +15,7 @@ CLUSTER = STORE | {"Protobuf", "xxhash"}
 NEEDS = {"runtime": set(), "simulation": set(), "program": set(), "protobuf": {"Protobuf"}, "redis": {"hiredis"},
          "bridge": set(), "http_client": set(), "store": STORE, "jobs": STORE | {"cctz"}, "cluster": CLUSTER,
          "discovery": CLUSTER | {"Eigen3", "pcap", "re2", "hiredis", "zstd", "lzma"}}
-OPTIONAL = NEEDS["discovery"] | {"cctz", "tcmalloc", "GTest"}
+OPTIONAL = NEEDS["discovery"] | {"cctz", "psl", "tcmalloc", "GTest"}
 
 
 def run(*command):
@@ -119,6 +119,9 @@ class Installed(Project):
                 self.assert_works(self.find(f"COMPONENTS {names}", names, OPTIONAL - needs | {"CLI11"}))
         self.assert_works(self.find("0.2 COMPONENTS runtime", without=OPTIONAL | {"CLI11"}))
         self.assert_works(self.find("", without=OPTIONAL))
+
+    def test_detection_needs_no_package_that_its_release_did_not(self):
+        self.assert_works(self.find("COMPONENTS detection", "detection", {"psl"}))
 
     def test_naming_one_component_defines_the_others_whose_packages_are_there(self):
         self.assert_works(self.find("COMPONENTS protobuf", "discovery"))

@@ -48,11 +48,14 @@ violations public_headers(const source_tree& tree) {
 violations discovery_is_a_module(const source_tree& tree) {
   violations found;
   for_each_include(tree, [&](const std::string& path, const include_line& include) {
+    if (path.starts_with("actors/packets/") && include.target.starts_with("troupe/discovery"))
+      found.push_back({location_of(path, include.line), "packets know nothing of discovery"});
     if (!include.quoted || belongs_to_discovery(path) == belongs_to_discovery(include.target))
       return;
     if (builds_on_discovery(path)) return;
     if (belongs_to_discovery(path)) {
       if (path.starts_with("runtime/") && include.target.starts_with("actors/explanation/")) return;
+      if (include.target.starts_with("actors/packets/")) return;
       // Its stages have the same breaker as services, whose messages are not installed.
       if (include.target == "messages/breaker.hpp" || include.target.starts_with("actors/breaker/"))
         return;

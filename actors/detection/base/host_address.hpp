@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/detection/base/address.hpp"
-#include "actors/discovery/ingest/ip_layer.hpp"
+#include "actors/packets/ip_layer.hpp"
 
 namespace troupe::detection {
 

@@ -9,8 +9,8 @@
 #include "actors/detection/baseline/learned_protocol.hpp"
 #include "actors/detection/baseline/message_stream.hpp"
 #include "actors/discovery/ingest/group_build.hpp"
-#include "actors/discovery/ingest/link_type.hpp"
-#include "actors/discovery/ingest/packet_decoder.hpp"
+#include "actors/packets/link_type.hpp"
+#include "actors/packets/packet_decoder.hpp"
 
 namespace troupe::detection {
 namespace {

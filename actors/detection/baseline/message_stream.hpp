@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/discovery/ingest/cutter.hpp"
-#include "actors/discovery/ingest/decoded_packet.hpp"
+#include "actors/packets/decoded_packet.hpp"
 
 namespace troupe::detection {
 

@@ -1,11 +1,27 @@
 #include "actors/detection/features/domain_history.hpp"
 
+#include <libpsl.h>
+
 #include <cmath>
 
 #include "actors/detection/base/direction.hpp"
 #include "actors/detection/features/flow_features.hpp"
 
 namespace troupe::detection {
+namespace {
+
+// The list is the one that was built into libpsl, so no file of the machine changes a result. Its private section is
+// left out: whoever owns an entry there could make each name of a tunnel a registered domain of its own.
+bool is_public_suffix(std::string_view labels) {
+  std::string name(labels);
+  for (char& letter : name) {
+    if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
+    if (letter == '\0') return false;
+  }
+  return psl_is_public_suffix2(psl_builtin(), name.c_str(), PSL_TYPE_ICANN) != 0;
+}
+
+}  // namespace
 
 std::string_view registered_domain(std::string_view name) {
   const auto last_labels = [&](int count) {
@@ -13,14 +29,12 @@ std::string_view registered_domain(std::string_view name) {
     while (begin > 0 && (name[begin - 1] != '.' || --count > 0)) --begin;
     return name.substr(begin);
   };
-  constexpr std::array<std::string_view, 10> registries{"co.",  "com.", "net.", "org.", "gov.",
-                                                        "edu.", "ac.",  "ne.",  "or.",  "go."};
-  const std::string_view domain = last_labels(2);
-  const bool is_registry =
-      last_labels(1).size() == 2 && std::ranges::any_of(registries, [&](std::string_view label) {
-        return domain.starts_with(label);
-      });
-  return is_registry ? last_labels(3) : domain;
+  std::string_view domain = last_labels(2);
+  // Most names end so, and no registry lies below these.
+  if (name.ends_with(".com") || name.ends_with(".net") || name.ends_with(".org")) return domain;
+  for (int count = 3; domain.size() < name.size() && is_public_suffix(domain); ++count)
+    domain = last_labels(count);
+  return domain;
 }
 
 domain_history::domain_state* domain_history::admit(std::uint64_t key, const address& source,

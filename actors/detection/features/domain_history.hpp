@@ -8,7 +8,7 @@
 
 namespace troupe::detection {
 
-/// Returns the last two labels, or three for a name such as "example.co.uk".
+/// Returns the public suffix of a name and one more label, such as "example.co.uk".
 [[nodiscard]] std::string_view registered_domain(std::string_view name);
 
 /// Sets the features of the group `domain`: what a client asked of a registered domain in an hour. Names

@@ -8,9 +8,9 @@
 
 #include <troupe/discovery/traffic.hpp>
 #include "actors/discovery/ingest/cutter.hpp"
-#include "actors/discovery/ingest/decoded_packet.hpp"
 #include "actors/discovery/ingest/sctp_stream.hpp"
-#include "actors/discovery/ingest/tcp_stream.hpp"
+#include "actors/packets/decoded_packet.hpp"
+#include "actors/packets/tcp_stream.hpp"
 
 namespace troupe::ingest {
 

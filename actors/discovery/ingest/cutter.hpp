@@ -7,8 +7,8 @@
 #include <vector>
 
 #include <troupe/discovery/traffic.hpp>
-#include "actors/discovery/ingest/tally.hpp"
-#include "actors/discovery/ingest/tcp_stream.hpp"
+#include "actors/packets/tally.hpp"
+#include "actors/packets/tcp_stream.hpp"
 
 namespace troupe::ingest {
 

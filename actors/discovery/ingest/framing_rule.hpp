@@ -5,7 +5,7 @@
 #include <vector>
 
 #include <troupe/discovery/traffic.hpp>
-#include "actors/discovery/ingest/bytes.hpp"
+#include "actors/packets/bytes.hpp"
 
 namespace troupe::ingest {
 

@@ -8,7 +8,7 @@
 #include <troupe/discovery/capture.hpp>
 #include "actors/discovery/ingest/conversation.hpp"
 #include "actors/discovery/ingest/message_pool.hpp"
-#include "actors/discovery/ingest/tally.hpp"
+#include "actors/packets/tally.hpp"
 
 namespace troupe::ingest {
 

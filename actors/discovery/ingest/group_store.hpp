@@ -11,7 +11,7 @@
 #include "actors/discovery/ingest/conversation.hpp"
 #include "actors/discovery/ingest/group_build.hpp"
 #include "actors/discovery/ingest/message_pool.hpp"
-#include "actors/discovery/ingest/tally.hpp"
+#include "actors/packets/tally.hpp"
 
 namespace troupe::ingest {
 

@@ -12,9 +12,9 @@
 
 #include <troupe/tables/saved_text.hpp>
 #include "actors/discovery/ingest/input_steps.hpp"
-#include "actors/discovery/ingest/link_type.hpp"
 #include "actors/discovery/ingest/logs/parser_options.hpp"
 #include "actors/discovery/ingest/timed_reading.hpp"
+#include "actors/packets/link_type.hpp"
 
 namespace troupe::ingest {
 namespace {

@@ -1,7 +1,11 @@
-// The steps of `open_input` and `open_interface`, for a reader that knows further forms or keeps timers.
+// The steps of `open_input`, for a reader that knows further forms.
 #pragma once
 
 #include "actors/discovery/ingest/input.hpp"
+
+namespace troupe::logs {
+struct parser_options;
+}  // namespace troupe::logs
 
 namespace troupe::ingest {
 
@@ -16,10 +20,8 @@ void decode_wide_text(packet_input& input);
 [[nodiscard]] result<packet_input> recognise_input(packet_input input, const std::string& name,
                                                    const log_options& log);
 
-/// Calls `on_idle` before each wait for packets, which lasts 50 ms at most.
-[[nodiscard]] result<std::unique_ptr<capture_file>> open_interface(const std::string& name,
-                                                                   const std::string& filter,
-                                                                   const std::stop_token& stop,
-                                                                   std::function<void()> on_idle);
+/// Returns null if the reader's text has none of the forms of logs. The reader must outlive the result.
+[[nodiscard]] std::unique_ptr<capture_file> open_log(byte_reader& reader,
+                                                     const logs::parser_options& options);
 
 }  // namespace troupe::ingest

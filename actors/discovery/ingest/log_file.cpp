@@ -4,10 +4,11 @@
 #include <algorithm>
 #include <cmath>
 
-#include "actors/discovery/ingest/ip_layer.hpp"
-#include "actors/discovery/ingest/link_type.hpp"
+#include "actors/discovery/ingest/input_steps.hpp"
 #include "actors/discovery/ingest/logs/byte_joiner.hpp"
 #include "actors/discovery/ingest/logs/message_mender.hpp"
+#include "actors/packets/ip_layer.hpp"
+#include "actors/packets/link_type.hpp"
 
 namespace troupe::ingest {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <unordered_map>
 
-#include "actors/discovery/ingest/capture_file.hpp"
 #include "actors/discovery/ingest/message_pool.hpp"
+#include "actors/packets/capture_file.hpp"
 
 namespace troupe::ingest {
 

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include <troupe/ids.hpp>
-#include "actors/discovery/ingest/bytes.hpp"
+#include "actors/packets/bytes.hpp"
 
 namespace troupe::ingest {
 

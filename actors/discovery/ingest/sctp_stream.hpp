@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "actors/discovery/ingest/tcp_stream.hpp"
+#include "actors/packets/tcp_stream.hpp"
 
 namespace troupe::ingest {
 

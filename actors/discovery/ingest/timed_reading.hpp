@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <functional>
 
-#include "actors/discovery/ingest/byte_source.hpp"
+#include <troupe/discovery/capture.hpp>
+#include "actors/packets/byte_source.hpp"
 
 namespace troupe::ingest {
 

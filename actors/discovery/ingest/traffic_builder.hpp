@@ -6,11 +6,11 @@
 #include <vector>
 
 #include <troupe/discovery/capture.hpp>
-#include "actors/discovery/ingest/capture_file.hpp"
 #include "actors/discovery/ingest/conversation.hpp"
 #include "actors/discovery/ingest/group_store.hpp"
-#include "actors/discovery/ingest/packet_decoder.hpp"
-#include "actors/discovery/ingest/service.hpp"
+#include "actors/packets/capture_file.hpp"
+#include "actors/packets/packet_decoder.hpp"
+#include "actors/packets/service.hpp"
 
 namespace troupe::ingest {
 

@@ -13,10 +13,6 @@
 
 namespace troupe {
 
-/// Called from time to time while an input is read, also while a pipe delivers nothing.
-/// `bytes_total` is 0 if the size is unknown, as for pipes.
-using progress_callback = std::function<void(std::uint64_t bytes_done, std::uint64_t bytes_total)>;
-
 /// What the user knows of a log. The texts are the values of the options in docs/inputs.md. What is
 /// empty is learnt from the log. Captures are not affected.
 struct log_options {
@@ -57,25 +53,6 @@ struct ingest_options {
   bool keeps_messages = true;
   /// A wrong value is the error `bad_config`.
   log_options log = {};
-};
-
-/// Describes what an input contained.
-struct ingest_report {
-  /// "pcap", "pcapng", "hex log", "CSV", ...; compressed input has "gzip, " in front of it.
-  std::string format;
-  std::uint64_t packets = 0;            // or messages of a log
-  std::uint64_t bytes = 0;              // after decompression
-  std::vector<std::string> link_types;  // libpcap's names
-  std::vector<unused_input> rejected;   // input that is in no group, by reason
-  /// Why reading ended before the end of the input, and where; empty if it did not.
-  std::string problem;
-  /// How the input was understood: "hex log, 50 lines, directions from Tx/Rx, no times".
-  std::string read_as;
-  /// What was mended or skipped without a loss of traffic, such as packets that were captured twice.
-  /// Of a log, also one line with what was taken for what, and each of `warnings`.
-  std::vector<std::string> notes;
-  /// Why the messages may not be those that the log means, each with the option that settles it.
-  std::vector<std::string> warnings = {};
 };
 
 struct ingest_result {

@@ -11,34 +11,11 @@
 #include <troupe/discovery/format.hpp>
 #include <troupe/error.hpp>
 #include <troupe/ids.hpp>
+#include <troupe/packets.hpp>
 
 namespace troupe {
 
-/// Who sent a message. If a capture does not show who opened the flow, the endpoint that sends
-/// first counts as the client.
-enum class direction : std::uint8_t { client_to_server = 0, server_to_client = 1 };
-
 [[nodiscard]] std::string_view to_string(direction dir) noexcept;  // "c2s", "s2c"
-
-/// The innermost layer that Troupe opened. Its payloads are the messages. Logs have `none`.
-enum class transport : std::uint8_t {
-  none,
-  udp,
-  tcp,
-  raw_ip,
-  ethernet,
-  sctp,
-  ppp,
-  can,
-  ieee802154,
-  bluetooth,
-  usb,
-  user_link
-};
-
-[[nodiscard]] constexpr bool has_ports(transport l4) noexcept {
-  return l4 == transport::udp || l4 == transport::tcp || l4 == transport::sctp;
-}
 
 /// Returns "", "UDP", "TCP", "IP", "Ethernet", "SCTP", "CAN" and so on.
 [[nodiscard]] std::string_view to_string(transport l4) noexcept;
@@ -124,16 +101,6 @@ struct flow {
   declared_protocol declared = {};
 
   friend bool operator==(const flow&, const flow&) = default;
-};
-
-/// Input that could not be used, grouped by reason. Troupe never drops input without reporting it.
-struct unused_input {
-  std::string reason;          // "over the group's budget of 64 MiB", "packet cut by the capture"
-  std::uint64_t messages = 0;  // number of messages, or of packets if they gave no message
-  std::uint64_t bytes = 0;
-  std::string first_place;  // "packet 17", "line 3", "packet 17, offset 42", or empty
-
-  friend bool operator==(const unused_input&, const unused_input&) = default;
 };
 
 /// All traffic of one service endpoint, which is the input of one discovery request. A group does

@@ -3,7 +3,7 @@
 #include <troupe/support/text.hpp>
 #include "actors/detection/base/direction.hpp"
 #include "actors/detection/base/host_address.hpp"
-#include "actors/discovery/ingest/link_type.hpp"
+#include "actors/packets/link_type.hpp"
 
 namespace troupe::detection {
 namespace {

@@ -1,11 +1,11 @@
 #pragma once
 
 #include "actors/detection/packets/flow_table.hpp"
-#include "actors/discovery/ingest/packet_decoder.hpp"
+#include "actors/packets/packet_decoder.hpp"
 
 namespace troupe::detection {
 
-/// Opens the packets of a capture with discovery's decoder, and passes those of IP to a flow table.
+/// Opens the packets of a capture, and passes those of IP to a flow table.
 class packet_flows {
  public:
   packet_flows(std::size_t max_flows, record_sink on_record);

@@ -5,7 +5,7 @@
 
 #include <ostream>
 
-#include "actors/discovery/ingest/byte_source.hpp"
+#include "actors/packets/byte_source.hpp"
 #include "actors/trees/contributions.hpp"
 #include "actors/trees/row_table.hpp"
 #include "runtime/modules/detection/model_cli/failures.hpp"

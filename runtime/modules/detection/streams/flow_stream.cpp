@@ -8,7 +8,7 @@
 #include <bit>
 
 #include "actors/detection/records/flow_log.hpp"
-#include "actors/discovery/ingest/capture_file.hpp"
+#include "actors/packets/capture_file.hpp"
 
 namespace troupe::detection {
 namespace {

@@ -7,7 +7,7 @@
 #include <stdexcept>
 #include <stop_token>
 
-#include "actors/discovery/ingest/tally.hpp"
+#include "actors/packets/tally.hpp"
 #include "runtime/cli/kept_findings.hpp"
 #include "runtime/config/units.hpp"
 #include "runtime/modules/discovery/cli/output.hpp"

@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <ostream>
 
-#include "actors/discovery/ingest/tally.hpp"
+#include "actors/packets/tally.hpp"
 #include "runtime/modules/discovery/cli/report/formatting.hpp"
 #include "runtime/modules/discovery/cli/report/group_report.hpp"
 #include "runtime/modules/discovery/cli/report/input_report.hpp"

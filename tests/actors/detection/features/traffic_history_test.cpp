@@ -47,11 +47,21 @@ TEST(spoofed_sources, fill_the_tables_but_hide_no_active_scanner) {
   EXPECT_GT(network.flows.counts().evicted, 4800U);
 }
 
-TEST(a_registered_domain, has_two_labels_or_three_below_a_registry) {
+TEST(a_registered_domain, has_one_label_more_than_its_public_suffix) {
   EXPECT_EQ(registered_domain("a.b.example.org"), "example.org");
   EXPECT_EQ(registered_domain("a.example.co.uk"), "example.co.uk");
   EXPECT_EQ(registered_domain("a.b.xy.io"), "xy.io");
   EXPECT_EQ(registered_domain("printer"), "printer");
+  EXPECT_EQ(registered_domain("a.Example.GOB.mx"), "Example.GOB.mx");
+  EXPECT_EQ(registered_domain("a.school.k12.ca.us"), "school.k12.ca.us");
+  EXPECT_EQ(registered_domain("data.go.de"), "go.de");
+  EXPECT_EQ(registered_domain("co.uk"), "co.uk");
+}
+
+TEST(a_registered_domain, is_not_divided_by_a_private_entry_of_the_list) {
+  EXPECT_EQ(registered_domain("data.github.io"), "github.io");
+  EXPECT_EQ(registered_domain("data.more.r.appspot.com"), "appspot.com");
+  EXPECT_EQ(registered_domain("data.blogspot.co.uk"), "blogspot.co.uk");
 }
 
 TEST(a_response_in_its_own_record, is_a_reflection_only_without_a_request) {

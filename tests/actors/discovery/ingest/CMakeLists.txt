@@ -1,5 +1,4 @@
 troupe_test(ingest_test
-  SOURCES capture_file_test.cpp layers_test.cpp tcp_stream_test.cpp framing_test.cpp budget_test.cpp text_test.cpp
-          recorded_test.cpp disorder_test.cpp carriers_test.cpp
+  SOURCES framing_test.cpp budget_test.cpp text_test.cpp recorded_test.cpp disorder_test.cpp carriers_test.cpp
   LIBRARIES troupe_core_ingest troupe_test_packets)
 troupe_test(ingest_data_test SOURCES data_test.cpp LIBRARIES troupe_core_ingest troupe_test_packets LABELS data)
