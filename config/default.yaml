@@ -254,6 +254,8 @@ models:
   revoked_keys: []
   # all files of one version in the registry; http.body_limit_bytes must be larger
   max_bytes: 48MiB
+  # whether commands, and the names of flows in detection, use the active versions
+  use_registry: false
 
 rollouts:
   # how long a new version may load, or run on no node, before it is rolled back

@@ -109,7 +109,10 @@ findings evaluate_model(const std::shared_ptr<const flow_model>& model, const fl
 }
 
 result<engine> model_engine(const std::string& name, const std::string& path, bool explains) {
-  result<flow_model> loaded = flow_model::load(name, path);
+  return model_engine(name, flow_model::load(name, path), explains);
+}
+
+result<engine> model_engine(const std::string& name, result<flow_model> loaded, bool explains) {
   if (!loaded) return loaded.error();
   const auto model = std::make_shared<const flow_model>(*std::move(loaded));
   return engine{name, [model, explains](const batch_ptr& batch) {

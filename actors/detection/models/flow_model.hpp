@@ -38,5 +38,7 @@ class flow_model {
 /// With `explains`, its suspicions have `evidence::explain`.
 [[nodiscard]] result<engine> model_engine(const std::string& name, const std::string& path,
                                           bool explains = false);
+[[nodiscard]] result<engine> model_engine(const std::string& name, result<flow_model> loaded,
+                                          bool explains);
 
 }  // namespace troupe::detection

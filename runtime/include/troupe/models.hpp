@@ -42,7 +42,11 @@ struct model_settings {
   std::vector<std::string> trusted_keys = {};
   std::vector<std::string> revoked_keys = {};
   std::uint64_t max_bytes = 48U << 20U;
+  bool use_registry = false;  // for commands, and for the names of flows in detection
 };
+
+/// The verified files of the version that is active, or `nullopt` while that is "configured".
+using active_model = result<std::optional<model_version>>;
 
 namespace detail {
 
@@ -103,6 +107,18 @@ class model_registry : public interface {
 
   /// For modules. The result is empty unless the kind has `own`.
   virtual detail::version_chooser add_kind(detail::model_kind kind) = 0;
+
+  /// Reads the active version from the store, also of a model that this node does not run. It blocks. Returns
+  /// `unavailable` if the store is down, and another error if that version is missing or no longer trusted.
+  [[nodiscard]] virtual active_model active(const std::string& /*name*/) const {
+    return error{errc::bad_config, "this registry does not know its active versions"};
+  }
+  /// For a model that is no service: calls `notify` with `active(name)` before it returns, and on a thread of the
+  /// registry whenever that has changed, until the node stops. `notify` may block, and may get a version twice.
+  virtual void follow(const std::string& name,
+                      const std::function<void(const active_model&)>& notify) {
+    notify(active(name));
+  }
 };
 
 /// The module "models", which needs "rollouts".

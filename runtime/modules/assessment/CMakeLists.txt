@@ -4,5 +4,5 @@ troupe_library(troupe_assessment_reports SOURCES chat.cpp controls.cpp json_repo
 troupe_embed(troupe_assessment_reports troupe::assessment::shipped_files ../../../config/controls.yaml)
 
 troupe_actor_library(troupe_assessment SOURCES assessment_module.cpp chat_client.cpp chat_server.cpp steps.cpp
-  LIBRARIES troupe_assessment_reports troupe_discovery troupe_http_get)
+  LIBRARIES troupe_assessment_reports troupe_discovery troupe_http_client)
 add_subdirectory(cli)

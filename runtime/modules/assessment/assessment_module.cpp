@@ -22,22 +22,14 @@ class assessing_module : public node_module {
   explicit assessing_module(const module_context& node)
       : node_(node),
         discovery_(node.find_if_present<detail::addition_hook>()),
-        writer_{.settings = node.settings<llm_settings>()} {
-    if (node.parts.is_simulated) writer_.settings.url.clear();
-  }
+        writer_{.settings = node.settings<llm_settings>()} {}
 
   void add_services(group& services) override {
     if (!writer_.settings.url.empty()) writer_.send = add_chat_service(services);
     if (discovery_ == nullptr) return;
-    detail::addition_step step = assessment_step(
-        valid_at_start(load_controls(node_.settings<assessment_settings>().controls)));
-    // A request from C++ has no project, so its points go to that of the node.
-    step.run = [run = step.run, learning = node_.find_if_present<learning_handle>()](
-                   detail::addition_request request, const detail::addition_callback& done) {
-      if (!request.report) request.report = *detail::reporter_for(learning);
-      run(request, done);
-    };
-    discovery_->set_addition(wire::addition_kind::assessment, std::move(step));
+    const control_list controls =
+        valid_at_start(load_controls(node_.settings<assessment_settings>().controls));
+    discovery_->set_addition(wire::addition_kind::assessment, assessment_step(controls));
     discovery_->set_addition(wire::addition_kind::summary, summary_step(writer_));
   }
 
@@ -46,15 +38,12 @@ class assessing_module : public node_module {
  private:
   chat_sender add_chat_service(group& services) {
     const llm_settings& settings = writer_.settings;
-    const auto client = std::make_shared<chat_client>(
-        settings, valid_at_start(chat_server_of(settings)), *node_.parts.node_metrics);
+    const chat_server server = valid_at_start(chat_server_of(settings));
     const auto chat = services.add_function(
         "llm",
-        [client](const chat_request& request, call_context& context) {
-          return client->complete(request, context);
-        },
-        {.workers = 2,
-         .blocking = true,
+        chat_client(settings, server.key, add_chat_server(services, server),
+                    node_.parts.node_metrics),
+        {.concurrent = 2,
          .waiting_limit = 64,
          .breaker = {.calls = 10, .minimum_calls = 3, .open_time = 30s, .probes = 1},
          .cache = {.time_to_live = 1h, .max_entries = 1000}});
@@ -94,7 +83,6 @@ result<chat_sender> start_chat_node(const options& settings) {
 troupe::module_definition troupe::assessment_module() {
   return define_module<assessment::assessing_module>("assessment")
       .uses("discovery")
-      .uses("learning")
       .keeps({{.name = "prompts for summaries",
                .medium = data_medium::unreachable,
                .holds = "with llm.send_payload, the beginnings of messages",

@@ -1,16 +1,14 @@
 #pragma once
 
 #include <troupe/assessment.hpp>
+#include <troupe/http_client.hpp>
 #include <troupe/result.hpp>
-
-#include <stop_token>
 
 namespace troupe::assessment {
 
 struct chat_server {
-  std::string url = {};
+  std::string url = {};  // without /chat/completions
   std::string key = {};
-  bool is_loopback = false;
   std::string ca_file = {};
 };
 
@@ -24,8 +22,9 @@ struct chat_exchange {
   bool is_free = false;       // The server did no work.
 };
 
-/// Makes one attempt, and blocks for `timeout` at most. It follows no redirect, and reads up to 1 MiB.
-[[nodiscard]] chat_exchange post_chat(const chat_server& server, const std::string& content,
-                                      duration timeout, std::stop_token stop);
+/// Adds the service "llm_server", of which each call is one attempt. It follows no redirect, and reads up to 1 MiB.
+[[nodiscard]] http_client add_chat_server(group& services, const chat_server& server);
+[[nodiscard]] http_request chat_post(const std::string& content);
+[[nodiscard]] chat_exchange exchange_of(result<http_response> response);
 
 }  // namespace troupe::assessment

@@ -34,8 +34,24 @@ silence_list silence_list_of(const detection_settings& settings) {
   return out;
 }
 
-std::shared_ptr<const baseline> learn_configured_baseline(const module_parts& parts) {
-  const auto grammar = detail::configured_grammar_model(parts.settings);
+// A baseline is learned once, so it keeps the version that was active then.
+options with_active_grammar(const module_parts& parts, const model_registry* registry) {
+  options settings = parts.settings;
+  if (!settings.of<model_settings>().use_registry) return settings;
+  const active_model active = registry->active("grammar");
+  if (!active) {
+    parts.log.error("model_not_loaded",
+                    {{"reason", "grammar: " + active.error().text}, {"in_use", "configured"}});
+  } else if (const std::optional<model_version>& version = *active) {
+    settings.of<detail::active_versions>().by_name["grammar"] =
+        std::make_shared<const model_version>(*version);
+  }
+  return settings;
+}
+
+std::shared_ptr<const baseline> learn_configured_baseline(const module_parts& parts,
+                                                          const model_registry* registry) {
+  const auto grammar = detail::configured_grammar_model(with_active_grammar(parts, registry));
   result<baseline> learned =
       grammar ? baseline::learn(parts.settings.of<detection_settings>().baseline, **grammar)
               : grammar.error();
@@ -100,6 +116,9 @@ threats_module::threats_module(const module_context& node)
       forests_(node.find_if_present<durable_store>(), parts_.settings.node.name, parts_.log) {
   if (!settings_.topic.empty() && kafka_ == nullptr)
     throw std::runtime_error("detection.topic needs kafka_module() among the modules of the node");
+  if (node.settings<model_settings>().use_registry && registry_ == nullptr)
+    throw std::runtime_error(
+        "models.use_registry needs models_module() among the modules of the node");
   streams_.make_options = [this](const std::string& input) {
     return options_until(stop_.get_token(), settings_.explain, forests_.learner_for(input));
   };
@@ -157,12 +176,13 @@ error threats_module::start() {
 void threats_module::start_engines() {
   if (const error problem = rules_->follow(settings_.rules))
     throw std::runtime_error(fmt::format("detection.rules: {}", problem.text));
-  if (const auto classifier = detail::configured_classifier_model(parts_.settings)) {
-    streams_.name_protocol = classifier_namer(*classifier);
-  } else {
-    parts_.log.warn("flows_stay_unnamed", {{"reason", classifier.error().text}});
-  }
-  if (!settings_.baseline.empty()) streams_.learned = learn_configured_baseline(parts_);
+  const result<classifier_ptr> configured = detail::configured_classifier_model(parts_.settings);
+  if (!configured) parts_.log.warn("flows_stay_unnamed", {{"reason", configured.error().text}});
+  const classifier_ptr model = configured ? *configured : nullptr;
+  if (parts_.settings.of<model_settings>().use_registry)
+    classifier_ = follow_classifier(*registry_, model, parts_.log);
+  streams_.name_protocol = classifier_ ? following_namer(classifier_) : classifier_namer(model);
+  if (!settings_.baseline.empty()) streams_.learned = learn_configured_baseline(parts_, registry_);
   engines_.emplace(services_.value(), parts_.settings,
                    std::bind_front(&live_rules::current, rules_), registry_, rollouts_);
   if (!settings_.rules.empty())
@@ -177,16 +197,8 @@ pipeline_options threats_module::options_until(const std::stop_token& stop, bool
           .max_tracked = settings_.max_tracked};
 }
 
-silence_list threats_module::silences() const {
-  const std::lock_guard hold(silences_lock_);
-  return silences_;
-}
-
 void threats_module::reload(const options& settings) {
-  {
-    const std::lock_guard hold(silences_lock_);
-    silences_ = silence_list_of(settings.of<detection_settings>());
-  }
+  silences_.set(silence_list_of(settings.of<detection_settings>()));
   if (!has_started_) return;
   if (const error problem = rules_->follow(settings_.rules)) throw std::runtime_error(problem.text);
 }
@@ -212,6 +224,9 @@ std::vector<std::string> threats_module::problems() const {
   std::vector<std::string> out = forests_.problems();
   if (const error problem = rules_->problem())
     out.push_back(fmt::format("the earlier rules hold: {}", problem.text));
+  if (const auto names = classifier_ ? classifier_->get() : nullptr;
+      names && !names->problem.empty())
+    out.push_back(fmt::format("classifier {} names the flows: {}", names->version, names->problem));
   for (const auto& [name, problem] : engines_->problems())
     out.push_back(fmt::format("{}: {}", name, problem));
   return out;

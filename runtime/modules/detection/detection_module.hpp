@@ -5,6 +5,7 @@
 
 #include <atomic>
 
+#include "runtime/modules/detection/active_classifier.hpp"
 #include "runtime/modules/detection/engine_services.hpp"
 #include "runtime/modules/detection/host_data.hpp"
 #include "runtime/modules/detection/live_rules.hpp"
@@ -50,7 +51,7 @@ class threats_module final : public node_module, public personal_data_holder {
  private:
   void start_engines();
   void raise(const incident& alert, const std::string& input) const;
-  [[nodiscard]] silence_list silences() const;
+  [[nodiscard]] silence_list silences() const { return *silences_.get(); }
 
   module_parts parts_;
   const detection_settings settings_;
@@ -62,12 +63,13 @@ class threats_module final : public node_module, public personal_data_holder {
   kafka::feeds_module* kafka_;
 
   std::optional<group> services_;
+  // A lock, because the first requests add the services that are needed, so no worker is there yet.
   std::mutex start_lock_;
   error start_problem_;
   std::atomic<bool> has_started_ = false;
   std::stop_source stop_;
-  mutable std::mutex silences_lock_;
-  silence_list silences_;
+  published<silence_list> silences_;
+  followed_classifier classifier_;  // null without `models.use_registry`
   std::shared_ptr<live_rules> rules_;
   own_forests forests_;
   std::optional<engine_services> engines_;

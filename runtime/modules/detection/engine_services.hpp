@@ -54,6 +54,7 @@ class engine_services {
                                       const engine_request& request);
 
   const rollouts_handle* rollouts_;
+  // A lock, because the thread of each stream notes the outcome of each batch, and pauses on it.
   mutable std::mutex lock_;
   std::vector<served_engine> served_;
 };

@@ -31,6 +31,7 @@ class live_rules {
 
   validator_hook* validator_;
   logger log_;
+  // A lock, because a start and a reload must return the error of the file at once, beside the task that watches it.
   mutable std::mutex lock_;
   std::string path_;
   file_stamp loaded_;

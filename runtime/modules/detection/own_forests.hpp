@@ -44,6 +44,7 @@ class own_forests {
   const durable_store* store_;
   std::string node_;
   logger log_;
+  // A lock, because forests are fitted on the threads of NetFlow and Kafka, which are no workers.
   mutable std::mutex lock_;
   std::map<std::string, input_state> inputs_;
 };

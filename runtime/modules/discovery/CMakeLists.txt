@@ -8,7 +8,7 @@ troupe_actor_library(troupe_discovery
           discover_call.cpp discovery_routes.cpp deadline_monitor.cpp cache_branch.cpp resilience_branch.cpp compute_branch.cpp
           gateway_branch.cpp routers.cpp cluster_forwarding.cpp encoded_response.cpp request_memo.cpp
           model_calls.cpp model_kinds.cpp model_versions.cpp batch_call.cpp additions.cpp added_rules.cpp
-          explanation_step.cpp addition_runner.cpp loaded_versions.cpp name_trainer.cpp result_findings.cpp
+          explanation_step.cpp addition_service.cpp added_result.cpp loaded_versions.cpp name_trainer.cpp result_findings.cpp
           cache_privacy.cpp
   LIBRARIES troupe_cluster troupe_actors_breaker troupe_actors_cache troupe_actors_coordinator troupe_actors_deadlines
             troupe_actors_worker troupe_forwarding_proto troupe_stages troupe_protobuf troupe_wire troupe_cache_io troupe_core_ingest troupe_core_formats

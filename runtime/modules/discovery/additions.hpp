@@ -25,14 +25,17 @@ struct addition_request {
   std::uint64_t seed = 0;
   std::shared_ptr<const model_calls> versions = {};  // null without the registry
   std::function<void(finding)> report = {};          // empty unless findings are kept
+  std::string caller = {};
+  // A node waits for the step until then, or until the deadline if that is later.
+  time_point last_moment = {};
 };
 
 using addition_callback = std::function<void(result<wire::addition>)>;
 
 /// Both functions are called on several threads at once.
 struct addition_step {
-  /// Calls back exactly once, on any thread and by the deadline. In a node it runs on a thread of the
-  /// route, so it may compute, but must not wait. The request is valid until it returns.
+  /// Calls back exactly once, on any thread and by the deadline. In a node it runs on a worker of an
+  /// `addition_service`, so it may compute, but must not wait. The request is valid until it returns.
   std::function<void(const addition_request&, addition_callback)> run = {};
   /// Returns the traffic that discovery and all outputs get instead. It may be empty.
   std::function<traffic_group_ptr(traffic_group_ptr)> prepare = {};

@@ -291,8 +291,11 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
 
   void complete() {
     if (models_) models_->finish();
-    if (!body_.additions.empty())
-      respond_.expire_at(std::max(deadline_, node_->clock->now()) + stuck_node_grace);
+    if (!body_.additions.empty()) {
+      const time_point end = std::max(deadline_, node_->clock->now()) + stuck_node_grace;
+      respond_.expire_at(end);
+      end_of_additions_ = end - stuck_node_grace / 10;  // The rest is for the response.
+    }
     run_additions();
   }
 
@@ -311,7 +314,9 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
            .deadline = deadline_,
            .seed = body_.seed.value_or(settings_->node.seed),
            .versions = models_,
-           .report = report_ ? report_ : [](const finding&) {}},
+           .report = report_,
+           .caller = request_.attributes.caller,
+           .last_moment = end_of_additions_},
           std::bind_front(&discover_call::finish_addition, shared_from_this(), index, kind));
       if (--unanswered_ != 0) return;
     }
@@ -377,6 +382,7 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
   wire::discover_response answer_;
   std::vector<traffic_group_ptr> originals_;  // by group of the answer, if it gets additions
   std::size_t next_addition_ = 0;
+  time_point end_of_additions_;
   std::atomic<std::size_t> next_group_ = 0;
   std::atomic<std::size_t> unanswered_ = 0;
 };

@@ -1,6 +1,6 @@
 #include <troupe/discovery.hpp>
+#include <troupe/support/mix.hpp>
 
-#include <random>
 #include <utility>
 
 #include "runtime/modules/discovery/cache_privacy.hpp"
@@ -25,7 +25,8 @@ module_definition discovery_module() {
       node.parts.log.error("model_not_loaded", {{"reason", parts.model_note}});
     for (const auto& warning : detail::model_warnings(node.parts.settings))
       node.parts.log.warn("model_replaced", {{"reason", warning}});
-    parts.boot = std::random_device{}();
+    parts.boot = mix(node.seed(), 1);
+    parts.starts_all_services = node.parts.is_simulated;
     return std::make_unique<detail::discovery_module>(node, parts);
   };
   // Its objectives are among the built-in ones, which `options` has from the beginning.

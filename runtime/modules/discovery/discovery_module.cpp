@@ -6,7 +6,7 @@
 #include <chrono>
 
 #include "actors/explanation/decision_json.hpp"
-#include "runtime/modules/discovery/addition_runner.hpp"
+#include "runtime/modules/discovery/added_result.hpp"
 #include "runtime/modules/discovery/cluster_forwarding.hpp"
 #include "runtime/modules/discovery/discovery_health.hpp"
 #include "runtime/modules/discovery/discovery_routes.hpp"
@@ -60,6 +60,7 @@ discovery_module::discovery_module(const module_context& node, const node_parts&
       settings_(std::make_shared<const options>(node.parts.settings)),
       availability_(std::make_shared<stage_availability>(settings_->breaker.open_time)),
       model_note_(parts.model_note),
+      starts_all_services_(parts.starts_all_services),
       learning_(node.find_if_present<learning_handle>()),
       parts_(parts_of(node, parts)),
       requests_({.lifecycle = node.actors.lifecycle(),
@@ -84,18 +85,23 @@ discovery_module::discovery_module(const module_context& node, const node_parts&
   };
   if (auto* rollouts = node.find_if_present<rollouts_handle>())
     gate_ = rollouts->gate("discovery", true);
-  if (auto* registry = node.find_if_present<model_registry>())
-    offer_models_ = [registry, node, parts] { return model_versions(*registry, node, parts); };
+  const auto loaded = std::make_shared<loaded_versions>();
+  if (auto* registry = node.find_if_present<model_registry>()) {
+    offer_models_ = [registry, node, parts, loaded] {
+      return model_versions(*registry, node, parts, loaded);
+    };
+  }
   if (auto* retraining = node.find_if_present<retraining_handle>())
     retraining->add_trainer("classifier", name_trainer(parts.classifier));
-  (*additions_)[wire::addition_kind::explanation].run =
-      [this, configured = explanation::explanation_context{parts.classifier, parts.grammar}](
-          const addition_request& request, const addition_callback& done) {
-        explanation::explanation_context context = configured;
-        if (request.versions) versions_->loaded().apply(*request.versions, context);
-        done(wire::addition{to_json(explain_in_time(request, context, *clock_))});
-      };
-  addition_runner_ = std::make_shared<addition_runner>(additions_, clock_);
+  const auto explain = [loaded, clock = clock_,
+                        configured = explanation::explanation_context{parts.classifier,
+                                                                      parts.grammar}](
+                           const addition_request& request, const addition_callback& done) {
+    explanation::explanation_context context = configured;
+    if (request.versions) loaded->apply(*request.versions, context);
+    done(wire::addition{to_json(explain_in_time(request, context, *clock))});
+  };
+  set_addition(wire::addition_kind::explanation, {explain});
   parts_.warmed = cache_.warming_reporter();
   define_module_metrics(
       *parts_.node_metrics,
@@ -138,9 +144,10 @@ void discovery_module::discover(discovery_request request,
 error discovery_module::attach_additions(discovery_request& request,
                                          std::shared_ptr<const model_calls> models,
                                          std::function<void(discovery_outcome)>& done) {
-  if (!addition_runner::is_needed(request)) return {};
-  auto attached = addition_runner_->attach(
-      request, std::move(models), [done, log = parts_.log](discovery_outcome outcome) {
+  if (!wants_additions(request)) return {};
+  auto attached = with_additions(
+      request, {additions_, clock_, std::move(models), *reporter_for(learning_)},
+      [done, log = parts_.log](discovery_outcome outcome) {
         try {
           done(std::move(outcome));
         } catch (...) {
@@ -168,6 +175,8 @@ module_children discovery_module::children() {
 
 void discovery_module::add_services(group& services) {
   if (offer_models_) versions_ = std::exchange(offer_models_, {})();
+  explanations_.open(services, starts_all_services_);
+  assessments_.open(services, starts_all_services_);
   if (members_ != nullptr && parts_.settings.cluster.enabled())
     join(share_discovery(services, *members_, local_backend()));
 }
@@ -245,7 +254,8 @@ std::vector<component_health> discovery_module::health_report() const {
 void discovery_module::close(time_point until) {
   requests_.drain(until);
   requests_.answer_open_requests();
-  addition_runner_->close(until);
+  explanations_.close();
+  assessments_.close();
 }
 
 }  // namespace troupe::detail

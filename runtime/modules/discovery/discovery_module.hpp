@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "runtime/modules/discovery/added_rules.hpp"
+#include "runtime/modules/discovery/addition_service.hpp"
 #include "runtime/modules/discovery/breaker_registry.hpp"
 #include "runtime/modules/discovery/discover_call.hpp"
 #include "runtime/modules/discovery/discovery_parts.hpp"
@@ -23,8 +24,6 @@
 #include "runtime/modules/discovery/stage_availability.hpp"
 
 namespace troupe::detail {
-
-class addition_runner;
 
 /// Protocol discovery as a module of a node.
 class discovery_module final : public node_module,
@@ -40,7 +39,8 @@ class discovery_module final : public node_module,
     rules_->set(std::move(rules));
   }
   void set_addition(wire::addition_kind kind, addition_step step) override {
-    (*additions_)[kind] = std::move(step);
+    auto& workers = kind == wire::addition_kind::explanation ? explanations_ : assessments_;
+    (*additions_)[kind] = workers.serve(std::move(step));
   }
   [[nodiscard]] discovery_backend local_backend();
   /// From now on, requests over HTTP are shared with the other nodes.
@@ -83,6 +83,7 @@ class discovery_module final : public node_module,
   std::shared_ptr<const discovery_cluster> cluster_;
   std::shared_ptr<stage_availability> availability_;
   std::string model_note_;               // see node_parts
+  bool starts_all_services_;             // see node_parts
   learning_handle* learning_ = nullptr;  // null in a node without that module
   std::shared_ptr<added_rules> rules_ = std::make_shared<added_rules>();
   std::shared_ptr<addition_steps> additions_ = std::make_shared<addition_steps>();
@@ -90,7 +91,8 @@ class discovery_module final : public node_module,
   request_dispatcher requests_;
   node_cache cache_;
   breaker_registry breakers_;
-  std::shared_ptr<addition_runner> addition_runner_;
+  addition_service explanations_{"discovery_explanation"};
+  addition_service assessments_{"discovery_assessment"};  // also for summaries
   // These are empty in a node without the modules for rollouts and models.
   std::shared_ptr<const feature_gate> gate_;
   std::function<model_versions()> offer_models_;

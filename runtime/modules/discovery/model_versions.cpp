@@ -35,10 +35,10 @@ result<pinned_versions> pins_in(std::string_view text) {
 }  // namespace
 
 model_versions::model_versions(model_registry& registry, const module_context& node,
-                               const node_parts& configured)
-    : loaded_(std::make_shared<loaded_versions>()),
-      choosers_{registry.add_kind(classifier_kind(node, configured.classifier, loaded_)),
-                registry.add_kind(grammar_kind(node, configured.grammar, loaded_))},
+                               const node_parts& configured,
+                               const std::shared_ptr<loaded_versions>& loaded)
+    : choosers_{registry.add_kind(classifier_kind(node, configured.classifier, loaded)),
+                registry.add_kind(grammar_kind(node, configured.grammar, loaded))},
       has_cache_(node.parts.settings.cache.enabled) {}
 
 result<std::shared_ptr<model_calls>> model_versions::choose(

@@ -17,16 +17,14 @@ class loaded_versions;
 /// configured one stays with the workers of that stage. Thread-safe.
 class model_versions {
  public:
-  /// Returns when the active versions serve.
-  model_versions(model_registry& registry, const module_context& node,
-                 const node_parts& configured);
+  /// Returns when the active versions serve. Each version is noted in `loaded`.
+  model_versions(model_registry& registry, const module_context& node, const node_parts& configured,
+                 const std::shared_ptr<loaded_versions>& loaded);
 
   /// Chooses by the version, the routing key, the mode and the budget of the request.
   [[nodiscard]] result<std::shared_ptr<model_calls>> choose(const discovery_request& request) const;
-  [[nodiscard]] const loaded_versions& loaded() const { return *loaded_; }
 
  private:
-  std::shared_ptr<loaded_versions> loaded_;
   std::array<version_chooser, model_stages.size()> choosers_;
   bool has_cache_;
 };

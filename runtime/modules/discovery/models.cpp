@@ -50,14 +50,33 @@ std::string usable_path(const options& settings, const std::string& path,
   return path;  // Its reader rejects it, and says to train it again.
 }
 
+template <class Model>
+result<std::shared_ptr<const Model>> shared_version(const model_version& source,
+                                                    result<Model> model) {
+  if (model) return std::make_shared<const Model>(*std::move(model));
+  return error{model.error().code, concat({source.name, " ", source.version,
+                                           " of the registry: ", model.error().text})};
+}
+
+result<std::vector<classifier::own_name>> configured_own_names(const options& settings) {
+  if (settings.models.names.empty()) return std::vector<classifier::own_name>();
+  return classifier::load_own_names(model_path(settings, settings.models.names));
+}
+
 }  // namespace
+
+const model_version* active_version(const options& settings, const std::string& name) {
+  const auto& by_name = settings.of<active_versions>().by_name;
+  const auto found = by_name.find(name);
+  return found == by_name.end() ? nullptr : found->second.get();
+}
 
 std::vector<std::string> model_warnings(const options& settings) {
   std::vector<std::string> warnings;
   const auto check = [&](const std::string& named, const retired_kind& kind) {
     const auto path = model_path(settings, named);
     const auto used = usable_path(settings, path, kind);
-    if (used == path) return;
+    if (used == path || active_version(settings, std::string(kind.name)) != nullptr) return;
     warnings.push_back(concat({path, " is a model of release 0.1.0, so ", used,
                                " is used; train it again with `troupe train ", kind.name, "`"}));
   };
@@ -68,6 +87,8 @@ std::vector<std::string> model_warnings(const options& settings) {
 
 result<std::shared_ptr<const grammar::grammar_model>> configured_grammar_model(
     const options& settings) {
+  if (const model_version* active = active_version(settings, "grammar"))
+    return shared_version(*active, grammar_in(active->files));
   const auto path = model_path(settings, settings.models.grammar);
   if (path.empty()) {
     return error{errc::bad_config,
@@ -85,6 +106,11 @@ result<std::shared_ptr<const grammar::grammar_model>> configured_grammar_model(
 
 result<std::shared_ptr<const classifier::classifier_model>> configured_classifier_model(
     const options& settings) {
+  if (const model_version* active = active_version(settings, "classifier")) {
+    const auto names = configured_own_names(settings);
+    if (!names) return names.error();
+    return shared_version(*active, classifier_in(active->files, *names));
+  }
   const auto path = model_path(settings, settings.models.classifier);
   if (path.empty()) return nullptr;
   auto loaded = classifier::load_model(usable_path(settings, path, retired_classifier));

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -12,6 +13,15 @@
 #include "actors/discovery/pipeline/grammar/grammar_model.hpp"
 
 namespace troupe::detail {
+
+/// Versions from the registry by the names of their models. Where `options::of<active_versions>()` has one,
+/// the functions below load it in place of the configured file.
+struct active_versions {
+  std::map<std::string, std::shared_ptr<const model_version>> by_name;
+};
+
+/// Returns null if the configured file is to be used.
+[[nodiscard]] const model_version* active_version(const options& settings, const std::string& name);
 
 /// In place of a model that release 0.1.0 has trained, the functions below load the shipped one. Their
 /// callers must show these warnings, which say so.

@@ -37,6 +37,8 @@ struct node_parts {
   // The models of `stages`, for the registry. They may be null.
   std::shared_ptr<const classifier::classifier_model> classifier = {};
   std::shared_ptr<const grammar::grammar_model> grammar = {};
+  // Whether the services for additions start with the node, and not when they are first needed.
+  bool starts_all_services = false;
 };
 
 /// The real stages with the configured models, and the configured connections. Throws

@@ -56,6 +56,7 @@ class client {
 
   logger log_;
   callbacks events_;
+  // A lock, because librdkafka reports failures on threads of its own.
   mutable std::mutex lock_;
   std::string connection_failure_;
   rd_kafka_t* handle_ = nullptr;

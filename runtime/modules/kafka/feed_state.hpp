@@ -45,7 +45,7 @@ struct feed_status {
   std::string problem = {};
 };
 
-/// What the two threads of a feed share, under `lock`.
+/// What the two threads of a feed share, under `lock`, because they block in librdkafka and are no workers.
 struct feed_state {
   mutable std::mutex lock;
   std::condition_variable_any changed;

@@ -27,6 +27,7 @@ class feeds_module final : public node_module, public kafka_handle {
   [[nodiscard]] std::vector<std::shared_ptr<topic_feed>> feeds() const;
 
   module_parts parts_;
+  // A lock, because a program may add a feed on any thread, and must learn at once that the node stops.
   mutable std::mutex lock_;
   std::vector<std::shared_ptr<topic_feed>> feeds_;
   bool is_stopping_ = false;

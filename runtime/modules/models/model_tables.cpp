@@ -1,5 +1,8 @@
 #include "runtime/modules/models/model_tables.hpp"
 
+#include <troupe/support/clean_text.hpp>
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 
 namespace troupe::models {
@@ -29,6 +32,16 @@ const version_row* catalogue::find(const std::string& name, const std::string& v
   const auto found = std::ranges::find_if(
       versions, [&](const version_row& row) { return row.name == name && row.version == version; });
   return found == versions.end() ? nullptr : &*found;
+}
+
+result<manifest> catalogue::admitted(const std::string& name, const std::string& version) const {
+  const version_row* row = find(name, version);
+  if (row == nullptr || row->is_removed) {
+    const std::string text = concat({"the registry has no version ", version, " of ", name});
+    return error{errc::bad_input, clean_text(text.substr(0, 1000))};
+  }
+  if (auto problem = row->described ? rules.admit(*row->described) : error{}) return problem;
+  return row->described;
 }
 
 catalogue read_catalogue(sql_connection& connection, trust configured) {

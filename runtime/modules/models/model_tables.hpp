@@ -3,6 +3,7 @@
 #include <troupe/module_declaration.hpp>
 #include <troupe/sql.hpp>
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -29,9 +30,13 @@ struct version_row {
 struct catalogue {
   std::vector<version_row> versions = {};  // in the order in which they were added
   trust rules = {};
+  std::map<std::string, std::string> active = {};  // only of the models that were asked for
 
   /// Also finds a version that was removed. Returns null if there never was one.
   [[nodiscard]] const version_row* find(const std::string& name, const std::string& version) const;
+  /// Returns the manifest of a version, or why it must not be loaded.
+  [[nodiscard]] result<manifest> admitted(const std::string& name,
+                                          const std::string& version) const;
 };
 
 /// Adds what the store says about keys and lowest versions to `configured`. Its keys count only if that

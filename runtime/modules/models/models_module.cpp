@@ -14,7 +14,6 @@
 namespace troupe::models {
 namespace {
 
-constexpr std::int64_t unknown_revision = -2;
 constexpr std::size_t max_versions = 1000;  // that are not removed
 
 error rejection(std::initializer_list<std::string_view> text) {
@@ -98,37 +97,22 @@ std::vector<std::string> versions_in_use(sql_connection& connection, const std::
 }  // namespace
 
 models_module::models_module(const module_context& node)
-    : rollouts_(node.find<rollouts::rollouts_module>()),
-      clock_(node.actors.clock()),
+    : node_(node),
+      rollouts_(node.find<rollouts::rollouts_module>()),
       configured_(trust_of(node.settings<model_settings>())) {}
 
 std::vector<http_route> models_module::routes() { return model_routes(*this); }
 
-// Loading has a thread of its own, so that a large model delays no rollback.
-void models_module::add_services(group& services) {
-  services.every(rollouts::store_follower::period, "models", [this] {
-    announce_versions();
-    for (const kind_ptr& kind : kinds()) load_wanted(*kind);
-  });
-}
-
 void models_module::reload(const options& settings) {
-  trust next = trust_of(settings.of<model_settings>());
-  const std::lock_guard hold(lock_);
-  configured_ = std::move(next);
+  configured_.set(trust_of(settings.of<model_settings>()));
   announced_revision_ = unknown_revision;
 }
 
-trust models_module::configured() const {
-  const std::lock_guard hold(lock_);
-  return configured_;
-}
-
 std::vector<models_module::kind_ptr> models_module::kinds() const {
+  const auto by_name = kinds_.get();
   std::vector<kind_ptr> out;
-  const std::lock_guard hold(lock_);
-  out.reserve(kinds_.size());
-  for (const auto& [name, kind] : kinds_) out.push_back(kind);
+  out.reserve(by_name->size());
+  for (const auto& [name, kind] : *by_name) out.push_back(kind);
   return out;
 }
 
@@ -152,10 +136,7 @@ detail::version_chooser models_module::add_kind(detail::model_kind kind) {
       added->own ? versions.add_own_model(added->name, *added->own) : nullptr;
   versions.with_service(added->name,
                         [](rollouts::versioned_service& service) { service.set_models({}); });
-  {
-    const std::lock_guard hold(lock_);
-    kinds_[added->name] = added;
-  }
+  kinds_.update([&](auto& by_name) { by_name[added->name] = added; });
   announced_revision_ = unknown_revision;
   announce_versions();
   // If the active version is broken, the second round loads the previous one.
@@ -167,11 +148,15 @@ detail::version_chooser models_module::add_kind(detail::model_kind kind) {
   return chooser;
 }
 
-result<catalogue> models_module::read() const {
+result<catalogue> models_module::read(const std::vector<std::string>& names) const {
   catalogue out{.rules = configured()};
   if (!rollouts_.follower().is_awake()) return out;
   const error problem = rollouts::read_tables(rollouts_.store(), [&](sql_connection& connection) {
     out = read_catalogue(connection, out.rules);
+    for (const std::string& name : names) {
+      const auto current = rollouts::read_plan(connection, name);
+      out.active[name] = current ? current->primary : std::string(configured_version);
+    }
   });
   if (problem) return problem;
   return out;
@@ -183,20 +168,24 @@ void models_module::announce_versions() {
   const std::lock_guard hold(announce_lock_);
   const std::int64_t revision = rollouts_.follower().revision();
   if (revision < 0 || announced_revision_.exchange(revision) == revision) return;
-  if (result<catalogue> stored = read()) {
-    announced_ = *std::move(stored);
+  const auto followers = followers_.get();
+  std::vector<std::string> followed;
+  std::ranges::transform(*followers, std::back_inserter(followed), &follower::name);
+  if (result<catalogue> stored = read(followed)) {
+    announced_.set(*std::move(stored));
   } else {
     announced_revision_ = unknown_revision;
-    tighten(announced_.rules, configured());
+    announced_.update([this](catalogue& known) { tighten(known.rules, configured()); });
   }
+  const auto announced = announced_.get();
   for (const kind_ptr& kind : kinds()) {
     std::map<std::string, rollouts::stored_model> models;
-    for (const version_row& row : announced_.versions) {
+    for (const version_row& row : announced->versions) {
       if (row.name != kind->name || row.is_removed || !is_version_name(row.version)) continue;
       const result<manifest>& described = row.described;
       models[row.version] =
           described ? rollouts::stored_model{described->fingerprint(), described->quality(),
-                                             announced_.rules.admit(*described).text}
+                                             announced->rules.admit(*described).text}
                     : rollouts::stored_model{.rejection = described.error().text};
     }
     with_service(kind->name,
@@ -215,7 +204,7 @@ void models_module::load_wanted(const detail::model_kind& kind) {
     if (!verified && verified.error().code == errc::unavailable) continue;  // The store is down.
     auto loaded = verified ? load(kind, verified->files) : verified.error();
     with_service(kind.name, [&](rollouts::versioned_service& service) {
-      service.provide(version, std::move(loaded), clock_->now());
+      service.provide(version, std::move(loaded), node_.now());
     });
     rollouts_.versions().apply();
   }
@@ -230,19 +219,21 @@ result<model_version> models_module::fetch(const std::string& name,
   }
   const result<catalogue> stored = read();
   if (!stored) return stored.error();
-  const version_row* row = stored->find(name, version);
-  if (row == nullptr || row->is_removed)
-    return rejection({"the registry has no version ", version, " of ", name});
-  if (!row->described) return row->described.error();
-  if (auto problem = stored->rules.admit(*row->described)) return problem;
+  return fetch_from(*stored, name, version);
+}
+
+result<model_version> models_module::fetch_from(const catalogue& stored, const std::string& name,
+                                                const std::string& version) const {
+  const result<manifest> described = stored.admitted(name, version);
+  if (!described) return described.error();
   std::vector<std::string> contents;
   const error problem = rollouts::read_tables(rollouts_.store(), [&](sql_connection& connection) {
-    contents = read_files(connection, *row->described);
+    contents = read_files(connection, *described);
   });
   if (problem) return problem;
-  auto files = stored->rules.verify(*row->described, std::move(contents));
+  auto files = stored.rules.verify(*described, std::move(contents));
   if (!files) return files.error();
-  return model_version{name, version, *std::move(files), row->described->metadata};
+  return model_version{name, version, *std::move(files), described->metadata};
 }
 
 error models_module::change(const std::string& subject, const order_note& note, const edit& apply) {

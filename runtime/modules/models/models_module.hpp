@@ -1,5 +1,6 @@
 #pragma once
 
+#include <troupe/keeper.hpp>
 #include <troupe/models.hpp>
 
 #include <mutex>
@@ -9,7 +10,7 @@
 
 namespace troupe::models {
 
-/// The registry as a module of a node. Its task "services/models" tells the rollouts which versions there
+/// The registry as a module of a node. Its worker "services/models" tells the rollouts which versions there
 /// are, and loads those that they want. All functions but those of `node_module` block on the store.
 class models_module final : public node_module, public model_registry {
  public:
@@ -18,6 +19,9 @@ class models_module final : public node_module, public model_registry {
 
   [[nodiscard]] error add(const model_version& model, const order_note& note) override;
   detail::version_chooser add_kind(detail::model_kind kind) override;
+  [[nodiscard]] active_model active(const std::string& name) const override;
+  void follow(const std::string& name,
+              const std::function<void(const active_model&)>& notify) override;
 
   [[nodiscard]] error remove(const std::string& name, const std::string& version,
                              const order_note& note);
@@ -26,7 +30,8 @@ class models_module final : public node_module, public model_registry {
   [[nodiscard]] error set_lowest_version(const std::string& name, const std::string& version,
                                          const order_note& note);
 
-  [[nodiscard]] result<catalogue> read() const;
+  /// Also reads which versions of the models `names` are active.
+  [[nodiscard]] result<catalogue> read(const std::vector<std::string>& names = {}) const;
   /// Reads the files of a version and verifies them. "configured" gives those of a module's own version.
   [[nodiscard]] result<model_version> fetch(const std::string& name,
                                             const std::string& version) const;
@@ -37,27 +42,40 @@ class models_module final : public node_module, public model_registry {
   void reload(const options& settings) override;
 
  private:
+  static constexpr std::int64_t unknown_revision = -2;
+
+  class loader;
+  struct follower {
+    std::string name;
+    std::function<void(const active_model&)> notify;
+  };
   using kind_ptr = std::shared_ptr<const detail::model_kind>;
   using edit = std::function<result<rollouts::change>(sql_connection&, const catalogue&)>;
 
   [[nodiscard]] error change(const std::string& subject, const order_note& note, const edit& apply);
   [[nodiscard]] result<kind_ptr> kind_of(const std::string& name) const;
   [[nodiscard]] std::vector<kind_ptr> kinds() const;
-  [[nodiscard]] trust configured() const;
+  [[nodiscard]] trust configured() const { return *configured_.get(); }
+  [[nodiscard]] result<model_version> fetch_from(const catalogue& stored, const std::string& name,
+                                                 const std::string& version) const;
+  [[nodiscard]] active_model active_in(const catalogue& stored, const std::string& name) const;
   /// Calls `use` unless the service has been removed.
   void with_service(const std::string& name,
                     const std::function<void(rollouts::versioned_service&)>& use) const;
   void announce_versions();
   void load_wanted(const detail::model_kind& kind);
 
+  const module_context node_;
   rollouts::rollouts_module& rollouts_;
-  const std::shared_ptr<const thread_clock> clock_;
-  std::mutex announce_lock_;  // An older catalogue must not replace a newer one.
-  catalogue announced_;
-  std::atomic<std::int64_t> announced_revision_ = -2;
-  mutable std::mutex lock_;
-  trust configured_;
-  std::map<std::string, kind_ptr> kinds_;
+  // A lock, because `serve` and `add` announce before they return, also on a worker that cannot wait for the
+  // loader. An older catalogue must not replace a newer one.
+  std::mutex announce_lock_;
+  published<catalogue> announced_;
+  std::atomic<std::int64_t> announced_revision_ = unknown_revision;
+  published<trust> configured_;
+  published<std::map<std::string, kind_ptr>> kinds_;
+  published<std::vector<follower>> followers_;
+  keeper<success> loader_;
 };
 
 [[nodiscard]] std::vector<http_route> model_routes(models_module& module);

@@ -19,5 +19,7 @@ std::vector<troupe::config_key> troupe::detail::models_keys() {
            .reloadable(),
        size("models.max_bytes", &model_settings::max_bytes, kib, 512 * mib,
             "all files of one version in the registry; http.body_limit_bytes must be larger")
-           .reloadable()});
+           .reloadable(),
+       flag("models.use_registry", &model_settings::use_registry,
+            "whether commands, and the names of flows in detection, use the active versions")});
 }

@@ -4,4 +4,4 @@ foreach(part devices reports servers summary)
   set_tests_properties(assessment.${part} PROPERTIES ENVIRONMENT TROUPE=$<TARGET_FILE:troupe> LABELS integration TIMEOUT 300)
 endforeach()
 
-troupe_test(additions_test SOURCES additions_test.cpp LIBRARIES troupe_assessment LABELS integration)
+troupe_test(additions_test SOURCES additions_test.cpp LIBRARIES troupe_assessment troupe_simulation LABELS integration)

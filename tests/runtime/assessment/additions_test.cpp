@@ -3,12 +3,16 @@
 #include <gtest/gtest.h>
 
 #include <troupe/assessment.hpp>
+#include <troupe/discovery.hpp>
 #include <troupe/discovery/capture.hpp>
 #include <troupe/module.hpp>
+#include <troupe/simulation.hpp>
 
+#include <fstream>
 #include <future>
+#include <sstream>
 
-#include "runtime/modules/discovery/addition_runner.hpp"
+#include "runtime/modules/discovery/additions.hpp"
 
 namespace troupe::detail {
 namespace {
@@ -58,43 +62,88 @@ TEST(additions, a_node_with_the_module_assesses_and_summarizes) {
   EXPECT_EQ(discovery.discover(request).wait().error().code, errc::bad_input);
 }
 
-/// Its explanations never end, and its assessments throw.
-class failing_additions : public testing::Test {
- protected:
-  void TearDown() override { runner->close({}); }
+TEST(additions, a_late_step_is_missing_and_a_node_has_no_service_before_its_first_step) {
+  std::promise<void> end_of_test;
+  node host(options_with_shipped_models(), {troupe::discovery_module()});
+  host.find_module<addition_hook>().set_addition(
+      wire::addition_kind::assessment,
+      {[ended = end_of_test.get_future().share()](const auto&, const auto&) { ended.wait(); }});
+  auto& discovery = host.find_module<discovery_handle>();
+  const auto has_service = [&] {
+    return host.metrics_text().find("discovery_assessment") != std::string::npos;
+  };
+  discovery_request request = request_to_explain();
+  request.explain = false;
+  ASSERT_TRUE(discovery.discover(request).wait());
+  EXPECT_FALSE(has_service());
+  request.assess = true;
+  request.budget = 200ms;
+  std::promise<discovery_outcome> answer;
+  discovery.discover(request, [&](const discovery_outcome& outcome) { answer.set_value(outcome); });
+  EXPECT_EQ((*answer.get_future().get())->assessment, R"({"missing":"no time was left"})");
+  EXPECT_TRUE(has_service());
+  end_of_test.set_value();
+}
 
-  void start(discovery_request request) {
-    const auto done = runner->attach(request, nullptr, [this](const discovery_outcome& outcome) {
-      answer.set_value(**outcome);
+TEST(additions, the_first_request_may_come_from_a_worker_that_must_not_block) {
+  discovery_node host(options_with_shipped_models());
+  const auto ask = host.add_function("asker", [&](const int&, const reply<std::string>& respond) {
+    host.discover(request_to_explain(), [respond](const discovery_outcome& outcome) {
+      respond((*outcome)->explanation);
     });
-    (*done)(std::make_shared<const discovery_result>());
+  });
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "The flow is Modbus", *ask.call(0, 60s));
+}
+
+class simulated_additions : public testing::Test {
+ protected:
+  simulated_additions() { world.node("n", {troupe::discovery_module(), assessment_module()}); }
+
+  static simulation_options with_language_model() {
+    options settings = options_with_shipped_models();
+    settings.of<llm_settings>().url = "https://llm.invalid/v1";
+    return {.settings = settings};
+  }
+  std::string ask(const std::string& addition) {
+    std::ifstream file(TROUPE_SOURCE_DIR "/tests/captures/modbus_poll.pcap", std::ios::binary);
+    const auto response = world.request(
+        "n", {.method = "POST",
+              .path = "/v1/discover",
+              .parameters = {{addition, "true"}, {"mode", "fast"}, {"deadline_ms", "20000"}},
+              .headers = {{"Content-Type", "application/vnd.tcpdump.pcap"}},
+              .body = (std::ostringstream() << file.rdbuf()).str()});
+    return response ? response->body : response.error().text;
   }
 
-  std::promise<discovery_result> answer;
-  std::shared_ptr<addition_runner> runner = std::make_shared<addition_runner>(
-      std::make_shared<addition_steps>(
-          addition_steps{{wire::addition_kind::explanation, {[](const auto&, const auto&) {}}},
-                         {wire::addition_kind::assessment,
-                          {[](const auto&, const auto&) { throw std::runtime_error("broken"); }}}}),
-      std::make_shared<thread_clock>());
+  simulation world{with_language_model()};
 };
 
-TEST_F(failing_additions, the_result_does_not_wait_beyond_its_deadline) {
-  start(request_to_explain(100ms));
-  EXPECT_EQ(answer.get_future().get().explanation, R"({"missing":"no time was left"})");
+TEST_F(simulated_additions, a_crash_becomes_the_reason_and_a_new_worker_takes_the_next_step) {
+  int steps = 0;
+  world.find_module<addition_hook>("n").set_addition(
+      wire::addition_kind::assessment, {[&](const auto&, const addition_callback& done) {
+        if (++steps <= 3) throw std::runtime_error("broken step");
+        done(wire::addition{R"({"mended":true})"});
+      }});
+  for (int crash = 0; crash < 3; ++crash)
+    EXPECT_PRED_FORMAT2(testing::IsSubstring, "broken step", ask("assess"));
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "mended", ask("assess"));
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "The flow is Modbus", ask("explain"));
 }
 
-TEST_F(failing_additions, a_stop_delivers_the_result) {
-  start(request_to_explain());
-  runner->close({});
-  EXPECT_EQ(answer.get_future().get().explanation, R"({"missing":"the node is stopping"})");
-}
-
-TEST_F(failing_additions, an_exception_becomes_the_reason) {
-  discovery_request request = request_to_explain();
-  std::swap(request.explain, request.assess);
-  start(request);
-  EXPECT_EQ(answer.get_future().get().assessment, R"({"missing":"broken"})");
+TEST_F(simulated_additions, the_template_answers_for_a_model_that_fails_and_then_is_too_slow) {
+  int attempts = 0;
+  world.serve("https://llm.invalid/v1", [&](const http_request&, rng&) {
+    return simulated_response{http_response{.status = 503}, ++attempts == 1 ? 1s : 1h};
+  });
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "no response within llm.timeout", ask("summary"));
+  EXPECT_EQ(attempts, 2);
+  world.require("both attempts are counted", [&] {
+    return world.request("n", {.path = "/metrics"})
+               ->body.find(R"(troupe_llm_requests_total{outcome="failed"} 2)") != std::string::npos;
+  });
+  const simulation_report report = world.run(1s);
+  EXPECT_TRUE(report.passed()) << report;
 }
 
 }  // namespace

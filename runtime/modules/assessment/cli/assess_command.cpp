@@ -136,6 +136,8 @@ result<cli::exit_code> run_assess(assess_arguments arguments, cli::console& io) 
   if (!settings) return settings.error();
   cli::make_embedded(*settings);
   cli::use_default_names(*settings, io);
+  if (auto problem = cli::use_active_versions(settings->values, io, {"classifier", "grammar"}))
+    return problem;
   const auto& configured = settings->values.of<assessment_settings>().controls;
   arguments.controls.insert(arguments.controls.begin(), configured.begin(), configured.end());
   const auto controls = load_controls(arguments.controls);

@@ -1,6 +1,7 @@
 #include "runtime/modules/detection/cli/input_session.hpp"
 
 #include <fmt/core.h>
+#include <troupe/detection.hpp>
 
 #include <ostream>
 
@@ -12,11 +13,16 @@
 
 namespace troupe::detection {
 
-error input_session::load() {
+error input_session::load(bool has_engines) {
   result<loaded_options> loaded = cli::load_settings(request_.settings, io_);
   if (!loaded) return loaded.error();
   cli::use_default_names(*loaded, io_);
   settings_ = std::move(loaded->values);
+  std::vector<std::string> models{"classifier"};
+  if (has_engines) models.insert(models.end(), {"ddos", "malware", "forest"});
+  if (has_engines && !settings_.of<detection_settings>().baseline.empty())
+    models.emplace_back("grammar");
+  if (error problem = cli::use_active_versions(settings_, io_, models)) return problem;
   for (const std::string& warning : detail::model_warnings(settings_))
     cli::print_error(io_, warning);
   const auto model = detail::configured_classifier_model(settings_);

@@ -15,8 +15,9 @@ class input_session {
   /// `request` and `io` must outlive the session.
   input_session(const detect_request& request, cli::console& io) : request_(request), io_(io) {}
 
-  /// Loads the configuration and the classifier. Call it first.
-  [[nodiscard]] error load();
+  /// Loads the configuration and the classifier. Call it first. `has_engines`: with `models.use_registry`, the
+  /// settings also get the active versions of their models.
+  [[nodiscard]] error load(bool has_engines = false);
   [[nodiscard]] const options& settings() const { return settings_; }
   [[nodiscard]] const protocol_namer& namer() const { return namer_; }
 

@@ -62,7 +62,7 @@ class detect_run {
   }
 
   error load_settings() {
-    if (error problem = session_.load()) return problem;
+    if (error problem = session_.load(true)) return problem;
     common_.max_tracked = keys().max_tracked;
     common_.needs_agreement = request_.only_engine.empty();
     for (const auto* texts : {&keys().silences, &request_.silences})
@@ -81,12 +81,18 @@ class detect_run {
     if (!rules) return rules.error();
     common_.engines = {
         {"statistics", [](const batch_ptr& batch) { return evaluate_statistics(*batch); }}, *rules};
-    load_model("ddos", keys().ddos_model);
-    load_model("malware", keys().malware_model);
-    load_model("forest", keys().forest_model);
-    if (keys().forest_model.empty())
-      common_.engines.push_back(forest_engine({}, request_.explains));
-    return {};
+    if (error problem = load_model("ddos", keys().ddos_model)) return problem;
+    if (error problem = load_model("malware", keys().malware_model)) return problem;
+    return load_model("forest", keys().forest_model);
+  }
+
+  [[nodiscard]] result<engine> read_version(const model_version& active) const {
+    const std::string& bytes = active.files.at(0).bytes;
+    if (active.name != "forest")
+      return model_engine(active.name, flow_model::read(active.name, bytes), request_.explains);
+    const result<forest_ptr> forest = flow_forest::read(bytes);
+    if (!forest) return forest.error();
+    return forest_engine(*forest, request_.explains);
   }
 
   [[nodiscard]] result<engine> read_model(const std::string& name, const std::string& path) const {
@@ -96,12 +102,23 @@ class detect_run {
     return forest_engine(*forest, request_.explains);
   }
 
-  void load_model(const std::string& name, const std::string& file) {
-    if (file.empty()) return;
-    const result<engine> model = read_model(
-        name, std::filesystem::path(session_.settings().config_folder) / "models" / file);
-    if (model) common_.engines.push_back(*model);
-    if (!model) note(fmt::format("going on without the model {}: {}", name, model.error().text));
+  // The command goes on without a configured file that is broken, but not without an active version.
+  error load_model(const std::string& name, const std::string& file) {
+    if (const model_version* active = detail::active_version(session_.settings(), name)) {
+      const result<engine> version = read_version(*active);
+      if (!version)
+        return {errc::bad_config, fmt::format("{} {} of the registry: {}", name, active->version,
+                                              version.error().text)};
+      common_.engines.push_back(*version);
+    } else if (!file.empty()) {
+      const result<engine> model = read_model(
+          name, std::filesystem::path(session_.settings().config_folder) / "models" / file);
+      if (model) common_.engines.push_back(*model);
+      if (!model) note(fmt::format("going on without the model {}: {}", name, model.error().text));
+    } else if (name == "forest") {
+      common_.engines.push_back(forest_engine({}, request_.explains));
+    }
+    return {};
   }
 
   error load_baseline() {

@@ -40,7 +40,8 @@ class flow_stream {
   error counted(error problem);
   void report(bool is_open);
 
-  std::timed_mutex lock_;  // for the pipeline and the monitor
+  // For the pipeline and the monitor, because an export or erasure comes from another thread than the input's.
+  std::timed_mutex lock_;
   stream_parts parts_;
   std::string input_;
   std::function<void(traffic_time)> on_flow_;

@@ -61,6 +61,7 @@ class stream_board {
  private:
   [[nodiscard]] listed_incident* find(const incident& content, const std::string& input);
 
+  // A lock, because the threads of NetFlow and Kafka write here, also in `troupe detect`, which has no node.
   mutable std::mutex lock_;
   stream_counts counts_;
   std::deque<listed_incident> incidents_;

@@ -30,6 +30,7 @@ class stream_list {
   }
 
  private:
+  // A lock, because the threads of NetFlow and Kafka own the streams, and none may end during an erasure.
   std::mutex lock_;
   std::set<flow_stream*> streams_;
 };

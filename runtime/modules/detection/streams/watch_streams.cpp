@@ -34,6 +34,7 @@ error watch_streams(const options& settings, stream_parts parts,
   const auto& own = settings.of<detection_settings>();
   if (own.topic.empty() && own.netflow.empty())
     return {errc::bad_config, "there is nothing to read: name a topic, or a port for NetFlow"};
+  // A lock, because each input of the command alerts on a thread of its own.
   std::mutex printing;
   parts.on_alert = [&printing, print = std::move(parts.on_alert)](const incident& alert,
                                                                   const std::string& input) {

@@ -37,6 +37,10 @@ exit_code classify(const classify_request& request, console& io) {
   auto& settings = *loaded;
   make_embedded(settings);
   use_default_names(settings, io);
+  if (const error problem = use_active_versions(settings.values, io, {"classifier"})) {
+    print_error(io, problem.text);
+    return exit_code::usage;
+  }
   auto opened = output::open(request.target, request.files, io);
   if (!opened) {
     print_error(io, opened.error().text);

@@ -49,6 +49,11 @@ void add_input_options(CLI::App& command, std::vector<std::string>& files, live_
 /// Uses the own names in the default file, if it exists and the settings name no other.
 void use_default_names(loaded_options& settings, const console& io);
 
+/// With `models.use_registry`, reads the active versions of these models into the settings, and prints which
+/// they are. It takes the registry from the program's list of modules, and does not link it.
+[[nodiscard]] error use_active_versions(options& settings, console& io,
+                                        const std::vector<std::string>& names);
+
 /// Adapts the settings for a command that a user waits for: no HTTP server, no loading or saving of
 /// the cache, only errors in the log, workers at normal priority, and no circuit breakers. The last
 /// three stay as they are if the user's file, variables or overrides set them.

@@ -109,6 +109,8 @@ exit_code discover(const discover_request& request, console& io) {
   auto& settings = *loaded;
   make_embedded(settings);
   use_default_names(settings, io);
+  if (const error problem = use_active_versions(settings.values, io, {"classifier", "grammar"}))
+    return reject(problem.text);
   auto opened = output::open(request.target, request.files, io);
   if (!opened) return reject(opened.error().text);
 

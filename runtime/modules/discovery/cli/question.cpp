@@ -10,6 +10,7 @@
 
 #include "actors/discovery/pipeline/grammar/grammar.hpp"
 #include "actors/discovery/pipeline/questions/hint_text.hpp"
+#include "runtime/modules/discovery/cli/commands.hpp"
 #include "runtime/modules/discovery/cli/hints.hpp"
 #include "runtime/modules/discovery/cli/report/formatting.hpp"
 #include "runtime/modules/discovery/cli/session.hpp"
@@ -67,12 +68,12 @@ result<traffic_group_ptr> read_group(const std::string& path, const std::string&
 
 result<format> infer_for_question(const traffic_group& group, const question_request& request,
                                   const console& io) {
-  const auto settings = load_settings(request.settings, io);
+  auto settings = load_settings(request.settings, io);
   if (!settings) return settings.error();
-  for (const auto& warning : detail::model_warnings(settings->values)) {
-    auto writable = io;
+  auto writable = io;
+  if (auto problem = use_active_versions(settings->values, writable, {"grammar"})) return problem;
+  for (const auto& warning : detail::model_warnings(settings->values))
     print_error(writable, warning);
-  }
   const auto model = detail::configured_grammar_model(settings->values);
   if (!model) return model.error();
   const work_context work{.effort = quality_mode::accurate,
