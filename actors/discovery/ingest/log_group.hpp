@@ -2,6 +2,7 @@
 
 #include <unordered_map>
 
+#include <troupe/discovery/capture.hpp>
 #include "actors/discovery/ingest/message_pool.hpp"
 #include "actors/packets/capture_file.hpp"
 
