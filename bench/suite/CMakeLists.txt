@@ -1,2 +1,2 @@
 troupe_program(troupe-suite-node SOURCES suite_node.cpp LIBRARIES troupe_program troupe_protobuf troupe_cluster troupe_redis
-  troupe_bridge troupe_rollouts troupe_tracing troupe_alerts troupe_kafka troupe_jobs)
+  troupe_bridge troupe_http_client troupe_rollouts troupe_tracing troupe_alerts troupe_kafka troupe_jobs)

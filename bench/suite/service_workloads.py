@@ -60,6 +60,12 @@ async def cluster(bed: Testbed) -> Call:
     return reversing(caller)
 
 
+async def http_client(bed: Testbed) -> Call:
+    server = await suite_node(bed, "plain", {})
+    return reversing(await suite_node(bed, "http_client", {"node.name": "caller",
+                                                           "suite.server": f"http://127.0.0.1:{server.port}"}))
+
+
 async def redis(bed: Testbed) -> Call:
     port = borrow("bench/http/servers.py").free_port()
     await bed.start("Ready to accept", "redis-server", "--bind", "127.0.0.1", "--port", str(port), "--save", "")
@@ -189,6 +195,8 @@ ENTRIES = {
                    "the row is read as it was written", deadline_ms=50, rate=150),
     "cluster": Entry(cluster, "a call of a service that only a second node has; both nodes count", BACKWARDS,
                      deadline_ms=10, rate=300),
+    "http_client": Entry(http_client, "a call that goes on to a second node by HTTP; both nodes count", BACKWARDS,
+                         deadline_ms=10, rate=300),
     "redis": Entry(redis, "a call whose response is one of 100 in Redis; its server counts", "it is that of this request",
                    deadline_ms=10, rate=300),
     "bridge": Entry(lambda bed: through("bridge", bed), "a call by BASP over TCP, between two bridges of one process",

@@ -4,6 +4,7 @@
 #include <troupe/alerts.hpp>
 #include <troupe/bridge.hpp>
 #include <troupe/cluster.hpp>
+#include <troupe/http_client.hpp>
 #include <troupe/jobs.hpp>
 #include <troupe/kafka.hpp>
 #include <troupe/module.hpp>
@@ -26,6 +27,7 @@ constexpr duration max_call_time = std::chrono::seconds(30);
 
 struct suite_settings {
   std::string workload = "plain";
+  std::string server = {};
 };
 
 text_message message_of(const std::string& text) {
@@ -46,10 +48,24 @@ struct text_worker {
   }
 };
 
+struct forwarding_worker {
+  http_client server;
+
+  void operator()(const text_message& request, call_context& context,
+                  const reply<text_message>& respond) const {
+    server.call(
+        {.method = "POST", .path = "/v1/work", .body = request.value()}, context,
+        [respond](const result<http_response>& response) {
+          respond(response ? result<text_message>(message_of(response->body)) : response.error());
+        });
+  }
+};
+
 class workloads final : public node_module {
  public:
   explicit workloads(const module_context& node)
       : workload_(node.settings<suite_settings>().workload),
+        server_(node.settings<suite_settings>().server),
         store_(node.find<durable_store>()),
         cluster_(node.find<cluster_handle>()),
         kafka_(node.find<kafka_handle>()),
@@ -75,6 +91,7 @@ class workloads final : public node_module {
              .path = "/v1/work",
              .name = "work",
              .description = "Calls the service of the workload.",
+             .access = http_access::local,
              .request_body = {{.type = "application/octet-stream"}},
              .handler = call}};
   }
@@ -82,6 +99,12 @@ class workloads final : public node_module {
   void add_services(group& services) override {
     if (workload_ == "cluster") {
       work_ = cluster_.service<text_message, text_message>("work");
+      return;
+    }
+    if (workload_ == "http_client") {
+      const http_fields headers{{"Content-Type", "application/octet-stream"}};
+      work_ = services.add_function(
+          "work", forwarding_worker{add_http_client(services, "server", {server_, headers})});
       return;
     }
     work_ = services.add_function(
@@ -145,6 +168,7 @@ class workloads final : public node_module {
   }
 
   std::string workload_;
+  std::string server_;
   durable_store store_;
   cluster_handle& cluster_;
   kafka_handle& kafka_;
@@ -166,7 +190,8 @@ module_definition suite_module() {
       .needs("redis")
       .tables({"suite_rows"}, {{"CREATE TABLE suite_rows (id TEXT PRIMARY KEY, content TEXT)"}})
       .settings(
-          {keys::text("suite.workload", &suite_settings::workload, "the module to go through")});
+          {keys::text("suite.workload", &suite_settings::workload, "the module to go through"),
+           keys::text("suite.server", &suite_settings::server, "the URL that http_client calls")});
 }
 
 }  // namespace

@@ -14,6 +14,8 @@
 #include "chaos/engine/scenario/scenario_writer.hpp"
 #include "chaos/engine/swarm/swarm.hpp"
 #include "chaos/kit/defined_workload.hpp"
+#include "chaos/kit/live_node.hpp"
+#include "chaos/kit/live_run.hpp"
 #include "chaos/kit/random_faults.hpp"
 
 namespace troupe {
@@ -61,6 +63,28 @@ int simulate(const std::string& file, std::optional<std::uint64_t> seed,
   return print_verdict(*played, options.seed, chaos::simulate(*played, options).report);
 }
 
+struct live_arguments {
+  std::vector<std::string> settings;
+  std::string folder;
+};
+
+int run_live(const std::string& file, std::uint64_t seed, const live_arguments& live,
+             const chaos::workload_list& workloads) {
+  if (workloads.empty())
+    throw std::runtime_error("a live run needs `chaos_main` with a workload that has `clients`");
+  auto played = chaos::load_scenario(file, workloads);
+  if (!played) throw std::runtime_error(played.error().text);
+  if (!played->workload->run_live) {
+    throw std::runtime_error("the workload '" + played->workload->name +
+                             "' has no `clients`, so only `simulate` can play it");
+  }
+  chaos::add_overrides(*played, live.settings);
+  const chaos::run_options options{
+      .seed = seed, .on_phase = [](const std::string& phase) { std::cerr << phase << '\n'; }};
+  const auto report = played->workload->run_live(*played, options, live.folder).report;
+  return print_verdict(*played, seed, report);
+}
+
 int swarm(std::uint64_t seeds, const chaos::workload_ptr& workload) {
   constexpr std::size_t shrinking_runs = 60;
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
@@ -91,16 +115,29 @@ chaos::workload_list make_workloads(const std::vector<workload_definition>& defi
 // The program has either `install` or `workloads`.
 int run(int count, const char* const* arguments, const install_function& install,
         const chaos::workload_list& workloads) {
-  CLI::App program{"Plays the services of this program in virtual time while faults are injected."};
+  const std::span all_arguments(arguments, static_cast<std::size_t>(count));
+  if (chaos::is_live_node(all_arguments)) return chaos::serve_live_node(all_arguments, workloads);
+  CLI::App program{"Plays the services of this program while faults are injected."};
   program.require_subcommand(1);
   program.footer(
-      "Examples:\n  simulate slow.yaml --seed 3\n  swarm --seeds 1000\n  explain faults");
+      "Examples:\n  simulate slow.yaml --seed 3\n  swarm --seeds 1000\n  run slow.yaml --keep "
+      "logs\n"
+      "  explain faults");
   std::string scenario;
   std::optional<std::uint64_t> seed;
-  auto& simulate_command = *program.add_subcommand("simulate", "Play a scenario file");
+  auto& simulate_command =
+      *program.add_subcommand("simulate", "Play a scenario file in virtual time");
   simulate_command.add_option("scenario", scenario)->required()->check(CLI::ExistingFile);
   simulate_command.add_option("--seed", seed, "The same seed gives the same run (1)")
       ->check(CLI::NonNegativeNumber);  // CLI11 alone would accept -1 as a very large number
+  live_arguments live;
+  auto& run_command = *program.add_subcommand("run", "Play it live, on processes of this program");
+  run_command.add_option("scenario", scenario)->required()->check(CLI::ExistingFile);
+  run_command.add_option("--seed", seed, "Of the load and the faults (1)")
+      ->check(CLI::NonNegativeNumber);
+  run_command.add_option("--set", live.settings, "KEY=VALUE for all nodes")
+      ->allow_extra_args(false);
+  run_command.add_option("--keep", live.folder, "A new folder that keeps their logs and stores");
   std::uint64_t seeds = 100;
   auto& swarm_command = *program.add_subcommand("swarm", "Play random faults until a run fails");
   swarm_command.add_option("--seeds", seeds, "How many (100)")->check(CLI::PositiveNumber);
@@ -122,6 +159,7 @@ int run(int count, const char* const* arguments, const install_function& install
     return install ? simulate(scenario, seed.value_or(1), install)
                    : simulate(scenario, seed, workloads);
   }
+  if (run_command.parsed()) return run_live(scenario, seed.value_or(1), live, workloads);
   if (swarm_command.parsed()) {
     return install ? swarm(seeds, install)
                    : swarm(seeds, chaos::find_workload(workloads, workload));

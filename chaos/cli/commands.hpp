@@ -43,6 +43,8 @@ struct live_request {
   std::string node;           // URL of a running node; empty means that nodes are started
   std::string key_file;       // file with the chaos key of that node
   std::string token_file;     // file with its bearer token; empty means none
+  std::vector<std::string> settings;  // KEY=VALUE, after the `config` of the scenario
+  std::string folder;                 // keeps the files of the nodes of a workload with clients
   std::uint64_t seed = 1;
   bool seed_given = false;
   bool json = false;

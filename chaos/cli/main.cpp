@@ -11,6 +11,7 @@
 #include "chaos/cli/cluster_command.hpp"
 #include "chaos/cli/commands.hpp"
 #include "chaos/cli/workloads.hpp"
+#include "chaos/kit/live_node.hpp"
 
 namespace troupe::chaos {
 namespace {
@@ -71,6 +72,8 @@ CLI::App& add_cluster_subcommand(CLI::App& program, cluster_request& request) {
 }
 
 int run(int count, char** values) {
+  const std::span<const char* const> arguments(values, static_cast<std::size_t>(count));
+  if (is_live_node(arguments)) return serve_live_node(arguments, shipped_workloads());
   CLI::App program{"Injects faults into Troupe and checks whether it keeps its guarantees."};
   program.require_subcommand(1);
   program.footer(examples);
@@ -129,6 +132,11 @@ int run(int count, char** values) {
   auto* live_seed_option =
       run_subcommand.add_option("--seed", live_args.seed, "Of the random load and faults (1)")
           ->check(seed_validator());
+  run_subcommand.add_option("--set", live_args.settings, "KEY=VALUE for all nodes")
+      ->allow_extra_args(false);
+  run_subcommand.add_option(
+      "--keep", live_args.folder,
+      "A new folder that keeps the logs and stores of the workload `modules`");
   run_subcommand.add_flag("--json", live_args.json, "Print one JSON object");
   run_subcommand.add_option("--report", live_args.report, "Write an HTML page here");
   run_subcommand.footer(

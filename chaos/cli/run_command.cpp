@@ -10,6 +10,7 @@
 #include "chaos/cli/json.hpp"
 #include "chaos/discovery/live/run_live.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
+#include "chaos/kit/live_run.hpp"
 #include "runtime/http/http_rules.hpp"
 
 namespace troupe::chaos {
@@ -126,8 +127,16 @@ exit_status run_command(const live_request& request, terminal& terminal) {
   if (!request.report.empty() && !write_page(request.report, "", terminal)) return 2;
   auto loaded = load_scenario(find_scenario(request.scenario, terminal), terminal.workloads);
   if (!loaded) return usage_error(terminal, loaded.error().text);
+  add_overrides(*loaded, request.settings);
   const auto& loaded_scenario = *loaded;
   if (!request.node.empty()) return attach(loaded_scenario, request, terminal);
+  if (const auto& play = loaded_scenario.workload->run_live; play && request.mode != "own") {
+    const auto options = options_of(loaded_scenario, request, terminal);
+    return run_and_print(loaded_scenario, request, options, terminal,
+                         [&] { return play(loaded_scenario, options, request.folder); });
+  }
+  if (!request.folder.empty())
+    return usage_error(terminal, "--keep needs a workload with `clients`");
   const auto support = choose_live_mode(loaded_scenario, request.mode);
   if (support.mode == live_mode::unsupported) {
     return usage_error(terminal, loaded_scenario.name +

@@ -1,6 +1,6 @@
 # The workload "discovery", in simulated and in live worlds.
 troupe_actor_library(troupe_chaos
-  SOURCES live/attached_world.cpp live/child_node.cpp live/child_process_world.cpp live/live_actors.cpp
+  SOURCES live/attached_world.cpp live/child_process_world.cpp live/live_actors.cpp
           live/live_jobs.cpp live/node_protocol.cpp live/own_process_node.cpp live/own_process_world.cpp
           live/run_live.cpp model/answer_check.cpp model/answer_model.cpp model/contents.cpp model/prediction.cpp
           random_scenarios.cpp simulator/attempt_counts.cpp simulator/compute_gate.cpp simulator/cost_table.cpp

@@ -124,22 +124,10 @@ simulated_response cluster_surroundings::answer(http_request request, rng& rando
       error{errc::unavailable, "nobody answers there in this simulation; see simulation::serve"}};
 }
 
-// TCP repairs what the other faults would do to a segment.
 std::optional<duration> cluster_surroundings::transit(std::size_t from, std::size_t to) {
   if (!world_.faults().any_on()) return duration{0};
-  const fault_target link =
-      link_target(static_cast<std::uint32_t>(from), static_cast<std::uint32_t>(to));
-  target_faults faults = world_.faults().faults_at(link);
-  std::erase_if(faults, [](const injected_fault* fault) {
-    const std::string_view family = fault->family().name;
-    return family != "partition" && family != "loss" && family != "latency";
-  });
-  const auto segment =
-      caf::make_mailbox_element(nullptr, caf::make_message_id(), {}, caf::message());
-  message_delivery delivery(link, *segment);
-  world_.faults().decide(delivery, faults);
-  if (delivery.lost) return std::nullopt;
-  return delivery.delay;
+  return world_.faults().transit(
+      link_target(static_cast<std::uint32_t>(from), static_cast<std::uint32_t>(to)));
 }
 
 }  // namespace troupe::chaos

@@ -8,6 +8,8 @@
 #include "chaos/engine/runner/simulate.hpp"
 #include "chaos/engine/swarm/swarm.hpp"
 #include "chaos/engine/verdict/supervision_rules.hpp"
+#include "chaos/kit/http_clients.hpp"
+#include "chaos/kit/live_run.hpp"
 #include "chaos/kit/random_faults.hpp"
 #include "chaos/kit/service_world.hpp"
 #include "runtime/config/keys.hpp"
@@ -23,28 +25,32 @@ class defined_run final : public workload_run {
       : definition_(definition), world_(world), played_(played), run_(run) {}
 
   void install() override {
-    for (std::uint32_t number = 1; number <= played_.nodes; ++number) {
-      plan_.nodes.push_back(std::string("n").append(std::to_string(number)));
-      world_.node(plan_.nodes.back(), definition_.modules);
-    }
-    definition_.install(world_, plan_);
+    for (const auto& name : plan_.nodes) world_.node(name, definition_.modules);
+    if (definition_.install) definition_.install(world_, plan_);
+    if (definition_.clients) definition_.clients(clients_, plan_);
   }
   void start_load() override {
-    detail::world_of(world_).begin_load(played_.before + played_.during + played_.after,
-                                        run_.last_request);
+    detail::world_of(world_).begin_load(plan_.time, run_.last_request);
+    clients_.start(plan_.time, run_.last_request);
   }
-  void stop_load() override { detail::world_of(world_).end_load(); }
+  void stop_load() override {
+    clients_.stop();
+    detail::world_of(world_).end_load();
+  }
   void measure(run_measurements& /*measurements*/) override {
     auto& world = detail::world_of(world_);
-    // Each check of a run without requests would pass.
-    if (world.history().requests.empty()) world.violate("the workload sends requests");
     world.check_rules();
+    clients_.check_rules();
   }
 
   void drill() override {
     auto& world = detail::world_of(world_);
-    const auto& node = plan_.nodes[seeded_rng(run_.seed, "operator").below(plan_.nodes.size())];
+    const auto& node = drilled_node(plan_, run_.seed);
     for (const auto& name : played_.drills) {
+      if (definition_.client_drills.contains(name)) {
+        clients_.drill(name, definition_.client_drills.at(name), node);
+        continue;
+      }
       world.blame("drill_" + name);
       try {
         definition_.drills.at(name)(world_, node);
@@ -59,11 +65,22 @@ class defined_run final : public workload_run {
   troupe::simulation& world_;
   const scenario& played_;
   const run_options& run_;
-  workload_plan plan_{.nodes = {}, .rate = played_.load.rate, .deadline = played_.load.deadline};
+  const workload_plan plan_ = plan_of(played_);
+  http_clients clients_{detail::world_of(world_), run_.seed,
+                        [this](const std::string& node, const http_request& sent, auto done) {
+                          world_.request(node, sent, std::move(done));
+                        }};
 };
 
-run_result simulate_definition(const workload_definition& definition, const scenario& played,
+scenario with_config(const workload_definition& definition, scenario played) {
+  played.overrides.insert(played.overrides.begin(), definition.config.begin(),
+                          definition.config.end());
+  return played;
+}
+
+run_result simulate_definition(const workload_definition& definition, const scenario& written,
                                const run_options& run) {
+  const scenario played = with_config(definition, written);
   const auto settings = simulated_node_options(played);
   troupe::simulation world({.seed = run.seed, .settings = settings});
   defined_run load(definition, world, played, run);
@@ -92,9 +109,10 @@ void draw_faults_and_drills(scenario& out, std::uint64_t seed) {
 }  // namespace
 
 workload_ptr make_workload(const workload_definition& definition) {
-  if (!is_plain_name(definition.name) || !definition.install) {
-    throw std::invalid_argument("the workload '" + definition.name +
-                                "' needs `install`, and a name of 1 to 64 of a-z, 0-9 and _");
+  if (!is_plain_name(definition.name) || (!definition.install && !definition.clients)) {
+    throw std::invalid_argument(
+        "the workload '" + definition.name +
+        "' needs `install` or `clients`, and a name of 1 to 64 of a-z, 0-9 and _");
   }
   workload out{.name = definition.name,
                .about = definition.about,
@@ -108,6 +126,13 @@ workload_ptr make_workload(const workload_definition& definition) {
                .draw_scenario = draw_faults_and_drills,
                .fault_targets = {service_paths.begin(), service_paths.end()}};
   for (const auto& [name, play] : definition.drills) out.drills.push_back(name);
+  for (const auto& [name, play] : definition.client_drills) out.drills.push_back(name);
+  if (definition.clients) {
+    out.run_live = [definition](const scenario& played, const run_options& run,
+                                const std::string& folder) {
+      return run_on_processes(definition, with_config(definition, played), run, folder);
+    };
+  }
   return std::make_shared<const workload>(std::move(out));
 }
 

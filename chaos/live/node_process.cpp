@@ -57,6 +57,7 @@ node_process::node_process(watchdog& watchdog, const std::filesystem::path& trou
   const auto variables = environment_without_troupe();
   child_ = fork_watched(watchdog_, [&] {
     dup2(pipe_ends[1], STDOUT_FILENO);
+    close_range(3, ~0U, 0);  // Inherited connections would stay open.
     execve(program.c_str(), argument_list.data(), variables.data());
     _exit(127);
   });

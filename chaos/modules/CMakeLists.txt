@@ -1,1 +1,1 @@
-troupe_actor_library(troupe_chaos_modules SOURCES office.cpp workload.cpp LIBRARIES troupe_simulation troupe_cli)
+troupe_actor_library(troupe_chaos_modules SOURCES office.cpp office_day.cpp workload.cpp LIBRARIES troupe_simulation troupe_cli)

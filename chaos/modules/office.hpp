@@ -1,41 +1,18 @@
 #pragma once
 
-#include <troupe/module.hpp>
-#include <troupe/personal_data.hpp>
-
-#include <set>
+#include <troupe/module_definition.hpp>
 
 namespace troupe::chaos {
 
-/// An application that gives the modules of `troupe node` work. It is for simulations, and has no locks.
+/// An application that gives the modules of `troupe node` work, through POST requests below /v1/office.
 ///
-/// - The service "pricing" responds with the number of its version. Of 1.0, 2.0 and 3.0, the second fails 30 % of its calls.
-/// - The job "invoices" writes a row of `office_runs` every five seconds.
-/// - POST /v1/visit keeps its parameter `address` in memory and as a finding. Status 200 says that the finding is durable.
-/// - The alert "outage" holds on all nodes from the 20th second of the simulation to the 50th.
-class office final : public node_module, public personal_data_holder {
- public:
-  explicit office(const module_context& node);
-
-  void add_services(group& services) override;
-  [[nodiscard]] std::vector<http_route> routes() override;
-  [[nodiscard]] result<std::vector<personal_record>> export_data(
-      const data_subject& subject) override;
-  [[nodiscard]] error erase_data(const data_subject& subject) override;
-
-  [[nodiscard]] service<int, int> pricing() const { return pricing_; }
-  [[nodiscard]] bool remembers(const std::string& address) const {
-    return visitors_.contains(address);
-  }
-
- private:
-  void visit(const http_request& request, const http_responder& respond);
-
-  const module_context node_;
-  service<int, int> pricing_;
-  std::set<std::string> visitors_;
-};
-
+/// - `price` responds with the number of the version of the service "pricing". 2.0 fails 30 % of its calls.
+/// - `model` puts the version 3.0 into the registry.
+/// - `visit` keeps its parameter `address` in memory and as a finding. Status 200 says that the finding is durable.
+/// - `door` makes the alert "outage" hold while its parameter `closed` is 1.
+/// - The job "invoices" writes a row every five seconds.
+///
+/// GET /v1/office returns what the node knows of all this.
 [[nodiscard]] module_definition office_module();
 
 }  // namespace troupe::chaos

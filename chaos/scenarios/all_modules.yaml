@@ -10,5 +10,5 @@ faults:
   - {fault: store_stall, name: lost_store, from: 9s, lasts: 5s}
   - {fault: partition, from: 19s, lasts: 7s}
   - {fault: node_crash, from: 4s, every: 15s, down: 3s}
-drills: [finished]
+drills: [finished, watching, traffic]
 sometimes: [restart, node_restart]

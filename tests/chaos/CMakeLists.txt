@@ -47,3 +47,12 @@ add_test(NAME chaos.drawn_services_keep_the_guarantees_with_the_production_loop
 set_tests_properties(chaos.random_scenarios_keep_all_rules_with_the_production_loop
   chaos.drawn_services_keep_the_guarantees_with_the_production_loop
   PROPERTIES LABELS chaos ENVIRONMENT TROUPE_PRODUCTION_LOOP=1)
+
+add_test(NAME chaos.all_modules_give_one_hash_for_a_seed
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/all_modules.py $<TARGET_FILE:troupe-chaos> --first 4 --seeds 2 --jobs 1 --minutes 0)
+set_tests_properties(chaos.all_modules_give_one_hash_for_a_seed PROPERTIES LABELS chaos)
+
+troupe_executable(live_program SOURCES live_program.cpp LIBRARIES troupe_simulation troupe_cluster)
+add_test(NAME chaos.a_program_plays_its_scenarios_on_real_processes
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/live_program_test.py $<TARGET_FILE:live_program>)
+set_tests_properties(chaos.a_program_plays_its_scenarios_on_real_processes PROPERTIES LABELS integration TIMEOUT 600 COST 80)

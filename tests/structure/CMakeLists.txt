@@ -1,4 +1,5 @@
-troupe_test(structure_rules_test SOURCES structure_rules.cpp interface_rules.cpp source_tree.cpp structure_rules_test.cpp)
+troupe_test(structure_rules_test SOURCES structure_rules.cpp interface_rules.cpp source_tree.cpp structure_rules_test.cpp
+  module_rules.cpp module_rules_test.cpp)
 
 # The example is built without sanitizers, so it cannot be linked with libraries that need them.
 if(TARGET troupe_runtime AND NOT TROUPE_SANITIZE)

@@ -12,7 +12,7 @@ constexpr std::string_view public_folder = "runtime/include/";
 bool may_show_caf(std::string_view path) {
   path.remove_prefix(public_folder.size());
   return path == "troupe/caf.hpp" || path == "troupe/bridge.hpp" || path == "troupe/module.hpp" ||
-         path.starts_with("troupe/module/");
+         path == "troupe/keeper.hpp" || path.starts_with("troupe/module/");
 }
 
 /// Such as "actors/discovery/cache/x.hpp", or the generated "messages/discovery.pb.h".

@@ -10,6 +10,12 @@ check_swarm() { # a fixed set of seeds; failures are left, shrunk, in build/swar
     "$root/build/release/bin/troupe-chaos" cluster --seeds 300
 }
 
+check_modules() {
+  configure release
+  build release troupe-chaos
+  python3 -B "$root/tests/chaos/all_modules.py" "$root/build/release/bin/troupe-chaos"
+}
+
 check_planted() { # each bug of the list is planted into a copy of the tree, and has to be found
   python3 "$root/tests/chaos/planted_bugs.py" --tree "$root" --work "$root/build/planted" --jobs "$jobs"
 }
@@ -29,6 +35,7 @@ check_live() { # every shipped scenario that can be: about half an hour, for it 
   local file name status ok=yes
   local -A meaning=([0]=PASS [1]=FAIL [2]="only in a simulation" [3]=INCONCLUSIVE)
   for file in "$root"/chaos/scenarios/*.yaml; do
+    if grep -qx 'workload: modules' "$file"; then continue; fi # check_modules gives it a database.
     name=$(basename "$file" .yaml) status=0
     "$root/build/release/bin/troupe-chaos" run "$file" >"$root/build/live.log" 2>&1 || status=$?
     say "$name: ${meaning[$status]:-exit code $status}"

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "chaos/discovery/live/child_node.hpp"
 #include "chaos/discovery/world/discovery_nodes.hpp"
+#include "chaos/live/child_node.hpp"
 #include "chaos/live/http_client.hpp"
 #include "chaos/live/live_world.hpp"
 #include "chaos/live/small_disk.hpp"

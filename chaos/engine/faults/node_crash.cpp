@@ -34,7 +34,7 @@ fault_family node_crash_family() {
                       0,
                       0,
                       0,
-                      "stop: in an orderly way, and only in a simulation",
+                      "stop: in an orderly way",
                       {"kill", "stop"},
                       false}},
       .make = [](const fault_settings& settings) { return std::make_unique<node_crash>(settings); },

@@ -26,6 +26,7 @@ options live_node_options(const scenario& scenario) {
   config_request request;
   if (folder) request.folder = *folder;
   request.overrides = scenario.overrides;
+  request.modules = scenario.workload->modules;
   auto loaded = load_options(request);
   if (!loaded) throw std::runtime_error(loaded.error().text);
   auto out = std::move(loaded->values);

@@ -34,6 +34,9 @@ struct workload {
   std::function<std::string(const scenario&)> check = {};
   // Makes the nodes and the load, and calls `simulate_in`.
   std::function<run_result(const scenario&, const run_options&)> simulate;
+  // Plays it on processes of this program, and keeps their files in the folder, unless that is empty. May be empty.
+  std::function<run_result(const scenario&, const run_options&, const std::string& folder)>
+      run_live = {};
   // Checks more than the invariants that hold for every workload. May be empty.
   std::function<void(const run_history&, const run_measurements&, violation_list&)> invariants = {};
   // For the swarm: fills in a random scenario, and the paths at which random faults aim.

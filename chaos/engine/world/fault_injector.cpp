@@ -41,6 +41,21 @@ void fault_injector::decide(message_delivery& delivery, const target_faults& fau
   for (auto* const fault : faults) fault->decide(delivery);
 }
 
+// TCP repairs what the other faults would do to a segment.
+std::optional<duration> fault_injector::transit(const fault_target& link) {
+  target_faults faults = faults_at(link);
+  std::erase_if(faults, [](const injected_fault* fault) {
+    const std::string_view family = fault->family().name;
+    return family != "partition" && family != "loss" && family != "latency";
+  });
+  const auto segment =
+      caf::make_mailbox_element(nullptr, caf::make_message_id(), {}, caf::message());
+  message_delivery delivery(link, *segment);
+  decide(delivery, faults);
+  if (delivery.lost) return std::nullopt;
+  return delivery.delay;
+}
+
 caf::mailbox_element_ptr fault_injector::apply(const message_changes& changes,
                                                caf::mailbox_element_ptr message) {
   const std::lock_guard hold(environment_.lock);

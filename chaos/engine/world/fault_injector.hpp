@@ -40,6 +40,8 @@ class fault_injector {
 
   /// Lets these faults decide about a message.
   void decide(message_delivery& delivery, const target_faults& faults);
+  /// How long a segment of TCP takes on this link; `nullopt` if it is lost.
+  [[nodiscard]] std::optional<duration> transit(const fault_target& link);
   /// Applies the changes that faults have decided about a message. Returns null if it is dropped.
   [[nodiscard]] caf::mailbox_element_ptr apply(const message_changes& changes,
                                                caf::mailbox_element_ptr message);

@@ -12,10 +12,7 @@
 //   stock_.send({"tea", 5});
 
 #include <troupe/module.hpp>
-#include <troupe/module/actor_base.hpp>
 #include <troupe/published.hpp>
-
-#include <prometheus/counter.h>
 
 namespace troupe {
 
@@ -30,19 +27,28 @@ namespace detail {
 [[nodiscard]] outgoing_request inner_request(service_client& client, any_value content,
                                              time_limit max_time);
 
+/// Returns a function that logs and counts the current exception of this worker.
+[[nodiscard]] std::function<void()> failure_reporter(const module_context& node,
+                                                     const worker_context& worker);
+
+/// It is not serializable, so a cluster does not offer the keeper to other nodes.
+template <class Message>
+struct keeper_request {
+  Message message;
+};
+
 template <class Worker, class Message, class Response>
 class keeper_worker {
  public:
   template <class Make>
-  keeper_worker(const Make& make, worker_context& context, const keeper_options& options,
-                prometheus::Counter& failures)
-      : worker_(make(context)), failures_(failures), log_(context.log), path_(context.path) {
+  keeper_worker(const module_context& node, const keeper_options& options, const Make& make,
+                worker_context& context)
+      : worker_(make(context)), report_failure_(failure_reporter(node, context)) {
     if constexpr (requires { worker_.tick(); }) {
       if (options.period <= duration{0}) return;
-      const auto tick = [this](call_context&) { counting_failures([this] { worker_.tick(); }); };
       context.timers.after(options.first_after > duration{0} ? options.first_after : options.period,
-                           [tick, period = options.period](call_context& first) {
-                             first.timers().every(period, tick);
+                           [this, period = options.period](call_context& first) {
+                             first.timers().every(period, [this](call_context& run) { tick(run); });
                              tick(first);
                            });
     }
@@ -50,29 +56,34 @@ class keeper_worker {
   keeper_worker(const keeper_worker&) = delete;  // Its timers refer to it.
   keeper_worker& operator=(const keeper_worker&) = delete;
 
-  result<Response> operator()(const Message& message) {
-    if constexpr (std::is_void_v<decltype(worker_(message))>) {
-      counting_failures([&] { worker_(message); });
+  result<Response> operator()(const keeper_request<Message>& request) {
+    if constexpr (std::is_void_v<decltype(worker_(request.message))>) {
+      reporting_failures([&] { worker_(request.message); });
       return success{};
     } else {
-      return counting_failures([&] { return worker_(message); });
+      return reporting_failures([&] { return worker_(request.message); });
     }
   }
 
  private:
+  // A simulation calls timers while the last tick still waits for the store, and the waits would add up.
+  void tick(const call_context& context) {
+    if (context.now() < end_of_tick_) return;
+    reporting_failures([this] { worker_.tick(); });
+    end_of_tick_ = context.now();
+  }
+
   template <class Work>
-  auto counting_failures(const Work& work) try {
+  auto reporting_failures(const Work& work) try {
     return work();
   } catch (...) {
-    failures_.Increment();
-    log_.error("task_failed", {{"path", path_}, {"reason", text_of(std::current_exception())}});
+    report_failure_();
     throw;
   }
 
   Worker worker_;
-  prometheus::Counter& failures_;
-  logger log_;
-  std::string path_;
+  std::function<void()> report_failure_;
+  time_point end_of_tick_ = time_point::min();
 };
 
 }  // namespace detail
@@ -90,12 +101,8 @@ class keeper {
   void start(const module_context& node, group& parent, const std::string& name,
              const keeper_options& options, Make make) {
     using worker = std::invoke_result_t<const Make&, worker_context&>;
-    const auto make_worker = [make = std::move(make), options,
-                              metrics = node.parts.node_metrics](worker_context& context) {
-      return detail::keeper_worker<worker, Message, Response>(
-          make, context, options,
-          metrics->counter("troupe_task_failures_total", "Runs of a periodic task that threw",
-                           {{"task", context.path}}));
+    const auto make_worker = [node, options, make = std::move(make)](worker_context& context) {
+      return detail::keeper_worker<worker, Message, Response>(node, options, make, context);
     };
     const service_options alone{.blocking = true, .direct = true, .retries = {.attempts = 1}};
     client_.set(parent.add_workers(name, make_worker, alone).client());
@@ -106,7 +113,7 @@ class keeper {
             time_limit max_time = std::chrono::minutes(1)) const {
     const std::shared_ptr<detail::service_client> client = *client_.get();
     if (!client) return done ? done(not_started()) : void();
-    client->send(detail::inner_request(*client, detail::to_any(std::move(message)), max_time),
+    client->send(request_to(*client, std::move(message), max_time),
                  [done = std::move(done)](detail::any_result response) {
                    if (done) done(detail::typed<Response>(std::move(response)));
                  });
@@ -116,11 +123,15 @@ class keeper {
   [[nodiscard]] result<Response> call(Message message, time_limit max_time) const {
     const std::shared_ptr<detail::service_client> client = *client_.get();
     if (!client) return not_started();
-    return detail::typed<Response>(
-        client->call(detail::inner_request(*client, detail::to_any(std::move(message)), max_time)));
+    return detail::typed<Response>(client->call(request_to(*client, std::move(message), max_time)));
   }
 
  private:
+  static detail::outgoing_request request_to(detail::service_client& client, Message message,
+                                             time_limit max_time) {
+    using request = detail::keeper_request<Message>;
+    return detail::inner_request(client, detail::to_any(request{std::move(message)}), max_time);
+  }
   static error not_started() { return {errc::unavailable, "the module has not started"}; }
 
   published<std::shared_ptr<detail::service_client>> client_;

@@ -259,6 +259,25 @@ struct workload_plan {
   std::vector<std::string> nodes;  // "n1", "n2", ...; they run already
   double rate = 0;                 // requests per second, over all nodes
   duration deadline{0};
+  duration time{0};  // of the whole load
+};
+
+/// The clients and operators of a workload. They reach its nodes over HTTP alone, so the same code plays in a
+/// simulation and against real processes. The functions are those of `simulation`. All callbacks run on one thread.
+class scenario_clients : public interface {
+ public:
+  virtual void request(const std::string& node, const http_request& sent,
+                       std::function<void(result<http_response>)> done) = 0;
+  /// A response is good if its status is below 400 and it comes by the deadline.
+  virtual void load(const std::string& node, service_load<http_request, http_response> load) = 0;
+  virtual void at(duration time, std::function<void()> action) = 0;
+  virtual void require(const std::string& rule, std::function<bool()> holds) = 0;
+  virtual void violate(const std::string& rule) = 0;
+
+  // These two let time pass. Outside of the rules of `require` and of drills they throw std::logic_error.
+  [[nodiscard]] virtual result<http_response> request(const std::string& node,
+                                                      const http_request& sent) = 0;
+  virtual void wait(time_limit time) = 0;
 };
 
 /// All that scenarios need to play an application. A scenario chooses it with `workload: NAME`.
@@ -266,15 +285,21 @@ struct workload_definition {
   std::string name;
   std::string about = {};
   std::vector<module_definition> modules = {};  // of each node; `config` may set their keys
-  // Adds services, loads and rules. It is called once for each run.
-  std::function<void(simulation&, const workload_plan&)> install;
+  // Adds services, loads and rules. It is called once for each simulated run.
+  std::function<void(simulation&, const workload_plan&)> install = {};
   // What an operator tries on one node when all is at rest, by the names that `drills` may list. A
   // drill fails by an exception or by `simulation::violate`.
   std::map<std::string, std::function<void(simulation&, const std::string& node)>> drills = {};
+  // Like the last two, but also for live runs, whose nodes have only `modules`.
+  std::function<void(scenario_clients&, const workload_plan&)> clients = {};
+  std::map<std::string, std::function<void(scenario_clients&, const std::string& node)>>
+      client_drills = {};
+  std::map<std::string, std::string> config = {};  // keys of its nodes, unless a scenario sets them
 };
 
 /// The same main function for workloads, of which the first is the default. It plays whole scenarios,
 /// with their nodes, load, settings, drills and expectations, and returns 3 if a run is inconclusive.
+/// `program run SCENARIO` plays one in real time, on further processes of this program.
 [[nodiscard]] int chaos_main(int count, const char* const* arguments,
                              const std::vector<workload_definition>& workloads);
 

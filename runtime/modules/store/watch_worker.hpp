@@ -24,8 +24,9 @@ class watch_worker {
   watch_worker(const watch_worker&) = delete;  // Its timer refers to it.
   watch_worker& operator=(const watch_worker&) = delete;
 
-  /// A service needs a request, but nobody has a client of this one.
-  success operator()(const success& request) const { return request; }
+  /// A service needs a request. Nobody sends this one, and since it is not serializable, no cluster offers it.
+  struct no_request {};
+  void operator()(const no_request& /*request*/) const {}
 
  private:
   enum class delivery : std::uint8_t { due, open, confirmed };

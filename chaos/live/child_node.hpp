@@ -37,9 +37,12 @@ class child_node final : public node_controls {
   [[nodiscard]] bool is_running() const noexcept { return process_ != nullptr; }
   /// Where the node accepts requests. Empty until it is ready.
   [[nodiscard]] const std::string& url() const noexcept { return url_; }
+  /// 0 while there is none.
+  [[nodiscard]] pid_t process() const noexcept { return process_ ? process_->process() : 0; }
   [[nodiscard]] bool is_paused() const noexcept { return pause_ticket_ != 0; }
 
   bool crash(duration downtime) override;
+  bool stop_for(duration downtime) override;
   bool pause() override;
   void resume() override;
   [[nodiscard]] disk_controls& disk() override {
@@ -61,6 +64,7 @@ class child_node final : public node_controls {
   std::uint64_t pause_ticket_ = 0;    // ticket of the watchdog; 0 means not paused
   std::optional<duration> downtime_;  // after an expected end; empty if none is expected
   bool stopping_ = false;
+  bool is_restarting_ = false;  // in an orderly way
 };
 
 }  // namespace troupe::chaos

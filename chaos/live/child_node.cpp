@@ -1,4 +1,4 @@
-#include "chaos/discovery/live/child_node.hpp"
+#include "chaos/live/child_node.hpp"
 
 #include <troupe/support/text.hpp>
 
@@ -20,6 +20,7 @@ void child_node::start() {
   if (stopping_) return;
   ++start_number_;
   downtime_.reset();
+  is_restarting_ = false;
   // The process reports from a thread of its own.
   auto& loop = environment_.run.clock();
   process_ = std::make_unique<node_process>(
@@ -42,12 +43,12 @@ void child_node::on_ready(std::uint64_t start_number, const std::string& url) {
 
 void child_node::on_end(std::uint64_t start_number, const node_process::ending& end) {
   if (start_number_ != start_number || !process_) return;
-  const bool orderly = stopping_ && end.clean;
+  const bool orderly = (stopping_ || is_restarting_) && end.clean;
   record({.kind = event_kind::node_down,
           .text = end.reason,
           .incarnation = start_number,
           .orderly = orderly});
-  if (!orderly && !downtime_) {
+  if (!orderly && (!downtime_ || is_restarting_)) {
     environment_.run.history().unexpected_ends.push_back(
         concat({"n", std::to_string(number_), ": ", end.reason}));
   }
@@ -66,8 +67,16 @@ void child_node::stop() {
 bool child_node::crash(duration downtime) {
   if (!process_ || url_.empty()) return false;
   downtime_ = downtime;
+  is_restarting_ = false;
   process_->signal(SIGKILL);
   return true;
+}
+
+bool child_node::stop_for(duration downtime) {
+  if (!process_ || url_.empty() || downtime_) return false;
+  downtime_ = downtime;
+  is_restarting_ = true;
+  return process_->signal(SIGTERM);
 }
 
 bool child_node::pause() {

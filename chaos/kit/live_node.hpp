@@ -1,0 +1,21 @@
+#pragma once
+
+#include <span>
+
+#include "chaos/engine/scenario/workload.hpp"
+
+namespace troupe::chaos {
+
+/// A live run starts its own program as `PROGRAM live-node WORKLOAD LOG_FILE KEY=VALUE...`.
+inline constexpr const char* live_node_command = "live-node";
+/// GET gives a line for each actor, with its path and the number of its starts. DELETE kills that of `path`.
+inline constexpr const char* live_actors_path = "/v1/chaos/actors";
+
+[[nodiscard]] inline bool is_live_node(std::span<const char* const> arguments) {
+  return arguments.size() >= 4 && std::string_view(arguments[1]) == live_node_command;
+}
+/// Runs a node with the modules of the workload until SIGTERM, and returns the exit code. Throws if it does not start.
+[[nodiscard]] int serve_live_node(std::span<const char* const> arguments,
+                                  const workload_list& workloads);
+
+}  // namespace troupe::chaos

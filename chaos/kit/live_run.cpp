@@ -1,0 +1,81 @@
+#include "chaos/kit/live_run.hpp"
+
+#include <troupe/load_options.hpp>
+
+#include "chaos/engine/base/temporary_folder.hpp"
+#include "chaos/engine/runner/node_options.hpp"
+#include "chaos/engine/runner/scenario_runner.hpp"
+#include "chaos/kit/process_world.hpp"
+
+namespace troupe::chaos {
+namespace {
+
+class live_clients final : public workload_run {
+ public:
+  live_clients(const workload_definition& definition, process_world& processes,
+               const scenario& played, const run_options& run)
+      : definition_(definition), world_(processes), played_(played), run_(run) {}
+
+  void install() override { definition_.clients(clients_, plan_); }
+  void start_load() override { clients_.start(plan_.time, run_.last_request); }
+  void stop_load() override { clients_.stop(); }
+  void measure(run_measurements& /*measurements*/) override {
+    if (!world_.wait_until_ready()) clients_.violate("all nodes are ready again");
+    clients_.check_rules();
+    for (const std::string& name : played_.drills)
+      clients_.drill(name, definition_.client_drills.at(name), drilled_node(plan_, run_.seed));
+  }
+
+ private:
+  const workload_definition& definition_;
+  process_world& world_;
+  const scenario& played_;
+  const run_options& run_;
+  const workload_plan plan_ = plan_of(played_);
+  http_clients clients_{world_, run_.seed, std::bind_front(&process_world::request, &world_)};
+};
+
+}  // namespace
+
+run_result run_on_processes(const workload_definition& definition, scenario played,
+                            const run_options& run, const std::string& folder) {
+  for (const std::string& name : played.drills) {
+    if (!definition.client_drills.contains(name))
+      throw std::runtime_error(
+          concat({"the drill '", name, "' is none of `client_drills`, so it needs a simulation"}));
+  }
+  if (std::filesystem::exists(folder) && !std::filesystem::is_empty(folder))
+    throw std::runtime_error(concat({folder, " is not empty; a run begins without data"}));
+  workload from_outside = *played.workload;
+  from_outside.invariants = {};  // Those of supervision need each event of each actor.
+  played.workload = std::make_shared<const workload>(std::move(from_outside));
+
+  const temporary_folder temporary;
+  process_world processes(played, run.seed,
+                          std::filesystem::absolute(folder.empty() ? temporary.path : folder));
+  live_clients clients(definition, processes, played, run);
+  scenario_runner runner(processes, played, run, clients);
+  const time_point begin = processes.clock().now();
+  runner.run();
+  run_result outcome = runner.result(live_node_options(played));
+  outcome.played = "child";
+  outcome.events = outcome.history.events.size();
+  outcome.simulated_seconds = outcome.real_seconds = seconds_of(processes.clock().now() - begin);
+  if (outcome.report.verdict == run_verdict::inconclusive) {
+    outcome.report.reasons.emplace_back(
+        "live, only these have an effect: node_crash, pause, cpu_spike, memory_leak, crash with "
+        "`how: "
+        "kill`, partition, loss and latency of links, and store_stall with store.postgresql");
+  }
+  return outcome;
+}
+
+void add_overrides(scenario& played, const std::vector<std::string>& arguments) {
+  for (const std::string& argument : arguments) {
+    const auto setting = parse_override(argument);
+    if (!setting) throw std::runtime_error(setting.error().text);
+    played.overrides.push_back(*setting);
+  }
+}
+
+}  // namespace troupe::chaos

@@ -1,0 +1,182 @@
+#include "chaos/live/loopback.hpp"
+
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
+#include <boost/asio/generic/stream_protocol.hpp>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/local/stream_protocol.hpp>
+#include <boost/asio/read.hpp>
+#include <boost/asio/write.hpp>
+
+#include <array>
+#include <filesystem>
+#include <fstream>
+#include <set>
+#include <sstream>
+
+namespace troupe::chaos {
+namespace {
+
+namespace asio = boost::asio;
+using tcp = asio::ip::tcp;
+using stream = asio::generic::stream_protocol;
+using socket_error = boost::system::error_code;
+
+/// A connection through a relay. Index 0 is the side of the client.
+struct relayed_connection : std::enable_shared_from_this<relayed_connection> {
+  relayed_connection(run_clock& time, stream::socket client, loopback::transit delay)
+      : clock(time),
+        transit(std::move(delay)),
+        sides{stream::socket(client.get_executor()), stream::socket(client.get_executor())} {
+    sides[0] = std::move(client);
+  }
+
+  void read(std::size_t side) {
+    socket_error not_tcp;
+    static_cast<void>(sides[side].set_option(tcp::no_delay(true), not_tcp));
+    sides[side].async_read_some(
+        asio::buffer(buffers[side]),
+        [self = shared_from_this(), side](const socket_error&, std::size_t size) {
+          self->pass(side, size);
+        });
+  }
+
+  // No bytes stand for the end of the connection.
+  void pass(std::size_t side, std::size_t size) {
+    if (!sides[side].is_open()) return;
+    const std::optional<duration> delay = transit(side == 1);
+    clock.call_after(delay.value_or(std::chrono::milliseconds(20)),
+                     std::bind_front(delay ? &relayed_connection::write : &relayed_connection::pass,
+                                     shared_from_this(), side, size));
+  }
+
+  void write(std::size_t side, std::size_t size) {
+    if (size == 0) return close();
+    asio::async_write(sides[1 - side], asio::buffer(buffers[side], size),
+                      [self = shared_from_this(), side](const socket_error& problem, std::size_t) {
+                        problem ? self->close() : self->read(side);
+                      });
+  }
+
+  void close() {
+    socket_error closed_anyway;
+    for (stream::socket& side : sides) static_cast<void>(side.close(closed_anyway));
+  }
+
+  run_clock& clock;
+  loopback::transit transit;
+  std::array<stream::socket, 2> sides;
+  std::array<std::array<char, 16'384>, 2> buffers = {};
+};
+
+struct relay_port : std::enable_shared_from_this<relay_port> {
+  relay_port(run_clock& time, asio::io_context& io)
+      : clock(time), listener(io, {asio::ip::address_v4::loopback(), 0}) {}
+
+  void accept() {
+    listener.async_accept(
+        client, [self = shared_from_this()](const socket_error& problem, tcp::socket accepted) {
+          if (!problem) self->connect(std::move(accepted));
+          self->accept();
+        });
+  }
+
+  void connect(tcp::socket accepted) {
+    const auto link =
+        std::make_shared<relayed_connection>(clock, std::move(accepted), on_accept(client.port()));
+    link->sides[1].async_connect(target, [link](const socket_error& problem) {
+      if (problem) return link->pass(1, 0);
+      link->read(0);
+      link->read(1);
+    });
+  }
+
+  run_clock& clock;
+  tcp::acceptor listener;
+  tcp::endpoint client;
+  stream::endpoint target;
+  std::function<loopback::transit(std::uint16_t)> on_accept;
+};
+
+struct open_exchange {
+  tcp::socket socket;
+  std::string sent;
+  std::function<void(std::string)> done;
+  std::string received = {};
+};
+
+// A server may respond before it has read all, so an error of the write does not end the exchange.
+void write_and_read(const std::shared_ptr<open_exchange>& open) {
+  asio::async_write(open->socket, asio::buffer(open->sent),
+                    [open](const socket_error&, std::size_t) {});
+  asio::async_read(
+      open->socket, asio::dynamic_buffer(open->received),
+      [open](const socket_error&, std::size_t) { open->done(std::move(open->received)); });
+}
+
+}  // namespace
+
+struct loopback::sockets {
+  asio::io_context io{1};
+  asio::executor_work_guard<asio::io_context::executor_type> stays = make_work_guard(io);
+};
+
+loopback::loopback(event_loop& loop) : loop_(loop), sockets_(std::make_unique<sockets>()) {}
+
+loopback::~loopback() { loop_.clear(); }  // Its actions hold sockets.
+
+void loopback::run_until(time_point end) {
+  do {
+    loop_.run_until(now());
+    if (sockets_->io.run_one_for(std::chrono::milliseconds(1)) > 0) sockets_->io.poll();
+  } while (now() < end);
+}
+
+void loopback::exchange(std::uint16_t port, std::string bytes,
+                        std::function<void(std::string)> done) {
+  const auto open = std::make_shared<open_exchange>(
+      open_exchange{tcp::socket(sockets_->io), std::move(bytes), std::move(done)});
+  open->socket.async_connect(
+      {asio::ip::address_v4::loopback(), port},
+      [open](const socket_error& problem) { problem ? open->done({}) : write_and_read(open); });
+}
+
+std::uint16_t loopback::relay(const address& target,
+                              std::function<transit(std::uint16_t client_port)> on_accept) {
+  const auto opened = std::make_shared<relay_port>(*this, sockets_->io);
+  const std::uint16_t port = opened->listener.local_endpoint().port();
+  if (target.host.starts_with('/')) {
+    opened->target = asio::local::stream_protocol::endpoint(target.host);
+  } else {
+    opened->target =
+        tcp::endpoint(asio::ip::make_address(target.host), target.port == 0 ? port : target.port);
+  }
+  opened->on_accept = std::move(on_accept);
+  opened->accept();
+  return port;
+}
+
+// See proc_net(5): the second field of a line is the local ADDRESS:PORT in hexadecimal, and the tenth the inode.
+bool owns_port(pid_t process, std::uint16_t port) {
+  std::set<std::string> sockets;
+  std::ifstream table("/proc/net/tcp");
+  for (std::string line; std::getline(table, line);) {
+    std::istringstream words(line);
+    std::array<std::string, 10> fields;
+    for (std::string& field : fields) words >> field;
+    if (parse_number<std::uint16_t>(fields[1].substr(fields[1].find(':') + 1), 16) == port)
+      sockets.insert(concat({"socket:[", fields[9], "]"}));
+  }
+  std::error_code has_ended;
+  std::filesystem::directory_iterator file(concat({"/proc/", std::to_string(process), "/fd"}),
+                                           has_ended);
+  for (; !has_ended && file != std::filesystem::directory_iterator(); file.increment(has_ended)) {
+    std::error_code was_closed;
+    if (sockets.contains(std::filesystem::read_symlink(*file, was_closed))) return true;
+  }
+  return false;
+}
+
+}  // namespace troupe::chaos
