@@ -53,6 +53,7 @@ run_result run_on_processes(const workload_definition& definition, scenario play
   const temporary_folder temporary;
   process_world processes(played, run.seed,
                           std::filesystem::absolute(folder.empty() ? temporary.path : folder));
+  processes.remove_on_exit(temporary.path);
   live_clients clients(definition, processes, played, run);
   scenario_runner runner(processes, played, run, clients);
   const time_point begin = processes.clock().now();

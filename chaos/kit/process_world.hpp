@@ -18,6 +18,10 @@ class process_world final : public live_world, private actor_controls, private s
 
   /// See `simulation::request`.
   void request(const std::string& name, http_request sent, http_clients::callback done);
+  /// For the case that this program is killed.
+  void remove_on_exit(const std::filesystem::path& folder) {
+    fault_watchdog().remove_on_exit(folder);
+  }
   /// Returns false if a node is not ready after a minute.
   [[nodiscard]] bool wait_until_ready();
 

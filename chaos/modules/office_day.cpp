@@ -66,8 +66,8 @@ class office_days {
     const std::string course = alert_courses(clients_, nodes_[0])["outage"];
     std::string expected;
     for (int day = 0; day < outages_; ++day) expected += " firing sent resolved sent";
-    if (!expected.starts_with(course))
-      clients_.violate(concat({"no outage notifies twice:", course}));
+    if (seconds_ >= busy_seconds ? course != expected : !expected.starts_with(course))
+      clients_.violate(concat({"each outage notifies once, and its end too:", course}));
   }
 
  private:

@@ -28,11 +28,9 @@ void drill_finished(scenario_clients& clients, const std::string& node) {
   if (state.at("active") != "3.0") clients.violate("the good version is promoted");
   if (state.at("findings").contains("192.0.2.1")) clients.violate("the erasure ends");
   if (state.at("recent_runs") == 0) clients.violate("the job runs");
-  std::map<std::string, std::string> courses = alert_courses(clients, node);
-  if (!courses["outage"].ends_with(" firing sent resolved sent"))
-    clients.violate(concat({"an outage notifies, and its end too:", courses["outage"]}));
-  if (!courses["rollback"].starts_with(" firing sent"))
-    clients.violate(concat({"a rollback notifies:", courses["rollback"]}));
+  const std::string course = alert_courses(clients, node)["rollback"];
+  if (!course.starts_with(" firing sent"))
+    clients.violate(concat({"a rollback notifies:", course}));
 }
 
 void drill_quiet(scenario_clients& clients, const std::string& node) {

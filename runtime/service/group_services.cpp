@@ -1,5 +1,6 @@
 // The part of `supervised_group` that makes members of services and of their versions.
 
+#include <troupe/keeper.hpp>
 #include <troupe/support/text.hpp>
 
 #include <stdexcept>
@@ -45,6 +46,8 @@ service_options shadow_options(const service_options& of_version) {
 }  // namespace
 
 void apply_settings(const std::vector<service_setting>& settings, service_definition& definition) {
+  const std::type_info* request = definition.codecs.request.type;
+  if (request != nullptr && *request == typeid(keeper_request)) return;
   for (const auto& setting : settings) {
     if (setting.service != definition.name) continue;
     if (const auto problem = apply_setting(setting, definition.options)) {

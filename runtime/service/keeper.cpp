@@ -6,8 +6,8 @@
 
 namespace troupe::detail {
 
-outgoing_request inner_request(service_client& client, any_value content, time_limit max_time) {
-  outgoing_request request{.content = std::move(content),
+outgoing_request inner_request(service_client& client, any_value message, time_limit max_time) {
+  outgoing_request request{.content = to_any(keeper_request{std::move(message)}),
                            .deadline = deadline_after(client.now(), max_time)};
   static_cast<hosted_client&>(client).host().assign_ids(request.id, request.trace);
   request.trace.position = trace_position::untraced();

@@ -17,7 +17,8 @@ time: {{before: 4s, during: {seconds}s, after: 60s}}
 expect: {{good: 50%, p99: 1s, good_during: 85%, recovery: 30s}}
 faults:
   - {{fault: crash, how: kill, every: 2s}}
-  - {{fault: node_crash, from: 4s, every: 37s, down: 3s}}
+  - {{fault: node_crash, target: "n1/*", from: 4s, every: 74s, down: 3s}}
+  - {{fault: node_crash, name: second, target: "n2/*", from: 41s, every: 74s, down: 3s}} # n3 lives on, to show leaks.
   - {{fault: partition, from: 19s, every: 101s, lasts: 7s}}
   - {{fault: store_stall, from: 9s, every: 131s, lasts: 5s}}
 drills: [finished, watching, traffic]

@@ -67,5 +67,13 @@ TEST_F(a_keeper, is_replaced_after_an_exception_which_is_counted) {
   EXPECT_NE(metrics.find(R"(troupe_task_failures_total{task="services/sums"} 1)"), metrics.npos);
 }
 
+TEST(keepers, ignore_the_keys_of_a_service_with_their_name) {
+  simulation_options shared;
+  shared.settings.services.push_back(
+      {.service = "sums", .key = "workers", .value = "4", .origin = "a file"});
+  simulation world(shared);
+  EXPECT_NO_THROW(world.node("n1", {define_module<summing>("summing")}));
+}
+
 }  // namespace
 }  // namespace troupe

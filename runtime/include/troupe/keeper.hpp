@@ -24,17 +24,16 @@ struct keeper_options {
 namespace detail {
 
 /// A request that a node also takes while it drains, and that belongs to no trace.
-[[nodiscard]] outgoing_request inner_request(service_client& client, any_value content,
+[[nodiscard]] outgoing_request inner_request(service_client& client, any_value message,
                                              time_limit max_time);
 
 /// Returns a function that logs and counts the current exception of this worker.
 [[nodiscard]] std::function<void()> failure_reporter(const module_context& node,
                                                      const worker_context& worker);
 
-/// It is not serializable, so a cluster does not offer the keeper to other nodes.
-template <class Message>
+/// The keys `services.*` do not apply to a service with this request, and no cluster offers it to other nodes.
 struct keeper_request {
-  Message message;
+  any_value message;
 };
 
 template <class Worker, class Message, class Response>
@@ -56,12 +55,13 @@ class keeper_worker {
   keeper_worker(const keeper_worker&) = delete;  // Its timers refer to it.
   keeper_worker& operator=(const keeper_worker&) = delete;
 
-  result<Response> operator()(const keeper_request<Message>& request) {
-    if constexpr (std::is_void_v<decltype(worker_(request.message))>) {
-      reporting_failures([&] { worker_(request.message); });
+  result<Response> operator()(const keeper_request& request) {
+    const auto& message = *static_cast<const Message*>(request.message.get());
+    if constexpr (std::is_void_v<decltype(worker_(message))>) {
+      reporting_failures([&] { worker_(message); });
       return success{};
     } else {
-      return reporting_failures([&] { return worker_(request.message); });
+      return reporting_failures([&] { return worker_(message); });
     }
   }
 
@@ -113,7 +113,7 @@ class keeper {
             time_limit max_time = std::chrono::minutes(1)) const {
     const std::shared_ptr<detail::service_client> client = *client_.get();
     if (!client) return done ? done(not_started()) : void();
-    client->send(request_to(*client, std::move(message), max_time),
+    client->send(detail::inner_request(*client, detail::to_any(std::move(message)), max_time),
                  [done = std::move(done)](detail::any_result response) {
                    if (done) done(detail::typed<Response>(std::move(response)));
                  });
@@ -123,15 +123,11 @@ class keeper {
   [[nodiscard]] result<Response> call(Message message, time_limit max_time) const {
     const std::shared_ptr<detail::service_client> client = *client_.get();
     if (!client) return not_started();
-    return detail::typed<Response>(client->call(request_to(*client, std::move(message), max_time)));
+    return detail::typed<Response>(
+        client->call(detail::inner_request(*client, detail::to_any(std::move(message)), max_time)));
   }
 
  private:
-  static detail::outgoing_request request_to(detail::service_client& client, Message message,
-                                             time_limit max_time) {
-    using request = detail::keeper_request<Message>;
-    return detail::inner_request(client, detail::to_any(request{std::move(message)}), max_time);
-  }
   static error not_started() { return {errc::unavailable, "the module has not started"}; }
 
   published<std::shared_ptr<detail::service_client>> client_;

@@ -24,19 +24,17 @@ class published {
   }
 
   void set(T value) {
-    auto next = std::make_shared<const T>(std::move(value));
-    const std::lock_guard hold(lock_);
-    current_.swap(next);
-    changed_.notify_all();
+    const std::lock_guard hold(update_lock_);
+    replace(std::move(value));
   }
 
-  /// Calls `change` with a copy of the value, which then replaces it.
+  /// Calls `change` with a copy of the value, which then replaces it. `change` must not change this object.
   template <class Change>
   void update(const Change& change) {
     const std::lock_guard hold(update_lock_);
     auto value = *get();
     change(value);
-    set(std::move(value));
+    replace(std::move(value));
   }
 
   /// Blocks. Returns false if the value has not met the condition by the deadline, on the machine's clock.
@@ -51,6 +49,13 @@ class published {
   }
 
  private:
+  void replace(T value) {
+    auto next = std::make_shared<const T>(std::move(value));
+    const std::lock_guard hold(lock_);
+    current_.swap(next);
+    changed_.notify_all();
+  }
+
   std::mutex update_lock_;
   mutable std::mutex lock_;
   mutable std::condition_variable changed_;

@@ -104,6 +104,8 @@ enum class rollout_verdict : std::uint8_t { inconclusive, pass, fail };
 struct rollout_settings {
   duration ready_time = std::chrono::minutes(1);
   duration keep_previous = std::chrono::hours(1);
+  // For the node of a command: it reads the store at its start, and neither reports nor judges. It has no key.
+  bool only_reads = false;
 };
 
 /// For the audit log.

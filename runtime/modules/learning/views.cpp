@@ -127,11 +127,10 @@ result<std::string> views::cached(const std::string& name, const std::string& st
   return text;
 }
 
-// A `set` could be undone by an update that has its copy already.
 void views::clear() {
   const std::lock_guard hold(ranking_lock_);
   rankings_.clear();
-  texts_.update([](text_map& all) { all.clear(); });
+  texts_.set({});
 }
 
 result<insights> views::figures(const std::vector<project_row>& projects) const {

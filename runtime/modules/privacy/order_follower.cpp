@@ -47,6 +47,8 @@ void export_memory(const subject_matcher& subject, personal_data_holder& holder,
   }
 } catch (const std::exception& failure) {
   reply["problems"].push_back(failure.what());
+} catch (...) {
+  reply["problems"].push_back("it threw something that is no std::exception");
 }
 
 }  // namespace
@@ -69,7 +71,7 @@ void order_follower::prepare(followed_node& node) {
 }
 
 void order_follower::tick() {
-  if (!progress_.has_left && node_.context.has_started()) repeat_failed_steps();
+  if (!node_.is_leaving && node_.context.has_started()) repeat_failed_steps();
   follow();
 }
 
@@ -79,7 +81,7 @@ void order_follower::operator()(const follower_message& message) {
 
 // The store logs and counts its failures.
 void order_follower::follow() {
-  if (progress_.has_left || !node_.context.has_started() || !node_.database.exists()) return;
+  if (node_.is_leaving || !node_.context.has_started() || !node_.database.exists()) return;
   error problem = progress_.started_after ? error{} : join_store();
   if (!problem) problem = execute_new_orders();
   if (!problem) problem = report();
@@ -203,8 +205,6 @@ error order_follower::report() {
 
 // A node that leaves nothing behind is forgotten. If this fails, its report runs out by itself.
 void order_follower::leave() {
-  progress_.has_left = true;
-  node_.progress.set(progress_);
   const store_status status = node_.database.status();
   if (!progress_.started_after || !status.problem.empty()) return;
   const bool leaves_data = !node_.data.cache_files().empty() ||

@@ -25,7 +25,6 @@ struct order_progress {
   std::optional<std::int64_t> started_after = {};  // the last order before the node's start
   std::int64_t seen = 0;
   bool has_missed_erasure = false;
-  bool has_left = false;
   std::vector<erasure_step> failed = {};  // They are repeated with each tick.
   std::map<std::int64_t, std::string> unsent_replies = {};
 };
@@ -43,6 +42,7 @@ struct followed_node {
   std::string name;  // These two are set before the first worker starts.
   std::vector<personal_data_holder*> holders;
   published<order_progress> progress;
+  std::atomic<bool> is_leaving = false;  // The message may come late, or not at all.
 };
 
 /// The message that the node stops.

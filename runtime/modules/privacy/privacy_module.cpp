@@ -80,6 +80,7 @@ class privacy_node final : public node_module, public personal_data_holder {
   // A store that hangs must not delay the stop.
   void prepare_stop(time_point /*until*/) override {
     is_stopping_ = true;
+    if (followed_) followed_->is_leaving = true;
     if (database_.exists() && database_.status().problem.empty())
       static_cast<void>(follower_.call(leave_notice{}, std::chrono::seconds(1)));
   }

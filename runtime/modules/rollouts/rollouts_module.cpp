@@ -138,7 +138,7 @@ void rollouts_module::add_services(group& services) {
   for (const char* action : {"rolled_back", "held"}) changes_of(*parts_.node_metrics, action);
   seen_rollbacks(*parts_.node_metrics);
   has_started_ = true;
-  follower_->start(services);
+  if (!settings().only_reads) follower_->start(services);
 }
 
 std::vector<http_route> rollouts_module::routes() {

@@ -302,6 +302,15 @@ std::map<std::string, step_tally> version_table::own_tallies() const {
     if (step_tally tally = each.versions.router()->split().tally(); tally.rollout != 0)
       out.emplace(name, std::move(tally));
   }
+  // A judge of 0.3.0 knows no objections, but obeys an alarm.
+  for (const auto& [name, stored] : *state_.plans) {
+    const auto objection = objections_.find(std::to_string(stored.latest.id));
+    if (objection == objections_.end() || !stored.latest.splits()) continue;
+    step_tally alarmed = stored.latest.empty_tally();
+    alarmed.add(out[name]);
+    alarmed.alarm = objection->second;
+    out[name] = std::move(alarmed);
+  }
   return out;
 }
 

@@ -48,7 +48,11 @@ crash_note::crash_note(const options& settings, const std::string& store_file, l
 crash_note::~crash_note() {
   if (descriptor_ < 0) return;
   detail::stop_noting_fatal_signals_in(descriptor_);
-  ::unlink(file_.c_str());
+  if (unreported_.empty()) {
+    ::unlink(file_.c_str());
+  } else {
+    write(unreported_);
+  }
   ::close(descriptor_);
 }
 
@@ -72,13 +76,17 @@ void crash_note::take(int descriptor) {
   descriptor_ = descriptor;
   std::array<char, 2048> bytes{};
   if (const ssize_t size = ::pread(descriptor, bytes.data(), bytes.size(), 0); size > 0) {
-    last_crash_ = crash_in({bytes.data(), static_cast<std::size_t>(size)});
+    unreported_.assign(bytes.data(), static_cast<std::size_t>(size));
+    last_crash_ = crash_in(unreported_);
     log_.error("restart_after_crash", {{"reason", last_crash_->text()}});
   }
-  if (::ftruncate(descriptor, 0) != 0 ||
-      ::write(descriptor, note_head.data(), note_head.size()) < 0)
-    log_failure();
+  write(note_head);
   detail::note_fatal_signals_in(descriptor);
+}
+
+void crash_note::write(std::string_view text) const {
+  if (::ftruncate(descriptor_, 0) != 0 || ::write(descriptor_, text.data(), text.size()) < 0)
+    log_failure();
 }
 
 void crash_note::log_failure() const {

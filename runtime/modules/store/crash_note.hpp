@@ -22,7 +22,7 @@ class crash_note {
   crash_note(const options& settings, const std::string& store_file, logger log);
   crash_note(const crash_note&) = delete;
   crash_note& operator=(const crash_note&) = delete;
-  /// Removes the file.
+  /// Removes the file, unless its crash must wait for a start that succeeds.
   ~crash_note();
 
   [[nodiscard]] const std::optional<detail::process_crash>& last_crash() const noexcept {
@@ -30,14 +30,17 @@ class crash_note {
   }
   /// Creates the file unless it has one. A failure is logged.
   void create();
+  void confirm_start() noexcept { unreported_.clear(); }
 
  private:
   void take(int descriptor);
+  void write(std::string_view text) const;
   void log_failure() const;
 
   const std::filesystem::path file_;
   const logger log_;
   int descriptor_ = -1;
+  std::string unreported_;  // the text of the file that was found
   std::optional<detail::process_crash> last_crash_;
 };
 

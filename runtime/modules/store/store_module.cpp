@@ -159,6 +159,7 @@ void store_module::release() {
   parent_of_watch_.reset();
   implementation()->pool.observe({});
   presence_.reset();
+  if (crash_note_ && node_.has_started()) crash_note_->confirm_start();
   crash_note_.reset();
 }
 

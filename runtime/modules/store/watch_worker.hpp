@@ -1,5 +1,6 @@
 #pragma once
 
+#include <troupe/keeper.hpp>
 #include <troupe/module.hpp>
 #include <troupe/published.hpp>
 #include <troupe/store_watch.hpp>
@@ -24,9 +25,8 @@ class watch_worker {
   watch_worker(const watch_worker&) = delete;  // Its timer refers to it.
   watch_worker& operator=(const watch_worker&) = delete;
 
-  /// A service needs a request. Nobody sends this one, and since it is not serializable, no cluster offers it.
-  struct no_request {};
-  void operator()(const no_request& /*request*/) const {}
+  /// A service needs a request. Nobody sends this one.
+  void operator()(const detail::keeper_request& /*request*/) const {}
 
  private:
   enum class delivery : std::uint8_t { due, open, confirmed };

@@ -172,7 +172,8 @@ void die_of_canary(const options& settings) {
   }
 }
 
-TEST(a_canary_that_ends_its_process, is_logged_and_gets_no_call_after_the_restart) {
+TEST(a_canary_that_ends_its_process,
+     is_logged_and_gets_no_call_after_a_failed_start_and_a_restart) {
   const temporary_folder folder;
   options settings;
   settings.log.level = "error";
@@ -182,6 +183,9 @@ TEST(a_canary_that_ends_its_process, is_logged_and_gets_no_call_after_the_restar
   EXPECT_EXIT(die_of_canary(settings), testing::KilledBySignal(SIGABRT),
               "Z error fatal_signal signal=SIGABRT service=pricing version=2.0 request=[0-9]+ "
               "trace=[0-9a-f]{32}");
+  options unusable = settings;
+  unusable.of<alerts_settings>().rules["broken.metric"] = "{";
+  EXPECT_THROW(real_shop{unusable}, std::runtime_error);
   {
     real_shop shop(settings);
     while (shop.rollouts.status("pricing")->phase != rollout_phase::rolled_back ||

@@ -14,7 +14,7 @@ options registry_settings(const options& settings) {
   options out;
   out.store = settings.store;
   out.of_modules = settings.of_modules;
-  out.node.name = "command";
+  out.of<rollout_settings>().only_reads = true;
   out.http.enabled = false;
   out.log.level = "off";
   return out;
