@@ -138,6 +138,8 @@ int run(int count, const char* const* arguments, const install_function& install
   run_command.add_option("--set", live.settings, "KEY=VALUE for all nodes")
       ->allow_extra_args(false);
   run_command.add_option("--keep", live.folder, "A new folder that keeps their logs and stores");
+  auto& validate_command = *program.add_subcommand("validate", "Check a scenario file");
+  validate_command.add_option("scenario", scenario)->required()->check(CLI::ExistingFile);
   std::uint64_t seeds = 100;
   auto& swarm_command = *program.add_subcommand("swarm", "Play random faults until a run fails");
   swarm_command.add_option("--seeds", seeds, "How many (100)")->check(CLI::PositiveNumber);
@@ -158,6 +160,12 @@ int run(int count, const char* const* arguments, const install_function& install
   if (simulate_command.parsed()) {
     return install ? simulate(scenario, seed.value_or(1), install)
                    : simulate(scenario, seed, workloads);
+  }
+  if (validate_command.parsed()) {
+    const auto read = chaos::load_scenario(scenario, workloads);
+    if (!read) throw std::runtime_error(read.error().text);
+    std::cout << clean_text(scenario) << " is valid\n";
+    return 0;
   }
   if (run_command.parsed()) return run_live(scenario, seed.value_or(1), live, workloads);
   if (swarm_command.parsed()) {

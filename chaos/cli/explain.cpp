@@ -108,7 +108,7 @@ bool explain(const std::string& topic, const std::vector<std::filesystem::path>&
   }
   if (topic == "faults") {
     for (const auto& family : fault_families()) {
-      out << std::left << std::setw(14) << family.name << family.about << '\n';
+      out << std::left << std::setw(16) << family.name << family.about << '\n';
     }
     out << '\n';
     explain_schedule(out);

@@ -3,6 +3,8 @@
 #include <troupe/module/actor_base.hpp>
 #include <troupe/support/text.hpp>
 
+#include <nlohmann/json.hpp>
+
 namespace troupe::chaos {
 namespace {
 
@@ -97,6 +99,24 @@ void http_clients::call_program(bool may_wait, const std::function<void()>& call
     violate(text_of(std::current_exception()));
   }
   may_wait_ = outer;
+}
+
+void http_clients::await_members(const workload_definition& definition, const workload_plan& plan) {
+  if (!has_module(definition.modules, "cluster")) return;
+  const auto sees_all = [&](const std::string& node) {
+    const result<http_response> view = request(node, {.path = "/v1/cluster"});
+    if (!view || view->status != 200) return false;
+    const nlohmann::json members = nlohmann::json::parse(view->body).at("members");
+    const auto is_up = [](const nlohmann::json& member) { return member.at("state") == "up"; };
+    return std::ranges::count_if(members, is_up) == std::ssize(plan.nodes);
+  };
+  may_wait_ = true;
+  const time_point end = world_.clock().now() + max_response_time;
+  while (!std::ranges::all_of(plan.nodes, sees_all)) {
+    if (world_.clock().now() > end) throw std::runtime_error("the nodes do not form a cluster");
+    wait(std::chrono::milliseconds(100));
+  }
+  may_wait_ = false;
 }
 
 void http_clients::start(duration time, std::uint64_t last_request) {

@@ -28,6 +28,8 @@ class http_clients final : public scenario_clients {
                                               const http_request& sent) override;
   void wait(time_limit time) override;
 
+  /// Waits until the nodes see each other as up, if they form a cluster. Throws std::runtime_error after a minute.
+  void await_members(const workload_definition& definition, const workload_plan& plan);
   /// The loads also end after `last_request`, unless that is 0.
   void start(duration time, std::uint64_t last_request);
   /// Waits for the open requests, for a minute at most.

@@ -16,7 +16,10 @@ class live_clients final : public workload_run {
                const scenario& played, const run_options& run)
       : definition_(definition), world_(processes), played_(played), run_(run) {}
 
-  void install() override { definition_.clients(clients_, plan_); }
+  void install() override {
+    clients_.await_members(definition_, plan_);
+    definition_.clients(clients_, plan_);
+  }
   void start_load() override { clients_.start(plan_.time, run_.last_request); }
   void stop_load() override { clients_.stop(); }
   void measure(run_measurements& /*measurements*/) override {

@@ -47,12 +47,10 @@ bool sees_all(troupe::scenario_clients& clients, const std::string& node) {
 }
 
 void add_clients(troupe::scenario_clients& clients, const troupe::workload_plan& plan) {
-  const auto check = [&clients, has_seen_all = false](
-                         const troupe::http_request&,
-                         const troupe::result<troupe::http_response>& response) mutable {
+  const auto check = [&clients](const troupe::http_request&,
+                                const troupe::result<troupe::http_response>& response) {
     if (!response || response->status != 200) return;
-    if (has_seen_all && response->body != "3") clients.violate("no member is ever missed");
-    has_seen_all |= response->body == "3";
+    if (response->body != "3") clients.violate("no member is ever missed");
   };
   clients.load("n1",
                {.rate = plan.rate,

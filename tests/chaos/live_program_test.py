@@ -30,7 +30,8 @@ faults: [{fault: crash, how: kill, target: "*/members/workers/*", every: 500ms}]
 drills: [roles]
 sometimes: [restart]
 """
-        self.assertEqual(play("simulate", text)[0], 0)
+        self.assertEqual([play(command, text)[0] for command in ("validate", "simulate")], [0, 0])
+        self.assertEqual(play("validate", text.replace("roles", "rules"))[0], 2)
         code, output, logs = play("run", text, "--keep", "kept")
         self.assertEqual(code, 0, output)
         self.assertIn("services/members/workers/worker-1", logs)

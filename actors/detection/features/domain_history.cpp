@@ -53,6 +53,7 @@ domain_history::domain_state* domain_history::add_question(const flow_record& re
   std::string name = record.dns->name;  // Resolvers vary the case of letters.
   for (char& letter : name)
     if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
+  if (name.ends_with('.')) name.pop_back();
   // A reverse name of IPv6 has 32 labels of one digit, and may have lost its ending.
   const bool is_reverse = name.ends_with(".arpa") || row[feature::dns_max_label] <= 3;
   if (is_reverse || record.key.target.is_group()) return nullptr;

@@ -27,7 +27,7 @@ def rejection(folder, *words):
 def activate(folder, node, model, *files):
     succeed(folder, 'models', 'add', model, *map(str, files), '--version', '2', '--key', 'models.key', '--node', node.url)
     succeed(folder, 'models', 'activate', model, '2', '--node', node.url)
-    eventually(lambda: any(each['name'] == model and each['active'] == '2' for each in node.json('/v1/rollouts')['services']))
+    eventually(lambda: (model, '2') in ((each['name'], each['active']) for each in node.json('/v1/rollouts')['services']))
 
 
 def trust_a_new_key(folder, node):
@@ -64,7 +64,8 @@ def test_a_promotion_a_rollback_and_a_revocation_reach_detection_and_the_command
     with Node(folder, settings) as node:
         assert node_knows_meters()
         succeed(folder, 'models', 'revoke', key, '--node', node.url)
-        eventually(lambda: re.search('classifier configured names the flows: the active version 2: .*revoked', node.health()))
+        problem = 'classifier configured names the flows: the active version 2: .*revoked'
+        eventually(lambda: re.search(problem, node.health()))
         assert not node_knows_meters() and node.stop() == 0
     assert re.search('classifier: the active version 2: .*revoked', rejection(folder, 'classify', 'meter3'))
 

@@ -58,6 +58,15 @@ TEST(a_registered_domain, has_one_label_more_than_its_public_suffix) {
   EXPECT_EQ(registered_domain("co.uk"), "co.uk");
 }
 
+TEST(a_registered_domain, is_the_same_with_the_dot_of_the_root) {
+  traffic network;
+  network.play(1, 1s, question("www.first.co.uk"));
+  network.play(1, 1s, question("mail.first.co.uk."));
+  EXPECT_EQ(network.row[feature::domain_names], 2);
+  network.play(1, 1s, question("www.second.co.uk."));
+  EXPECT_EQ(network.row[feature::domain_names], 1);
+}
+
 TEST(a_registered_domain, is_not_divided_by_a_private_entry_of_the_list) {
   EXPECT_EQ(registered_domain("data.github.io"), "github.io");
   EXPECT_EQ(registered_domain("data.more.r.appspot.com"), "appspot.com");
