@@ -1,5 +1,6 @@
 #include "chaos/kit/http_clients.hpp"
 
+#include <troupe/module.hpp>
 #include <troupe/module/actor_base.hpp>
 #include <troupe/support/text.hpp>
 

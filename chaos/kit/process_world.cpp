@@ -1,5 +1,6 @@
 #include "chaos/kit/process_world.hpp"
 
+#include <troupe/module.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 
@@ -99,14 +100,14 @@ std::string process_world::relay_postgresql(const std::string& connection) {
     return std::nullopt;
   };
   const std::uint16_t port =
-      network_.relay(postgresql_address(connection), [transit](std::uint16_t) { return transit; });
+      network_.relay(postgresql_address(connection), [transit](std::uint32_t) { return transit; });
   return concat({connection, " host=127.0.0.1 port=", std::to_string(port)});
 }
 
-loopback::transit process_world::link_to(std::uint32_t to, std::uint16_t client_port) {
+loopback::transit process_world::link_to(std::uint32_t to, std::uint32_t client_inode) {
   std::uint32_t from = to;  // Nothing is between a node and itself, or one that has ended.
   for (const auto& [number, child] : nodes_) {
-    if (owns_port(child.process(), client_port)) from = number;
+    if (owns_socket(child.process(), client_inode)) from = number;
   }
   return [this, from, to](bool is_reply) -> std::optional<duration> {
     if (from == to) return duration{0};

@@ -47,7 +47,7 @@ class process_world final : public live_world, private actor_controls, private s
   void slow(std::function<duration()> call_time) override { call_time_ = std::move(call_time); }
 
   [[nodiscard]] std::string relay_postgresql(const std::string& connection);
-  [[nodiscard]] loopback::transit link_to(std::uint32_t to, std::uint16_t client_port);
+  [[nodiscard]] loopback::transit link_to(std::uint32_t to, std::uint32_t client_inode);
   void read_actors();
   void note_actors(std::uint32_t number, const std::string& lines);
 

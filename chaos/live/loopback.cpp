@@ -1,8 +1,10 @@
 #include "chaos/live/loopback.hpp"
 
-#include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 
+#include <linux/inet_diag.h>
+#include <linux/netlink.h>
+#include <linux/sock_diag.h>
 #include <boost/asio/generic/stream_protocol.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
@@ -12,9 +14,6 @@
 
 #include <array>
 #include <filesystem>
-#include <fstream>
-#include <set>
-#include <sstream>
 
 namespace troupe::chaos {
 namespace {
@@ -23,6 +22,35 @@ namespace asio = boost::asio;
 using tcp = asio::ip::tcp;
 using stream = asio::generic::stream_protocol;
 using socket_error = boost::system::error_code;
+
+// See sock_diag(7). Reading /proc/net/tcp instead takes longer than a cluster waits for a handshake. 0: not known.
+std::uint32_t inode_of_socket(const tcp::endpoint& own, const tcp::endpoint& peer) {
+  struct {
+    nlmsghdr head;
+    inet_diag_req_v2 query;
+  } request{};
+  request.head = {sizeof request, SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST, 0, 0};
+  request.query.sdiag_family = AF_INET;
+  request.query.sdiag_protocol = IPPROTO_TCP;
+  request.query.id = {.idiag_sport = htons(own.port()),
+                      .idiag_dport = htons(peer.port()),
+                      .idiag_src = {htonl(own.address().to_v4().to_uint())},
+                      .idiag_dst = {htonl(peer.address().to_v4().to_uint())},
+                      .idiag_if = 0,
+                      .idiag_cookie = {~0U, ~0U}};
+  struct {
+    nlmsghdr head;
+    inet_diag_msg socket;
+  } response{};
+  const int kernel = ::socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+  if (kernel < 0) return 0;
+  const bool is_answered = ::send(kernel, &request, sizeof request, 0) > 0 &&
+                           ::recv(kernel, &response, sizeof response, MSG_DONTWAIT) > 0;
+  ::close(kernel);
+  return is_answered && response.head.nlmsg_type == SOCK_DIAG_BY_FAMILY
+             ? response.socket.idiag_inode
+             : 0;
+}
 
 /// A connection through a relay. Index 0 is the side of the client.
 struct relayed_connection : std::enable_shared_from_this<relayed_connection> {
@@ -84,8 +112,8 @@ struct relay_port : std::enable_shared_from_this<relay_port> {
   }
 
   void connect(tcp::socket accepted) {
-    const auto link =
-        std::make_shared<relayed_connection>(clock, std::move(accepted), on_accept(client.port()));
+    const auto link = std::make_shared<relayed_connection>(
+        clock, std::move(accepted), on_accept(inode_of_socket(client, listener.local_endpoint())));
     link->sides[1].async_connect(target, [link](const socket_error& problem) {
       if (problem) return link->pass(1, 0);
       link->read(0);
@@ -97,7 +125,7 @@ struct relay_port : std::enable_shared_from_this<relay_port> {
   tcp::acceptor listener;
   tcp::endpoint client;
   stream::endpoint target;
-  std::function<loopback::transit(std::uint16_t)> on_accept;
+  std::function<loopback::transit(std::uint32_t)> on_accept;
 };
 
 struct open_exchange {
@@ -144,7 +172,7 @@ void loopback::exchange(std::uint16_t port, std::string bytes,
 }
 
 std::uint16_t loopback::relay(const address& target,
-                              std::function<transit(std::uint16_t client_port)> on_accept) {
+                              std::function<transit(std::uint32_t client_inode)> on_accept) {
   const auto opened = std::make_shared<relay_port>(*this, sockets_->io);
   const std::uint16_t port = opened->listener.local_endpoint().port();
   if (target.host.starts_with('/')) {
@@ -158,23 +186,14 @@ std::uint16_t loopback::relay(const address& target,
   return port;
 }
 
-// See proc_net(5): the second field of a line is the local ADDRESS:PORT in hexadecimal, and the tenth the inode.
-bool owns_port(pid_t process, std::uint16_t port) {
-  std::set<std::string> sockets;
-  std::ifstream table("/proc/net/tcp");
-  for (std::string line; std::getline(table, line);) {
-    std::istringstream words(line);
-    std::array<std::string, 10> fields;
-    for (std::string& field : fields) words >> field;
-    if (parse_number<std::uint16_t>(fields[1].substr(fields[1].find(':') + 1), 16) == port)
-      sockets.insert(concat({"socket:[", fields[9], "]"}));
-  }
+bool owns_socket(pid_t process, std::uint32_t inode) {
+  const std::string name = concat({"socket:[", std::to_string(inode), "]"});
   std::error_code has_ended;
   std::filesystem::directory_iterator file(concat({"/proc/", std::to_string(process), "/fd"}),
                                            has_ended);
   for (; !has_ended && file != std::filesystem::directory_iterator(); file.increment(has_ended)) {
     std::error_code was_closed;
-    if (sockets.contains(std::filesystem::read_symlink(*file, was_closed))) return true;
+    if (std::filesystem::read_symlink(*file, was_closed) == name) return true;
   }
   return false;
 }

@@ -37,7 +37,7 @@ class loopback final : public run_clock {
   void exchange(std::uint16_t port, std::string bytes, std::function<void(std::string)> done);
   /// Listens on a free port of 127.0.0.1, which it returns, and passes each connection on to the target.
   [[nodiscard]] std::uint16_t relay(const address& target,
-                                    std::function<transit(std::uint16_t client_port)> on_accept);
+                                    std::function<transit(std::uint32_t client_inode)> on_accept);
 
  private:
   struct sockets;
@@ -46,7 +46,6 @@ class loopback final : public run_clock {
   std::unique_ptr<sockets> sockets_;
 };
 
-/// Whether this process has a TCP connection from this port of 127.0.0.1.
-[[nodiscard]] bool owns_port(pid_t process, std::uint16_t port);
+[[nodiscard]] bool owns_socket(pid_t process, std::uint32_t inode);
 
 }  // namespace troupe::chaos
