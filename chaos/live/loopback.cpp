@@ -61,9 +61,13 @@ struct relayed_connection : std::enable_shared_from_this<relayed_connection> {
     sides[0] = std::move(client);
   }
 
+  void start(std::size_t side) {
+    constexpr int is_on = 1;  // A Unix socket rejects it, and does not need it.
+    ::setsockopt(sides[side].native_handle(), IPPROTO_TCP, TCP_NODELAY, &is_on, sizeof is_on);
+    read(side);
+  }
+
   void read(std::size_t side) {
-    socket_error not_tcp;
-    static_cast<void>(sides[side].set_option(tcp::no_delay(true), not_tcp));
     sides[side].async_read_some(
         asio::buffer(buffers[side]),
         [self = shared_from_this(), side](const socket_error&, std::size_t size) {
@@ -89,8 +93,7 @@ struct relayed_connection : std::enable_shared_from_this<relayed_connection> {
   }
 
   void close() {
-    socket_error closed_anyway;
-    for (stream::socket& side : sides) static_cast<void>(side.close(closed_anyway));
+    for (stream::socket& side : sides) side.close();
   }
 
   run_clock& clock;
@@ -116,8 +119,8 @@ struct relay_port : std::enable_shared_from_this<relay_port> {
         clock, std::move(accepted), on_accept(inode_of_socket(client, listener.local_endpoint())));
     link->sides[1].async_connect(target, [link](const socket_error& problem) {
       if (problem) return link->pass(1, 0);
-      link->read(0);
-      link->read(1);
+      link->start(0);
+      link->start(1);
     });
   }
 

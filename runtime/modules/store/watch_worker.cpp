@@ -18,24 +18,25 @@ watch_worker::watch_worker(const module_context& node, durable_store store,
   timers_.after(std::chrono::milliseconds(20), [this](call_context&) { tick(); });
 }
 
-// The store logs and counts its outages itself.
 void watch_worker::tick() {
   const bool has_store = store_.exists();
-  if (has_store && node_.has_started()) {
-    const auto queries = queries_->get();
-    while (watches_.size() < queries->size()) watches_.push_back({(*queries)[watches_.size()]});
-    std::vector<watch*> accepted;
-    for (watch& known : watches_) {
-      if (!known.next_trial || node_.now() >= *known.next_trial) accepted.push_back(&known);
-    }
-    if (!accepted.empty() && read(accepted).code == errc::bad_input) {
-      for (watch* suspect : accepted) {
-        if (read_alone(*suspect).code == errc::unavailable) break;
-      }
-    }
-  }
+  if (has_store && node_.has_started()) read_all();
   timers_.after(has_store ? store_watcher::period : store_watcher::period_without_store,
                 [this](call_context&) { tick(); });
+}
+
+// The store logs and counts its outages itself.
+void watch_worker::read_all() {
+  const auto queries = queries_->get();
+  while (watches_.size() < queries->size()) watches_.push_back({(*queries)[watches_.size()]});
+  std::vector<watch*> accepted;
+  for (watch& known : watches_) {
+    if (!known.next_trial || node_.now() >= *known.next_trial) accepted.push_back(&known);
+  }
+  if (accepted.empty() || read(accepted).code != errc::bad_input) return;
+  for (watch* suspect : accepted) {
+    if (read_alone(*suspect).code == errc::unavailable) break;
+  }
 }
 
 error watch_worker::read(std::span<watch* const> watches) const {

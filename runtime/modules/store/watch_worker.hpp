@@ -40,6 +40,7 @@ class watch_worker {
   };
 
   void tick();
+  void read_all();
   [[nodiscard]] error read(std::span<watch* const> watches) const;
   [[nodiscard]] error read_alone(watch& suspect) const;
   static void notify(watch& changed, std::int64_t number);

@@ -187,9 +187,9 @@ class tracing_module final : public node_module,
   [[nodiscard]] encoded_traces answer_member(const otlp::TraceQuery& query) const {
     const duration last =
         std::clamp<duration>(duration(query.last_ns()), 0s, std::chrono::years(1));
-    encoded_traces answer =
-        encode_traces(collector_->find({query.trace_high(), query.trace_low()}, last),
-                      query.max_spans(), parts_.settings.cluster.message_limit_bytes / 4 * 3);
+    encoded_traces answer = encode_traces(
+        collector_->find({query.trace_high(), query.trace_low()}, last), query.max_spans(),
+        std::size_t{parts_.settings.cluster.message_limit_bytes} / 4 * 3);
     note_answer(answer.bytes.size());
     return answer;
   }
