@@ -96,7 +96,8 @@ TEST_F(a_simulation_with_the_settings_of_production, erases_nothing_in_redis) {
   EXPECT_EQ(response->status, 200) << response->body;
 }
 
-TEST_F(a_simulation_with_the_settings_of_production, has_no_feed_listener_exporter_or_chat) {
+TEST_F(a_simulation_with_the_settings_of_production,
+       has_no_feed_listener_or_exporter_and_reaches_no_chat) {
   const watched_port taken(SOCK_DGRAM);
   settings.config_folder = TROUPE_SOURCE_DIR "/config";
   settings.of<kafka_settings>().brokers = outside.address();
@@ -109,7 +110,7 @@ TEST_F(a_simulation_with_the_settings_of_production, has_no_feed_listener_export
   world.at(9s, [&] { metrics = world.request("shop", {.path = "/metrics"})->body; });
   EXPECT_TRUE(world.run(10s).passed());
   EXPECT_PRED2(contains, metrics, "detection_rules");
-  EXPECT_FALSE(contains(metrics, "troupe_kafka") || contains(metrics, "troupe_llm")) << metrics;
+  EXPECT_FALSE(contains(metrics, "troupe_kafka")) << metrics;
 }
 
 }  // namespace

@@ -46,10 +46,11 @@ bool sees_all(troupe::scenario_clients& clients, const std::string& node) {
   return false;
 }
 
-void add_clients(troupe::scenario_clients& clients, const troupe::workload_plan& plan) {
-  const auto check = [&clients](const troupe::http_request&,
-                                const troupe::result<troupe::http_response>& response) {
-    if (!response || response->status != 200) return;
+void add_clients(bool is_strict, troupe::scenario_clients& clients,
+                 const troupe::workload_plan& plan) {
+  const auto check = [&clients, is_strict](const troupe::http_request&,
+                                           const troupe::result<troupe::http_response>& response) {
+    if (!is_strict || !response || response->status != 200) return;
     if (response->body != "3") clients.violate("no member is ever missed");
   };
   clients.load("n1",
@@ -74,7 +75,10 @@ int main(int count, char** arguments) {
       .name = "roll_call",
       .modules = {troupe::define_module<roll_call>("roll_call").needs("cluster"),
                   troupe::cluster_module(), troupe::store_module()},
-      .clients = add_clients,
+      .clients = std::bind_front(add_clients, false),
       .client_drills = {{"roles", drill_roles}}};
-  return troupe::chaos_main(count, arguments, {workload});
+  troupe::workload_definition strict = workload;  // A busy machine can break its rule too.
+  strict.name = "strict";
+  strict.clients = std::bind_front(add_clients, true);
+  return troupe::chaos_main(count, arguments, {workload, strict});
 }

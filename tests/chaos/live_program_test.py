@@ -38,7 +38,8 @@ sometimes: [restart]
 
     def test_breaks_a_rule_in_both_worlds_by_each_fault_that_hides_a_member(self):
         def outcome(case):
-            return play(case[0], f"time: {{before: 4s, during: 5s, after: 2s}}\nfaults: [{{fault: {case[1]}}}]")
+            times = "time: {before: 1s, during: 5s, after: 2s}"
+            return play(case[0], f"workload: strict\n{times}\nfaults: [{{fault: {case[1]}}}]")
 
         faults = ("partition", "pause, target: 'n2/*'", "node_crash, down: 4s, target: 'n2/*'",
                   "node_crash, how: stop, down: 4s, target: 'n2/*'")
