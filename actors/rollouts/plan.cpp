@@ -156,6 +156,12 @@ void withdraw(plan& target, const std::string& version) {
   target.withdrawn.push_back(version);
 }
 
+void replace_latest(plan& target, rollout next) {
+  rollout ended = std::exchange(target.latest, std::move(next));
+  ended.course.clear();
+  if (ended.phase == rollout_phase::rolled_back) target.earlier_failure = std::move(ended);
+}
+
 }  // namespace
 
 bool rollout::splits() const noexcept {
@@ -198,7 +204,7 @@ result<change> start(plan& target, std::vector<std::string> versions, rollout_op
   } else if (running.is_open() && (!is_shadow(running) || is_shadow(next))) {
     return occupied(running);
   }
-  target.latest = std::move(next);
+  replace_latest(target, std::move(next));
   return change{"start", concat({description_of(target.latest), " at ",
                                  short_number(target.latest.total_percent(), 4), " %"})};
 }
@@ -210,7 +216,7 @@ result<change> activate(plan& target, const std::string& version, order_moment m
   if (version == target.primary || (is_on_trial && running.is_activation())) return change{};
   if (is_on_trial && running.splits() && !is_shadow(running))
     return commit(target, version, "by order", moment.now);
-  target.latest = new_rollout({version}, {.steps = {{100}}}, moment);
+  replace_latest(target, new_rollout({version}, {.steps = {{100}}}, moment));
   return change{"start", description_of(target.latest)};
 }
 
@@ -233,7 +239,7 @@ result<change> roll_back(plan& target, order_moment moment) {
     return rejection(concat({"the ", description_of(running), " was taken back already; to leave ",
                              target.primary, " as well, activate ", target.previous}));
   }
-  target.latest = new_rollout({target.previous}, {.steps = {{100}}}, moment);
+  replace_latest(target, new_rollout({target.previous}, {.steps = {{100}}}, moment));
   target.latest.is_rollback = true;
   return change{"rollback", concat({"from ", target.primary, " to ", target.previous})};
 }

@@ -68,6 +68,8 @@ struct plan {
   store_time primary_since{0};
   rollout latest = {};
   std::vector<std::string> withdrawn = {};  // the last 100 that were taken back; never "best"
+  // The rollout before `latest` that failed last, for nodes that did not read the plan between the two.
+  std::optional<rollout> earlier_failure = {};
 
   friend bool operator==(const plan&, const plan&) = default;
 };

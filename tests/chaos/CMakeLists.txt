@@ -49,7 +49,7 @@ set_tests_properties(chaos.random_scenarios_keep_all_rules_with_the_production_l
   PROPERTIES LABELS chaos ENVIRONMENT TROUPE_PRODUCTION_LOOP=1)
 
 add_test(NAME chaos.all_modules_give_one_hash_for_a_seed
-  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/all_modules.py $<TARGET_FILE:troupe-chaos> --first 4 --seeds 2 --jobs 1 --minutes 0)
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/all_modules.py $<TARGET_FILE:troupe-chaos> --first 30 --seeds 2 --jobs 1 --minutes 0)
 set_tests_properties(chaos.all_modules_give_one_hash_for_a_seed PROPERTIES LABELS chaos)
 
 troupe_executable(live_program SOURCES live_program.cpp LIBRARIES troupe_simulation troupe_cluster)

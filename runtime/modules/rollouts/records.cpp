@@ -35,7 +35,7 @@ void members(is<rollout> auto& r, auto visit) {
 }
 void members(is<plan> auto& r, auto visit) {
   visit("primary", r.primary, "previous", r.previous, "primary_since_ms", r.primary_since, "latest", r.latest,
-        "withdrawn", r.withdrawn);
+        "withdrawn", r.withdrawn, "earlier_failure", r.earlier_failure);
 }
 void members(is<version_report> auto& r, auto visit) {
   visit("state", r.state, "problem", r.problem, "is_model", r.is_model, "has_shadow", r.has_shadow,

@@ -32,6 +32,11 @@ bool is_new_failure(const rollout& latest, bool is_known, store_time now) {
   return latest.phase == rollout_phase::rolled_back && !is_known && now - latest.since < 2min;
 }
 
+bool has_failure(const plan& known, std::uint64_t id) {
+  return (known.latest.id == id && known.latest.phase == rollout_phase::rolled_back) ||
+         (known.earlier_failure && known.earlier_failure->id == id);
+}
+
 }  // namespace
 
 store_follower::store_follower(dependencies deps)
@@ -91,10 +96,11 @@ void store_follower::take_over(const known_state& before, const known_state& aft
   if (after.revision == before.revision) return;
   for (const auto& [service, current] : *after.plans) {
     const auto earlier = before.plans->find(service);
-    const bool is_known =
-        earlier != before.plans->end() && earlier->second.latest == current.latest;
-    if (is_new_failure(current.latest, is_known, after.now))
-      deps_.on_rollback(service, current.latest);
+    const plan known = earlier == before.plans->end() ? plan{} : earlier->second;
+    for (const rollout& ended : {current.earlier_failure.value_or(rollout{}), current.latest}) {
+      if (is_new_failure(ended, has_failure(known, ended.id), after.now))
+        deps_.on_rollback(service, ended);
+    }
   }
   for (const auto& [name, rule] : *after.gates) {
     const auto earlier = before.gates->find(name);
