@@ -93,10 +93,6 @@ bool outside_cli(std::string_view path) {
   return in_product(path) && path.find("/cli/") == std::string_view::npos;
 }
 bool everywhere(std::string_view) { return true; }
-// An erasure waits for other processes, from which the database passes on no event.
-bool outside_of_erasure(std::string_view path) {
-  return path != "runtime/modules/privacy/row_changes.cpp";
-}
 
 constexpr std::string_view no_sleep =
     "nobody sleeps: use a timer of the actor's clock or wait for the event";
@@ -109,7 +105,7 @@ constexpr std::string_view no_print =
     "only runtime/cli and chaos/cli print: return the text, or log it";
 
 constexpr std::array banned{
-    banned_word{"sleep_for", no_sleep, outside_of_erasure},
+    banned_word{"sleep_for", no_sleep, everywhere},
     banned_word{"sleep_until", no_sleep, everywhere},
     banned_word{"usleep", no_sleep, everywhere},
     banned_word{"nanosleep", no_sleep, everywhere},
