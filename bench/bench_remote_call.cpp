@@ -21,8 +21,8 @@
 #include <thread>
 
 #include "bench/support/samples.hpp"
-#include "runtime/modules/cluster/certificates.hpp"
-#include "runtime/modules/cluster/endpoint.hpp"
+#include "runtime/drivers/cluster/certificates.hpp"
+#include "runtime/drivers/cluster/endpoint.hpp"
 
 namespace troupe::bench {
 namespace {

@@ -7,12 +7,12 @@ set(troupe_O3 "actors/trees/" "actors/detection/(records/|models/)?troupe" "benc
 # copy of a template for all callers.
 set(troupe_O2
   "runtime/(supervision|routing|interceptors|service|node|telemetry|http|bridge)/troupe"
-  "runtime/modules/(redis|cluster|discovery(/wire)?)/troupe"
+  "runtime/(drivers/(redis|cluster)|modules/discovery(/wire)?)/troupe"
   "runtime/.*/troupe_(traffic_split|detection_input)$" "chaos/(engine|cluster)/")
 set(troupe_O1 "runtime/" "chaos/" "bench/load/" "actors/(alerts|assessment|jobs|models|detection/(baseline|rules))/"
   "actors/learning/.*_import$" "actors/discovery/pipeline/formats/" "tests/.*/(overload_simulation|structure_rules)_test$")
 set(troupe_Og "chaos/.*/troupe(_operations|_selftest|_chaos_modules|-chaos)$"
-  "runtime/modules/(alerts|anomalies|cluster|jobs|learning|models|privacy|rollouts|store|tracing)/.*_commands$")
+  "runtime/(drivers|modules/(alerts|anomalies|jobs|learning|models|privacy|rollouts|tracing))/.*_commands$")
 set(troupe_O0 "tests/")
 # Sanitized code takes longer to optimize than its tests take to run, except for this, which gets -O1.
 set(troupe_arithmetic

@@ -5,9 +5,9 @@
 
 #include <utility>
 
-#include "runtime/modules/cluster/store_requests.hpp"
-#include "runtime/modules/store/migrations.hpp"
-#include "runtime/modules/store/sqlite.hpp"
+#include "runtime/drivers/cluster/store_requests.hpp"
+#include "runtime/drivers/store/migrations.hpp"
+#include "runtime/drivers/store/sqlite.hpp"
 
 namespace troupe::chaos {
 namespace {

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "chaos/engine/network/simulated_network.hpp"
-#include "runtime/modules/cluster/cluster_state.hpp"
-#include "runtime/modules/store/database.hpp"
+#include "runtime/drivers/cluster/cluster_state.hpp"
+#include "runtime/drivers/store/database.hpp"
 
 namespace troupe::chaos {
 

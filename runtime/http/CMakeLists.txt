@@ -9,4 +9,4 @@ troupe_library(troupe_http
 # Routes whose bodies are Protobuf messages. Programs without such routes do not link Protobuf.
 troupe_library(troupe_protobuf SOURCES protobuf_api.cpp LIBRARIES troupe_http_rules protobuf::libprotobuf troupe_protobuf_limits)
 # Requests that block.
-troupe_library(troupe_http_get SOURCES http_get.cpp transfer.cpp LIBRARIES troupe_http_rules CURL::libcurl)
+troupe_library(troupe_http_get SOURCES http_get.cpp transfer.cpp mail.cpp LIBRARIES troupe_http_rules CURL::libcurl)

@@ -1,5 +1,6 @@
 #include "runtime/http/access_policy.hpp"
 
+#include <troupe/support/blocking_http.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
@@ -46,6 +47,10 @@ std::string host_name_of(std::string_view header) {
 
 bool is_loopback_host(const std::string& name) {
   return equal_ignoring_case(name, "localhost") || kind_of_address(name) == address_kind::loopback;
+}
+
+bool is_loopback(std::string_view host) {
+  return is_loopback_host(std::string(host)) || is_loopback_host(host_name_of(host));
 }
 
 access_policy::access_policy(const http_section& settings, token_set tokens)

@@ -1,6 +1,7 @@
 #include "runtime/http/connection.hpp"
 
 #include <troupe/support/text.hpp>
+#include <troupe/support/trace_state.hpp>
 
 #include <algorithm>
 #include <new>
@@ -9,7 +10,6 @@
 #include "runtime/http/http_rules.hpp"
 #include "runtime/http/path_pattern.hpp"
 #include "runtime/http/responses.hpp"
-#include "runtime/telemetry/trace_state.hpp"
 #include "runtime/telemetry/tracer.hpp"
 
 namespace troupe::http {

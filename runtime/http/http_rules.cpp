@@ -3,6 +3,7 @@
 #include <troupe/support/hex.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
+#include <troupe/support/trace_state.hpp>
 
 #include <arpa/inet.h>
 
@@ -10,8 +11,6 @@
 #include <cerrno>
 #include <fstream>
 #include <system_error>
-
-#include "runtime/telemetry/trace_state.hpp"
 
 namespace troupe::http {
 namespace {

@@ -161,4 +161,10 @@ result<std::string> issue_token(const std::string& token_file, const token_owner
   return token;
 }
 
+result<std::size_t> count_tokens(const std::string& path) {
+  const auto tokens = load_tokens(path);
+  if (!tokens) return tokens.error();
+  return tokens->size();
+}
+
 }  // namespace troupe::http

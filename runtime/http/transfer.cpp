@@ -7,7 +7,7 @@
 #include <stdexcept>
 #include <utility>
 
-#include "runtime/http/access_policy.hpp"
+#include "runtime/http/responses.hpp"
 
 namespace troupe::http {
 
@@ -27,8 +27,7 @@ void transfer::prepare(transfer_request request) {
                        INT32_MAX));
   // libcurl takes an address without a scheme for HTTP.
   const bool has_scheme = request_.url.find("://") != std::string::npos;
-  if (is_loopback_host(
-          host_name_of(host_in_url(concat({has_scheme ? "" : "http://", request_.url})))))
+  if (is_loopback(host_in_url(concat({has_scheme ? "" : "http://", request_.url}))))
     curl_easy_setopt(handle_, CURLOPT_PROXY, "");
   for (const auto& [option, file] : {std::pair{CURLOPT_CAINFO, &request_.ca_file},
                                      {CURLOPT_SSLCERT, &request_.certificate_file},
@@ -56,6 +55,7 @@ void transfer::prepare_http() {
   curl_easy_setopt(handle_, CURLOPT_PROTOCOLS_STR, "http,https");
   curl_easy_setopt(handle_, CURLOPT_HTTPHEADER, headers_.get());
   curl_easy_setopt(handle_, CURLOPT_USERAGENT, "troupe");
+  if (request_.accepts_compression) curl_easy_setopt(handle_, CURLOPT_ACCEPT_ENCODING, "");
   const std::string& method = request_.method;
   curl_easy_setopt(handle_, CURLOPT_CUSTOMREQUEST, method.c_str());
   if (method == "HEAD") {
@@ -96,6 +96,26 @@ std::size_t transfer::on_body(char* data, std::size_t size, std::size_t count, v
 
 int transfer::on_progress(void* self, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
   return static_cast<transfer*>(self)->request_.should_stop() ? 1 : 0;
+}
+
+blocking_client::blocking_client()
+    : connection_(std::make_unique<transfer>().release(),
+                  [](transfer* ended) { std::default_delete<transfer>()(ended); }) {}
+
+result<http_response> blocking_client::send(transfer_request request) {
+  connection_->prepare(std::move(request));
+  const CURLcode code = connection_->perform();
+  http_response response = connection_->take_response();
+  if (code == CURLE_WRITE_ERROR) return error{errc::too_large, "the response is too large"};
+  // A server that rejects a request may close the connection before it has read all of it.
+  if (code == CURLE_OK || response.status >= 400) return response;
+  return error{errc::unavailable, curl_easy_strerror(code)};
+}
+
+std::string gzip(std::string bytes) {
+  http_response holder{.body = std::move(bytes)};
+  compress(holder);
+  return std::move(holder.body);
 }
 
 }  // namespace troupe::http

@@ -1,29 +1,13 @@
 #pragma once
 
-#include <troupe/http.hpp>
+#include <troupe/support/blocking_http.hpp>
 
 #include <curl/curl.h>
 
-#include <functional>
 #include <memory>
 #include <string>
-#include <string_view>
 
 namespace troupe::http {
-
-struct transfer_request {
-  std::string method = "POST";  // Empty for another protocol than HTTP.
-  std::string url = {};
-  http_fields headers = {};
-  std::string_view body = {};  // It must outlive the transfer.
-  duration timeout{0};         // 0: none
-  std::uint64_t max_response_bytes = 0;
-  bool cuts_response = false;  // Otherwise a longer one ends with CURLE_WRITE_ERROR.
-  std::string ca_file = {};
-  std::string certificate_file = {};
-  std::string key_file = {};
-  std::function<bool()> should_stop = {};  // is asked about once a second
-};
 
 /// The one set-up of libcurl. It follows no redirect and verifies certificates. It uses the proxy of the
 /// environment, but never for loopback, whose keys travel in plain text. It keeps its connection from one
@@ -35,6 +19,7 @@ class transfer {
   transfer& operator=(const transfer&) = delete;
   ~transfer() { curl_easy_cleanup(handle_); }
 
+  /// An empty method stands for another protocol than HTTP. Too long a response is CURLE_WRITE_ERROR.
   void prepare(transfer_request request);
   /// Blocks. A caller can give `handle` to a multi handle instead.
   [[nodiscard]] CURLcode perform() const { return curl_easy_perform(handle_); }

@@ -25,9 +25,9 @@ void transfer_loop::start(transfer_request request, callback done) {
   std::list<open_transfer> single(1);
   open_transfer& added = single.front();
   request.body = added.body = request.body;
+  request.accepts_compression = true;
   added.done = std::move(done);
   added.exchange.prepare(std::move(request));
-  curl_easy_setopt(added.exchange.handle(), CURLOPT_ACCEPT_ENCODING, "");
   // Otherwise the end of a transfer waits for a name server that hangs, and with it the whole loop.
   curl_easy_setopt(added.exchange.handle(), CURLOPT_QUICK_EXIT, 1L);
   const std::lock_guard hold(lock_);

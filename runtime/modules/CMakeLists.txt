@@ -1,4 +1,3 @@
-foreach(folder store redis cluster rollouts tracing anomalies alerts kafka models jobs learning privacy
-               discovery detection assessment)
+foreach(folder rollouts tracing anomalies alerts kafka models jobs learning privacy discovery detection assessment)
   add_subdirectory(${folder})
 endforeach()

@@ -40,6 +40,15 @@ std::optional<cluster_view> module_context::cluster() const {
   return view ? std::optional(view()) : std::nullopt;
 }
 
+std::shared_ptr<detail::service_client> detail::member_client(const node_context* node,
+                                                              const std::string& member,
+                                                              const std::string& name,
+                                                              const service_codecs& codecs) {
+  const auto& client_of = *node->parts.member_client;
+  if (!client_of) throw std::logic_error("service_on needs a node that is in a cluster");
+  return client_of(name, codecs, member);
+}
+
 std::string module_context::name() const {
   const std::optional<cluster_view> view = cluster();
   return view ? view->self : parts.settings.node.name;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <troupe/cluster_view.hpp>
+#include <troupe/group.hpp>
 #include <troupe/module/module_parts.hpp>
 #include <troupe/simulated_server.hpp>
 
@@ -34,6 +35,9 @@ struct tree_parts : module_parts {
   // The constructors of the cluster and of the store set these.
   std::shared_ptr<std::function<cluster_view()>> cluster =
       std::make_shared<std::function<cluster_view()>>();
+  using member_clients = std::function<std::shared_ptr<service_client>(
+      const std::string& name, const service_codecs&, const std::string& member)>;
+  std::shared_ptr<member_clients> member_client = std::make_shared<member_clients>();
   std::shared_ptr<std::optional<process_crash>> last_crash =
       std::make_shared<std::optional<process_crash>>();
 };

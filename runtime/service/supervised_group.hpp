@@ -25,9 +25,6 @@ struct group_observer {
   std::function<std::shared_ptr<service_client>(const std::string& name, const service_codecs&)>
       remote_client = {};
   std::function<cluster_view()> view = {};
-  std::function<std::shared_ptr<service_client>(const std::string& name, const service_codecs&,
-                                                const std::string& member)>
-      member_client = {};
   // Passes `service::invalidate` on to the other nodes.
   std::function<error(const std::string& path, const any_value& request)> invalidated = {};
 };

@@ -1,13 +1,13 @@
 // The functions of the public interface (runtime/include/troupe/trace_span.hpp).
 
 #include <troupe/support/text.hpp>
+#include <troupe/support/trace_state.hpp>
 #include <troupe/trace_span.hpp>
 #include <troupe/worker.hpp>
 
 #include <algorithm>
 #include <exception>
 
-#include "runtime/telemetry/trace_state.hpp"
 #include "runtime/telemetry/tracer.hpp"
 
 namespace troupe {

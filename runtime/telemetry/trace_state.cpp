@@ -1,9 +1,9 @@
-#include "runtime/telemetry/trace_state.hpp"
 
 #include <troupe/call_attributes.hpp>
 #include <troupe/support/hex.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
+#include <troupe/support/trace_state.hpp>
 
 #include <algorithm>
 #include <vector>

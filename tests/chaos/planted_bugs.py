@@ -49,7 +49,7 @@ BUGS = [
     ("cluster: a lease counts from the response of the store", "actors/cluster/singleton.cpp",
      "activate(response->fencing, valid_until);",
      "activate(response->fencing, parts_.context.now + parts_.context.settings.lease_time * 9 / 10);", "cluster slow-store"),
-    ("cluster: a new owner keeps the fencing number", "runtime/modules/store/leases.cpp",
+    ("cluster: a new owner keeps the fencing number", "runtime/drivers/store/leases.cpp",
      "troupe_leases.fencing + 1", "troupe_leases.fencing", "cluster pause"),
     ("a caller gets no answer if the actor that held its request has ended", "runtime/modules/discovery/completion.hpp",
      "    if (!delivered_.exchange(true)) done_(std::move(outcome));",

@@ -1,10 +1,11 @@
 // Reads any bytes as a file of traces, as the response of a member, and as a header `tracestate`.
 
+#include <troupe/support/trace_state.hpp>
+
 #include "actors/tracing/latency.hpp"
 #include "actors/tracing/root_cause.hpp"
 #include "actors/tracing/waterfall.hpp"
 #include "runtime/modules/tracing/otlp.hpp"
-#include "runtime/telemetry/trace_state.hpp"
 #include "tests/fuzz/must.hpp"
 
 namespace troupe::tracing {

@@ -33,8 +33,8 @@ from mutant_builds import broken, draw, execute, one_line, run, say  # noqa: E40
 FOLDERS = ["runtime/supervision", "runtime/routing", "runtime/node", "runtime/service", "runtime/modules/discovery",
            "actors/base", "actors/resilience", "actors/sla", "actors/discovery/cache", "actors/discovery/coordinator",
            "actors/breaker", "actors/discovery/deadlines", "runtime/include/troupe/module",
-           "runtime/include/troupe/resilience", "runtime/include/troupe/cache", "runtime/interceptors", "runtime/modules/redis"]
-CLUSTER_FOLDERS = ["actors/cluster", "runtime/modules/cluster", "runtime/modules/store"]
+           "runtime/include/troupe/resilience", "runtime/include/troupe/cache", "runtime/interceptors", "runtime/drivers/redis"]
+CLUSTER_FOLDERS = ["actors/cluster", "runtime/drivers/cluster", "runtime/drivers/store"]
 CHOICES = [*FOLDERS, "runtime/http", *CLUSTER_FOLDERS]
 # The decisions of HTTP.
 FILES = [f"runtime/http/{name}" for name in (
@@ -113,7 +113,7 @@ def write(work, texts, chosen, previous):
 def test_folders(only):
     """The folders of the tests that take part. Tests that start whole programs, such as real clusters, are too slow."""
     folders = [part for part in CHOICES if part.startswith(only)]
-    return tuple(f"tests/{part}/" for part in [*folders, *(["runtime/modules/cluster", "chaos"] if len(folders) > 1 else [])])
+    return tuple(f"tests/{part}/" for part in [*folders, *(["runtime/drivers/cluster", "chaos"] if len(folders) > 1 else [])])
 
 
 def library_commands(folder, only):

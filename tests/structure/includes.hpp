@@ -42,10 +42,11 @@ inline std::optional<std::string> include_chain_to_caf(const source_tree& tree,
   return std::nullopt;
 }
 
-/// "store/x.hpp" for "runtime/modules/store/x.hpp", and "sla/x.hpp" for "actors/sla/x.hpp".
+/// "store/x.hpp" for "runtime/drivers/store/x.hpp", and "sla/x.hpp" for "actors/sla/x.hpp".
 inline std::string_view below_layer(std::string_view path) {
-  constexpr std::string_view modules = "runtime/modules/";
-  return path.substr(path.starts_with(modules) ? modules.size() : path.find('/') + 1);
+  const bool is_nested = path.starts_with("runtime/modules/") || path.starts_with("runtime/drivers/");
+  const std::string_view below_root = path.substr(path.find('/') + 1);
+  return is_nested ? below_root.substr(below_root.find('/') + 1) : below_root;
 }
 
 /// Whether a file belongs to a module that needs discovery, and so may include its classes.

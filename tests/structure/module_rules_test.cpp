@@ -7,33 +7,21 @@
 namespace troupe::structure {
 namespace {
 
-// Paths are below runtime/modules/.
+// Paths are below runtime/modules/. docs/decisions/0042 says why the last two groups get no public header.
 constexpr auto allowances = std::to_array<allowance>({
-    {"store/", "", "It is the driver of the database, which a simulation replaces."},
-    {"cluster/", "", "It is the driver of the links, which a simulation replaces."},
-    {"redis/", "", "It is the driver of Redis, which a simulation leaves out."},
-    {"discovery/", "", "It has actors of its own, and the rule `discovery_is_a_module`."},
     {"kafka/", "", "The feed of Kafka has threads of its own, and is off in a simulation."},
     {"detection/streams/", "", "So are the feeds of NetFlow and Kafka that detection reads."},
     {"detection/detection_module.hpp", "runtime/modules/kafka/", "It starts these feeds."},
-    {"detection/input/traffic_input.cpp", "_clock::now", "A command captures a live interface."},
+    {"discovery/addition_service", "std::jthread", "It adds a service on demand, which blocks."},
+    // Parts of a module that can be left out of a program.
     {"detection/", "runtime/modules/discovery/", "It names flows with discovery's classifier."},
     {"assessment/steps.hpp", "runtime/modules/discovery/", "It adds to discovery's results."},
     {"models/", "runtime/modules/rollouts/", "Models are versions, in the tables of rollouts."},
-    {"learning/retraining/", "runtime/modules/models/", "It reads the catalogue of the registry."},
-    {"privacy/row_changes.cpp", "runtime/modules/store/audit_log", "It redacts sealed records."},
-    {"privacy/compliance.cpp", "runtime/http/access_policy", "It reports who has access."},
-    {"rollouts/", "runtime/service/", "Versions are branches on the path of each call."},
-    {"rollouts/rollouts_module.cpp", "implementation()", "It adds these branches."},
+    // The two that complete the path of each call.
+    {"rollouts/", "runtime/service/", "It implements `group::add_version`."},
+    {"rollouts/rollouts_module.cpp", "implementation()", "That is how the groups find it."},
     {"rollouts/split_router.hpp", "runtime/interceptors/limits", "It knows their rejections."},
-    {"tracing/", "runtime/telemetry/trace", "It empties the tracer of the runtime."},
-    {"tracing/tracing_module.cpp", "runtime/service/", "It asks members without linking cluster."},
-    {"tracing/tracing_module.cpp", "implementation()", "That is how it reaches them."},
-    {"tracing/otlp_exporter", "runtime/http/", "Its last export comes after the services' end."},
-    {"alerts/transport.cpp", "runtime/http/transfer", "It also speaks SMTP."},
-    {"alerts/transport.cpp", "std::jthread", "At the end of a mail, libcurl has no timeout."},
-    {"alerts/channel.cpp", "runtime/http/access_policy", "Only loopback may do without TLS."},
-    {"assessment/chat_server.cpp", "runtime/http/access_policy", "The same rule holds here."},
+    {"tracing/tracing_setup.hpp", "runtime/telemetry/tracer", "It empties the node's tracer."},
 });
 
 std::string problems_in(const source_tree& tree, std::span<const allowance> allowed = {}) {

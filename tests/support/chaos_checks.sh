@@ -26,7 +26,7 @@ check_mutants() { # a fixed sample of small changes by rule, all in one build
     --minimum 0.9 &&
     python3 -B "$root/tests/mutants/mutants.py" --tree "$root" --work "$root/build/mutants" --jobs "$jobs" \
       --count "${TROUPE_MUTANTS:-200}" --seed "${TROUPE_MUTANTS_SEED:-122701}" --without-headers --swarm-seeds 16 \
-      --only actors/cluster runtime/modules/cluster runtime/modules/store --finders tests,cluster --minimum 0.55
+      --only actors/cluster runtime/drivers/cluster runtime/drivers/store --finders tests,cluster --minimum 0.55
 }
 
 check_live() { # every shipped scenario that can be: about half an hour, for it plays in real time

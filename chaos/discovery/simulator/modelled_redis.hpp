@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "runtime/modules/redis/redis_client.hpp"
+#include "runtime/drivers/redis/redis_client.hpp"
 
 namespace troupe::chaos {
 

@@ -28,4 +28,9 @@ std::int64_t append_audit(sql_connection& connection, audit_entry entry,
 /// `plain_user` and `plain_detail`, which are readable; and `user_name` and `detail`, which may be seals.
 [[nodiscard]] std::string unsealed_audit(sql_connection& connection);
 
+/// Whether the text of this seal is the one that the log vouches for.
+[[nodiscard]] bool is_seal_intact(sql_connection& connection, const std::string& seal);
+/// Vouches for the text of a seal that the caller's transaction has changed.
+void record_redaction(sql_connection& connection, const std::string& seal);
+
 }  // namespace troupe::store

@@ -48,6 +48,13 @@ struct model_settings {
 /// The verified files of the version that is active, or `nullopt` while that is "configured".
 using active_model = result<std::optional<model_version>>;
 
+/// The versions of one model, in the order in which they were added.
+struct model_listing {
+  std::vector<std::string> versions = {};
+  std::vector<std::string> removed = {};  // Their names are never given to other files.
+  bool requires_signatures = false;
+};
+
 namespace detail {
 
 struct model_size {
@@ -118,6 +125,21 @@ class model_registry : public interface {
   virtual void follow(const std::string& name,
                       const std::function<void(const active_model&)>& notify) {
     notify(active(name));
+  }
+
+  // These block like `add`.
+
+  [[nodiscard]] virtual result<model_listing> list(const std::string& /*name*/) const {
+    return error{errc::bad_config, "this registry cannot list its versions"};
+  }
+  /// Reads the files of a version and verifies them. "configured" gives those of a module's own version.
+  [[nodiscard]] virtual result<model_version> fetch(const std::string& /*name*/,
+                                                    const std::string& /*version*/) const {
+    return error{errc::bad_config, "this registry cannot read its versions"};
+  }
+  [[nodiscard]] virtual error remove(const std::string& /*name*/, const std::string& /*version*/,
+                                     const order_note& /*note*/) {
+    return {errc::bad_config, "this registry cannot remove versions"};
   }
 };
 

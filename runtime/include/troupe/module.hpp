@@ -30,6 +30,10 @@ namespace troupe {
 namespace detail {
 struct node_context;
 [[nodiscard]] const module_list& modules_of(const node_context* node);
+[[nodiscard]] std::shared_ptr<service_client> member_client(const node_context* node,
+                                                            const std::string& member,
+                                                            const std::string& name,
+                                                            const service_codecs& codecs);
 }  // namespace detail
 
 /// The node that a module belongs to. A module may keep a copy: what it refers to outlives it.
@@ -68,6 +72,12 @@ struct module_context {
   [[nodiscard]] std::uint64_t seed() const;
   /// `nullopt` outside of a cluster. A constructor that asks for it, or for the name, `uses("cluster")`.
   [[nodiscard]] std::optional<cluster_view> cluster() const;
+  /// The service `name` of one member, such as `service<question, answer>` with `serializable` types. From
+  /// `add_services` on. Throws std::logic_error outside of a cluster.
+  template <class Service>
+  [[nodiscard]] Service service_on(const std::string& member, const std::string& name) const {
+    return Service(detail::member_client(runtime, member, name, detail::codecs_of<Service>()));
+  }
   /// The node's name in its cluster, or else `node.name`.
   [[nodiscard]] std::string name() const;
   /// Whether all modules have added their services.

@@ -149,6 +149,15 @@ struct rollout_status {
   std::string problem = {};  // why this node may be behind; empty if it is not
 };
 
+/// What the orders have decided for a service. A node may not have followed them yet.
+struct rollout_plan {
+  std::string active = {};  // empty if the service has never had an order
+  std::string previous = {};
+  std::vector<std::string> on_trial = {};    // the versions of the rollout that is open
+  rollout_kind kind = rollout_kind::canary;  // of that rollout
+  std::vector<std::string> withdrawn = {};   // the last 100 that were taken back
+};
+
 /// What a program does with the rollouts of its node: `node.find_module<rollouts_handle>()`. A service in a
 /// group has a name like "shop/pricing". Thread-safe.
 ///
@@ -186,6 +195,11 @@ class rollouts_handle : public interface {
   /// if the name is not allowed.
   [[nodiscard]] virtual std::shared_ptr<const feature_gate> gate(const std::string& name,
                                                                  bool is_open = false) = 0;
+
+  /// Reads the store, and blocks like the orders.
+  [[nodiscard]] virtual result<rollout_plan> stored_plan(const std::string& /*service*/) const {
+    return error{errc::bad_config, "these rollouts have no store"};
+  }
 };
 
 /// The module "rollouts", which needs "store" and uses "cluster". It opens no SQLite file before one exists

@@ -1,5 +1,6 @@
 #include "runtime/modules/alerts/channel.hpp"
 
+#include <troupe/support/blocking_http.hpp>
 #include <troupe/support/enum_named.hpp>
 #include <troupe/support/http_get.hpp>
 #include <troupe/support/text.hpp>
@@ -10,7 +11,6 @@
 #include <filesystem>
 #include <fstream>
 
-#include "runtime/http/access_policy.hpp"
 #include "runtime/modules/alerts/fields.hpp"
 
 namespace troupe::alerts {
@@ -144,7 +144,7 @@ result<channel_access> read_access(const channel& target) {
     if (!url) return problem("url_file", url.error().text);
     access.url = *std::move(url);
   }
-  access.is_loopback = http::is_loopback_host(http::host_name_of(http::host_in_url(access.url)));
+  access.is_loopback = http::is_loopback(http::host_in_url(access.url));
   if (const std::string defect = defect_of_address(target, access); !defect.empty())
     return problem(target.url.empty() ? "url_file" : "url", defect);
   std::error_code unreadable;

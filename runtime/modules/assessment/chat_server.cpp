@@ -1,6 +1,7 @@
 #include "runtime/modules/assessment/chat_server.hpp"
 
 #include <fmt/core.h>
+#include <troupe/support/blocking_http.hpp>
 #include <troupe/support/http_get.hpp>
 #include <troupe/support/text.hpp>
 #include <troupe/support/token_file.hpp>
@@ -8,8 +9,6 @@
 #include <curl/curl.h>
 
 #include <fstream>
-
-#include "runtime/http/access_policy.hpp"
 
 namespace troupe::assessment {
 namespace {
@@ -43,8 +42,7 @@ result<chat_server> chat_server_of(const llm_settings& settings) {
                      .ca_file = settings.ca_file};
   if (server.url.ends_with(completions_path))
     server.url.resize(server.url.size() - completions_path.size());
-  const bool is_loopback = http::is_loopback_host(http::host_name_of(host));
-  if (is_plain && !is_loopback && (settings.send_payload || !settings.key_file.empty()))
+  if (is_plain && !http::is_loopback(host) && (settings.send_payload || !settings.key_file.empty()))
     return error{errc::bad_config,
                  "llm.url: a key or payload leaves this machine only over https://"};
   if (settings.key_file.empty()) return server;

@@ -210,6 +210,16 @@ void models_module::load_wanted(const detail::model_kind& kind) {
   }
 }
 
+result<model_listing> models_module::list(const std::string& name) const {
+  const result<catalogue> stored = read();
+  if (!stored) return stored.error();
+  model_listing out{.requires_signatures = stored->rules.requires_signatures};
+  for (const version_row& row : stored->versions) {
+    if (row.name == name) (row.is_removed ? out.removed : out.versions).push_back(row.version);
+  }
+  return out;
+}
+
 result<model_version> models_module::fetch(const std::string& name,
                                            const std::string& version) const {
   if (const auto kind = kind_of(name); kind && (*kind)->own && version == configured_version) {

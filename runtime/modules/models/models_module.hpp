@@ -24,7 +24,7 @@ class models_module final : public node_module, public model_registry {
               const std::function<void(const active_model&)>& notify) override;
 
   [[nodiscard]] error remove(const std::string& name, const std::string& version,
-                             const order_note& note);
+                             const order_note& note) override;
   [[nodiscard]] error trust_key(const std::string& text, const order_note& note);
   [[nodiscard]] error revoke_key(const std::string& id, const order_note& note);
   [[nodiscard]] error set_lowest_version(const std::string& name, const std::string& version,
@@ -32,9 +32,9 @@ class models_module final : public node_module, public model_registry {
 
   /// Also reads which versions of the models `names` are active.
   [[nodiscard]] result<catalogue> read(const std::vector<std::string>& names = {}) const;
-  /// Reads the files of a version and verifies them. "configured" gives those of a module's own version.
+  [[nodiscard]] result<model_listing> list(const std::string& name) const override;
   [[nodiscard]] result<model_version> fetch(const std::string& name,
-                                            const std::string& version) const;
+                                            const std::string& version) const override;
   [[nodiscard]] rollouts::rollouts_module& rollouts() const noexcept { return rollouts_; }
 
   [[nodiscard]] std::vector<http_route> routes() override;

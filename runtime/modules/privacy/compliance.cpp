@@ -2,13 +2,14 @@
 
 #include <troupe/alerts.hpp>
 #include <troupe/audit.hpp>
+#include <troupe/support/blocking_http.hpp>
 #include <troupe/support/text.hpp>
+#include <troupe/support/token_file.hpp>
 
 #include <fmt/format.h>
 
 #include <filesystem>
 
-#include "runtime/http/access_policy.hpp"
 #include "runtime/modules/privacy/operations.hpp"
 #include "runtime/modules/privacy/orders.hpp"
 #include "runtime/modules/privacy/row_search.hpp"
@@ -30,7 +31,7 @@ fact either(bool is_good, const char* good, const char* bad) {
 facts check_authentication(const inspected_node& node) {
   const http_section& server = node.settings.http;
   return {
-      either(!server.trust_loopback || !http::is_loopback_host(server.address),
+      either(!server.trust_loopback || !http::is_loopback(server.address),
              "no client is trusted for its address",
              "any user of this machine reads without a token; set http.trust_loopback to false")};
 }
@@ -50,7 +51,7 @@ facts check_secrets(const inspected_node& node) {
 }
 
 facts check_roles(const inspected_node& node) {
-  const std::size_t tokens = value_of(http::load_tokens(node.settings.http.token_file)).size();
+  const std::size_t tokens = value_of(http::count_tokens(node.settings.http.token_file));
   if (tokens < 2) return {{false, "all share the token of the administrator; see `token --help`"}};
   return {{true, fmt::format("tokens with a name and a role, beside the administrator's: {}",
                              tokens - 1)}};

@@ -1,12 +1,12 @@
 #include "runtime/modules/privacy/row_changes.hpp"
 
+#include <troupe/audit.hpp>
 #include <troupe/support/awaited_value.hpp>
 #include <troupe/support/text.hpp>
 
 #include <fmt/format.h>
 
 #include "runtime/modules/privacy/cells.hpp"
-#include "runtime/modules/store/audit_log.hpp"
 
 namespace troupe::privacy {
 namespace {

@@ -292,6 +292,16 @@ error rollouts_module::change_gate(const std::string& name, const gate_order& or
   return problem;
 }
 
+result<rollout_plan> rollouts_module::stored_plan(const std::string& service) const {
+  plan found;
+  const error problem = store_.read(
+      [&](sql_connection& connection) { found = read_plan(connection, service).value_or(plan{}); });
+  if (problem) return problem;
+  if (!found.latest.is_open()) found.latest = {};
+  return rollout_plan{found.primary, found.previous, found.latest.versions,
+                      found.latest.options.kind, found.withdrawn};
+}
+
 result<rollout_status> rollouts_module::status(const std::string& service) const {
   const node_view view = versions_->view();
   const auto found = view.services.find(service);

@@ -31,6 +31,7 @@ class rollouts_module final : public node_module, public rollouts_handle {
   [[nodiscard]] error change_gate(const std::string& name, const gate_order& order,
                                   const order_note& note) override;
   [[nodiscard]] result<rollout_status> status(const std::string& service) const override;
+  [[nodiscard]] result<rollout_plan> stored_plan(const std::string& service) const override;
   [[nodiscard]] error reward(const std::string& service, request_id call, double value) override;
   [[nodiscard]] std::shared_ptr<const feature_gate> gate(const std::string& name,
                                                          bool is_open) override {

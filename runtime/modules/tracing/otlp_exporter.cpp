@@ -1,9 +1,11 @@
 #include "runtime/modules/tracing/otlp_exporter.hpp"
 
 #include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
 
 #include "messages/parse_json.hpp"
-#include "runtime/http/responses.hpp"
 #include "runtime/modules/tracing/otlp.hpp"
 
 namespace troupe::tracing {
@@ -14,6 +16,11 @@ http_fields headers_of(const exporter_setup& setup) {
   fields.emplace_back("Content-Type",
                       setup.is_json ? "application/json" : "application/x-protobuf");
   if (setup.is_gzip) fields.emplace_back("Content-Encoding", "gzip");
+  const auto names_agent = [](const auto& field) {
+    return equal_ignoring_case(field.first, "User-Agent");
+  };
+  if (std::ranges::none_of(fields, names_agent))
+    fields.emplace_back("User-Agent", "Troupe-OTLP-Exporter/" TROUPE_VERSION);
   return fields;
 }
 
@@ -37,23 +44,22 @@ std::uint64_t rejected_in(const std::string& body, bool is_json) {
 // The words of the collector are left out, since it might repeat a header in them.
 otlp_exporter::outcome otlp_exporter::send(std::span<const span> batch) {
   const otlp::Traces traces = to_otlp(batch);
-  http_response request{.body = setup_.is_json ? to_json(traces) : traces.SerializeAsString()};
-  if (setup_.is_gzip) http::compress(request);
-  connection_.prepare({.url = setup_.url,
-                       .headers = headers_of(setup_),
-                       .body = request.body,
-                       .timeout = setup_.timeout,
-                       .max_response_bytes = 65'536,
-                       .cuts_response = true,
-                       .ca_file = setup_.certificate_file,
-                       .certificate_file = setup_.client_certificate_file,
-                       .key_file = setup_.client_key_file,
-                       .should_stop = should_stop_});
-  curl_easy_setopt(connection_.handle(), CURLOPT_USERAGENT, "Troupe-OTLP-Exporter/" TROUPE_VERSION);
-  curl_easy_setopt(connection_.handle(), CURLOPT_ACCEPT_ENCODING, "gzip");
-  if (const CURLcode code = connection_.perform(); code != CURLE_OK)
-    return {{}, concat({"the collector is not reached: ", curl_easy_strerror(code)})};
-  const http_response response = connection_.take_response();
+  std::string body = setup_.is_json ? to_json(traces) : traces.SerializeAsString();
+  if (setup_.is_gzip) body = http::gzip(std::move(body));
+  const result<http_response> sent =
+      connection_.send({.url = setup_.url,
+                        .headers = headers_of(setup_),
+                        .body = body,
+                        .timeout = setup_.timeout,
+                        .max_response_bytes = 65'536,
+                        .cuts_response = true,
+                        .ca_file = setup_.certificate_file,
+                        .certificate_file = setup_.client_certificate_file,
+                        .key_file = setup_.client_key_file,
+                        .should_stop = should_stop_,
+                        .accepts_compression = true});
+  if (!sent) return {{}, concat({"the collector is not reached: ", sent.error().text})};
+  const http_response& response = *sent;
   outcome out{{.status = response.status}, {}};
   if (response.retry_after > duration{0}) out.response.retry_after = response.retry_after;
   if (response.status / 100 != 2) {

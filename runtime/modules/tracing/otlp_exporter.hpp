@@ -1,10 +1,11 @@
 #pragma once
 
+#include <troupe/support/blocking_http.hpp>
+
 #include <functional>
 #include <span>
 #include <string>
 
-#include "runtime/http/transfer.hpp"
 #include "runtime/modules/tracing/tracing_setup.hpp"
 
 namespace troupe::tracing {
@@ -28,7 +29,7 @@ class otlp_exporter {
  private:
   const exporter_setup setup_;
   const std::function<bool()> should_stop_;
-  http::transfer connection_;
+  http::blocking_client connection_;
 };
 
 }  // namespace troupe::tracing

@@ -1,5 +1,6 @@
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
+#include <troupe/support/trace_state.hpp>
 
 #include <google/protobuf/io/coded_stream.h>
 
@@ -8,7 +9,6 @@
 
 #include "actors/tracing/trace_tree.hpp"
 #include "runtime/modules/tracing/otlp.hpp"
-#include "runtime/telemetry/trace_state.hpp"
 
 namespace troupe::tracing {
 namespace {

@@ -1,8 +1,9 @@
+#include <troupe/support/trace_state.hpp>
+
 #include <map>
 #include <utility>
 
 #include "runtime/modules/tracing/otlp.hpp"
-#include "runtime/telemetry/trace_state.hpp"
 
 namespace troupe::tracing {
 namespace {

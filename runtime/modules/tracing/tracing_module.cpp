@@ -11,7 +11,6 @@
 #include "actors/tracing/waterfall.hpp"
 #include "runtime/modules/tracing/trace_keepers.hpp"
 #include "runtime/modules/tracing/trace_routes.hpp"
-#include "runtime/service/supervised_group.hpp"
 
 namespace troupe::tracing {
 
@@ -77,7 +76,6 @@ class tracing_module final : public node_module,
 
   void add_services(group& services) override {
     if (parts_.is_simulated) return;
-    cluster_ = *services.implementation()->environment().observer;
     resource process = setup_.process;
     if (process.program.empty()) process.program = parts_.settings.node.name;
     if (process.node.empty()) process.node = node_.name();
@@ -92,7 +90,7 @@ class tracing_module final : public node_module,
             context);
       });
     }
-    if (!cluster_.view) return;
+    if (!node_.cluster()) return;
     const auto answer = [this](const otlp::TraceQuery& query) { return answer_member(query); };
     services.add_function(service_name, answer,
                           {.blocking = true, .waiting_limit = 16, .breaker = {.enabled = false}});
@@ -175,7 +173,8 @@ class tracing_module final : public node_module,
     const duration last =
         std::min<duration>(query.last.value_or(default_last), std::chrono::years(1));
     span_set out{.kept = collector_->find(query.trace, last)};
-    if (cluster_.view && !query.is_local) ask_members(query.trace, last, out);
+    if (const auto view = node_.cluster(); view && !query.is_local && !parts_.is_simulated)
+      ask_members(*view, query.trace, last, out);
     return out;
   }
 
@@ -194,8 +193,8 @@ class tracing_module final : public node_module,
     return answer;
   }
 
-  void ask_members(const trace_id& trace, duration last, span_set& out) const {
-    const cluster_view view = cluster_.view();
+  void ask_members(const cluster_view& view, const trace_id& trace, duration last,
+                   span_set& out) const {
     otlp::TraceQuery query;
     query.set_last_ns(last.count());
     query.set_trace_high(trace.high);
@@ -215,8 +214,7 @@ class tracing_module final : public node_module,
         response->set(error{errc::unavailable, {}});
         continue;
       }
-      member_service(
-          cluster_.member_client(service_name, detail::codecs_of<member_service>(), member.name))
+      node_.service_on<member_service>(member.name, service_name)
           .call(query, deadline, {{}, untraced},
                 [response](result<encoded_traces> traces) { response->set(std::move(traces)); });
     }
@@ -234,7 +232,6 @@ class tracing_module final : public node_module,
   keeper<large_answer> collection_;
   keeper<last_export> export_;
   std::atomic<time_point> give_up_at_ = time_point::max();
-  detail::group_observer cluster_;  // Its functions are empty without a cluster.
 };
 
 std::vector<config_key> tracing_keys() {

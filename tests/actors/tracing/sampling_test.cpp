@@ -1,3 +1,5 @@
+#include <troupe/support/trace_state.hpp>
+
 #include <gtest/gtest.h>
 
 #include <cmath>
@@ -5,7 +7,6 @@
 #include "actors/tracing/export_queue.hpp"
 #include "actors/tracing/tail_sampler.hpp"
 #include "actors/tracing/trace_store.hpp"
-#include "runtime/telemetry/trace_state.hpp"
 #include "runtime/telemetry/tracer.hpp"
 #include "tests/actors/tracing/span_maker.hpp"
 

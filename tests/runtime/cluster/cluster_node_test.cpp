@@ -9,8 +9,8 @@
 #include <future>
 #include <latch>
 
-#include "runtime/modules/cluster/cluster_actor.hpp"
-#include "runtime/modules/cluster/cluster_module.hpp"
+#include "runtime/drivers/cluster/cluster_actor.hpp"
+#include "runtime/drivers/cluster/cluster_module.hpp"
 #include "runtime/node/node_core.hpp"
 #include "tests/support/contains.hpp"
 #include "tests/support/temporary_folder.hpp"

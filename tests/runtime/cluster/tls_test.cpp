@@ -1,11 +1,11 @@
-#include "runtime/modules/cluster/tls.hpp"
+#include "runtime/drivers/cluster/tls.hpp"
 
 #include <gtest/gtest.h>
 
 #include <fstream>
 
-#include "runtime/modules/cluster/certificates.hpp"
-#include "runtime/modules/cluster/node_addresses.hpp"
+#include "runtime/drivers/cluster/certificates.hpp"
+#include "runtime/drivers/cluster/node_addresses.hpp"
 #include "tests/support/contains.hpp"
 #include "tests/support/temporary_folder.hpp"
 

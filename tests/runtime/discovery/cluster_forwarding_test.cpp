@@ -9,7 +9,7 @@
 
 #include "messages/discovery.pb.h"
 #include "messages/discovery/forwarding.pb.h"
-#include "runtime/modules/cluster/cluster_module.hpp"
+#include "runtime/drivers/cluster/cluster_module.hpp"
 #include "runtime/modules/discovery/discovery_module.hpp"
 #include "tests/support/temporary_folder.hpp"
 

@@ -6,7 +6,7 @@
 
 #include <csignal>
 
-#include "runtime/modules/store/leases.hpp"
+#include "runtime/drivers/store/leases.hpp"
 #include "runtime/telemetry/memory_log.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 

@@ -3,9 +3,9 @@
 
 #include <thread>
 
-#include "runtime/modules/store/leases.hpp"
-#include "runtime/modules/store/migrations.hpp"
-#include "runtime/modules/store/sqlite.hpp"
+#include "runtime/drivers/store/leases.hpp"
+#include "runtime/drivers/store/migrations.hpp"
+#include "runtime/drivers/store/sqlite.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 
 namespace troupe::store {

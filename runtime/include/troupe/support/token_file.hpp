@@ -10,4 +10,7 @@ namespace troupe::http {
 /// visible ASCII characters. `key` is the configuration key that names the file, for the error.
 [[nodiscard]] result<std::string> read_token(const std::string& file, const std::string& key);
 
+/// How many tokens the file of `http.token_file` has.
+[[nodiscard]] result<std::size_t> count_tokens(const std::string& path);
+
 }  // namespace troupe::http

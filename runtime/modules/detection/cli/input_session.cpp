@@ -63,6 +63,7 @@ result<input_report> input_session::read_input(const std::string& name, pipeline
       .log = request_.log};
   if (!request_.files.empty()) return read_traffic(name, input);
   input_options live = input;
+  live.wall_time = [] { return std::chrono::system_clock::now().time_since_epoch(); };
   live.on_idle = [&, has_greeted = false]() mutable {
     if (!std::exchange(has_greeted, true))
       cli::print_error(io_, fmt::format("watching {} until Ctrl-C", name));

@@ -36,9 +36,9 @@ class traffic_reading {
   }
 
   result<input_report> watch(const std::string& name, const std::string& filter) {
-    // The kernel stamps packets with this clock, and has delivered all that are a second old.
+    // The kernel has delivered all packets that are a second old.
     const auto on_idle = [this] {
-      flows_.advance(std::chrono::system_clock::now().time_since_epoch() - std::chrono::seconds(1));
+      if (options_.wall_time) flows_.advance(options_.wall_time() - std::chrono::seconds(1));
       if (options_.on_idle) options_.on_idle();
     };
     auto capture = ingest::open_interface(name, filter, options_.stop, on_idle);

@@ -21,6 +21,8 @@ struct input_options {
   std::function<void(const ingest::raw_packet&)> on_packet = {};
   /// Is called when a live input has nothing to read, so that waiting records can be evaluated.
   std::function<void()> on_idle = {};
+  /// For `watch_interface`: the time since 1970 by the clock with which the kernel stamps packets.
+  std::function<duration()> wall_time = {};
   protocol_namer name_protocol = {};
   progress_callback on_progress = {};
   std::stop_token stop = {};

@@ -13,9 +13,9 @@
 #include "runtime/cli/remote_command.hpp"
 #include "runtime/cli/settings.hpp"
 #include "runtime/cli/table.hpp"
+#include "runtime/drivers/store/presence.hpp"
 #include "runtime/modules/jobs/job_routes.hpp"
 #include "runtime/modules/jobs/jobs_module.hpp"
-#include "runtime/modules/store/presence.hpp"
 
 namespace troupe::jobs::commands {
 namespace {

@@ -1,9 +1,9 @@
 #include "runtime/modules/learning/cli/local_workspace.hpp"
 
+#include "runtime/drivers/store/shared_state.hpp"
 #include "runtime/modules/learning/intake.hpp"
 #include "runtime/modules/learning/schema.hpp"
 #include "runtime/modules/rollouts/rollout_tables.hpp"
-#include "runtime/modules/store/shared_state.hpp"
 
 namespace troupe::learning {
 

@@ -1,5 +1,6 @@
 // The module "retraining": the trainers of a node, and the job that runs them.
 
+#include <troupe/module.hpp>
 #include <troupe/personal_data.hpp>
 #include <troupe/published.hpp>
 #include <troupe/support/text.hpp>
@@ -12,7 +13,8 @@ namespace {
 class trainers_module final : public node_module, public retraining_handle {
  public:
   explicit trainers_module(const module_context& node)
-      : parts_{node.settings<retraining_settings>(), node.find<models::models_module>(),
+      : parts_{node.settings<retraining_settings>(), node.find<model_registry>(),
+               node.find<rollouts_handle>(), node.find<durable_store>(),
                node.find<learning_handle>()},
         log_(node.parts.log) {
     try {
@@ -72,6 +74,8 @@ troupe::module_definition troupe::retraining_module() {
       .needs("learning")
       .needs("jobs")
       .needs("models")
+      .needs("rollouts")
+      .needs("store")
       .keeps({{.name = "retrained models",
                .medium = data_medium::unreachable,
                .holds = "weights and hashes that were learned from judged findings",

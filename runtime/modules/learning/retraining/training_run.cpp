@@ -4,6 +4,7 @@
 #include <troupe/support/text.hpp>
 #include <troupe/tables/saved_text.hpp>
 
+#include "actors/models/trust.hpp"
 #include "runtime/modules/learning/retraining/stored_examples.hpp"
 
 namespace troupe::retraining {
@@ -18,6 +19,10 @@ template <class Value>
 Value ensured(result<Value> outcome) {
   if (!outcome) throw std::runtime_error(outcome.error().text);
   return *std::move(outcome);
+}
+
+bool is_in(const std::vector<std::string>& versions, const std::string& version) {
+  return std::ranges::count(versions, version) > 0;
 }
 
 /// What a retrained version was made from. It is a value of the job's lease, in lines: the number of this
@@ -40,17 +45,13 @@ class training_run {
  public:
   training_run(const training_parts& parts, const job_run& job, const std::string& model,
                const model_trainer& trainer)
-      : parts_(parts),
-        rollouts_(parts.registry.rollouts()),
-        job_(job),
-        model_(model),
-        trainer_(trainer) {}
+      : parts_(parts), job_(job), model_(model), trainer_(trainer) {}
 
   std::string execute() {
     read_versions();
-    const std::string planned = read_plan().primary;
+    const std::string planned = read_plan().active;
     origin_ = retrained_.contains(planned) ? retrained_.at(planned) : provenance{planned};
-    const durable_store patient = rollouts_.store().with_timeout(std::chrono::minutes(5));
+    const durable_store patient = parts_.store.with_timeout(std::chrono::minutes(5));
     ensure(patient.read([&](store::sql_connection& snapshot) {
       stored_ = read_examples(snapshot, {model_, trainer_, parts_.learning, origin_.taught,
                                          parts_.settings.max_examples});
@@ -59,7 +60,7 @@ class training_run {
     if (!stored_.has_open_project && !parts_.learning.is_open(learning_part::retraining, ""))
       return "its gate is closed";
     ensure(trainer_.prepare());
-    active_ = planned.empty() ? ensured(rollouts_.status(model_)).active : planned;
+    active_ = planned.empty() ? ensured(parts_.rollouts.status(model_)).active : planned;
     if (planned.empty()) origin_.base = active_;
     for (const auto& [version, source] : retrained_)
       if (is_outdated(source)) discard(version);
@@ -82,47 +83,45 @@ class training_run {
     if (job_.should_stop()) throw std::runtime_error("the run was stopped");
   }
 
+  [[nodiscard]] model_listing listing() const { return ensured(parts_.registry.list(model_)); }
+  [[nodiscard]] rollout_plan read_plan() const {
+    return ensured(parts_.rollouts.stored_plan(model_));
+  }
+
   void read_versions() {
-    const models::catalogue stored = ensured(parts_.registry.read());
-    for (const models::version_row& row : stored.versions) {
-      if (row.name != model_ || row.is_removed) continue;
-      if (const auto text = ensured(job_.lease().get(key_of(row.version))); text && !text->empty())
-        retrained_.emplace(row.version, provenance::parse(*text));
+    const model_listing stored = listing();
+    for (const std::string& version : stored.versions) {
+      if (const auto text = ensured(job_.lease().get(key_of(version))); text && !text->empty())
+        retrained_.emplace(version, provenance::parse(*text));
     }
   }
 
-  [[nodiscard]] rollouts::plan read_plan() const {
-    rollouts::plan out;
-    ensure(rollouts_.store().read([&](store::sql_connection& connection) {
-      out = rollouts::read_plan(connection, model_).value_or(out);
-    }));
-    return out;
-  }
-
-  [[nodiscard]] bool is_own_shadow(const rollouts::rollout& latest) const {
-    return latest.options.kind == rollout_kind::shadow &&
-           retrained_.contains(latest.versions.at(0));
+  [[nodiscard]] bool has_own_shadow(const rollout_plan& plan) const {
+    return plan.kind == rollout_kind::shadow && retrained_.contains(plan.on_trial.at(0));
   }
 
   // A version that an operator has given real calls, or may go back to, is left alone.
   void discard(const std::string& version) const {
     check_stop();
-    const rollouts::plan plan = read_plan();
+    const rollout_plan plan = read_plan();
     const order_note note{"retraining: its feedback has changed"};
-    if (plan.latest.is_open() && std::ranges::count(plan.latest.versions, version) > 0) {
-      if (!is_own_shadow(plan.latest)) return;
+    if (is_in(plan.on_trial, version)) {
+      if (!has_own_shadow(plan)) return;
       ensure(job_.lease().put(model_, ""));
-      ensure(rollouts_.abort(model_, note));
+      ensure(parts_.rollouts.abort(model_, note));
     }
-    if (version == plan.primary || version == plan.previous) return;
+    if (version == plan.active || version == plan.previous) return;
     ensure(parts_.registry.remove(model_, version, note));
     ensure(job_.lease().put(key_of(version), ""));
   }
 
   [[nodiscard]] model_files files_of(const std::string& version) const {
     result<model_version> stored = parts_.registry.fetch(model_, version);
-    if (!stored && ensured(parts_.registry.read()).find(model_, version) == nullptr)
-      return ensured(trainer_.own_files());
+    if (!stored) {
+      const model_listing known = listing();
+      if (!is_in(known.versions, version) && !is_in(known.removed, version))
+        return ensured(trainer_.own_files());
+    }
     return ensured(std::move(stored)).files;
   }
 
@@ -171,7 +170,7 @@ class training_run {
   void sign(model_version& candidate) const {
     for (model_file& file : candidate.files) file.signature.clear();
     const std::string& path = parts_.settings.key_file;
-    if (path.empty() && ensured(parts_.registry.read()).rules.requires_signatures)
+    if (path.empty() && listing().requires_signatures)
       throw std::runtime_error("models.require_signatures is set, so set retraining.key_file");
     if (path.empty()) return;
     const auto text = tables::read_file(path, models::max_signature_bytes, "a key");
@@ -186,13 +185,12 @@ class training_run {
   std::string offer(model_version candidate, const example_ids& taught,
                     const std::string& evidence) {
     const std::string& version = candidate.version;
-    const rollouts::plan plan = read_plan();
-    const auto is_in = [&](const auto& list) { return std::ranges::count(list, version) > 0; };
-    if (ensured(job_.lease().get(model_)) == version || is_in(plan.withdrawn) ||
-        (retrained_.contains(version) && is_in(plan.latest.versions) && plan.latest.is_open()))
+    const rollout_plan plan = read_plan();
+    if (ensured(job_.lease().get(model_)) == version || is_in(plan.withdrawn, version) ||
+        (retrained_.contains(version) && is_in(plan.on_trial, version)))
       return fmt::format("{} was offered already", version);
-    if ((plan.latest.is_open() && !is_own_shadow(plan.latest)) ||
-        (!plan.primary.empty() && plan.primary != active_))
+    if ((!plan.on_trial.empty() && !has_own_shadow(plan)) ||
+        (!plan.active.empty() && plan.active != active_))
       return "the candidate waits for the end of a rollout";
     candidate.metadata = {{"retrained_from", origin_.base}, {"evidence", evidence}};
     sign(candidate);
@@ -202,7 +200,7 @@ class training_run {
     for (const auto& [earlier, source] : retrained_)
       if (earlier != version && !is_outdated(source)) discard(earlier);
     check_stop();
-    ensure(rollouts_.start(
+    ensure(parts_.rollouts.start(
         model_, {version},
         {.kind = rollout_kind::shadow, .percents = {parts_.settings.shadow_percent}}, note));
     ensure(job_.lease().put(model_, version));
@@ -210,7 +208,6 @@ class training_run {
   }
 
   const training_parts& parts_;
-  rollouts::rollouts_module& rollouts_;
   const job_run& job_;
   const std::string& model_;
   const model_trainer& trainer_;

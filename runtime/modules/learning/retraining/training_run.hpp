@@ -2,15 +2,17 @@
 
 #include <troupe/jobs.hpp>
 #include <troupe/learning.hpp>
+#include <troupe/models.hpp>
 #include <troupe/retraining.hpp>
-
-#include "runtime/modules/models/models_module.hpp"
+#include <troupe/store.hpp>
 
 namespace troupe::retraining {
 
 struct training_parts {
   retraining_settings settings;
-  models::models_module& registry;
+  model_registry& registry;
+  rollouts_handle& rollouts;
+  durable_store store;
   const learning_handle& learning;
 };
 

@@ -6,8 +6,8 @@
 
 #include "runtime/cli/remote_command.hpp"
 #include "runtime/cli/settings.hpp"
+#include "runtime/drivers/store/shared_state.hpp"
 #include "runtime/modules/privacy/operations.hpp"
-#include "runtime/modules/store/shared_state.hpp"
 
 namespace troupe::privacy {
 namespace {

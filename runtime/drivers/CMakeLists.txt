@@ -1,0 +1,3 @@
+foreach(folder store redis cluster)
+  add_subdirectory(${folder})
+endforeach()

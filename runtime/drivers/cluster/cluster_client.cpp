@@ -1,0 +1,150 @@
+#include "runtime/drivers/cluster/cluster_client.hpp"
+
+#include <troupe/support/text.hpp>
+
+#include "runtime/drivers/cluster/hop_spans.hpp"
+#include "runtime/drivers/cluster/key_runner.hpp"
+#include "runtime/service/service_metrics.hpp"
+
+namespace troupe::cluster {
+namespace {
+
+using response_callback = std::function<void(detail::any_result)>;
+
+/// Returns a call with everything but its key and its payload.
+wire::Call make_call(const std::string& service, const detail::service_codecs& codecs,
+                     const detail::outgoing_request& request) {
+  const auto& attributes = detail::or_defaults(request.attributes);
+  const auto priority = attributes.priority;
+  wire::Call call;
+  call.set_service(service);
+  call.set_signature(codecs.signature());
+  call.set_request_id(request.id.value);
+  call.set_trace_high(request.trace.high);
+  call.set_trace_low(request.trace.low);
+  call.set_caller(attributes.caller);
+  call.set_routing_key(attributes.routing_key);
+  call.set_version(attributes.version);
+  call.set_trace_state(attributes.trace_state);
+  call.set_wants_version(attributes.receipt != nullptr);
+  if (priority == call_priority::background) call.set_priority(wire::Call::BACKGROUND);
+  if (priority == call_priority::urgent) call.set_priority(wire::Call::URGENT);
+  return call;
+}
+
+void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target,
+                     const std::string& key, const detail::outgoing_request& request,
+                     response_callback done, bool prefers_local, error local_rejection = {}) {
+  auto payload = encode(target->codecs.request, request.content);
+  if (!payload) return detail::deliver_response(std::move(done), payload.error(), target->hub->log);
+  auto call = make_call(target->service, target->codecs, request);
+  call.set_key(key);
+  const auto awaiting = link_to_awaiting_key(call);
+  call.set_target(target->calls.member);
+  call.set_payload(*std::move(payload));
+  auto spans = hop_spans::start(target->hub->traces, request.trace, call);
+  // The attributes may hold what forwards a cancellation.
+  auto respond = [target, spans, awaiting, attributes = request.attributes, id = request.id,
+                  caller =
+                      detail::watched_callback(target->hub->watch.get(), request.deadline,
+                                               std::move(done))](const wire::Reply& reply) mutable {
+    auto problem = error_in(reply);
+    if (const auto job = awaiting.lock())
+      job->depends_on_key = detail::outcome_of(problem.code) == call_outcome::failed;
+    if (spans) spans->finish(problem.code);
+    auto callback = caller.take();
+    // Without a callback, the caller has had its response, and may use the receipt again.
+    if (callback && attributes && attributes->receipt) *attributes->receipt = {reply.version(), id};
+    detail::deliver_response(
+        std::move(callback),
+        problem ? std::move(problem) : decode(target->codecs.response, reply.payload()),
+        target->hub->log);
+  };
+  using extra = resilience::retry_budget::extra;
+  target->hub->call({.call = std::move(call),
+                     .deadline = request.deadline,
+                     .done = std::move(respond),
+                     .hedge_after = target->calls.hedge_after,
+                     .hedge_budget = target->calls.hedges_as_retries ? extra::retry : extra::hedge,
+                     .cancels_if_local = target->calls.cancels_if_local,
+                     .prefers_local = prefers_local,
+                     .local_rejection = std::move(local_rejection),
+                     .cancel = detail::or_defaults(request.attributes).cancel,
+                     .observer = std::move(spans)});
+}
+
+}  // namespace
+
+bool have_same_types(const detail::service_codecs& a, const detail::service_codecs& b) {
+  return a.request.type != nullptr && b.request.type != nullptr &&
+         *a.request.type == *b.request.type && *a.response.type == *b.response.type;
+}
+
+error cluster_client::try_send(detail::outgoing_request& request, response_callback& done) {
+  if (const auto permit = request.id ? host().enter_nested() : host().enter(); !permit)
+    return permit.error();
+  if (auto problem = detail::check_attributes(request.attributes)) return problem;
+  host().assign_ids(request.id, request.trace);
+  if (const auto priority = target_->calls.priority; priority != call_priority::normal) {
+    request.attributes = detail::merged(
+        request.attributes,
+        std::make_shared<const call_attributes>(call_attributes{.priority = priority}));
+  }
+  const auto desired = target_->hub->desired.get();
+  const auto* local = desired->find(target_->service);
+  const bool runs_locally = local != nullptr && local->offer.kind() == wire::Offer::STATELESS &&
+                            have_same_types(local->codecs, target_->codecs);
+  if (!target_->codecs.is_serializable()) {
+    if (!runs_locally)
+      return {errc::unavailable, concat({"the service '", target_->service, "' was removed"})};
+    local->client->send(std::move(request), std::move(done));
+    return {};
+  }
+  const bool is_directed =
+      !key_.empty() || !target_->calls.member.empty() || target_->calls.cancels_if_local;
+  const bool stays_local = runs_locally && !is_directed && !desired->draining &&
+                           local->client->open_requests() < local->concurrency;
+  if (!stays_local || target_->calls.hedge_after > duration{0}) {
+    send_to_cluster(target_, key_, request, std::move(done), stays_local);
+    return {};
+  }
+  local->client->send(request, [target = target_, request, repeats = local->offer.repeatable(),
+                                done = std::move(done)](detail::any_result response) mutable {
+    // An open breaker says when to come back.
+    const bool is_rejected = !response && response.error().code == errc::unavailable &&
+                             response.error().retry_after > duration{0};
+    if (!is_rejected || !repeats) return done(std::move(response));
+    send_to_cluster(target, {}, request, std::move(done), false, response.error());
+  });
+  return {};
+}
+
+error cluster_client::invalidate(const detail::any_value& request) {
+  const auto desired = target_->hub->desired.get();
+  const auto* local = desired->find(target_->service);
+  const bool is_local =
+      local != nullptr && local->client && have_same_types(local->codecs, target_->codecs);
+  return is_local ? local->client->invalidate(request)
+                  : invalidate_elsewhere(*target_->hub, target_->service, target_->codecs, request);
+}
+
+error invalidate_elsewhere(const cluster_hub& hub, const std::string& service,
+                           const detail::service_codecs& codecs, const detail::any_value& request) {
+  if (!codecs.is_serializable()) return {};
+  auto payload = request ? encode(codecs.request, request) : std::string();
+  if (!payload) return payload.error();
+  auto call = order_call(request ? wire::Order::INVALIDATE : wire::Order::INVALIDATE_ALL, service);
+  call.set_payload(*std::move(payload));
+  call.mutable_order()->set_signature(codecs.signature());
+  const bool is_posted = hub.post(
+      {[call = std::move(call)](cluster_state& state) { state.outgoing().invalidate(call); }});
+  return is_posted ? error{} : error{errc::unavailable, "the links of this node do not run"};
+}
+
+void cluster_client::count_rejection() {
+  const auto desired = target_->hub->desired.get();
+  if (const auto* local = desired->find(target_->service); local != nullptr && local->client)
+    local->client->count_rejection();
+}
+
+}  // namespace troupe::cluster

@@ -1,0 +1,45 @@
+#pragma once
+
+#include "runtime/drivers/cluster/cluster_hub.hpp"
+
+namespace troupe::cluster {
+
+/// The client behind a `cluster_service`. A call that a free worker of this node can take is neither
+/// encoded nor seen by the cluster's actor.
+class cluster_client final : public detail::hosted_client {
+ public:
+  struct target {
+    std::shared_ptr<const cluster_hub> hub;
+    std::string service;
+    detail::service_codecs codecs;
+    call_options calls;
+  };
+
+  explicit cluster_client(std::shared_ptr<const target> called, std::string key = {})
+      : hosted_client(called->hub->host, called->calls.deadline, called->hub->log),
+        target_(std::move(called)),
+        key_(std::move(key)) {}
+
+  [[nodiscard]] std::shared_ptr<cluster_client> for_key(std::string key) const {
+    return std::make_shared<cluster_client>(target_, std::move(key));
+  }
+  void count_rejection() override;
+  [[nodiscard]] error invalidate(const detail::any_value& request) override;
+
+ private:
+  [[nodiscard]] error try_send(detail::outgoing_request& request,
+                               std::function<void(detail::any_result)>& done) override;
+
+  const std::shared_ptr<const target> target_;
+  const std::string key_;
+};
+
+/// Sends an invalidation to the other members that offer the service, without waiting for them.
+[[nodiscard]] error invalidate_elsewhere(const cluster_hub& hub, const std::string& service,
+                                         const detail::service_codecs& codecs,
+                                         const detail::any_value& request);
+
+[[nodiscard]] bool have_same_types(const detail::service_codecs& a,
+                                   const detail::service_codecs& b);
+
+}  // namespace troupe::cluster

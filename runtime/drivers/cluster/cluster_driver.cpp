@@ -1,0 +1,133 @@
+#include "runtime/drivers/cluster/cluster_driver.hpp"
+
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
+#include <utility>
+
+#include "runtime/drivers/cluster/hop_spans.hpp"
+#include "runtime/drivers/cluster/store_requests.hpp"
+#include "runtime/drivers/store/shared_state.hpp"
+#include "runtime/node/scheduler.hpp"
+
+namespace troupe::cluster {
+
+cluster_driver::cluster_driver(dependencies deps)
+    : actor_(std::move(deps.actor)),
+      hub_(std::move(deps.hub)),
+      metrics_(std::move(deps.metrics)),
+      state_({.settings = hub_->settings,
+              .peers = deps.peers,
+              .services = *this,
+              .store = *this,
+              .log = hub_->log,
+              .random = rng(deps.seed),
+              .now = deps.now,
+              .wall_clock_offset = deps.wall_clock_offset},
+             hub_->identity),
+      owner_(concat(
+          {hub_->identity.name, "#", hex_number(state_.members().self().record.node_id())})) {}
+
+cluster_driver::~cluster_driver() {
+  for (const auto& [name, service] : desired_->services) service->set_lease(0, {});
+  hub_->view->update(
+      [](cluster_view& view) { view.problem = "the links of this node do not run"; });
+}
+
+void cluster_driver::add_kept_traces(wire::Heartbeat& sent) {
+  if (hub_->traces) write_kept_traces(*hub_->traces, sent);
+}
+
+void cluster_driver::keep_traces(const wire::Heartbeat& received) {
+  if (hub_->traces) read_kept_traces(*hub_->traces, received);
+}
+
+void cluster_driver::apply_desired_state() {
+  const auto wanted = hub_->desired.get();
+  if (wanted == desired_) return;
+  for (const auto& [name, service] : desired_->services) {
+    if (wanted->find(name) != service.get()) state_.incoming().withdraw(name);
+  }
+  desired_ = wanted;
+  for (const auto& [name, service] : desired_->services) {
+    if (!service->offer.signature().empty())
+      state_.incoming().offer(service->offer, service->limits);
+  }
+  state_.links().schedule().set_seeds(desired_->seeds);
+  state_.links().connect();
+  if (desired_->uses_store) state_.incoming().announce_store();
+  state_.set_draining(desired_->draining);
+  if (desired_->leave_deadline) state_.leave(*desired_->leave_deadline);
+}
+
+void cluster_driver::publish(time_point time) {
+  const std::tuple summary(state_.members().self().record.revision(),
+                           state_.members().is_partitioned(), state_.has_departed());
+  if (std::exchange(published_summary_, summary) == summary && time < next_publication_) return;
+  next_publication_ = time + state_.context().interval / 3;
+  auto view = state_.view();
+  metrics_.update(view, state_.context().counters);
+  hub_->view->set(std::move(view));
+}
+
+// Returns a function for any thread, which calls `done` on this actor.
+template <class Callback>
+auto cluster_driver::on_actor(Callback done) {
+  return [actor = actor_, done = std::move(done)](auto... results) mutable {
+    post_to(actor, {[done = std::move(done), ... results = std::move(results)](
+                        cluster_state&) mutable { done(std::move(results)...); }});
+  };
+}
+
+void cluster_driver::execute(wire::Call call, time_point deadline, key_state state,
+                             call_control control, local_services::callback done) {
+  if (control.release_key) control.release_key = on_actor(std::move(control.release_key));
+  auto service = desired_->services.at(call.service());
+  // To decode the request is code of the program.
+  detail::run_off_links([service = std::move(service), call = std::move(call), deadline,
+                         state = std::move(state), control = std::move(control),
+                         done = on_actor(std::move(done))]() mutable {
+    service->execute(std::move(call), deadline, std::move(state), std::move(control),
+                     std::move(done));
+  });
+}
+
+void cluster_driver::set_lease(const std::string& name, std::uint64_t fencing,
+                               time_point valid_until) {
+  if (const auto* service = desired_->find(name)) service->set_lease(fencing, valid_until);
+}
+
+std::uint32_t cluster_driver::load() const {
+  std::uint64_t open = 0;
+  for (const auto& [name, service] : desired_->services) {
+    const bool is_version =
+        name.find('@') != std::string::npos;  // Its service counts its requests.
+    if (service->client && !is_version) open += service->client->open_requests();
+  }
+  return static_cast<std::uint32_t>(open);
+}
+
+void cluster_driver::execute(store_request request, lease_store::callback done) {
+  using action = store_request::action;
+  const auto shared = hub_->store.implementation();
+  const auto lease_time = hub_->settings.lease_time;
+  const auto* service = desired_->find(request.lease);
+  const auto slot = service == nullptr ? nullptr : service->lease;
+  const bool is_release = request.kind == action::release;
+  lease_store::callback respond = on_actor(std::move(done));
+  if (slot && !is_release && slot->has_failed_within(2 * lease_time)) {
+    return respond(error{errc::fenced, "its worker cannot be made on this node"});
+  }
+  const auto work = [shared, lease_time, owner = owner_, request = std::move(request)] {
+    return execute_in(shared->pool, request, owner, lease_time);
+  };
+  const auto submit = [threads = slot ? hub_->lease_threads : hub_->store_threads, work, respond,
+                       max_time = 2 * shared->settings.timeout] {
+    threads.run<store_response>(max_time, work, respond);
+  };
+  // The work of a singleton ends before its successor begins, unless it outlasts the lease.
+  if (slot && is_release) return slot->when_returned(submit);
+  submit();
+}
+
+}  // namespace troupe::cluster

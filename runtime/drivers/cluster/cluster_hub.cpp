@@ -1,0 +1,107 @@
+#include "runtime/drivers/cluster/cluster_hub.hpp"
+
+#include "runtime/drivers/store/shared_state.hpp"
+#include "runtime/node/scheduler.hpp"
+
+namespace troupe::cluster {
+namespace {
+
+/// Gives a call its reply even if the actor ends with it, or with the message that brings it.
+class pending_reply {
+ public:
+  pending_reply(reply_callback done, std::shared_ptr<detail::open_request_count> open)
+      : done_(std::move(done)), open_(std::move(open)) {
+    open_->add();
+  }
+  pending_reply(const pending_reply&) = delete;
+  pending_reply& operator=(const pending_reply&) = delete;
+  ~pending_reply() {
+    if (done_)
+      deliver(failure({errc::unavailable, "the links of this node were stopped or restarted"}));
+  }
+
+  void deliver(wire::Reply reply) {
+    detail::run_off_links(
+        [done = std::exchange(done_, {}), reply = std::move(reply), open = open_]() mutable {
+          std::exchange(done, {})(std::move(reply));
+          open->remove();
+        });
+  }
+
+  /// Returns a token that is stopped on the actor after `cancel` was stopped on any thread.
+  [[nodiscard]] std::stop_token forward(const std::stop_token& cancel, caf::actor_addr actor) {
+    const std::stop_source on_actor;
+    on_cancel_.emplace(cancel, [on_actor, actor = std::move(actor)] {
+      post_to(actor, {[on_actor](cluster_state&) { std::stop_source(on_actor).request_stop(); }});
+    });
+    return on_actor.get_token();
+  }
+
+ private:
+  reply_callback done_;
+  std::shared_ptr<detail::open_request_count> open_;
+  std::optional<std::stop_callback<std::function<void()>>> on_cancel_;
+};
+
+}  // namespace
+
+void post_to(const caf::actor_addr& actor, cluster_task task) {
+  if (const auto receiver = caf::actor_cast<caf::actor>(actor))
+    caf::anon_send(receiver, std::move(task));
+}
+
+cluster_hub::cluster_hub(const detail::tree_parts& parts,
+                         std::shared_ptr<detail::service_host> node, durable_store node_store)
+    : settings(parts.settings.cluster),
+      host(std::move(node)),
+      log(parts.log),
+      store(std::move(node_store)) {
+  store.implementation()->check_writing = [shared_view = view] {
+    const auto current = shared_view->get();
+    return current->problem.empty() ? error{} : error{errc::unavailable, current->problem};
+  };
+}
+
+bool cluster_hub::post(cluster_task task) const {
+  const auto permit = host->enter_nested();
+  const auto receiver = permit ? actor.get() : nullptr;
+  if (receiver) caf::anon_send(receiver, std::move(task));
+  return static_cast<bool>(receiver);
+}
+
+void cluster_hub::change_desired(const std::function<void(desired_state&)>& change) {
+  desired.update(change);
+  post({[](cluster_state&) {}});
+}
+
+void cluster_hub::offer(local_service service) {
+  const auto added = std::make_shared<const local_service>(std::move(service));
+  change_desired([&](desired_state& next) { next.services[added->offer.service()] = added; });
+}
+
+void cluster_hub::call(call_request request) const {
+  // This bounds the actor's mailbox.
+  if (open_calls->value() >= settings.max_calls) {
+    return request.done(failure(
+        {errc::overloaded, "as many calls between nodes are open as may (cluster.max_calls)"}));
+  }
+  const auto pending = std::make_shared<pending_reply>(std::move(request.done), open_calls);
+  request.done = std::bind_front(&pending_reply::deliver, pending);
+  const auto permit = host->enter_nested();
+  const auto receiver = permit ? actor.get() : nullptr;
+  if (!receiver) return;
+  if (request.cancel.stop_possible())
+    request.cancel = pending->forward(request.cancel, receiver.address());
+  caf::anon_send(receiver,
+                 cluster_task{[request = std::move(request)](cluster_state& state) mutable {
+                   state.outgoing().start(std::move(request));
+                 }});
+}
+
+bool cluster_hub::wait_for_view(time_point until,
+                                const std::function<bool(const cluster_view&)>& condition) const {
+  return view->wait_until(host->prepare_wait([&] { return condition(*view->get()); }, until),
+                          condition);
+}
+
+}  // namespace troupe::cluster

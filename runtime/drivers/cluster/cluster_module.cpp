@@ -1,0 +1,248 @@
+#include "runtime/drivers/cluster/cluster_module.hpp"
+
+#include <troupe/module/configured_children.hpp>
+#include <troupe/support/text.hpp>
+
+#include "runtime/drivers/cluster/cluster_actor.hpp"
+#include "runtime/drivers/cluster/cluster_client.hpp"
+#include "runtime/drivers/cluster/cluster_metrics.hpp"
+#include "runtime/drivers/cluster/cluster_routes.hpp"
+#include "runtime/drivers/cluster/simulated_actor.hpp"
+#include "runtime/drivers/store/store_module.hpp"
+#include "runtime/service/service_module.hpp"
+
+namespace troupe::cluster {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr duration goodbye_time = 500ms;  // for the members to confirm that this node has left
+
+// Existing links keep their sessions, so nothing is interrupted. After an error the old files stay in use.
+error read_certificate(cluster_hub& hub, telemetry::metrics& metrics) {
+  const auto loaded = load_credentials(hub.settings, hub.identity.name);
+  if (!loaded) return loaded.error();
+  if (loaded->hash == hub.desired.get()->credentials.hash) return {};
+  hub.desired.update([&](desired_state& desired) { desired.credentials = *loaded; });
+  certificate_expiry(metrics).Set(static_cast<double>(loaded->expiry_seconds));
+  hub.log.info("certificate_loaded", {{"file", hub.settings.certificate_file}});
+  return {};
+}
+
+void throw_if(const error& problem) {
+  if (problem) throw std::runtime_error(problem.text);
+}
+
+// "services/shop/pricing" is known as "shop/pricing".
+std::string service_name_of(const std::string& path) { return path.substr(path.find('/') + 1); }
+
+void add_service(const std::shared_ptr<cluster_hub>& hub, const std::string& path,
+                 const detail::service_definition& definition,
+                 std::shared_ptr<detail::routed_service_client> client) {
+  const auto& options = definition.options;
+  local_service added{
+      .offer = {},
+      .codecs = definition.codecs,
+      .client = std::move(client),
+      .concurrency = std::uint64_t{options.workers} * (options.blocking ? 1 : options.concurrent)};
+  added.offer.set_service(service_name_of(path));
+  added.offer.set_repeatable(options.retries.attempts > 1);
+  added.offer.set_attempts(options.retries.attempts);
+  if (definition.codecs.is_serializable()) added.offer.set_signature(definition.codecs.signature());
+  hub->offer(std::move(added));
+}
+
+void withdraw_services(const std::shared_ptr<cluster_hub>& hub, const std::string& path) {
+  const auto prefix = concat({service_name_of(path), "/"});
+  hub->change_desired([&](desired_state& desired) {
+    std::erase_if(desired.services, [&](const auto& named) {
+      return concat({named.first, "/"}).starts_with(prefix);
+    });
+  });
+}
+
+error pass_invalidation(const std::shared_ptr<cluster_hub>& hub, const std::string& path,
+                        const detail::any_value& request) {
+  const auto desired = hub->desired.get();
+  const local_service* local = desired->find(service_name_of(path));
+  if (local == nullptr) return {};
+  return invalidate_elsewhere(*hub, local->offer.service(), local->codecs, request);
+}
+
+std::shared_ptr<detail::service_client> client_of(const std::shared_ptr<cluster_hub>& hub,
+                                                  const std::string& name,
+                                                  const detail::service_codecs& codecs,
+                                                  const std::string& member) {
+  return std::make_shared<cluster_client>(
+      std::make_shared<cluster_client::target>(cluster_client::target{
+          .hub = hub, .service = name, .codecs = codecs, .calls = {.member = member}}));
+}
+
+}  // namespace
+
+cluster_module::cluster_module(const module_context& node)
+    : cluster_handle(*this),
+      parts_(node.runtime->parts),
+      is_enabled_(node.actors.system().has_middleman() || node.runtime->tree.surroundings().links),
+      hub_(std::make_shared<cluster_hub>(parts_, detail::make_threaded_host(*node.runtime),
+                                         node.find<durable_store>())) {
+  if (is_enabled_) node.find<store::store_module>().serve_cluster();
+  if (node.find<store::store_module>().serves_modules())
+    hub_->desired.update([](desired_state& desired) { desired.uses_store = true; });
+  const auto& simulated = hub_->simulated = node.runtime->tree.surroundings().links;
+  auto addresses = simulated ? node_addresses{} : read_addresses(parts_.settings);
+  if (!addresses) throw std::runtime_error(addresses.error().text);
+  if (addresses->listen) {
+    socket_ = std::make_shared<listening_socket>(*addresses->listen);
+    addresses->listen = socket_->address();
+  }
+  hub_->addresses = *addresses;
+  const auto& identity = hub_->identity = identity_of(parts_.settings, addresses->listen);
+  if (simulated) {
+    hub_->identity.name = simulated->name();
+    hub_->identity.address = simulated->address();
+  }
+  if (socket_) throw_if(read_certificate(*hub_, *parts_.readable_metrics));
+  const bool joins = simulated || !addresses->seeds.empty();
+  const auto state = joins ? member_state::joining : member_state::up;
+  hub_->view->set({.self = identity.name,
+                   .address = identity.address,
+                   .state = state,
+                   .problem = joins ? "the node is starting" : "",
+                   .members = {{.name = identity.name,
+                                .state = state,
+                                .address = identity.address,
+                                .version = identity.version}}});
+  if (is_enabled_) *parts_.cluster = [view = hub_->view] { return *view->get(); };
+}
+
+group& cluster_module::services() const {
+  if (services_ == nullptr)
+    throw std::logic_error(
+        "a module adds to the cluster in `add_services`, not in its constructor");
+  return *services_;
+}
+
+void cluster_module::add_services(group& root) {
+  services_ = &root;
+  if (!is_enabled_) return;
+  const auto hub = hub_;
+  const auto metrics = parts_.readable_metrics;
+  auto own = root.add_group("cluster");
+  hub->lease_threads = blocking_pool(own, "cluster-leases", 1);
+  hub->store_threads =
+      blocking_pool(own, "cluster-store", std::max(2U, parts_.settings.store.connections) - 1);
+  if (socket_) hub->dns_threads = blocking_pool(own, "cluster-dns", 2);
+
+  auto links = leaf_child(
+      parts_, "links", [hub, metrics, socket = socket_](supervision::spawn_context& context) {
+        auto actor = hub->simulated
+                         ? spawn_simulated_actor(context, hub, metrics)
+                         : spawn_cluster_actor(context.system, hub, metrics, socket.get());
+        hub->actor.set(actor);
+        return actor;
+      });
+  links.spec.restart_backoff.base = 100ms;  // The port is free again by then.
+  own.implementation()->add_actor(std::move(links), std::make_shared<detail::actor_slot>());
+  has_started_ = true;
+
+  // The store logs and counts its failures itself.
+  own.every(1s, "outbox", [hub] { static_cast<void>(hub->store.recover()); });
+  if (hub->desired.get()->credentials.context)
+    own.every(10s, "certificate", [hub, metrics] { throw_if(read_certificate(*hub, *metrics)); });
+  if (hub->simulated || !hub->addresses.seeds.empty()) {
+    const auto look_up = [hub] {
+      hub->change_desired(
+          [seeds = hub->simulated ? hub->simulated->seeds() : resolve_seeds(hub->addresses)](
+              desired_state& desired) { desired.seeds = seeds; });
+    };
+    own.every(2s, "seeds", look_up, {.first_after = 1ms});
+  }
+  // The hub has a copy of these parts.
+  *parts_.member_client = [weak = std::weak_ptr(hub)](const auto&... target) {
+    return client_of(weak.lock(), target...);
+  };
+  *root.implementation()->environment().observer = {
+      .service_added = std::bind_front(add_service, hub),
+      .member_removed = std::bind_front(withdraw_services, hub),
+      .remote_client =
+          [hub](const std::string& name, const detail::service_codecs& codecs) {
+            return client_of(hub, name, codecs, {});
+          },
+      .view = *parts_.cluster,
+      .invalidated = std::bind_front(pass_invalidation, hub)};
+  if (socket_)
+    hub->log.info("cluster_listening",
+                  {{"name", hub->identity.name},
+                   {"address", hub->identity.address},
+                   {"open_to", hub->settings.ca_file.empty() ? "every local process"
+                                                             : "certificates of its CA"}});
+}
+
+std::vector<http_route> cluster_module::routes() { return cluster_routes(hub_, is_enabled_); }
+
+void cluster_module::reload(const options&) {
+  if (const auto problem = socket_ ? read_certificate(*hub_, *parts_.readable_metrics) : error{}) {
+    hub_->log.error("certificate_not_renewed", {{"reason", problem.text}});
+  }
+}
+
+error cluster_module::check_readiness() const {
+  return hub_->desired.get()->draining ? error{errc::stopping, "the node drains"} : error{};
+}
+
+std::vector<component_health> cluster_module::health_report() const {
+  if (!is_enabled_) return {};
+  const auto view = hub_->view->get();
+  auto problem = view->problem;
+  for (const auto& shown : view->members) {
+    if (problem.empty() && shown.state == member_state::suspect)
+      problem = concat({shown.name, " does not respond"});
+  }
+  return {{"cluster", problem.empty() ? health::healthy : health::degraded, problem}};
+}
+
+void cluster_module::prepare_stop(time_point until) {
+  if (!has_started_) return;
+  hub_->change_desired([](desired_state& desired) { desired.draining = true; });
+  // The node accepts requests meanwhile, and those need the other half of the time.
+  const auto now = hub_->host->now();
+  hub_->wait_for_view(now + (until - now) / 2,
+                      [](const cluster_view& view) { return view.drained; });
+}
+
+void cluster_module::close(time_point until) {
+  if (!has_started_) return;
+  const auto is_drained = [this] { return open_requests() == 0; };
+  hub_->open_calls->wait_for_none(hub_->host->prepare_wait(is_drained, until));
+  hub_->change_desired([&](desired_state& desired) { desired.leave_deadline = until; });
+  const auto has_left = [](const cluster_view& view) { return view.state == member_state::left; };
+  hub_->wait_for_view(until, has_left);
+  hub_->wait_for_view(hub_->host->now() + goodbye_time, [&](const cluster_view& view) {
+    return has_left(view) && view.connections == 0;
+  });
+}
+
+}  // namespace troupe::cluster
+
+troupe::module_definition troupe::cluster_module(when_unconfigured mode) {
+  auto module = define_module<cluster::cluster_module>("cluster")
+                    .settings(detail::cluster_keys())
+                    .needs("store");
+  module.alert({.name = "member_down",
+                .meaning = "A member of the cluster does not respond",
+                .values = {{"metric", "troupe_cluster_member_up"},
+                           {"by", "member"},
+                           {"operator", "<"},
+                           {"threshold", "1"},
+                           {"for", "30s"},
+                           {"severity", "error"}},
+                .yields = true});
+  module.declaration().is_foundation = true;
+  module.declaration().extend_system = [mode](const options& settings,
+                                              caf::actor_system_config& config) {
+    if (mode == when_unconfigured::cluster_of_one || settings.cluster.enabled())
+      cluster::load_io_module(config);
+  };
+  return module;
+}

@@ -1,0 +1,43 @@
+#pragma once
+
+#include <troupe/cluster.hpp>
+
+#include "runtime/drivers/cluster/cluster_hub.hpp"
+#include "runtime/node/node_context.hpp"
+
+namespace troupe::cluster {
+
+class listening_socket;
+
+/// Makes a node a member of a cluster. Its actors are the group "services/cluster".
+/// In a node without CAF's I/O module it starts nothing, and only reports that.
+class cluster_module final : public node_module, public cluster_handle {
+ public:
+  /// Binds the port and reads the certificate. Throws std::runtime_error if that fails.
+  explicit cluster_module(const module_context& node);
+
+  /// The outermost group. Throws std::logic_error before `add_services`.
+  [[nodiscard]] group& services() const;
+  [[nodiscard]] bool is_enabled() const noexcept { return is_enabled_; }
+  [[nodiscard]] const std::shared_ptr<cluster_hub>& hub() const noexcept { return hub_; }
+
+  void add_services(group& root) override;
+  [[nodiscard]] std::vector<http_route> routes() override;
+  void reload(const options&) override;
+  [[nodiscard]] error check_readiness() const override;
+  [[nodiscard]] std::vector<component_health> health_report() const override;
+  [[nodiscard]] std::uint64_t open_requests() const override { return hub_->open_calls->value(); }
+  void prepare_stop(time_point until) override;
+  void close(time_point until) override;
+  void release() override { hub_->actor.set(nullptr); }
+
+ private:
+  const detail::tree_parts& parts_;
+  const bool is_enabled_;
+  group* services_ = nullptr;
+  bool has_started_ = false;
+  const std::shared_ptr<cluster_hub> hub_;
+  std::shared_ptr<listening_socket> socket_;
+};
+
+}  // namespace troupe::cluster

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <troupe/cluster.hpp>
+
+#include "actors/cluster/key_table.hpp"
+#include "runtime/drivers/cluster/lease_slot.hpp"
+#include "runtime/service/service_client.hpp"
+
+namespace troupe::cluster {
+
+/// A service of this node, as the cluster knows it.
+struct local_service {
+  // It has no signature if its types are not serializable, and is not offered then.
+  wire::Offer offer;
+  detail::service_codecs codecs = {};
+  std::shared_ptr<detail::routed_service_client> client = {};  // null for a periodic task
+  std::uint64_t concurrency = 0;  // requests that it handles at the same time
+  key_limits limits = {};
+  std::shared_ptr<lease_slot> lease = {};  // of a singleton
+
+  /// Decodes the request, sends it to a worker, and encodes the response. `done` is called on any thread.
+  void execute(wire::Call call, time_point deadline, key_state state, call_control control,
+               local_services::callback done) const;
+  /// Makes or destroys the worker of a singleton.
+  void set_lease(std::uint64_t fencing, time_point valid_until) const;
+};
+
+/// Return the error of a conversion that the program has written, instead of its exception.
+[[nodiscard]] result<std::string> encode(const detail::codec& type, const detail::any_value& value);
+[[nodiscard]] detail::any_result decode(const detail::codec& type, const std::string& bytes);
+
+/// The supervised worker behind a singleton. It has the program's worker while the node has the lease.
+[[nodiscard]] std::unique_ptr<detail::any_worker> make_singleton_runner(
+    detail::singleton_factory make, std::shared_ptr<lease_slot> slot);
+
+}  // namespace troupe::cluster

@@ -1,0 +1,13 @@
+#pragma once
+
+#include "actors/cluster/cluster_context.hpp"
+#include "runtime/drivers/store/database.hpp"
+
+namespace troupe::cluster {
+
+/// Executes a request of the cluster in the database, and blocks until that is done. `owner` must differ
+/// between all nodes, also between two with one name.
+[[nodiscard]] result<store_response> execute_in(store::database& pool, const store_request& request,
+                                                const std::string& owner, duration lease_time);
+
+}  // namespace troupe::cluster
