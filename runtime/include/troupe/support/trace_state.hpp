@@ -12,6 +12,9 @@ namespace troupe::tracing {
 
 [[nodiscard]] std::string traceparent_of(const trace_id& trace);
 
+/// Returns the trace of a `traceparent` header, or an empty id if the header is invalid.
+[[nodiscard]] trace_id trace_in(std::string_view header);
+
 /// Returns the members of a `tracestate` header that fit into `max_trace_state_bytes`, or nothing if one is
 /// invalid or there are more than 32.
 [[nodiscard]] std::string clean_state(std::string_view header);
