@@ -49,8 +49,8 @@ class series_reader {
     return std::move(result_);
   }
 
-  result<timed_table> read_only_times() && {
-    table_column times = take_time_column();
+  result<timed_table> read_only_times(std::optional<std::size_t> column) && {
+    table_column times = take_time_column(column);
     if (auto error = read_times(times)) return error;
     times.cells.resize(seconds_.size());
     return timed_table{.rest = std::move(table_),
@@ -71,13 +71,14 @@ class series_reader {
 
   // Leaves the column empty. Dates and times of day in two columns are joined, and a date that is written
   // once holds for the rows below it.
-  table_column take_time_column() {
-    const auto best = std::ranges::max_element(table_.columns, {}, [&](const table_column& column) {
+  table_column take_time_column(std::optional<std::size_t> chosen = {}) {
+    auto best = std::ranges::max_element(table_.columns, {}, [&](const table_column& column) {
       return time_score(column, &column == table_.columns.data());
     });
+    if (chosen) best = table_.columns.begin() + static_cast<std::ptrdiff_t>(*chosen);
     const written_time time = first_time(*best);
     const bool is_written = time.clock || time.has_date();
-    if (!is_written && best != std::ranges::find_if(table_.columns, has_cells))
+    if (!chosen && !is_written && best != std::ranges::find_if(table_.columns, has_cells))
       result_.warnings.push_back(
           concat({"the times were taken from ",
                   column_name(static_cast<std::size_t>(best - table_.columns.begin()))}));
@@ -178,8 +179,9 @@ class series_reader {
 
 }  // namespace
 
-result<timed_table> with_times(table cells, const time_context& context) {
-  return series_reader(std::move(cells), context).read_only_times();
+result<timed_table> with_times(table cells, const time_context& context,
+                               std::optional<std::size_t> column) {
+  return series_reader(std::move(cells), context).read_only_times(column);
 }
 
 result<series_table> read_series(std::string_view bytes, const time_context& context) {

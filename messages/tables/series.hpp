@@ -14,7 +14,8 @@ struct timed_table {
   std::vector<std::string> warnings = {};
 };
 
-/// Finds and reads the times of a table that has rows.
-[[nodiscard]] result<timed_table> with_times(table cells, const time_context& context);
+/// Finds and reads the times of a table that has rows. `column` says where they are.
+[[nodiscard]] result<timed_table> with_times(table cells, const time_context& context,
+                                             std::optional<std::size_t> column = {});
 
 }  // namespace troupe::tables

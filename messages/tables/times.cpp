@@ -93,9 +93,28 @@ struct order_candidate {
   std::size_t valid = 0;
   bool is_expected = false;
   bool is_customary = true;
+  std::size_t midnights = 0;
 
-  [[nodiscard]] auto rank() const { return std::tuple(valid, is_expected, is_customary); }
+  [[nodiscard]] auto rank() const {
+    return std::tuple(valid, is_expected, is_customary, midnights);
+  }
 };
+
+// The changes of the date that are no longer than the steps within a day.
+std::size_t count_midnights(const order_candidate& candidate, const std::vector<double>& clocks) {
+  double longest_step = 0;
+  std::vector<double> changes;
+  for (std::size_t i = 1; i < clocks.size(); ++i) {
+    const auto &before = candidate.dates[i - 1], &date = candidate.dates[i];
+    if (!before || !date) continue;
+    const double step =
+        std::abs(seconds_of(*date) - seconds_of(*before) + clocks[i] - clocks[i - 1]);
+    if (*date != *before) changes.push_back(step);
+    if (*date == *before) longest_step = std::max(longest_step, step);
+  }
+  return static_cast<std::size_t>(std::ranges::count_if(
+      changes, [&](double step) { return step <= std::min(2 * longest_step, day_seconds / 4); }));
+}
 
 // Nobody writes the month first with points, and with slashes few begin with a year of two digits.
 bool is_customary(date_order order, char separator) {
@@ -183,8 +202,10 @@ void time_reader::decide_order(std::span<const std::string> cells) {
   if (context_.options.order) return;
   std::array<order_candidate, 3> candidates{
       {{date_order::day_first}, {date_order::month_first}, {date_order::year_first}}};
+  std::vector<double> clocks;
   for (const std::string& cell : cells) {
     const written_time time = read_written_time(cell).value_or(written_time{});
+    clocks.push_back(time.clock.value_or(0));
     for (order_candidate& candidate : candidates) {
       const auto date = candidate.dates.emplace_back(time.date(candidate.order, usual_year_));
       if (!date) continue;
@@ -193,6 +214,8 @@ void time_reader::decide_order(std::span<const std::string> cells) {
       candidate.is_customary &= is_customary(candidate.order, time.date_separator);
     }
   }
+  for (order_candidate& candidate : candidates)
+    candidate.midnights = count_midnights(candidate, clocks);
   const order_candidate& best = *std::ranges::max_element(candidates, {}, &order_candidate::rank);
   order_ = best.order;
   for (const order_candidate& rival : candidates) {

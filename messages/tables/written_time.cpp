@@ -30,7 +30,8 @@ constexpr std::array<std::string_view, 12> month_names{
     "nov november novembre noviembre",
     "dec december dez dezember déc décembre dic diciembre dicembre"};
 constexpr std::string_view filler_words =
-    "t at of de à um uhr st nd rd th 年 月 日 년 월 일 mon tue wed thu fri sat sun monday tuesday "
+    "@ t at of de à um uhr st nd rd th 年 月 日 년 월 일 mon tue wed thu fri sat sun monday "
+    "tuesday "
     "wednesday thursday friday saturday sunday mo di mi do fr sa so";
 
 std::string_view take_run(std::string_view& text, std::size_t size) {

@@ -6,6 +6,7 @@ troupe_actor_library(troupe_anomalies
 
 # Reads saved series and tables, and writes reports on them.
 troupe_library(troupe_anomaly_files
-  SOURCES files/number_table.cpp files/range_query.cpp cli/replay_report.cpp files/saved_series.cpp
+  SOURCES files/number_table.cpp files/range_query.cpp cli/replay_report.cpp files/saved_series.cpp files/saved_table.cpp
+          files/table_shape.cpp
   LIBRARIES troupe_core_anomalies troupe_tables troupe_report spdlog::spdlog nlohmann_json::nlohmann_json)
 add_subdirectory(cli)

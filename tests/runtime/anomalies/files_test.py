@@ -37,6 +37,21 @@ def range_query():
     return json.dumps({'status': 'success', 'data': {'resultType': 'matrix', 'result': result}})
 
 
+def long_table(heading, line):
+    return heading + '\n' + ''.join(line(row[0], name, row[column]) + '\n'
+                                    for row in ROWS for column, name in ((1, 'latency'), (2, 'queue')))
+
+
+def records():
+    return [{'at': t.isoformat(), 'took': {'ms': a}, 'queue': b} for t, a, b in ROWS]
+
+
+def metric_data():
+    return json.dumps({'MetricDataResults': [
+        {'Id': f'm{column}', 'Label': 'shop', 'StatusCode': 'Complete', 'Values': [row[column] for row in ROWS[::-1]],
+         'Timestamps': [row[0].isoformat() for row in ROWS[::-1]]} for column in (1, 2)]}, indent=1)
+
+
 def run(content, *options, status=0):
     done = subprocess.run([os.environ['TROUPE'], 'anomalies', '-', *options], capture_output=True, timeout=100,
                           input=content.encode() if isinstance(content, str) else content)
@@ -77,6 +92,21 @@ class Series(unittest.TestCase):
             'series as rows': 'Series;Time;Value\n' + ''.join(f's{i};{row[0]};{row[i]}\n' for i in (1, 2) for row in ROWS),
             'gzip': gzip.compress(table().encode()),
             'Prometheus': range_query(),
+            'newer part first': table(rows=ROWS[900:] + ROWS[:900]),
+            'binary units': table(number=lambda x: f'{x} MiB' if x < 1000 else f'{x / 1024:.12f} GiB'),
+            'Kibana': table(time=lambda t: f'"{t:%b %-d, %Y @ %T}.000"'),
+            'psql': table(' | ').replace('queue\n', 'queue\n---+---+---\n') + '(1200 rows)\n\nTime: 1.2 ms\n',
+            'with a status': long_table('time,what,value,note', lambda t, n, x: f'{t},{n},{x},{"bad" if x > 2e3 else "ok"}'),
+            'own units': long_table('t,what,value', lambda t, n, x: f'{t},{n},{x} {"%" if n == "queue" else "s"}'),
+            'a column of units': long_table('t,name,value,unit',
+                                            lambda t, n, x: f'{t},{n},' + (f'{x},ms' if x < 1e3 else f'{x / 1e3:.5f},s')),
+            'an id first': long_table('probe_id,at,x', lambda t, n, x: f'{len(n)},{t.timestamp():.0f},{x}'),
+            'JSON lines': ''.join(json.dumps(record) + '\n' for record in records()) + '{"at": "2024',
+            'JSON records': json.dumps(records()),
+            'CloudWatch data': metric_data(),
+            'CloudWatch statistics': json.dumps({'Label': 'shop', 'Datapoints': records()[::2] + records()[1::2]}),
+            'Influx': ''.join(f'my\\ shop,host=a took={a},say="a, b=1",queue={b} {t.timestamp():.0f}000000000\n'
+                              for t, a, b in ROWS),
         }
         for name, content in forms.items():
             with self.subTest(name):
@@ -86,6 +116,28 @@ class Series(unittest.TestCase):
         content = 'time,shop,value\n' + ''.join(f'{row[0]},{i},{row[i]}\n' for row in ROWS for i in (1, 2))
         self.assertIn('--by', run(content)[1])
         self.assertEqual(incidents(content, '--by', 'shop'), incidents(table()))
+
+    def test_series_with_times_of_their_own_are_told_apart_and_the_report_names_the_columns(self):
+        content = long_table('what,x,at', lambda t, name, x: f'{name},{x},{t + timedelta(seconds=len(name))}')
+        report = json.loads(run(content, '--json')[0])
+        self.assertEqual((report['series'], report['columns']), (2, {'time': 'at', 'by': ['what'], 'value': ['x']}))
+        self.assertRegex(run(content)[0], 'Time .--time.: .at.. Name .--by.: .what.. Value .--value.: .x.')
+        self.assertIn(' in 1 series', run(content, '--by', 'none')[0])
+
+    def test_options_set_the_columns(self):
+        self.assertEqual([found[3] for found in incidents(table(), '--value', 'latency', '--time', '1')], [[ROWS[SPIKE][1]]])
+        self.assertRegex(run(table(), '--value', 'cpu', status=3)[1], '--value: .*cpu.; there are .latency.')
+
+    def test_a_table_without_times_is_rejected_unless_its_rows_are_counted(self):
+        content = 'latency,queue\n' + ''.join(f'{a},{b}\n' for _, a, b in ROWS)
+        self.assertIn('--time rows', run(content, status=3)[1])
+        self.assertIn(f'since row {SPIKE + 1},', run(content, '--time', 'rows')[0])
+
+    def test_times_that_run_on_across_midnight_tell_the_month_from_the_day(self):
+        for spelling in ('%m/%d/%Y %R', '%d/%m/%Y %R'):
+            content = table(time=lambda t: t.strftime(spelling), rows=ROWS[:400])
+            self.assertEqual(run(content, '--format', 'scores'),
+                             run(content, '--format', 'scores', '--date-order', 'mdy' if spelling[1] == 'm' else 'dmy'))
 
     def test_each_row_gets_a_score_that_later_rows_do_not_change(self):
         rows = ROWS[:500] + ROWS[490:] + [(ROWS[-1][0], cell, '') for cell in ('NaN', '+Inf', '-inf', 'undefined')]
@@ -105,7 +157,7 @@ class Series(unittest.TestCase):
     def test_what_was_guessed_or_not_scored_is_said(self):
         self.assertIn('too short', run(table(rows=ROWS[:100]))[1])
         self.assertEqual(run(table(rows=ROWS[:101]))[1], '')
-        self.assertIn('--date-order', run(table(time=lambda t: f'{t:%m/%d/%Y %R}', rows=ROWS[:400]))[1])
+        self.assertIn('--date-order', run(table(time=lambda t: f'{t:%m/%d/%Y %R}', rows=ROWS[:200]))[1])
 
     def test_an_unusable_file_gets_a_message_that_names_the_cause(self):
         for content, cause in [

@@ -16,6 +16,7 @@
 #include "runtime/modules/anomalies/cli/replay_report.hpp"
 #include "runtime/modules/anomalies/files/number_table.hpp"
 #include "runtime/modules/anomalies/files/saved_series.hpp"
+#include "runtime/modules/anomalies/files/saved_table.hpp"
 #include "runtime/modules/anomalies/incident_forms.hpp"
 
 namespace troupe::anomalies {
@@ -67,12 +68,12 @@ void print_notes(std::vector<std::string>& notes, const remote_command& command,
 
 std::string clean_string(const json& value) { return clean_text(value.get<std::string>()); }
 
-std::string second_text(const json& time) {
-  return utc_text(
-      std::floor(std::clamp(time.get<double>(), -recording::max_seconds, recording::max_seconds)));
-}
-
-void print_incident(const json& found, console& io) {
+void print_incident(const json& found, bool counts_rows, console& io) {
+  const auto second_text = [&](const json& time) {
+    const double second =
+        std::floor(std::clamp(time.get<double>(), -recording::max_seconds, recording::max_seconds));
+    return counts_rows ? fmt::format("row {}", second) : utc_text(second);
+  };
   const cli::style look = cli::style_for(io, "auto");
   const std::string level = clean_string(found.at("severity"));
   const std::string service = clean_string(found.at("service"));
@@ -96,7 +97,8 @@ void print_incident(const json& found, console& io) {
     io.out << "  at that time: " << clean_string(change) << '\n';
 }
 
-void print_incidents(const json& report, const remote_command& command, console& io) {
+void print_incidents(const json& report, const saved_recording& source,
+                     const remote_command& command, console& io) {
   if (output_format(command) == "json") {
     io.out << report.dump(-1, ' ', true) << '\n';
     return;
@@ -104,8 +106,9 @@ void print_incidents(const json& report, const remote_command& command, console&
   const std::size_t count = report.at("incidents").size();
   io.out << fmt::format("{} incident{} in {} series.{}\n", count, count == 1 ? "" : "s",
                         report.at("series").get<std::size_t>(),
-                        count == 0 ? "" : " Times are in UTC.");
-  for (const json& found : report.at("incidents")) print_incident(found, io);
+                        count == 0 || source.counts_rows() ? "" : " Times are in UTC.");
+  if (const std::string shape = source.shape_text(); !shape.empty()) io.out << shape << '\n';
+  for (const json& found : report.at("incidents")) print_incident(found, source.counts_rows(), io);
 }
 
 void note_limits(const replay_result& found, std::vector<std::string>& notes) {
@@ -132,7 +135,7 @@ error report_series(std::string_view text, const series_layout& layout,
       .rule = enum_named(command.value("vote"), all_votes).value_or(vote::weighted),
       .voters = enum_named(command.value("mode"), all_modes).value_or(mode::either),
       .sensitivity = parse_number<double>(command.value("sensitivity")).value_or(1)};
-  result<recording> input = read_recording(text, layout);
+  result<saved_recording> input = read_recording(text, layout);
   if (!input) return input.error();
   const replay_result found = replay(*input, options, [&](std::size_t points) {
     if (io.err_is_terminal) io.err << points << " points\r" << std::flush;
@@ -145,6 +148,8 @@ error report_series(std::string_view text, const series_layout& layout,
   if (output_format(command) == "scores") {
     write_scores(io.out, *input, found);
   } else if (output_format(command) == "html") {
+    if (std::string shape = input->shape_text(); !shape.empty())
+      input->notes.push_back(shape.substr(0, shape.size() - 1));
     io.out << replay_page(
         clean_text(std::filesystem::path(command.value("file")).filename().string()), *input,
         found);
@@ -152,9 +157,13 @@ error report_series(std::string_view text, const series_layout& layout,
     std::vector<node_incident> incidents(found.incidents.size());
     std::ranges::transform(found.incidents, incidents.begin(), public_form);
     print_incidents({{"series", found.tracks.size()},
+                     {"columns",
+                      {{"time", input->time_column},
+                       {"by", input->key_columns},
+                       {"value", input->value_columns}}},
                      {"notes", input->notes},
                      {"incidents", incidents_json(incidents)}},
-                    command, io);
+                    *input, command, io);
   }
   return {};
 }
@@ -178,18 +187,21 @@ void print_outliers(const std::vector<row_score>& scores, const number_table& va
 
 error report_table(std::string_view text, const series_layout& layout,
                    const remote_command& command, console& io) {
-  const result<tables::table> cells = read_cells(text);
-  if (!cells) return cells.error();
-  if (cells->lines.size() < min_table_rows)
+  result<saved_table> saved = read_saved_table(text);
+  if (!saved) return saved.error();
+  const tables::table& cells = saved->cells;
+  if (cells.lines.size() < min_table_rows)
     return {errc::bad_input,
             fmt::format("it has fewer than {} rows, too few to compare", min_table_rows)};
-  result<number_table> values = read_numbers(*cells, layout.notation.mark);
+  result<number_table> values =
+      read_numbers(cells, {saved->mark ? saved->mark : layout.notation.mark});
   if (!values) return values.error();
+  print_notes(saved->notes, command, io);
   print_notes(values->notes, command, io);
-  if (io.err_is_terminal) io.err << "Comparing " << cells->lines.size() << " rows...\n";
+  if (io.err_is_terminal) io.err << "Comparing " << cells.lines.size() << " rows...\n";
   const std::vector<row_score> scores = score_rows(values->columns);
   if (output_format(command) == "text") {
-    print_outliers(scores, *values, cells->lines, io);
+    print_outliers(scores, *values, cells.lines, io);
     return {};
   }
   io.out << "anomaly_score\n";
@@ -213,9 +225,10 @@ error report_file(const remote_command& command, console& io, const incident_kee
   const auto notation = tables::notation_options::parse(
       command.value("decimal_mark"), command.value("date_order"), command.value("time_unit"));
   if (!notation) return notation.error();
-  series_layout layout{*notation};
+  series_layout layout{.notation = *notation, .time = command.value("time")};
   for (const auto& [name, value] : command.values())
-    if (name == "by") layout.keys.push_back(value);
+    if (name == "by" || name == "value")
+      (name == "by" ? layout.keys : layout.values).push_back(value);
   allow_interruption();
   const result<std::string> text = read_input(command.value("file"));
   const auto report = [&] {
@@ -236,7 +249,7 @@ error report_node(remote_command& command, console& io) {
     cli::print_error(io, concat({"the watched metric ", clean_string(metric), " does not exist"}));
   if (const std::size_t count = report->at("unwatched_series"); count > 0)
     cli::print_error(io, fmt::format("{} series are not watched; see anomalies.max_series", count));
-  print_incidents(*report, command, io);
+  print_incidents(*report, {}, command, io);
   return {};
 }
 
@@ -274,26 +287,30 @@ void troupe::anomalies_commands(cli::command_table& program) {
   command.app().footer(
       "Examples:\n"
       "  troupe anomalies metrics.csv\n"
+      "  troupe anomalies history.csv --time clock --by itemid --value value\n"
       "  troupe anomalies range_query.json --format html > report.html\n"
       "  troupe anomalies customers.csv --table --format scores\n"
       "  troupe anomalies --node http://127.0.0.1:8080\n\n"
       "Exit codes: 0 done, also with incidents, 2 usage, 3 unusable file or no node.");
-  CLI::Option* const file =
-      command
-          .parameter("file",
-                     "a table, or the JSON of a Prometheus range query; - is standard input")
-          .excludes("--node");
+  CLI::Option* const file = command
+                                .parameter("file",
+                                           "a table, JSON lines, Influx's lines, or the JSON of "
+                                           "Prometheus or CloudWatch; - is standard input")
+                                .excludes("--node");
   command.parameter("--format", "the default is text")
       .check(CLI::IsMember({"text", "json", "html", "scores"}))
       ->excludes("--json");
   command.app().get_option("--json")->description("the same as --format json");
   command.flag("--table", "score the rows of a table without time");
   command.app().get_option("--table")->needs(file);
-  command.parameters("--by", "a column that says which series a row belongs to");
-  command.app().get_option("--by")->needs(file)->excludes("--table");
+  command.parameters("--by", "a column that says which series a row belongs to, or none");
+  command.parameters("--value", "a column to score; the default is all that have numbers");
+  for (const char* name : {"--by", "--value"})
+    command.app().get_option(name)->needs(file)->excludes("--table");
   const auto for_series = [&](const char* name, const char* description) {
     return command.parameter(name, description).needs(file)->excludes("--table");
   };
+  for_series("--time", "the column of the times, by heading or number; rows counts the rows");
   for_series("--kind", "of a counter the growth is watched; the default is auto")
       ->check(CLI::IsMember({"auto", "gauge", "counter"}));
   for_series("--vote", "how the members vote; the default is weighted")

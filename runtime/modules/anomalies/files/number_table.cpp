@@ -8,6 +8,8 @@
 #include <algorithm>
 #include <array>
 #include <limits>
+#include <numeric>
+#include <ranges>
 #include <set>
 
 namespace troupe::anomalies {
@@ -33,10 +35,13 @@ constexpr auto prefix_factors = std::to_array<unit_factor>({{"", 1},
                                                             {"G", 1e9},
                                                             {"Bil", 1e9},
                                                             {"T", 1e12},
+                                                            {"ki", 0x1p10},
                                                             {"Ki", 0x1p10},
                                                             {"Mi", 0x1p20},
                                                             {"Gi", 0x1p30},
-                                                            {"Ti", 0x1p40}});
+                                                            {"Ti", 0x1p40},
+                                                            {"P", 1e15},
+                                                            {"Pi", 0x1p50}});
 
 /// The ways to read a unit as a multiple of a base unit.
 std::vector<unit_factor> bases_of(std::string_view unit) {
@@ -44,9 +49,10 @@ std::vector<unit_factor> bases_of(std::string_view unit) {
     if (!unit.empty() && tables::is_among(unit, words)) return {{"s", factor}};
   std::vector<unit_factor> bases;
   for (const auto& [prefix, factor] : prefix_factors) {
-    // "5 m" may be metres, minutes or millions.
-    if (unit.starts_with(prefix) && (unit != "m" || prefix.empty()))
-      bases.emplace_back(trimmed(unit.substr(prefix.size())), factor);
+    // "5 m" may be metres, minutes or millions. The G of GiB is no prefix of its own.
+    if (!unit.starts_with(prefix) || (unit == "m" && !prefix.empty())) continue;
+    const std::string_view base = unit.substr(prefix.size());
+    if (prefix.empty() || !base.starts_with('i')) bases.emplace_back(trimmed(base), factor);
   }
   return bases;
 }
@@ -72,18 +78,44 @@ bool is_number_cell(std::string_view cell) {
   return tables::read_number(cell, decimal_mark::point).has_value();
 }
 
+// Such as the orders #1001 and 1002.
+bool has_hashed_numbers(const tables::table_column& column) {
+  const auto is_whole = [](const std::string& cell) {
+    return cell.find_first_not_of("#0123456789") == cell.npos;
+  };
+  return std::ranges::all_of(column.cells, is_whole) &&
+         std::ranges::any_of(column.cells, [](auto& cell) { return cell.starts_with('#'); });
+}
+
 bool is_bookkeeping(const tables::table_column& column) {
+  if (has_hashed_numbers(column) || names_id(column.heading)) return true;
   if (!column.heading.empty())
-    return tables::is_among(tables::lower_case(column.heading), "label id row #");
+    return tables::is_among(tables::lower_case(column.heading), "label row #");
   for (std::size_t row = 0; row < column.cells.size(); ++row)
     if (column.cells[row] != std::to_string(row + (column.cells[0] == "1" ? 1 : 0))) return false;
   return true;
 }
 
+template <class Rows>
+bool has_text(const tables::table_column& column, const Rows& rows) {
+  constexpr int decisive_lead = 100;
+  int lead = 0;
+  bool is_empty = true;
+  for (const std::size_t row : rows) {
+    if (has_no_value(column.cells[row])) continue;
+    is_empty = false;
+    lead += is_number_cell(column.cells[row]) ? -1 : 1;
+    if (std::abs(lead) == decisive_lead) break;
+  }
+  return is_empty || lead > 0;
+}
+
 class number_reader {
  public:
-  number_reader(const tables::table& cells, std::optional<decimal_mark> mark)
-      : cells_(cells), mark_(mark) {
+  number_reader(const tables::table& cells, const number_options& options)
+      : cells_(cells), options_(options) {
+    std::iota(all_.rows.begin(), all_.rows.end(), 0);
+    if (options_.groups.empty()) options_.groups = {&all_, 1};
     std::set<decimal_mark> marks;
     for (const tables::table_column& column : cells.columns)
       if (const auto shown = tables::shown_decimal_mark(column.cells)) marks.insert(*shown);
@@ -97,10 +129,12 @@ class number_reader {
       std::string name =
           column.heading.empty() ? fmt::format("column {}", index + 1) : clean_text(column.heading);
       while (std::ranges::count(out_.names, name) > 0) name += fmt::format(" ({})", index + 1);
-      if (is_bookkeeping(column)) {
+      if (!options_.uses_all && is_bookkeeping(column)) {
         out_.notes.push_back(
             fmt::format("{} is not used: it labels or numbers the rows", quoted_cell(name)));
-      } else if (is_text_column(column)) {
+      } else if (std::ranges::all_of(options_.groups, [&](const row_group& group) {
+                   return has_text(column, group.rows);
+                 })) {
         out_.notes.push_back(fmt::format("{} is not used: it has text", quoted_cell(name)));
       } else if (auto problem = read_column(column, name)) {
         return problem;
@@ -113,7 +147,7 @@ class number_reader {
 
  private:
   decimal_mark decide_mark(const tables::table_column& column) {
-    if (mark_) return *mark_;
+    if (options_.mark) return *options_.mark;
     const auto [mark, doubt] =
         tables::find_number_notation(column.cells, table_mark_, cells_.separator);
     if (doubt)
@@ -124,9 +158,26 @@ class number_reader {
   error read_column(const tables::table_column& column, const std::string& name) {
     const decimal_mark mark = decide_mark(column);
     std::vector<double> values(column.cells.size(), std::numeric_limits<double>::quiet_NaN());
+    for (const row_group& group : options_.groups) {
+      const auto has_value = [&](std::size_t row) { return !has_no_value(column.cells[row]); };
+      const std::string series =
+          quoted_cell(group.key.empty() ? name : concat({name, " of ", group.key}));
+      if (!has_text(column, group.rows)) {
+        if (auto problem = read_series(column, group, series, mark, values)) return problem;
+      } else if (std::ranges::any_of(group.rows, has_value)) {
+        out_.notes.push_back(fmt::format("{} is not used: it has text", series));
+      }
+    }
+    out_.names.push_back(name);
+    out_.columns.push_back(std::move(values));
+    return {};
+  }
+
+  error read_series(const tables::table_column& column, const row_group& group,
+                    const std::string& name, decimal_mark mark, std::vector<double>& values) {
     std::optional<std::string> unit;
     bool is_converted = false;
-    for (std::size_t row = 0; row < values.size(); ++row) {
+    for (const std::size_t row : group.rows) {
       if (has_no_value(column.cells[row])) continue;
       const auto number = tables::read_number(column.cells[row], mark);
       if (number && !unit) unit = number->unit;
@@ -135,22 +186,21 @@ class number_reader {
         return {errc::bad_input,
                 fmt::format(
                     "line {}: {} in {} {}; correct the cell or leave it empty", cells_.lines[row],
-                    quoted_cell(column.cells[row]), quoted_cell(name),
+                    quoted_cell(column.cells[row]), name,
                     number ? "has another unit than the cells above" : "is no number below 1e19")};
       }
       is_converted |= number->unit != unit;
       values[row] = *value;
     }
     if (is_converted)
-      out_.notes.push_back(fmt::format("the values of {} were converted to the unit {}",
-                                       quoted_cell(name), quoted_cell(*unit)));
-    out_.names.push_back(name);
-    out_.columns.push_back(std::move(values));
+      out_.notes.push_back(
+          fmt::format("the values of {} were converted to the unit {}", name, quoted_cell(*unit)));
     return {};
   }
 
   const tables::table& cells_;
-  std::optional<decimal_mark> mark_;
+  number_options options_;
+  row_group all_{.rows = std::vector<std::size_t>(cells_.lines.size())};
   std::optional<decimal_mark> table_mark_;
   number_table out_;
 };
@@ -177,17 +227,18 @@ result<tables::table> read_cells(std::string_view text) {
 }
 
 bool is_text_column(const tables::table_column& column) {
-  constexpr int decisive_lead = 100;
-  int lead = 0;
-  for (const std::string& cell : column.cells) {
-    if (!has_no_value(cell)) lead += is_number_cell(cell) ? -1 : 1;
-    if (std::abs(lead) == decisive_lead) break;
-  }
-  return lead > 0;
+  return !std::ranges::all_of(column.cells, has_no_value) &&
+         has_text(column, std::views::iota(std::size_t{0}, column.cells.size()));
 }
 
-result<number_table> read_numbers(const tables::table& cells, std::optional<decimal_mark> mark) {
-  return number_reader(cells, mark).read();
+bool names_id(std::string_view heading) {
+  const std::string word = tables::lower_case(heading);
+  return (!word.empty() && tables::is_among(word, "id itemid hostid")) || word.ends_with("_id") ||
+         word.ends_with(" id") || word.ends_with(".id") || heading.ends_with("Id");
+}
+
+result<number_table> read_numbers(const tables::table& cells, const number_options& options) {
+  return number_reader(cells, options).read();
 }
 
 }  // namespace troupe::anomalies

@@ -108,8 +108,11 @@ result<recording> read_range_query(std::string_view text) try {
   return read_response(json::parse(text));
 } catch (const json::exception& failure) {
   const std::string_view reason = failure.what();
-  return error{errc::bad_input, concat({"it is not the JSON of a Prometheus range query:",
-                                        reason.substr(reason.find(']') + 1, 300)})};
+  return error{
+      errc::bad_input,
+      concat(
+          {"it is not the JSON of a Prometheus range query, of CloudWatch or of a list of records:",
+           reason.substr(reason.find(']') + 1, 300)})};
 }
 
 }  // namespace troupe::anomalies
