@@ -34,6 +34,7 @@ struct alert {
   std::string summary = {};  // of the rule
   std::string detail = {};   // what was measured
   bool is_firing = false;    // Otherwise it is pending.
+  bool is_resolved_by_person = false;
   // The ledger sets the others.
   std::vector<std::string> nodes = {};
   store_time since{0};

@@ -26,6 +26,7 @@ std::map<std::string, alert> merged(const std::map<std::string, node_report>& re
       alert& sum = all.try_emplace(each.key(), each).first->second;
       if (each.is_firing && !sum.is_firing) sum.detail = each.detail;
       sum.is_firing = sum.is_firing || each.is_firing;
+      sum.is_resolved_by_person |= each.is_resolved_by_person;
       if (sum.nodes.size() < max_named_nodes && std::ranges::count(sum.nodes, report.name) == 0)
         sum.nodes.push_back(report.name);
     }
@@ -140,6 +141,32 @@ notification flush_group(const std::string& channel, const std::string& name, al
   return out;
 }
 
+using group_map = std::map<std::string, alert_group>;
+
+std::vector<notification> flush_due(const ledger& state, const channel_route& route,
+                                    group_map& named, store_time now, std::size_t waiting) {
+  std::vector<notification> out;
+  for (auto& [name, group] : named) {
+    follow_members(state, group, now);
+    if (group.members.empty() || waiting + out.size() >= ledger::max_waiting) continue;
+    if (is_change_due(route, group, now) ||
+        (waiting == 0 && is_repeat_due(state, route, group, now)))
+      out.push_back(flush_group(route.channel, name, group, now));
+  }
+  std::erase_if(named, [](const auto& entry) { return entry.second.members.empty(); });
+  return out;
+}
+
+// The incident has no time in it, so an alert that returns joins it for as long as it is open. The id stays in
+// the history, and so is not made from labels, which may be personal data.
+void identify_own_incident(notification& message, const channel_route& route,
+                           std::size_t position) {
+  message.incident = hash_text(concat({route.cluster, "\n", route.channel, "\n", message.group}));
+  message.group = message.alerts.front().group;
+  message.id = concat({hash_text(route.channel), "-", std::to_string(message.time.count()), "-",
+                       std::to_string(position)});
+}
+
 }  // namespace
 
 bool notification::is_resolved() const { return std::ranges::all_of(alerts, &alert::has_ended); }
@@ -175,6 +202,7 @@ history ledger::update(const std::string& node_id, node_report report, store_tim
     if (const auto known = active.find(key); known != active.end()) {
       known->second.detail = each.detail;
       known->second.nodes = each.nodes;
+      known->second.is_resolved_by_person = each.is_resolved_by_person;
     } else if (each.is_firing && has_room(active, each)) {
       active.emplace(key, each).first->second.since = now;
       events.push_back(entry_of(now, "firing", each, each.detail));
@@ -189,23 +217,25 @@ history ledger::update(const std::string& node_id, node_report report, store_tim
 
 std::vector<notification> ledger::notify(const channel_route& route, store_time now,
                                          std::size_t waiting) {
-  std::map<std::string, alert_group>& named = groups[route.channel];
+  group_map& shared = groups[route.channel];
+  group_map& own = groups[concat({route.channel, "/own"})];
   for (const auto& [key, each] : active) {
     if (!is_routed(route, each) || !muted_by(each, now).empty()) continue;
-    auto& members =
-        named.try_emplace(each.group, alert_group{.started = now}).first->second.members;
+    // While the channel is down, ended alerts pile up. Then the group takes those that find no room.
+    const bool is_apart = own.contains(key) || (route.has_incidents && each.is_resolved_by_person &&
+                                                own.size() < max_waiting);
+    group_map& named = is_apart ? own : shared;
+    auto& members = named.try_emplace(is_apart ? key : each.group, alert_group{.started = now})
+                        .first->second.members;
     if (members.size() < max_alerts) members.try_emplace(key, alert_group::member{each});
   }
-  std::vector<notification> out;
-  for (auto& [name, group] : named) {
-    follow_members(*this, group, now);
-    if (group.members.empty() || waiting + out.size() >= max_waiting) continue;
-    if (is_change_due(route, group, now) ||
-        (waiting == 0 && is_repeat_due(*this, route, group, now)))
-      out.push_back(flush_group(route.channel, name, group, now));
+  std::vector<notification> out = flush_due(*this, route, shared, now, waiting);
+  for (notification& message : flush_due(*this, route, own, now, waiting + out.size())) {
+    if (message.is_resolved()) continue;
+    identify_own_incident(message, route, waiting + out.size());
+    out.push_back(std::move(message));
   }
-  std::erase_if(named, [](const auto& entry) { return entry.second.members.empty(); });
-  if (named.empty()) groups.erase(route.channel);
+  std::erase_if(groups, [](const auto& entry) { return entry.second.empty(); });
   return out;
 }
 

@@ -56,6 +56,10 @@ struct channel_route {
   store_time repeat{0};                    // between those without a change; 0 means never
   bool needs_refresh =
       false;  // The receiver forgets an alert that is not repeated, even a muted one.
+  // The receiver keeps incidents that people resolve. An alert that is left to them has one of its own, whose
+  // end is not notified.
+  bool has_incidents = false;
+  std::string cluster = {};  // keeps these incidents apart from those of other clusters
 };
 
 /// What one channel has been told about one group, and what it has still to be told.
@@ -88,7 +92,9 @@ struct ledger {
   std::map<std::string, node_report> reports = {};
   std::map<std::string, alert> active = {};  // by their keys
   std::vector<silence> silences = {};
-  std::map<std::string, std::map<std::string, alert_group>> groups = {};  // by channel and name
+  // By channel and name. An alert with its own incident is a group under "CHANNEL/own" and its key. That is no
+  // channel to an older node, which therefore does not resolve it.
+  std::map<std::string, std::map<std::string, alert_group>> groups = {};
 
   /// Replaces the report of a node, and drops those that are older than `oldest`.
   [[nodiscard]] history update(const std::string& node_id, node_report report, store_time oldest);

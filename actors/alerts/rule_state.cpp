@@ -40,7 +40,8 @@ std::vector<alert> rule_state::alerts(const rule& definition) const {
                    .inhibited_by = definition.inhibited_by,
                    .summary = definition.summary,
                    .detail = each.detail,
-                   .is_firing = each.is_firing});
+                   .is_firing = each.is_firing,
+                   .is_resolved_by_person = definition.is_resolved_by_person});
   }
   return out;
 }

@@ -1,19 +1,26 @@
+#include <troupe/support/clean_text.hpp>
 #include <troupe/support/mail.hpp>
 #include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
 
 #include <fcntl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <condition_variable>
 #include <functional>
 #include <memory>
 #include <thread>
+#include <utility>
 
 #include "runtime/http/transfer.hpp"
 
 namespace troupe {
 namespace {
+
+constexpr std::size_t max_reason_bytes = 200;
+constexpr std::size_t max_kept_reply_bytes = 4096;
 
 /// What the callbacks of libcurl work on.
 struct transfer_state {
@@ -21,6 +28,9 @@ struct transfer_state {
   bool waits_for_deferred = false;
   std::vector<int> recipient_replies = {};  // in the order of `to`; 0 until the reply has come
   bool is_deferred = false;
+  bool is_logging_in = false;
+  bool is_new_reply = true;
+  std::string rejection = {};  // the text of the last reply of 4xx or 5xx
 };
 
 /// Cuts the connections of a mail at its timeout or at the stop of the node. At the end of a mail, libcurl
@@ -75,12 +85,61 @@ std::size_t on_upload(char* data, std::size_t size, std::size_t count, void* sta
   return copied;
 }
 
-// Only the dialogue shows which recipients the server has taken. It has the password too, so no text is kept.
+// A reply to a login may repeat the password in any encoding, so only a code like 5.7.8 is kept of it.
+void keep_rejection(transfer_state& transfer, std::string_view line) {
+  if (line.size() < 4 || (line[0] != '4' && line[0] != '5')) return;
+  if (std::exchange(transfer.is_new_reply, false)) transfer.rejection.clear();
+  const std::string_view text = trimmed(line.substr(4));
+  if (transfer.is_logging_in) {
+    const std::string_view code = text.substr(0, text.find(' '));
+    const bool is_code = code.size() <= 9 && code.starts_with(concat({line.substr(0, 1), "."})) &&
+                         code.find_first_not_of("0123456789.") == std::string_view::npos;
+    transfer.rejection = concat({is_code ? code : "", " for the login"});
+  } else if (transfer.rejection.size() < max_kept_reply_bytes) {
+    transfer.rejection += concat({" ", text});
+  }
+}
+
+std::string shown_reason(std::string_view reply, const std::string& password) {
+  if (!password.empty() && reply.find(password) != std::string_view::npos) return {};
+  std::string shown;
+  while (!(reply = trimmed(reply)).empty()) {
+    const std::string_view word = reply.substr(0, reply.find(' '));
+    reply.remove_prefix(word.size());
+    const std::string text =
+        word.find('@') == std::string_view::npos ? clean_text(word) : "ADDRESS";
+    if (shown.size() + text.size() >= max_reason_bytes) return concat({":", shown, " ..."});
+    shown += concat({" ", text});
+  }
+  return shown.empty() ? shown : concat({":", shown});
+}
+
+// In EHLO, libcurl sends the path of the URL, or else the short name of this host. RFC 5321 (2.3.5) allows only
+// a full name, and strict servers insist on one.
+std::string url_with_own_name(const mail_request& mail) {
+  const std::size_t scheme_end = mail.url.find("://");
+  const std::size_t path = mail.url.find('/', scheme_end == std::string::npos ? 0 : scheme_end + 3);
+  const std::size_t sign = mail.from.rfind('@');
+  if (sign == std::string::npos || (path != std::string::npos && path + 1 < mail.url.size()))
+    return mail.url;
+  const std::string domain = mail.from.substr(sign + 1, mail.from.find('>', sign) - sign - 1);
+  const auto fits = [](unsigned char c) { return std::isalnum(c) != 0 || c == '.' || c == '-'; };
+  if (!std::ranges::all_of(domain, fits)) return mail.url;
+  return concat({mail.url.substr(0, path), "/", domain});
+}
+
+// Only the dialogue shows which recipients the server has taken, and why it rejects.
 int on_dialogue(CURL* /*request*/, curl_infotype kind, char* data, std::size_t size, void* state) {
   auto& transfer = *static_cast<transfer_state*>(state);
   std::vector<int>& replies = transfer.recipient_replies;
   const std::string_view line(data, size);
-  if (kind == CURLINFO_HEADER_OUT && line.starts_with("RCPT TO:")) replies.push_back(0);
+  if (kind == CURLINFO_HEADER_OUT) {
+    transfer.is_new_reply = true;
+    if (line.starts_with("AUTH ")) transfer.is_logging_in = true;
+    if (line.starts_with("MAIL FROM:")) transfer.is_logging_in = false;
+    if (line.starts_with("RCPT TO:")) replies.push_back(0);
+  }
+  if (kind == CURLINFO_HEADER_IN) keep_rejection(transfer, line);
   if (kind == CURLINFO_HEADER_IN && !replies.empty() && replies.back() == 0) {
     replies.back() = parse_number<int>(line.substr(0, 3)).value_or(0);
     transfer.is_deferred |= transfer.waits_for_deferred && replies.back() / 100 == 4;
@@ -118,7 +177,7 @@ mail_outcome send_mail(const mail_request& mail) {
   text_list recipients = list_of({});  // It outlives the transfer.
   http::transfer request;
   request.prepare({.method = "",
-                   .url = mail.url,
+                   .url = url_with_own_name(mail),
                    .timeout = mail.timeout,
                    .cuts_response = true,
                    .ca_file = mail.ca_file,
@@ -134,7 +193,8 @@ mail_outcome send_mail(const mail_request& mail) {
   if (code == CURLE_USE_SSL_FAILED) {
     out.problem = "the mail server offers no STARTTLS";
   } else if (out.status >= 400) {
-    out.problem = "the receiver answered " + std::to_string(out.status);
+    out.problem = concat({"the receiver answered ", std::to_string(out.status),
+                          shown_reason(state.rejection, mail.password)});
   } else if (code != CURLE_OK) {
     out.problem = curl_easy_strerror(code);
   }

@@ -22,8 +22,10 @@ struct adl_serializer<troupe::alerts::store_time> {
 
 namespace troupe::alerts {
 
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(alert, rule, severity, labels, group, inhibited_by, summary,
-                                   detail, is_firing, nodes, since, ended)
+// An older node neither writes `is_resolved_by_person` nor keeps it.
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(alert, rule, severity, labels, group, inhibited_by,
+                                                summary, detail, is_firing, is_resolved_by_person,
+                                                nodes, since, ended)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(node_report, name, time, alerts)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(silence, id, rule, labels, until, user, reason)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(history_entry, time, event, rule, severity, labels, detail)

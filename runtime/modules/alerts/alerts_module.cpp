@@ -74,12 +74,15 @@ alerts_parts::alerts_parts(const module_context& context)
     : node(context),
       settings(node.settings<alerts_settings>()),
       store(node.find<durable_store>()),
-      pseudonyms(valid_or_throw(address_pseudonyms::load(node.parts.settings))),
+      pseudonyms(valid_or_throw(
+          address_pseudonyms::load(node.parts.settings, key_warning_in(node.parts.log)))),
       seed(node.seed()),
       is_configured(settings.enabled && !(settings.rules.empty() && settings.channels.empty())) {
   if (settings.enabled) {
-    for (channel& target : valid_or_throw(channels_in(settings, node.parts.is_simulated)))
+    for (channel& target : valid_or_throw(channels_in(settings, node.parts.is_simulated))) {
+      target.route.cluster = node.parts.settings.cluster.name;
       channels.emplace_back(std::move(target));
+    }
   }
   rules.set(valid_or_throw(rules_in(settings, node.declarations())));
 }

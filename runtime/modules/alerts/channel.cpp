@@ -42,6 +42,14 @@ void read_mail_fields(field_reader& fields, channel& out) {
     fields.reject("user", "it needs secret_file with the password, and the other way round");
 }
 
+void read_alertmanager_fields(field_reader& fields, channel& out) {
+  out.user = fields.text("user");
+  if (out.user.find(':') != std::string::npos)
+    fields.reject("user", "it must have no colon; the password belongs in secret_file");
+  if (!out.user.empty() && out.secret_file.empty())
+    fields.reject("user", "it needs secret_file with the password");
+}
+
 void read_address_fields(field_reader& fields, channel& out) {
   // Whoever knows the address of a Slack webhook can post to it.
   if (out.kind == channel_kind::slack) {
@@ -57,6 +65,7 @@ void read_address_fields(field_reader& fields, channel& out) {
   if (out.kind == channel_kind::pagerduty || out.kind == channel_kind::webhook)
     fields.require("secret_file");
   if (out.kind == channel_kind::mail) read_mail_fields(fields, out);
+  if (out.kind == channel_kind::alertmanager) read_alertmanager_fields(fields, out);
 }
 
 void read_route_fields(field_reader& fields, channel& out) {
@@ -73,6 +82,7 @@ void read_route_fields(field_reader& fields, channel& out) {
     out.route.rules = std::move(patterns);
   // Alertmanager wants each alert again every 30 s to 3 min, and PagerDuty escalates by itself.
   out.route.needs_refresh = out.kind == channel_kind::alertmanager;
+  out.route.has_incidents = out.kind == channel_kind::pagerduty;
   const duration usual = out.kind == channel_kind::pagerduty ? 0h : 4h;
   out.route.repeat = std::chrono::ceil<store_time>(
       out.route.needs_refresh ? 1min : fields.time("repeat", usual, 0s, 168h));
@@ -124,8 +134,11 @@ std::string defect_of_address(const channel& target, const channel_access& acces
     return is_mail ? "expected smtp://HOST:PORT or smtps://HOST:PORT"
                    : "expected an address that begins with https:// or http://";
   }
-  if (http::has_credentials(access.url))
-    return "the address has a user or a password in it; use secret_file";
+  if (http::has_credentials(access.url)) {
+    const bool has_login = is_mail || target.kind == channel_kind::alertmanager;
+    return concat({"the address has a user or a password in it; use secret_file",
+                   has_login ? " and user" : ""});
+  }
   if (!is_plain || access.is_loopback) return {};
   return defect_without_tls(target);
 }

@@ -17,7 +17,7 @@ struct channel {
   std::string secret_file = {};  // a routing key, a token, a signing key or a password
   std::string ca_file = {};
   duration timeout = std::chrono::seconds(15);
-  std::string from = {};  // These four are for mail.
+  std::string from = {};  // These four are for mail, and `user` for Alertmanager too.
   std::vector<std::string> to = {};
   std::string user = {};
   bool requires_tls = true;

@@ -86,8 +86,8 @@ std::vector<std::string> lines_of(const notification& message) {
 }
 
 // The labels are the identity there, so all that changes is among the annotations.
-payload for_alertmanager(const channel_access& access, const notification& message,
-                         const std::string& cluster, store_time now) {
+payload for_alertmanager(const channel& target, const channel_access& access,
+                         const notification& message, const std::string& cluster, store_time now) {
   json all = json::array();
   for (const alert& each : message.alerts) {
     label_map labels = each.labels;
@@ -104,7 +104,12 @@ payload for_alertmanager(const channel_access& access, const notification& messa
                    {"endsAt", rfc3339(std::max(end, each.since))}});
   }
   payload out{.body = body_of(all)};
-  if (!access.secret.empty()) out.headers = {{"Authorization", concat({"Bearer ", access.secret})}};
+  if (access.secret.empty()) return out;
+  // Alertmanager itself knows only passwords. A token is for a proxy in front of it.
+  out.headers = {{"Authorization",
+                  target.user.empty()
+                      ? concat({"Bearer ", access.secret})
+                      : concat({"Basic ", base64(concat({target.user, ":", access.secret}))})}};
   return out;
 }
 
@@ -242,7 +247,7 @@ std::string title_of(const notification& message, const std::string& cluster) {
 payload payload_of(const channel& target, const channel_access& access, const notification& message,
                    const std::string& cluster, store_time now) {
   switch (target.kind) {
-    case channel_kind::alertmanager: return for_alertmanager(access, message, cluster, now);
+    case channel_kind::alertmanager: return for_alertmanager(target, access, message, cluster, now);
     case channel_kind::pagerduty: return for_pagerduty(access, message, cluster);
     case channel_kind::slack: return for_slack(message, cluster);
     case channel_kind::mail: return for_mail(target, message, cluster);

@@ -88,6 +88,7 @@ rule rule_in(const std::string& name, field_reader& fields) {
   out.group = bounded_label(fields.text("group", name));
   if (out.group.empty()) fields.reject("group", "it is empty");
   out.inhibited_by = fields.list("inhibited_by");
+  out.is_resolved_by_person = fields.choice("resolved_by", {"condition", "person"}, 0) == 1;
   return out;
 }
 

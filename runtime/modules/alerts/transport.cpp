@@ -71,16 +71,23 @@ std::string reason_in(const channel& target, const std::string& response) {
   return is_word ? concat({": ", response}) : "";
 }
 
+const char* advice_on(const channel& target, int status) {
+  if (target.kind != channel_kind::alertmanager || status != 401) return "";
+  return target.user.empty() ? "; give user, and secret_file with its password"
+                             : "; check user and secret_file";
+}
+
 attempt post_to(const channel& target, const channel_access& access, const payload& content,
                 const send_context& context) {
   const result<http_response> response =
       http::blocking_client().send(request_of(target, access.url, content, context.stop));
   if (!response) return {.problem = response.error().text};
   if (response->status / 100 == 2) return {};
-  return {.problem = concat({"the receiver answered ", std::to_string(response->status),
-                             reason_in(target, response->body)}),
-          .status = response->status,
-          .retry_after = response->retry_after};
+  return {
+      .problem = concat({"the receiver answered ", std::to_string(response->status),
+                         reason_in(target, response->body), advice_on(target, response->status)}),
+      .status = response->status,
+      .retry_after = response->retry_after};
 }
 
 }  // namespace

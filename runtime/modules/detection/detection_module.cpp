@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 #include <prometheus/counter.h>
+#include <troupe/support/blocking_http.hpp>
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/text.hpp>
 
@@ -159,6 +160,13 @@ void threats_module::add_services(group& services) {
   services.every(std::chrono::seconds(5), "detection_forests", [this] { forests_.save(); });
   add_stream_metrics(*parts_.node_metrics, board());
   parts_.log.info("detection_started", {{"inputs", join(inputs_, ", ")}});
+  const http_section& server = parts_.settings.http;
+  if (server.enabled && server.trust_loopback && http::is_loopback(server.address)) {
+    parts_.log.warn(
+        "personal_data_readable",
+        {{"data", "threats and their alerts, with addresses"},
+         {"advice", "each local user can read them; set http.trust_loopback to false"}});
+  }
 }
 
 error threats_module::start() {
@@ -246,28 +254,31 @@ void threats_module::prepare_stop(time_point /*until*/) {
 }  // namespace troupe::detection
 
 troupe::module_definition troupe::detection_module() {
-  auto module =
-      define_module<detection::threats_module>("detection")
-          .settings(detection::detection_keys())
-          .keeps({{.name = detection::own_forests::table}})
-          .keeps(detection::host_data_declarations())
-          .uses("store")
-          .uses("rollouts")
-          .uses("models")
-          .uses("discovery")
-          .uses("alerts")
-          .uses("kafka")
-          .uses("learning")
-          .uses("retraining")
-          .tab({"threats", "Threats", detection::page_files()})
-          .alert({"threat_critical",
-                  "A critical threat was detected",
-                  {{"event", "threat"}, {"threshold", "critical"}, {"severity", "critical"}}})
-          .alert({"threat",
-                  "A threat was detected",
-                  {{"event", "threat"},
-                   {"threshold", "medium"},
-                   {"inhibited_by", "threat_critical"}}});
+  auto module = define_module<detection::threats_module>("detection")
+                    .settings(detection::detection_keys())
+                    .keeps({{.name = detection::own_forests::table}})
+                    .keeps(detection::host_data_declarations())
+                    .uses("store")
+                    .uses("rollouts")
+                    .uses("models")
+                    .uses("discovery")
+                    .uses("alerts")
+                    .uses("kafka")
+                    .uses("learning")
+                    .uses("retraining")
+                    .tab({"threats", "Threats", detection::page_files()})
+                    .alert({"threat_critical",
+                            "A critical threat was detected",
+                            {{"event", "threat"},
+                             {"threshold", "critical"},
+                             {"severity", "critical"},
+                             {"resolved_by", "person"}}})
+                    .alert({"threat",
+                            "A threat was detected",
+                            {{"event", "threat"},
+                             {"threshold", "medium"},
+                             {"inhibited_by", "threat_critical"},
+                             {"resolved_by", "person"}}});
   // `tables` would make the store a need.
   module.declaration().tables = {detection::own_forests::table};
   module.declaration().migrations = detection::own_forests::migrations();

@@ -95,6 +95,54 @@ TEST_F(alert_ledger, a_group_waits_for_its_members_and_is_repeated_as_one_incide
   EXPECT_EQ(report(1h + 21s, both).at(0).incident, first.incident);
 }
 
+alert threat_from(const std::string& host) {
+  alert threat = firing_alert("threat", host);
+  threat.is_resolved_by_person = true;
+  return threat;
+}
+
+TEST_F(alert_ledger, an_alert_that_a_person_resolves_has_its_own_incident_and_no_end) {
+  route_.has_incidents = true;
+  const notification first = report(1s, {threat_from("a")}).at(0);
+  const auto second = report(2s, {threat_from("a"), threat_from("b"), threat_from("c")});
+  ASSERT_EQ(second.size(), 2U);
+  EXPECT_EQ(std::set({first.incident, second[0].incident, second[1].incident}).size(), 3U);
+  EXPECT_NE(second[0].id, second[1].id);
+  EXPECT_EQ(first.group, "threat");
+  EXPECT_TRUE(report(3s, {}).empty());
+  EXPECT_TRUE(ledger_.is_idle());
+  EXPECT_EQ(report(1h, {threat_from("a")}).at(0).incident, first.incident);
+  ledger_ = {};
+  route_.cluster = "other";
+  EXPECT_NE(report(1h, {threat_from("a")}).at(0).incident, first.incident);
+}
+
+TEST_F(alert_ledger, a_channel_without_incidents_gets_such_alerts_as_a_group_with_an_end) {
+  EXPECT_EQ(report(1s, {threat_from("a"), threat_from("b")}).at(0).alerts.size(), 2U);
+  EXPECT_TRUE(report(2s, {}).at(0).is_resolved());
+}
+
+TEST_F(alert_ledger, the_incident_of_an_older_node_ends_under_its_key_and_no_other_does) {
+  route_.has_incidents = true;
+  const notification older = report(1s, {firing_alert("threat")}).at(0);
+  EXPECT_NE(report(2s, {threat_from("a")}).at(0).incident, older.incident);
+  EXPECT_EQ(ledger_.groups.at("team").size(), 1U);  // all that an older node works on
+  const auto ends = report(3s, {});
+  ASSERT_EQ(ends.size(), 1U);
+  EXPECT_TRUE(ends[0].is_resolved());
+  EXPECT_EQ(ends[0].incident, older.incident);
+}
+
+TEST_F(alert_ledger,
+       own_incidents_that_wait_for_a_channel_have_a_limit_past_which_the_group_takes_them) {
+  route_.has_incidents = true;
+  for (int i = 0; i < 1002; ++i) {
+    static_cast<void>(ledger_.update("n1", {"n1", 1s, {threat_from(std::to_string(i))}}, 0s));
+    ASSERT_TRUE(ledger_.notify(route_, 1s, ledger::max_waiting).empty());
+  }
+  EXPECT_EQ(report(2s, {}).at(0).alerts.size(), 2U);
+}
+
 TEST_F(alert_ledger, a_cause_inhibits_only_alerts_with_its_labels_and_only_while_it_fires) {
   slow_.inhibited_by = {"down"};
   alert cause = firing_alert("down");

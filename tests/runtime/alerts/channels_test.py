@@ -18,6 +18,7 @@ from pathlib import Path
 from receivers import SECRET, MailServer, PagerDuty, Receiver, Slack, Webhook, free_port
 
 TROUPE = os.path.abspath(os.environ["TROUPE"])
+BCRYPT_OF_SECRET = "$2b$04$m29Z5bVU1ilR7WiJDzMl8.l7jbS0cT14tZx21mg16JCYrGTOB3tcy"
 HOSTILE = "=1+1 <!channel> <b>ü&"
 
 
@@ -104,10 +105,13 @@ class Channels(unittest.TestCase):
         self.write("alertmanager.yml", json.dumps({
             "route": {"receiver": "test", "group_wait": "0s", "group_interval": "1s"},
             "receivers": [{"name": "test", "webhook_configs": [{"url": receiver.url}]}]}))
+        self.write("web.yml", json.dumps({"basic_auth_users": {"node": BCRYPT_OF_SECRET}}))
         _, log = self.spawn("alertmanager", "prometheus-alertmanager", "--config.file=alertmanager.yml",
+                            "--web.config.file=web.yml",
                             "--storage.path=data", f"--web.listen-address={address}", "--cluster.listen-address=")
         eventually(lambda: "Listening on" in log())
-        return {"type": "alertmanager", "url": f"http://{address}"}, receiver
+        return {"type": "alertmanager", "url": f"http://{address}", "user": "node",
+                "secret_file": self.write("password", SECRET)}, receiver
 
     def webhook(self, receiver, **fields):
         key = self.write("key", "\ufeffwhsec_" + base64.b64encode(SECRET.encode()).decode() + "\r\n")
@@ -153,6 +157,44 @@ class Channels(unittest.TestCase):
         ids = self.mails_of_cluster(kills_sender=True)
         self.assertEqual(ids[0], ids[1])
         self.assertEqual(len(set(ids)), 2)
+
+    def test_alertmanager_gets_a_password_and_a_proxy_gets_a_token(self):
+        (manager, _), proxy = self.alertmanager(), Receiver(self)
+        token = {key: value for key, value in manager.items() if key != "user"}
+        node = Node(self, "n1", {"right": manager, "wrong": manager | {"user": "other"}, "token": token,
+                                 "proxy": token | {"url": proxy.url}})
+        node.command("test", "right")
+        self.assertIn("401; check user and secret_file", node.command("test", "wrong", fails=True))
+        self.assertIn("401; give user", node.command("test", "token", fails=True))
+        node.command("test", "proxy")
+        self.assertEqual(proxy.attempts[0].headers["Authorization"], f"Bearer {SECRET}")
+
+    def test_a_mail_server_hears_a_full_name_and_its_reason_is_shown_without_secrets(self):
+        mail = MailServer(self)
+        node = Node(self, "n1", {"usual": mail.channel, "short": mail.channel | {"url": mail.channel["url"] + "/n1"}})
+        node.command("test", "usual")
+        self.assertEqual(set(mail.greetings), {"shop.invalid"})
+        self.assertIn("answered 504: 5.5.2 a full domain name is needed", node.command("test", "short", fails=True))
+        for reply, shown in [("550-5.1.1 <b@shop.invalid> is\r\n550 unknown", "550: 5.1.1 ADDRESS is unknown\n"),
+                             (f"550 {SECRET} is wrong", "550\n"), ("550" + " word" * 90, "550:" + " word" * 40 + " ...\n")]:
+            mail.recipient_reply = reply
+            self.assertIn(f"answered {shown}", node.command("test", "usual", fails=True))
+        mail.login_reply = f"535 5.7.8 {base64.b64encode(SECRET.encode()).decode()} is wrong"
+        self.assertIn("answered 535: 5.7.8 for the login\n", node.command("test", "usual", fails=True))
+
+    def test_each_threat_pages_and_is_left_to_a_person(self):
+        pager = PagerDuty(self)
+        node = Node(self, "n1", {"journal": {"type": "log", "rules": "threat"}, "on_call": {
+            "type": "pagerduty", "url": f"{pager.url}/v2/enqueue", "secret_file": self.write("routing", SECRET),
+            "rules": "threat"}})
+        # The default rule, with another source.
+        threat = {"event": "", "metric": "troupe_alert_notifications_total", "by": "channel", "keep_firing": "0s"}
+        for threshold, event in ((-1, "alert_firing"), (1e9, "alert_resolved")):
+            node.settings["alerts"]["rules"]["threat"] = threat | {"threshold": threshold}
+            node.set_firing(False)
+            eventually(lambda: event in node.log() and node.is_done())
+        self.assertEqual([each["event_action"] for each in pager.accepted], ["trigger"] * 2)
+        self.assertEqual(len({each["dedup_key"] for each in pager.accepted}), 2)
 
     def test_a_notification_outlasts_an_outage_of_its_channel_and_sigkill(self):
         hook = Webhook(self, *[503] * 100)

@@ -96,11 +96,11 @@ class Webhook(Receiver):
 
 
 class MailServer:
-    """aiosmtpd, which asks for STARTTLS and a password. `tls` may also be "implicit" or None."""
+    """aiosmtpd, which asks for a full name, STARTTLS and a password. `tls` may also be "implicit" or None."""
 
     def __init__(self, test, tls="starttls"):
         self.mails, self.before_reply, self.recipient_reply = [], lambda port: None, "250 OK"
-        self.replies_by_address, self.recipients = {}, []
+        self.replies_by_address, self.recipients, self.greetings, self.login_reply = {}, [], [], None
         port = free_port()
         key, certificate = test.folder / f"{port}.key", test.folder / f"{port}.pem"
         command = ("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=mail "
@@ -111,12 +111,24 @@ class MailServer:
         options = {"starttls": dict(tls_context=context, require_starttls=True, auth_required=True),
                    "implicit": dict(ssl_context=context), None: {}}[tls]
         server = Controller(self, "127.0.0.1", port, server_hostname="mail", ready_timeout=60,
-                            authenticator=lambda *call: AuthResult(success=call[-1].password == SECRET.encode()), **options)
+                            authenticator=self.check_login, **options)
         server.start()
         test.addCleanup(server.stop)
         self.channel = {"type": "mail", "url": f"{'smtps' if tls == 'implicit' else 'smtp'}://127.0.0.1:{port}",
                         "from": "node@shop.invalid", "to": ["a@shop.invalid", "b@shop.invalid"], "user": "node",
                         "secret_file": test.write("password", SECRET), "ca_file": str(certificate)}
+
+    def check_login(self, *call):
+        if self.login_reply:
+            return AuthResult(success=False, handled=False, message=self.login_reply)
+        return AuthResult(success=call[-1].password == SECRET.encode())
+
+    async def handle_EHLO(self, server, session, envelope, name, replies):
+        self.greetings.append(name)
+        if "." not in name:
+            return ["504 5.5.2 a full domain name is needed"]
+        session.host_name = name
+        return replies
 
     async def handle_RCPT(self, server, session, envelope, address, options):
         reply = self.replies_by_address.get(address, self.recipient_reply)

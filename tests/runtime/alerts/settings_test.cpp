@@ -41,7 +41,9 @@ TEST(alert_settings, a_wrong_rule_is_rejected_with_its_field) {
 TEST(alert_settings, a_wrong_channel_is_rejected_without_its_values) {
   for (const auto& [fields, reason] : label_map{
            {"type: slack, url: 'https://chat.invalid/sesame'", "a.url_file: it is missing"},
-           {"type: alertmanager, url: 'https://u:sesame@am.invalid'", "use secret_file"},
+           {"type: alertmanager, url: 'https://u:sesame@am.invalid'", "use secret_file and user"},
+           {"type: alertmanager, url: 'https://am.invalid', user: u", "needs secret_file"},
+           {"type: alertmanager, url: 'https://am.invalid', user: 'u:sesame'", "no colon"},
            {"type: alertmanager, url: 'file:///sesame'", "begins with https://"},
            {"type: pagerduty, url: 'http://pd.invalid', secret_file: sesame", "only by https"},
            {"type: webhook, url: 'https://hook.invalid', secret_file: sesame", "names no file"},

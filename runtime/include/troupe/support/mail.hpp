@@ -13,7 +13,8 @@
 namespace troupe {
 
 struct mail_request {
-  std::string url;  // smtp://HOST:PORT or smtps://HOST:PORT
+  // smtp://HOST:PORT or smtps://HOST:PORT. The name in EHLO is the domain of `from`, unless /NAME follows.
+  std::string url;
   std::string from;
   std::vector<std::string> to;
   std::string_view message;  // as in RFC 5322, with its headers
@@ -28,7 +29,8 @@ struct mail_request {
 };
 
 struct mail_outcome {
-  std::string problem = {};                 // empty if the server has taken the mail for anybody
+  // Empty if the server has taken the mail for anybody. It may quote the server, but no address or password.
+  std::string problem = {};
   int status = 0;                           // of the server's last reply; 0 if there was none
   std::vector<int> recipient_replies = {};  // in the order of `to`, as far as the dialogue got
   bool is_deferred = false;                 // see `waits_for_deferred`
