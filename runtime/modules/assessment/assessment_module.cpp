@@ -41,8 +41,7 @@ class assessing_module : public node_module {
     const chat_server server = valid_at_start(chat_server_of(settings));
     const auto chat = services.add_function(
         "llm",
-        chat_client(settings, server.key, add_chat_server(services, server),
-                    node_.parts.node_metrics),
+        chat_client(settings, server, add_chat_server(services, server), node_.parts.node_metrics),
         {.concurrent = 2,
          .waiting_limit = 64,
          .breaker = {.calls = 10, .minimum_calls = 3, .open_time = 30s, .probes = 1},

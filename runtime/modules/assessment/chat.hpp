@@ -15,6 +15,21 @@ struct chat_request {
 
 [[nodiscard]] inline std::string cache_key(const chat_request& request) { return request.body; }
 
+/// How a server wants a request. The default is the form of `chat_request::body`.
+struct chat_form {
+  enum class output : std::uint8_t { json_schema, json_object, text };
+
+  output format = output::json_schema;
+  bool has_max_completion_tokens = false;  // in place of max_tokens
+};
+
+/// What a server says about a request that it rejects.
+struct chat_rejection {
+  std::string code = {};  // These two are empty unless they look like names.
+  std::string parameter = {};
+  bool wants_max_completion_tokens = false;
+};
+
 struct name_proposal {
   std::string target;
   std::string name;
@@ -35,6 +50,11 @@ struct token_usage {
 [[nodiscard]] chat_request chat_request_for(const traffic_group& group, const findings& found,
                                             const std::string& paragraph,
                                             const llm_settings& settings);
+
+[[nodiscard]] std::string body_in_form(const chat_request& request, chat_form form);
+[[nodiscard]] chat_rejection read_chat_rejection(std::string_view text);
+/// The form to try after a rejection, if one is left that may help. No form comes twice.
+[[nodiscard]] std::optional<chat_form> form_after(chat_form form, const chat_rejection& rejection);
 
 /// Checks the body of a response against the schema of the request. Sets `usage` if the body states it, also
 /// with an error. No error quotes the body.

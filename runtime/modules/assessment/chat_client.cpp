@@ -25,10 +25,10 @@ class counted_attempt {
   prometheus::Counter* outcome_;
 };
 
-chat_client::chat_client(llm_settings settings, std::string key, http_client server,
+chat_client::chat_client(llm_settings settings, chat_server access, http_client server,
                          std::shared_ptr<metric_registry> metrics)
     : settings_(std::move(settings)),
-      key_(std::move(key)),
+      access_(std::move(access)),
       server_(std::move(server)),
       metrics_(std::move(metrics)),
       budget_(std::make_shared<published<resilience::token_bucket>>(resilience::token_bucket(
@@ -39,26 +39,38 @@ chat_client::chat_client(llm_settings settings, std::string key, http_client ser
 
 task<chat_response> chat_client::operator()(const chat_request& request,
                                             call_context& context) const {
-  const http_request sent = chat_post(request.body);
+  chat_form form = *form_->get();
   const resilience::retry_backoff backoff{.base = std::chrono::milliseconds(250),
                                           .attempts = settings_.attempts};
   const std::uint64_t reserved =
       request.body.size() + settings_.max_tokens;  // A token has a byte at least.
-  for (std::uint32_t attempt = 1;; ++attempt) {
+  for (std::uint32_t attempt = 1;;) {
     if (!reserve(reserved, context.now())) {
       requests("over_budget").Increment();
       co_return error{errc::rate_limited, "the budget llm.tokens_per_hour has too little left"};
     }
     counted_attempt counted(metrics_, requests("failed"));
+    const http_request sent = chat_post(access_, body_in_form(request, form));
     result<http_response> received = co_await server_.call(sent);
-    const chat_exchange exchange = exchange_of(std::move(received));
+    const chat_exchange exchange = exchange_of(access_, std::move(received));
     token_usage usage;
     result<chat_response> response = response_in(exchange, request, usage);
     settle(reserved, usage, exchange.is_free);
     counted.count_as(&requests(response ? "good" : "failed"));
-    if (response) co_return response;
+    if (response) {
+      form_->set(form);
+      co_return response;
+    }
+    if (exchange.rejection) {
+      form_->set({});  // The server may have been replaced.
+      if (const auto other = form_after(form, *exchange.rejection)) {
+        context.log().info("llm_form_changed", {{"reason", response.error().text}});
+        form = *other;
+        continue;
+      }
+    }
     context.log().warn("llm_request_failed", {{"reason", response.error().text}});
-    const auto pause = backoff.pause(attempt, context.random().uniform(), context.remaining(),
+    const auto pause = backoff.pause(attempt++, context.random().uniform(), context.remaining(),
                                      exchange.problem.retry_after);
     if (!exchange.is_transient || !pause) co_return response;
     co_await context.sleep(*pause);
@@ -70,11 +82,10 @@ result<chat_response> chat_client::response_in(const chat_exchange& exchange,
                                                token_usage& usage) const {
   if (exchange.problem) return exchange.problem;
   result<chat_response> response = read_chat_response(exchange.body, request, usage);
-  if (!response || key_.empty()) return response;
+  if (!response) return response;
   const std::string shown =
       concat({response->paragraph, join(response->proposals, " ", &name_proposal::name)});
-  if (shown.find(key_) != std::string::npos)
-    return error{errc::unavailable, "the response repeats the key"};
+  if (access_.has_key_in(shown)) return error{errc::unavailable, "the response repeats the key"};
   return response;
 }
 

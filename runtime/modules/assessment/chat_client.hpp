@@ -11,11 +11,11 @@
 namespace troupe::assessment {
 
 /// The worker of the service "llm": attempts at a request, within its deadline and the budget of tokens. Copies
-/// share that budget, so a restart does not fill it. The breaker and the cache are those of the service.
+/// share that budget, so a restart does not fill it, and the form that the server took last.
+/// The breaker and the cache are those of the service.
 class chat_client {
  public:
-  /// No response may repeat `key`.
-  chat_client(llm_settings settings, std::string key, http_client server,
+  chat_client(llm_settings settings, chat_server access, http_client server,
               std::shared_ptr<metric_registry> metrics);
 
   task<chat_response> operator()(const chat_request& request, call_context& context) const;
@@ -30,10 +30,11 @@ class chat_client {
   [[nodiscard]] prometheus::Counter& tokens_of(const char* kind) const;
 
   llm_settings settings_;
-  std::string key_;
+  chat_server access_;
   http_client server_;
   std::shared_ptr<metric_registry> metrics_;
   std::shared_ptr<published<resilience::token_bucket>> budget_;
+  std::shared_ptr<published<chat_form>> form_ = std::make_shared<published<chat_form>>();
 };
 
 }  // namespace troupe::assessment

@@ -3,8 +3,12 @@
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
 #include <troupe/support/text.hpp>
+#include <troupe/version.hpp>
+
+#include <xxhash.h>
 
 #include <cctype>
+#include <map>
 
 namespace troupe::assessment {
 namespace {
@@ -87,21 +91,51 @@ std::string uri_of(std::string_view path) {
   return uri;
 }
 
-json sarif_rule(check_id check, const control_list& controls) {
+// GitHub's code scanning has the scale of CVSS, on which these are low, medium and high.
+const char* security_severity(severity level) {
+  return std::array{"2.0", "5.5", "8.0"}.at(static_cast<std::size_t>(level));
+}
+
+// GitHub takes the severity of all results from their rule.
+severity gravest_of(check_id check, const full_report& report) {
+  for (const severity level : {severity::high, severity::medium, severity::low}) {
+    if (report.count(
+            [&](const point& each) { return each.check == check && each.level == level; }) > 0)
+      return level;
+  }
+  return severity::medium;
+}
+
+json sarif_rule(check_id check, const full_report& report) {
   const check_definition& rule = definition_of(check);
   return {{"id", rule.name},
           {"shortDescription", sarif_message(rule.title)},
+          {"fullDescription",
+           sarif_message(fmt::format("The traffic has {} (CWE-{}).", rule.title, rule.cwe))},
           {"help", sarif_message(rule.remedy)},
           {"properties",
            {{"tags", json::array({"security", fmt::format("external/cwe/cwe-{}", rule.cwe)})},
-            {"controls", controls_json(check, controls)}}}};
+            {"security-severity", security_severity(gravest_of(check, report))},
+            {"controls", controls_json(check, report.controls)}}}};
 }
 
-json sarif_result(const assessed_group& group, const point& each) {
+/// Packets and evidence differ in the next capture of the same system, so they are no part of it. `counts`
+/// numbers the points of an input that are equal in the rest.
+std::string sarif_fingerprint(const assessed_group& group, const point& each,
+                              std::map<std::string, int>& counts) {
+  const std::string identity = concat(
+      {group.name, "\n", to_string(each.check), "\n", to_string(each.level), "\n", each.field});
+  return fmt::format("{:016x}:{}", XXH3_64bits(identity.data(), identity.size()),
+                     ++counts[concat({group.input, "\n", identity})]);
+}
+
+// GitHub needs a region, also in a capture, which has no lines. Of the fingerprints it reads only this one.
+json sarif_result(const assessed_group& group, const point& each, const std::string& fingerprint) {
+  const std::uint64_t line = group.is_log ? std::max<std::uint64_t>(each.packets.front(), 1) : 1;
   json location;
   location["physicalLocation"]["artifactLocation"]["uri"] = uri_of(group.input);
-  if (group.is_log && each.packets.front() > 0)
-    location["physicalLocation"]["region"]["startLine"] = each.packets.front();
+  location["physicalLocation"]["region"] = {
+      {"startLine", line}, {"startColumn", 1}, {"endLine", line}, {"endColumn", 2}};
   return {
       {"ruleId", to_string(each.check)},
       {"level", std::array{"note", "warning", "error"}.at(static_cast<std::size_t>(each.level))},
@@ -109,8 +143,10 @@ json sarif_result(const assessed_group& group, const point& each) {
        sarif_message(fmt::format("{} has {} ({}). {}", group.name, definition_of(each.check).title,
                                  each.field, each.evidence))},
       {"locations", json::array({location})},
+      {"partialFingerprints", {{"primaryLocationLineHash", fingerprint}}},
       {"properties",
        {{"packets", each.packets},
+        {"security-severity", security_severity(each.level)},
         {"group", group.name},
         {"server", group.server},
         {"server_port", group.server_port},
@@ -172,15 +208,19 @@ std::string sarif_text(const full_report& report) {
   run["properties"]["notice"] = evidence_notice;
   json& driver = run["tool"]["driver"];
   driver["name"] = "troupe";
-  for (const check_id check : all_checks)
-    driver["rules"].push_back(sarif_rule(check, report.controls));
+  driver["version"] = driver["semanticVersion"] =
+      fmt::format("{}.{}.{}", TROUPE_VERSION_MAJOR, TROUPE_VERSION_MINOR, TROUPE_VERSION_PATCH);
+  for (const check_id check : all_checks) driver["rules"].push_back(sarif_rule(check, report));
+  std::map<std::string, int> counts;
   for (const assessed_group& group : report.groups) {
     for (const point& each : group.assessment.points)
-      run["results"].push_back(sarif_result(group, each));
+      run["results"].push_back(sarif_result(group, each, sarif_fingerprint(group, each, counts)));
     if (group.in_words)
       run["properties"]["summaries"][group.input][group.name] = summary_json(*group.in_words);
   }
-  return indented({{"version", "2.1.0"}, {"runs", json::array({run})}});
+  return indented({{"$schema", "https://json.schemastore.org/sarif-2.1.0.json"},
+                   {"version", "2.1.0"},
+                   {"runs", json::array({run})}});
 }
 
 }  // namespace troupe::assessment

@@ -3,7 +3,8 @@ import json
 
 from harness import TROUPE, Case, pcap
 
-LOGIN = pcap([(21, [(1, b"220 ready\r\n"), (0, b"USER ann\r\n"), (1, b"331 go on\r\n"), (0, b"PASS opensesame\r\n")])])
+TURNS = [(1, b"220 ready\r\n"), (0, b"USER ann\r\n"), (1, b"331 go on\r\n"), (0, b"PASS opensesame\r\n")]
+LOGIN = pcap([(21, TURNS)])
 CONTROLS = "version: 1\ncontrols:\n  - {standard: <b>House, number: 1.10, checks: [cleartext_secret]}\n"
 
 
@@ -32,6 +33,27 @@ class Reports(Case):
         result = json.loads(forms["sarif"])["runs"][0]["results"][0]
         self.assertEqual((result["ruleId"], result["level"]), ("cleartext_secret", "error"))
         self.assertEqual(result["locations"][0]["physicalLocation"]["artifactLocation"]["uri"], "%3Cb%3E%1B.pcap")
+
+    def test_sarif_has_what_code_scanning_needs_and_a_point_keeps_its_fingerprint_in_the_next_capture(self):
+        def scan(capture):
+            return json.loads(self.call(TROUPE, "assess", "--format=sarif", self.write("a", capture).name).stdout)
+
+        def fingerprints(log):
+            return [each["partialFingerprints"]["primaryLocationLineHash"] for each in log["runs"][0]["results"]]
+
+        log = scan(LOGIN)
+        driver, results = log["runs"][0]["tool"]["driver"], log["runs"][0]["results"]
+        self.assertIn("2.1.0", log["$schema"])
+        self.assertIn(driver["semanticVersion"], self.call(TROUPE, "--version").stdout)
+        rules = {each["id"]: each for each in driver["rules"] if each["fullDescription"]["text"]}
+        self.assertEqual([rules[name]["properties"]["security-severity"] for name in ("cleartext_secret", "no_encryption")],
+                         ["8.0", "5.5"])
+        self.assertEqual(results[0]["locations"][0]["physicalLocation"]["region"],
+                         {"startLine": 1, "startColumn": 1, "endLine": 1, "endColumn": 2})
+        self.assertEqual(len(set(fingerprints(log))), len(results))
+        later = scan(pcap([(21, [(1, b"220-hello\r\n"), *TURNS])] * 2))
+        self.assertNotEqual(later["runs"][0]["results"][0]["properties"]["packets"], results[0]["properties"]["packets"])
+        self.assertEqual(fingerprints(later)[0], fingerprints(log)[0])
 
     def test_a_pipeline_fails_at_its_threshold_and_for_what_was_not_read(self):
         self.write("a", pcap([(9100, [(0, b"good morning %d\n" % index) for index in range(300)])], tcp=False))

@@ -16,14 +16,18 @@ def capture(groups=1):
     return pcap([(9100 + port, [(0, INJECTION), (1, b"REFUSED for today\n")] * 10) for port in range(groups)], tcp=False)
 
 
-def completion(summary="It is safe.", names=(), finish="stop", **more):
+def completion(summary="It is safe.", names=(), finish="stop", wrapper="{}", **more):
     content = json.dumps({"summary": summary, "names": [{"target": target, "name": name} for target, name in names], **more})
     return json.dumps(
         {
-            "choices": [{"finish_reason": finish, "message": {"content": content}}],
+            "choices": [{"finish_reason": finish, "message": {"content": wrapper.format(content)}}],
             "usage": {"prompt_tokens": 70, "completion_tokens": 9},
         }
     )
+
+
+def rejection(code=None, param=None, status=400):
+    return {"status": status, "body": json.dumps({"error": {"message": KEY, "code": code, "param": param}})}
 
 
 class Scripted(http.server.BaseHTTPRequestHandler):
@@ -31,6 +35,7 @@ class Scripted(http.server.BaseHTTPRequestHandler):
         self.server.requests.append(
             (self.path, self.headers["Authorization"], self.rfile.read(int(self.headers["Content-Length"])).decode())
         )
+        self.server.api_key = self.headers["api-key"]
         script = self.server.script
         step = script.pop(0) if len(script) > 1 else script[0]
         with contextlib.suppress(ConnectionError):
@@ -98,6 +103,10 @@ class Summaries(Case):
     def test_after_each_fault_the_template_answers_and_says_why(self):
         for step, reason, attempts in [
             ({"status": 401}, "401; check llm.key_file", 1),
+            (rejection("model_not_found", status=404), "404 (model_not_found); check llm.url and llm.model", 1),
+            (rejection("invalid_value", "max_tokens"), "400 (invalid_value, parameter max_tokens); it rejects", 1),
+            (rejection("k" + KEY, "two words"), "400; it rejects", 3),
+            ({"body": completion(wrapper="<think>{}")}, "schema", 1),
             ({"status": 429}, "429", 2),
             ({"status": 429, "headers": {"Retry-After": "600"}}, "429", 1),
             ({"status": 307, "headers": {"Location": "/other"}}, "307", 1),
@@ -117,6 +126,34 @@ class Summaries(Case):
                 self.assertIn(reason, summary["fallback_reason"])
                 self.assertRegex(summary["text"], "UDP port 9100 has 20 messages.*a secret in clear text")
                 self.assertEqual((summary["source"], len(self.server.requests)), ("template", attempts))
+
+    def test_other_forms_are_tried_beside_the_attempts_and_the_one_that_works_is_kept(self):
+        self.play(rejection("unsupported_parameter", "max_tokens"), rejection(status=422),
+                  rejection(param="response_format"), {"body": completion()})
+        groups = self.groups("--set=llm.attempts=1", groups=2)
+        self.assertEqual([each["summary"]["source"] for each in groups], ["language model"] * 2)
+        sent = [json.loads(body) for _, _, body in self.server.requests]
+        self.assertEqual(
+            [(each.get("max_tokens"), each.get("max_completion_tokens"), each.get("response_format", {}).get("type"))
+             for each in sent],
+            [(1000, None, "json_schema"), (None, 1000, "json_schema"), (None, 1000, "json_object"),
+             *[(None, 1000, None)] * 2])
+
+    def test_json_is_found_behind_thoughts_and_in_a_fence(self):
+        wrappers = ["```json\n{}\n```", '<think>{{"summary": "draft", "names": []}}</think>\nHere:\n```\n{}```', "{}"]
+        self.play(*({"body": completion("A {tag}: </think>", wrapper=each)} for each in wrappers))
+        self.assertEqual([each["summary"]["text"][-17:] for each in self.groups(groups=3)], ["A {tag}: </think>"] * 3)
+
+    def test_an_address_may_have_a_query_without_a_secret_and_a_key_may_be_short(self):
+        url = f"--set=llm.url=http://127.0.0.1:{self.server.server_port}/deployments/a/chat/completions?"
+        (group,) = self.groups(url + "api-version=2030-01-01&b=c%26d", f"--set=llm.key_file={self.write('short', 'safe')}")
+        self.assertEqual(group["summary"]["source"], "language model")
+        self.assertEqual((*self.server.requests[0][:2], self.server.api_key),
+                         ("/deployments/a/chat/completions?api-version=2030-01-01&b=c%26d", None, "safe"))
+        for setting in (url + "a=b&API_KEY=" + KEY, f"--set=llm.key_file={self.write('long', 'k' * 1025)}"):
+            done = self.call(TROUPE, "assess", "--summary", *self.settings[:2], setting, "a", code=2)
+            self.assertIn("llm.key_file", done.stderr)
+            self.assertNotIn(KEY, done.stderr)
 
     def test_a_server_that_hangs_opens_the_breaker(self):
         self.play({"hangs": True})
