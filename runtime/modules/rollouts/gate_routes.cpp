@@ -3,6 +3,8 @@
 #include <troupe/support/json_limits.hpp>
 #include <troupe/support/text.hpp>
 
+#include <cmath>
+
 #include "runtime/modules/rollouts/order_parameters.hpp"
 #include "runtime/modules/rollouts/rollout_routes.hpp"
 #include "runtime/modules/rollouts/rollouts_module.hpp"
@@ -66,36 +68,56 @@ result<json> change_gate(rollouts_module& module, gate_order::action kind,
 // The rest is OpenFeature's Remote Evaluation Protocol: https://github.com/open-feature/protocol
 
 struct evaluation_context {
-  std::string key;
-  std::string tenant;
+  std::string key = {};
+  std::string tenant = {};
   json failure = {};
+  bool is_malformed = false;  // Otherwise a failure concerns only the gates that need a context.
 };
 
 json failure_of(const char* code, const std::string& text) {
   return {{"errorCode", code}, {"errorDetails", text}};
 }
 
-evaluation_context context_in(const std::string& body) {
-  const bool is_small = !check_json_limits(body, {.max_depth = 20, .max_values = 1000});
-  const json tree = is_small ? json::parse(body.empty() ? "{}" : body, nullptr, false) : json();
-  if (!tree.is_object())
-    return {
-        {}, {}, failure_of("PARSE_ERROR", "the body is no JSON object of at most 1,000 values")};
-  try {
-    const json context = tree.value("context", json::object());
-    std::string key = context.value("targetingKey", "");
-    return {key, context.value("tenant", key)};
-  } catch (const json::type_error&) {
-    return {{},
-            {},
-            failure_of("INVALID_CONTEXT", "targetingKey and tenant of the context are strings")};
-  }
+// A whole number stands for its digits. From 2^53 on, a floating-point number may have lost some.
+std::optional<std::string> identifier_in(const json& value, const std::string& fallback) {
+  if (value.is_null()) return fallback;
+  if (value.is_string()) return value.get<std::string>();
+  if (value.is_number_integer()) return value.dump();
+  if (!value.is_number()) return std::nullopt;
+  const auto number = value.get<double>();
+  if (std::trunc(number) != number || std::abs(number) >= 0x1p53) return std::nullopt;
+  return std::to_string(static_cast<std::int64_t>(number));
 }
 
+evaluation_context context_in(const std::string& body) {
+  const bool is_small = !check_json_limits(body, {.max_depth = 20, .max_values = 1000});
+  json tree = is_small ? json::parse(body.empty() ? "{}" : body, nullptr, false) : json();
+  if (!tree.is_object()) {
+    return {
+        .failure = failure_of("PARSE_ERROR", "the body is no JSON object of at most 1,000 values"),
+        .is_malformed = is_small};
+  }
+  json& context = tree["context"];
+  if (context.is_null() || context.is_object()) {
+    const auto key = identifier_in(context["targetingKey"], "");
+    const auto tenant = identifier_in(context["tenant"], key.value_or(""));
+    if (key && tenant) return {*key, *tenant};
+  }
+  return {.failure =
+              failure_of("INVALID_CONTEXT",
+                         "targetingKey and tenant of the context are strings or whole numbers")};
+}
+
+// After an error, and in Go also for the reason DISABLED, the caller gets its own default, which may be true.
+// So a gate that is the same for all answers STATIC, whatever the context is.
 json evaluate(const std::string& name, const gate_rule& rule, const evaluation_context& context) {
-  constexpr std::array reasons{"DISABLED", "TARGETING_MATCH", "SPLIT", "STATIC"};  // by cause
-  const auto [is_open, cause] = rule.decide(salt_of_gate(name), context.tenant, context.key);
+  constexpr std::array reasons{"STATIC", "TARGETING_MATCH", "SPLIT", "STATIC"};  // by cause
   json out{{"key", name}};
+  if (!context.failure.is_null() && !rule.is_same_for_all()) {
+    out.update(context.failure);
+    return out;
+  }
+  const auto [is_open, cause] = rule.decide(salt_of_gate(name), context.tenant, context.key);
   if (cause == gate_rule::cause::share && context.key.empty() && context.tenant.empty()) {
     out.update(failure_of("TARGETING_KEY_MISSING", "a share needs a targetingKey or a tenant"));
     return out;
@@ -116,13 +138,13 @@ http_response evaluate_flag(const gate_table& gates, const http_request& request
     out.update(failure_of("FLAG_NOT_FOUND", "there is no such gate"));
     return json_response(out, 404);
   }
-  out.update(context.failure.is_null() ? evaluate(name, rule->second, context) : context.failure);
+  out.update(context.is_malformed ? context.failure : evaluate(name, rule->second, context));
   return json_response(out, out.contains("errorCode") ? 400 : 200);
 }
 
 http_response evaluate_flags(const gate_table& gates, const http_request& request) {
   const evaluation_context context = context_in(request.body);
-  if (!context.failure.is_null()) return json_response(context.failure, 400);
+  if (context.is_malformed) return json_response(context.failure, 400);
   json out{{"flags", json::array()}};
   const auto rules = gates.rules();
   for (const auto& [name, rule] : *rules) out["flags"].push_back(evaluate(name, rule, context));
@@ -144,7 +166,8 @@ http_route flag_route(const gate_table& gates, const char* path, const char* des
           .request_body = {http_content{}},
           .handler = [&gates, answer](const http_request& request, const http_responder& respond) {
             respond(answer(gates, request));
-          }};
+          },
+          .admits_readers = true};
 }
 
 }  // namespace

@@ -142,7 +142,9 @@ test('a gate closes a route, and answers the provider of OpenFeature', async con
   assert.equal(await ask('checkout', { targetingKey: 'u', tenant: 'acme' }), 'true TARGETING_MATCH');
   assert.equal(await ask('checkout', { targetingKey: 'evil' }), 'false TARGETING_MATCH');
   assert.equal(await ask('checkout', {}), 'false TARGETING_KEY_MISSING');
-  assert.equal(await ask('checkout', { tenant: 7 }), 'false INVALID_CONTEXT');
+  assert.equal(await ask('checkout', { tenant: [7] }), 'false INVALID_CONTEXT');
+  node.succeeds('troupe gate on checkout --tenant 7');
+  assert.equal(await ask('checkout', { tenant: 7 }), 'true TARGETING_MATCH');
   assert.equal(await ask('nothing', {}), 'false FLAG_NOT_FOUND');
   let open = 0;
   for (let user = 0; user < 200; ++user) open += await ask('checkout', { targetingKey: `${user}` }) === 'true SPLIT';
@@ -153,7 +155,8 @@ test('a gate closes a route, and answers the provider of OpenFeature', async con
   const tag = { 'If-None-Match': (await all()).headers.get('ETag') };
   assert.equal((await all(tag)).status, 304);
   node.succeeds('troupe gate off checkout');
-  assert.deepEqual(JSON.parse((await all(tag)).text).flags[0], { key: 'checkout', value: false, reason: 'DISABLED', variant: 'off' });
+  assert.deepEqual(JSON.parse((await all(tag)).text).flags[0], { key: 'checkout', value: false, reason: 'STATIC', variant: 'off' });
+  for (const tenant of [7, [7], Array(1000).fill(7)]) assert.equal(await ask('checkout', { tenant }), 'false STATIC');
   assert.match(run(program, ['gate', 'list', '--node', node.url], { env: node.env }), /checkout +off/);
 });
 
