@@ -46,6 +46,8 @@ struct kafka_record {
   std::string key = {};
   std::string value = {};
   std::map<std::string, std::string> headers = {};  // of several with one name, the last
+  bool is_deletion =
+      false;  // The value is null, not empty: in a compacted topic it deletes the key.
 };
 
 struct kafka_feed_options {
@@ -67,16 +69,28 @@ struct kafka_target {
   shared_attributes attributes;
   std::function<any_value(const kafka_record&)> decode;
   std::function<std::optional<std::string>(const any_value&)> encode;  // may be empty
+  std::function<bool(const any_value&)> deletes = {};                  // may be empty
+};
+
+/// The record is a deletion, and the type of the request cannot express that.
+struct kafka_deletion : std::invalid_argument {
+  kafka_deletion()
+      : std::invalid_argument(
+            "the value is null; to see deletions, take a kafka_record or an optional string") {}
 };
 
 template <class Request>
 [[nodiscard]] Request decode_record(const kafka_record& record) {
   if constexpr (std::same_as<Request, kafka_record>) {
     return record;
+  } else if constexpr (std::same_as<Request, std::optional<std::string>>) {
+    return record.is_deletion ? std::nullopt : Request(record.value);
   } else if constexpr (std::same_as<Request, std::string>) {
+    if (record.is_deletion) throw kafka_deletion();
     return record.value;
   } else {
     static_assert(serializable<Request>, "pass `feed` a function that decodes this request");
+    if (record.is_deletion) throw kafka_deletion();
     std::optional<Request> request = deserialize<Request>(record.value);
     if (!request) throw std::invalid_argument("the value is no Protobuf message of the service");
     return *std::move(request);
@@ -106,6 +120,11 @@ class kafka_handle : public interface {
   /// thread of the feed. If one throws, or the call gets an error that no further attempt would mend, the
   /// record is a dead letter. After other errors the call is repeated, and the partition waits.
   ///
+  /// A request that is a std::optional<std::string> is `nullopt` for a deletion. A plain string or a
+  /// `serializable` type cannot express one, so the service is not called: the deletion passes on to the
+  /// output topic, and without one it is a dead letter. A response for which `deletes` returns true is
+  /// published as the deletion of its key.
+  ///
   /// Throws std::invalid_argument if the options or the settings are invalid.
   template <class Service, class Request = typename Service::request_type,
             class Response = typename Service::response_type>
@@ -113,7 +132,8 @@ class kafka_handle : public interface {
             std::type_identity_t<std::function<Request(const kafka_record&)>> decode =
                 &detail::decode_record<Request>,
             std::type_identity_t<std::function<std::optional<std::string>(const Response&)>>
-                encode = detail::usual_encoding<Response>()) {
+                encode = detail::usual_encoding<Response>(),
+            std::type_identity_t<std::function<bool(const Response&)>> deletes = {}) {
     detail::kafka_target untyped{target.client(), target.attributes(), {}, {}};
     untyped.decode = [decode = std::move(decode)](const kafka_record& record) {
       return detail::to_any(decode(record));
@@ -121,6 +141,11 @@ class kafka_handle : public interface {
     if (encode) {
       untyped.encode = [encode = std::move(encode)](const detail::any_value& response) {
         return encode(*static_cast<const Response*>(response.get()));
+      };
+    }
+    if (deletes) {
+      untyped.deletes = [deletes = std::move(deletes)](const detail::any_value& response) {
+        return deletes(*static_cast<const Response*>(response.get()));
       };
     }
     feed_service(std::move(untyped), options);

@@ -2,10 +2,14 @@
 
 #include <fmt/core.h>
 #include <troupe/support/clean_text.hpp>
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/trace_state.hpp>
 
 #include <algorithm>
 #include <array>
 #include <fstream>
+#include <future>
+#include <thread>
 
 namespace troupe::kafka {
 namespace {
@@ -46,6 +50,36 @@ std::string bytes_at(const void* data, std::size_t size) {
   return data == nullptr ? std::string() : std::string(static_cast<const char*>(data), size);
 }
 
+std::string_view header_of(const kafka_record& record, const std::string& name) {
+  const auto found = record.headers.find(name);
+  return found == record.headers.end() ? std::string_view() : found->second;
+}
+
+std::optional<std::int64_t> number_after(std::string_view label, std::string_view line) {
+  const std::size_t start = line.find(label);
+  if (start == std::string_view::npos) return std::nullopt;
+  line.remove_prefix(start + label.size());
+  return parse_number<std::int64_t>(line.substr(0, line.find_first_not_of("0123456789")));
+}
+
+std::string login_advice_for(const rd_kafka_conf_t* configuration) {
+  constexpr int version_with_one_nonce = 0x02060100;
+  const auto value_of = [&](const char* name) {
+    std::array<char, 64> value{};
+    std::size_t size = value.size();
+    rd_kafka_conf_get(configuration, name, value.data(), &size);
+    return std::string(value.data());
+  };
+  if (rd_kafka_version() >= version_with_one_nonce ||
+      !value_of("security.protocol").starts_with("sasl") ||
+      !value_of("sasl.mechanisms").starts_with("SCRAM"))
+    return {};
+  return fmt::format(
+      "librdkafka {} sends its nonce twice in SCRAM, so Kafka 4 rejects even the right password: "
+      "load librdkafka 2.6.1 or later (see docs/kafka.md), or use PLAIN over TLS or a certificate",
+      rd_kafka_version_str());
+}
+
 }  // namespace
 
 properties properties_of(const kafka_settings& settings) {
@@ -71,6 +105,9 @@ properties properties_of(const kafka_settings& settings) {
     check_property(name);
     out[name] = value;
   }
+  // Only a warning in the log tells that records have expired.
+  if (out.contains("log_level") && parse_number<int>(out["log_level"]).value_or(4) < 4)
+    out["log_level"] = "4";
   return out;
 }
 
@@ -79,7 +116,8 @@ kafka_record record_of(const rd_kafka_message_t& message) {
                    .offset = message.offset,
                    .time_ms = rd_kafka_message_timestamp(&message, nullptr),
                    .key = bytes_at(message.key, message.key_len),
-                   .value = bytes_at(message.payload, message.len)};
+                   .value = bytes_at(message.payload, message.len),
+                   .is_deletion = message.payload == nullptr};
   rd_kafka_headers_t* headers = nullptr;
   if (rd_kafka_message_headers(&message, &headers)) return out;
   const char* name = nullptr;
@@ -95,18 +133,30 @@ std::string id_of(const kafka_record& record, const kafka_feed_options& options)
   return fmt::format("{}/{}/{}/{}", options.topic, record.partition, record.offset, record.time_ms);
 }
 
-client::client(rd_kafka_type_t type, const properties& defaults, const properties& values,
-               logger log, callbacks events)
+trace_id trace_of(const kafka_record& record) {
+  trace_id trace = tracing::trace_in(header_of(record, "traceparent"));
+  if (trace != trace_id{})
+    trace.position.probability = tracing::probability_in(trace_state_of(record)).value_or(1.0F);
+  return trace;
+}
+
+std::string trace_state_of(const kafka_record& record) {
+  return tracing::clean_state(header_of(record, "tracestate"));
+}
+
+client::client(rd_kafka_type_t type, const std::vector<properties>& layers, logger log,
+               callbacks events)
     : log_(std::move(log)), events_(std::move(events)) {
   owned<rd_kafka_conf_t, rd_kafka_conf_destroy> configuration(rd_kafka_conf_new());
   std::array<char, 512> reason{};
-  for (const properties* layer : {&defaults, &values}) {
-    for (const auto& [name, value] : *layer) {
+  for (const properties& layer : layers) {
+    for (const auto& [name, value] : layer) {
       if (rd_kafka_conf_set(configuration.get(), name.c_str(), value.c_str(), reason.data(),
                             reason.size()))
         throw std::invalid_argument(fmt::format("kafka.properties: {}", reason.data()));
     }
   }
+  login_advice_ = login_advice_for(configuration.get());
   set_callbacks(configuration.get());
   handle_ = rd_kafka_new(type, configuration.get(), reason.data(), reason.size());
   if (handle_ == nullptr) throw std::invalid_argument(fmt::format("kafka: {}", reason.data()));
@@ -114,6 +164,24 @@ client::client(rd_kafka_type_t type, const properties& defaults, const propertie
 }
 
 client::~client() { rd_kafka_destroy_flags(handle_, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE); }
+
+client_ptr new_client(rd_kafka_type_t type, const std::vector<properties>& layers, logger log,
+                      client::callbacks events) {
+  return client_ptr(
+      std::make_unique<client>(type, layers, std::move(log), std::move(events)).release());
+}
+
+void end_client::operator()(client* ending) const noexcept {
+  ending->mute();
+  std::packaged_task<void()> destroy([ending] { const std::unique_ptr<client> owner(ending); });
+  const std::future<void> destroyed = destroy.get_future();
+  std::thread destroyer(std::move(destroy));
+  if (destroyed.wait_for(std::chrono::seconds(1)) == std::future_status::ready) {
+    destroyer.join();
+  } else {
+    destroyer.detach();
+  }
+}
 
 void client::set_callbacks(rd_kafka_conf_t* configuration) {
   rd_kafka_conf_set_opaque(configuration, this);
@@ -134,6 +202,16 @@ void client::set_callbacks(rd_kafka_conf_t* configuration) {
                                   static_cast<client*>(self)->events_.on_delivery(*message);
                                 });
   }
+  if (events_.on_commit) {
+    rd_kafka_conf_set_offset_commit_cb(
+        configuration, [](rd_kafka_t*, rd_kafka_resp_err_t code,
+                          rd_kafka_topic_partition_list_t* list, void* self) {
+          // The code is set only if all partitions have failed.
+          for (int index = 0; !code && list != nullptr && index < list->cnt; ++index)
+            code = list->elems[index].err;
+          static_cast<client*>(self)->events_.on_commit(code);
+        });
+  }
 }
 
 void client::mute() {
@@ -143,6 +221,7 @@ void client::mute() {
 
 void client::write_log(std::string_view facility, const char* text) {
   const std::lock_guard hold(lock_);
+  if (facility == "OFFSET") note_reset(text);
   // Producer and consumer get the same properties, and each would complain of the other's. ERROR repeats
   // FAIL at each new attempt.
   if (facility == "CONFWARN" || facility == "ERROR")
@@ -153,6 +232,29 @@ void client::write_log(std::string_view facility, const char* text) {
   const std::size_t thread_end = line.find("]: ");
   connection_failure_ =
       clean_text(thread_end == std::string_view::npos ? line : line.substr(thread_end + 3));
+  if (!login_advice_.empty() && line.find("SASL authentication error") != std::string_view::npos)
+    connection_failure_ += "; " + login_advice_;
+}
+
+// librdkafka skips offsets that have expired, and has no event for it. A gap alone says nothing, since
+// compaction and transactions leave gaps too. The line has "TOPIC [3]: offset reset (at offset 40".
+void client::note_reset(std::string_view line) {
+  const auto partition = number_after(" [", line);
+  const auto offset = number_after("offset reset (at offset ", line);
+  if (partition && offset) resets_[static_cast<std::int32_t>(*partition)].insert(*offset);
+}
+
+std::optional<std::int64_t> client::take_reset(std::int32_t partition, std::int64_t expected,
+                                               std::int64_t offset) {
+  const std::lock_guard hold(lock_);
+  std::set<std::int64_t>& offsets = resets_[partition];
+  std::optional<std::int64_t> first;
+  if (const auto found = offsets.lower_bound(expected); found != offsets.end() && *found < offset)
+    first = *found;
+  // Later ones belong to records that were fetched ahead, unless the log has become shorter.
+  const bool goes_forward = expected >= 0 && expected < offset;
+  offsets.erase(offsets.begin(), goes_forward ? offsets.upper_bound(offset) : offsets.end());
+  return first;
 }
 
 topic_ptr client::topic(const std::string& name) const {

@@ -5,6 +5,8 @@
 #include <troupe/log.hpp>
 
 #include <mutex>
+#include <set>
+#include <vector>
 
 namespace troupe::kafka {
 
@@ -21,6 +23,10 @@ using properties = std::map<std::string, std::string>;
 [[nodiscard]] kafka_record record_of(const rd_kafka_message_t& message);
 /// Is the same whenever the group reads this record, and differs after the topic was created anew.
 [[nodiscard]] std::string id_of(const kafka_record& record, const kafka_feed_options& options);
+/// The trace that the header `traceparent` names, or an empty id.
+[[nodiscard]] trace_id trace_of(const kafka_record& record);
+/// The valid members of the header `tracestate`.
+[[nodiscard]] std::string trace_state_of(const kafka_record& record);
 
 /// Owns one handle of librdkafka, and passes its log on.
 class client {
@@ -28,11 +34,11 @@ class client {
   struct callbacks {  // They run inside of the functions that poll.
     std::function<void(rd_kafka_resp_err_t, rd_kafka_topic_partition_list_t*)> on_rebalance = {};
     std::function<void(const rd_kafka_message_t&)> on_delivery = {};
+    std::function<void(rd_kafka_resp_err_t)> on_commit = {};
   };
 
-  /// `values` override `defaults`. Throws std::invalid_argument if librdkafka rejects one.
-  client(rd_kafka_type_t type, const properties& defaults, const properties& values, logger log,
-         callbacks events);
+  /// Later layers override earlier ones. Throws std::invalid_argument if librdkafka rejects a property.
+  client(rd_kafka_type_t type, const std::vector<properties>& layers, logger log, callbacks events);
   client(const client&) = delete;
   client& operator=(const client&) = delete;
   ~client();
@@ -46,6 +52,12 @@ class client {
                                             int timeout_ms) const;
   /// Describes an error, with the latest failure of a connection, which often is its cause.
   [[nodiscard]] error failure(std::string_view subject, rd_kafka_resp_err_t code) const;
+  /// Call it when a partition does not go on at `expected` (-1 at its start), but at `offset`. Returns the
+  /// first of the offsets that were skipped because the brokers no longer had them, if there are any.
+  [[nodiscard]] std::optional<std::int64_t> take_reset(std::int32_t partition,
+                                                       std::int64_t expected, std::int64_t offset);
+  /// Says why this version of librdkafka may be unable to log in, if it may.
+  [[nodiscard]] const std::string& login_advice() const noexcept { return login_advice_; }
 
   /// Ends its log, so that it may outlive the node.
   void mute();
@@ -53,13 +65,26 @@ class client {
  private:
   void set_callbacks(rd_kafka_conf_t* configuration);
   void write_log(std::string_view facility, const char* text);
+  void note_reset(std::string_view line);
 
   logger log_;
   callbacks events_;
+  std::string login_advice_;
   // A lock, because librdkafka reports failures on threads of its own.
   mutable std::mutex lock_;
   std::string connection_failure_;
+  std::map<std::int32_t, std::set<std::int64_t>> resets_;  // offsets by partition
   rd_kafka_t* handle_ = nullptr;
 };
+
+/// Destroys a client, and abandons it if that takes more than a second. librdkafka waits for a coordinator
+/// that is gone, and before 2.6.1 forever for a partition that was deleted.
+struct end_client {
+  void operator()(client* ending) const noexcept;
+};
+using client_ptr = std::unique_ptr<client, end_client>;
+
+[[nodiscard]] client_ptr new_client(rd_kafka_type_t type, const std::vector<properties>& layers,
+                                    logger log, client::callbacks events = {});
 
 }  // namespace troupe::kafka

@@ -22,6 +22,8 @@ struct partition_state {
   std::int64_t safe = -1;        // may be committed
   std::int64_t processed = -1;   // behind the last finished record
   std::int64_t replay_end = -1;  // Earlier owners have finished the records before it.
+  // Ranges of offsets that had expired when they were fetched, until they are counted.
+  std::vector<std::pair<std::int64_t, std::int64_t>> expired;
   std::string problem;
   time_point next_attempt;  // after a problem
   time_point last_batch;
@@ -39,6 +41,8 @@ struct feed_status {
   std::uint64_t outputs = 0;
   std::uint64_t dead_letters = 0;
   std::uint64_t repetitions = 0;
+  std::uint64_t expired = 0;
+  std::uint64_t failed_commits = 0;
   std::uint64_t lag = 0;
   std::uint64_t partitions = 0;
   std::uint64_t paused = 0;
@@ -53,6 +57,8 @@ struct feed_state {
 
   std::string fetch_problem;
   std::string publish_problem;
+  std::string commit_problem;
+  std::string expiry_problem;
   feed_status totals;
 };
 

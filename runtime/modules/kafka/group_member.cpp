@@ -5,8 +5,8 @@
 #include <troupe/support/number_text.hpp>
 
 #include <algorithm>
+#include <array>
 #include <cstring>
-#include <thread>
 
 namespace troupe::kafka {
 namespace {
@@ -17,7 +17,9 @@ using kafka_error = owned<rd_kafka_error_t, rd_kafka_error_destroy>;
 constexpr double max_waiting_bytes = 16U << 20U;
 // The metadata of a commit: the version of this format, and then the processed offset.
 constexpr std::string_view commit_prefix = "troupe 1 ";
-constexpr int probe_timeout_ms = 1500;  // The request may queue behind a fetch that waits.
+constexpr int probe_timeout_ms = 1500;         // The request may queue behind a fetch that waits.
+constexpr duration max_rebalance_time = 1min;  // A killed member holds one up for 45 s by default.
+constexpr duration expiry_notice_time = 10min;
 
 partition_list new_list() { return partition_list(rd_kafka_topic_partition_list_new(0)); }
 
@@ -29,17 +31,20 @@ group_member::group_member(const kafka_settings& settings, const kafka_feed_opti
       max_waiting_(settings.max_waiting),
       state_(state),
       log_(log),
-      consumer_(std::make_unique<client>(
-          RD_KAFKA_CONSUMER,
-          properties{{"group.id", options.group},
-                     {"enable.auto.offset.store", "false"},
-                     {"enable.auto.commit", "false"},
-                     {"auto.offset.reset", "earliest"},
-                     {"enable.partition.eof", "true"},
-                     {"fetch.wait.max.ms", "100"},
-                     {"partition.assignment.strategy", "cooperative-sticky"}},
-          properties_of(settings), log,
-          client::callbacks{.on_rebalance = std::bind_front(&group_member::rebalance, this)})) {
+      consumer_(new_client(RD_KAFKA_CONSUMER,
+                           {{{"group.id", options.group},
+                             {"enable.auto.offset.store", "false"},
+                             {"enable.auto.commit", "false"},
+                             {"auto.offset.reset", "earliest"},
+                             {"enable.partition.eof", "true"},
+                             {"fetch.wait.max.ms", "100"},
+                             {"partition.assignment.strategy", "cooperative-sticky"}},
+                            properties_of(settings)},
+                           log,
+                           {.on_rebalance = std::bind_front(&group_member::rebalance, this),
+                            .on_commit = std::bind_front(&group_member::note_commit, this)})) {
+  if (!consumer_->login_advice().empty())
+    log_.warn("kafka_library_too_old", {{"reason", consumer_->login_advice()}});
   rd_kafka_poll_set_consumer(consumer_->get());
   const partition_list topics = new_list();
   rd_kafka_topic_partition_list_add(topics.get(), topic_.c_str(), -1);
@@ -53,15 +58,13 @@ void group_member::run(const std::stop_token& stop) {
     fetch();
     regulate();
     if (std::chrono::steady_clock::now() < next_commit) continue;
-    commit(state_.partitions);
+    count_expired();
+    commit_between_rebalances();
     probe();
     next_commit = std::chrono::steady_clock::now() + 1s;
   }
-  if (leave()) return;
-  // The last commit waits for its coordinator until the session ends, and so would the destructor.
-  log_.warn("kafka_leave_unconfirmed", {{"topic", topic_}});
-  consumer_->mute();
-  std::thread([abandoned = std::move(consumer_)] {}).detach();
+  if (!leave()) log_.warn("kafka_leave_unconfirmed", {{"topic", topic_}});
+  consumer_.reset();
 }
 
 void group_member::fetch() {
@@ -84,6 +87,11 @@ bool group_member::accept(const rd_kafka_message_t& message) {
   const auto found = state_.partitions.find(message.partition);
   if (found == state_.partitions.end()) return true;
   partition_state& partition = *found->second;
+  if (message.offset != partition.position) {
+    if (const auto first =
+            consumer_->take_reset(message.partition, partition.position, message.offset))
+      partition.expired.emplace_back(*first, message.offset);
+  }
   partition.position = is_end ? message.offset : message.offset + 1;
   if (is_end) {
     partition.end = message.offset;
@@ -122,7 +130,61 @@ void group_member::regulate() {
   if (resume->cnt > 0) rd_kafka_resume_partitions(consumer_->get(), resume.get());
 }
 
-// librdkafka logs a commit that fails, and the next one replaces it.
+// Records that an earlier owner has finished, and that only the replay lacks, are no loss.
+void group_member::count_expired() {
+  const time_point now = std::chrono::steady_clock::now();
+  for (const auto& [number, partition] : state_.partitions) {
+    if (partition->expired.empty()) continue;
+    auto stored = read_replay_ends({{number, partition}});
+    if (!stored) return;
+    const std::lock_guard hold(state_.lock);
+    const std::int64_t finished =
+        partition->replay_end >= 0 ? partition->replay_end : (*stored)[number];
+    for (const auto& [first, end] : std::exchange(partition->expired, {})) {
+      const std::int64_t unread = std::max(first, finished);
+      if (unread >= end) continue;
+      state_.totals.expired += static_cast<std::uint64_t>(end - unread);
+      state_.expiry_problem = fmt::format(
+          "the offsets {} to {} of partition {} expired unread; keep records longer, or add nodes",
+          unread, end - 1, number);
+      log_.warn("kafka_records_expired", {{"topic", topic_}, {"reason", state_.expiry_problem}});
+      last_expiry_ = now;
+    }
+  }
+  const std::lock_guard hold(state_.lock);
+  if (now - last_expiry_ >= expiry_notice_time) state_.expiry_problem.clear();
+}
+
+// A commit that waits behind this member's request to join arrives with the old generation, and librdkafka
+// before 2.10 then gives up all partitions. It does not tell when it joins, but the coordinator answers in
+// order: after the answer to a question, no earlier request is open.
+void group_member::commit_between_rebalances() {
+  if (state_.partitions.empty() || read_replay_ends({*state_.partitions.begin()}))
+    return commit(state_.partitions);
+  note_commit(RD_KAFKA_RESP_ERR__WAIT_COORD);
+}
+
+// The next commit replaces one that has failed.
+void group_member::note_commit(rd_kafka_resp_err_t code) {
+  const std::lock_guard hold(state_.lock);
+  if (!code) {
+    uncommitted_since_.reset();
+    return state_.commit_problem.clear();
+  }
+  const time_point now = std::chrono::steady_clock::now();
+  const time_point since = uncommitted_since_.value_or(now);
+  uncommitted_since_ = since;
+  constexpr std::array of_a_rebalance{
+      RD_KAFKA_RESP_ERR__WAIT_COORD, RD_KAFKA_RESP_ERR_REBALANCE_IN_PROGRESS,
+      RD_KAFKA_RESP_ERR_ILLEGAL_GENERATION, RD_KAFKA_RESP_ERR_UNKNOWN_MEMBER_ID};
+  if (std::ranges::count(of_a_rebalance, code) > 0 && now - since < max_rebalance_time) return;
+  ++state_.totals.failed_commits;
+  const std::string problem = fmt::format("commits fail, so the next owner will repeat records: {}",
+                                          rd_kafka_err2str(code));
+  if (std::exchange(state_.commit_problem, problem).empty())
+    log_.warn("kafka_commit_failed", {{"topic", topic_}, {"reason", problem}});
+}
+
 void group_member::commit(const partition_map& partitions) {
   const partition_list offsets = new_list();
   std::unique_lock hold(state_.lock);
@@ -136,7 +198,9 @@ void group_member::commit(const partition_map& partitions) {
     entry.metadata_size = metadata.size();
   }
   hold.unlock();
-  if (offsets->cnt > 0) rd_kafka_commit(consumer_->get(), offsets.get(), /*async=*/1);
+  if (offsets->cnt == 0) return note_commit(RD_KAFKA_RESP_ERR_NO_ERROR);
+  if (const auto code = rd_kafka_commit(consumer_->get(), offsets.get(), /*async=*/1))
+    note_commit(code);
 }
 
 result<std::map<std::int32_t, std::int64_t>> group_member::read_replay_ends(
@@ -221,7 +285,7 @@ void group_member::release(std::span<const rd_kafka_topic_partition_t> revoked) 
     return std::ranges::none_of(released, [](const auto& each) { return each.second->is_busy; });
   });
   hold.unlock();
-  if (!rd_kafka_assignment_lost(consumer_->get())) commit(released);
+  if (!released.empty() && !rd_kafka_assignment_lost(consumer_->get())) commit(released);
 }
 
 bool group_member::leave() {

@@ -24,7 +24,10 @@ class group_member {
   /// Returns whether there is room for more.
   bool accept(const rd_kafka_message_t& message);
   void regulate();
+  void commit_between_rebalances();
   void commit(const partition_map& partitions);
+  void note_commit(rd_kafka_resp_err_t code);
+  void count_expired();
   void probe();
   void rebalance(rd_kafka_resp_err_t change, rd_kafka_topic_partition_list_t* list);
   void release(std::span<const rd_kafka_topic_partition_t> revoked);
@@ -39,7 +42,9 @@ class group_member {
   logger log_;
   std::int32_t probed_ = -1;
   std::string consumer_error_;  // since the last record or end of a partition
-  std::unique_ptr<client> consumer_;
+  time_point last_expiry_;
+  std::optional<time_point> uncommitted_since_;  // the first failure after the last success
+  client_ptr consumer_;
 };
 
 }  // namespace troupe::kafka

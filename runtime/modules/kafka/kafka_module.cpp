@@ -47,6 +47,9 @@ void add_feed_metrics(metric_registry& metrics, const std::shared_ptr<topic_feed
   add("troupe_kafka_dead_letters_total", &feed_status::dead_letters, "Records that were rejected");
   add("troupe_kafka_repetitions_total", &feed_status::repetitions,
       "Outputs and dead letters that had been published before");
+  add("troupe_kafka_expired_total", &feed_status::expired,
+      "Offsets that the brokers deleted before the group had read them");
+  add("troupe_kafka_failed_commits_total", &feed_status::failed_commits, "Commits that failed");
   add("troupe_kafka_lag", &feed_status::lag, "Unprocessed records in the partitions of this node");
   add("troupe_kafka_partitions", &feed_status::partitions, "Partitions that this node has");
   add("troupe_kafka_paused_partitions", &feed_status::paused, "Partitions whose queue is full");
@@ -73,7 +76,7 @@ void feeds_module::add_feed(const kafka_feed_options& options, handler_factory m
 }
 
 void feeds_module::feed_service(detail::kafka_target target, const kafka_feed_options& options) {
-  add_feed(options, service_handlers(std::move(target), options));
+  add_feed(options, service_handlers(std::move(target), options, parts_.traces));
 }
 
 std::vector<std::shared_ptr<topic_feed>> feeds_module::feeds() const {

@@ -11,12 +11,13 @@ namespace troupe::kafka {
 /// A record for the output topic.
 struct output {
   std::string key;
-  std::string value;
+  std::optional<std::string> value;  // `nullopt` deletes the key.
   // It repeats a recalled record that has the same id and a span that overlaps this one.
   std::string id;
   std::pair<std::int64_t, std::int64_t> span = {};
   std::function<void()> on_published = {};  // is not called for a repetition
   bool continues_earlier = false;           // A recalled span before its own counts as well.
+  std::map<std::string, std::string> headers = {};
 };
 
 struct rejected_record {

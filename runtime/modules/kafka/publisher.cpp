@@ -1,9 +1,12 @@
 #include "runtime/modules/kafka/publisher.hpp"
 
+#include <fmt/core.h>
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
+#include <troupe/trace_span.hpp>
 
 #include <algorithm>
+#include <set>
 
 namespace troupe::kafka {
 namespace {
@@ -14,6 +17,17 @@ constexpr std::size_t max_dead_key_bytes = 10'000;
 constexpr std::size_t max_dead_value_bytes = 900'000;
 constexpr const char* header_version = "1";
 
+bool is_too_large(rd_kafka_resp_err_t code) {
+  return code == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE ||
+         code == RD_KAFKA_RESP_ERR_RECORD_LIST_TOO_LARGE;
+}
+
+// A compacted topic answers a record without a key with one of the last two.
+bool is_about_content(rd_kafka_resp_err_t code) {
+  return is_too_large(code) || code == RD_KAFKA_RESP_ERR_INVALID_RECORD ||
+         code == RD_KAFKA_RESP_ERR_INVALID_MSG;
+}
+
 }  // namespace
 
 publisher::publisher(properties connection, kafka_feed_options options, logger log)
@@ -22,31 +36,34 @@ publisher::publisher(properties connection, kafka_feed_options options, logger l
 }
 
 void publisher::connect() {
-  const auto on_delivery = [this](const rd_kafka_message_t& message) {
+  const auto on_delivery = [](const rd_kafka_message_t& message) {
     auto& record = *static_cast<pending_record*>(message._private);
     record.phase = message.err ? pending_record::unsent : pending_record::confirmed;
-    if (message.err) failure_ = producer_->failure(record.topic, message.err);
+    record.rejection = message.err;
   };
   // The partitioner is that of Java's clients, so a key goes where theirs would.
-  producer_.emplace(RD_KAFKA_PRODUCER,
-                    properties{{"enable.idempotence", "true"},
-                               {"message.timeout.ms", "0"},
-                               {"partitioner", "murmur2_random"}},
-                    connection_, log_, client::callbacks{.on_delivery = on_delivery});
-  for (const auto& record : pending_) record->phase = pending_record::unsent;
+  producer_ = new_client(RD_KAFKA_PRODUCER,
+                         {{{"enable.idempotence", "true"},
+                           {"message.timeout.ms", "0"},
+                           {"partitioner", "murmur2_random"}},
+                          connection_},
+                         log_, {.on_delivery = on_delivery});
+  for (const auto& record : pending_) {
+    if (record->phase == pending_record::sent) record->phase = pending_record::unsent;
+  }
 }
 
 error publisher::recall(const std::stop_token& stop) {
   if (options_.recall == 0) return {};
   recalled_.clear();
-  const client reader(RD_KAFKA_CONSUMER,
-                      {{"enable.partition.eof", "true"},
-                       {"auto.offset.reset", "earliest"},
-                       {"fetch.wait.max.ms", "10"}},
-                      connection_, log_, {});
-  if (auto problem = recall_topic(reader, options_.dead_letter_topic, stop)) return problem;
+  // The user's values for these are meant for the input.
+  const properties fixed{{"enable.partition.eof", "true"},
+                         {"auto.offset.reset", "earliest"},
+                         {"fetch.wait.max.ms", "10"}};
+  const client_ptr reader = new_client(RD_KAFKA_CONSUMER, {connection_, fixed}, log_);
+  if (auto problem = recall_topic(*reader, options_.dead_letter_topic, stop)) return problem;
   return options_.output_topic.empty() ? error{}
-                                       : recall_topic(reader, options_.output_topic, stop);
+                                       : recall_topic(*reader, options_.output_topic, stop);
 }
 
 error publisher::recall_topic(const client& reader, const std::string& name,
@@ -95,47 +112,63 @@ void publisher::remember(kafka_record record) {
                     std::pair(number("troupe-from"), number("troupe-to")));
 }
 
-bool publisher::add(output record) {
-  return enqueue({options_.output_topic, std::move(record), {}});
+void publisher::add(output record) { enqueue({options_.output_topic, std::move(record)}); }
+
+void publisher::add_dead_letter(const kafka_record& record, const std::string& reason) {
+  const auto headers = trace_headers(trace_of(record), trace_state_of(record));
+  pending_record letter{
+      .topic = {},
+      .content = {.key = record.key,
+                  .value = record.is_deletion ? std::nullopt : std::optional(record.value),
+                  .id = id_of(record, options_),
+                  .headers = {headers.begin(), headers.end()}}};
+  make_dead_letter(letter, reason);
+  enqueue(std::move(letter));
 }
 
-bool publisher::add_dead_letter(const kafka_record& record, const std::string& reason) {
-  return enqueue({options_.dead_letter_topic,
-                  {record.key.substr(0, max_dead_key_bytes),
-                   record.value.substr(0, max_dead_value_bytes), id_of(record, options_)},
-                  {{"troupe-error", clean_text(reason.substr(0, 1000))},
-                   {"troupe-bytes", std::to_string(record.value.size())}}});
+// Its value is never null, which would delete an earlier dead letter in a compacted topic.
+void publisher::make_dead_letter(pending_record& record, const std::string& reason) const {
+  output& content = record.content;
+  record.topic = options_.dead_letter_topic;
+  content.headers["troupe-error"] = clean_text(reason.substr(0, 1000));
+  content.headers["troupe-bytes"] = content.value ? std::to_string(content.value->size()) : "-1";
+  content.key = content.key.empty() && dead_letters_need_keys_
+                    ? content.id
+                    : content.key.substr(0, max_dead_key_bytes);
+  content.value = content.value ? content.value->substr(0, max_dead_value_bytes) : "";
 }
 
-bool publisher::enqueue(pending_record record) {
+void publisher::enqueue(pending_record record) {
   const auto& span = record.content.span;
   const auto [first, last] = recalled_.equal_range(record.content.id);
   const auto overlaps = [&](const auto& known) {
     return known.second.first <= span.second &&
            (record.content.continues_earlier || span.first <= known.second.second);
   };
-  if (std::any_of(first, last, overlaps)) return false;
-  record.headers.insert({{"troupe-version", header_version},
-                         {"troupe-group", options_.group},
-                         {"troupe-id", record.content.id}});
+  if (std::any_of(first, last, overlaps)) {
+    ++totals_.repetitions;
+    return;
+  }
+  record.content.headers.insert({{"troupe-version", header_version},
+                                 {"troupe-group", options_.group},
+                                 {"troupe-id", record.content.id}});
   if (span.first != 0 || span.second != 0) {
-    record.headers.insert(
+    record.content.headers.insert(
         {{"troupe-from", std::to_string(span.first)}, {"troupe-to", std::to_string(span.second)}});
   }
   pending_.push_back(std::make_unique<pending_record>(std::move(record)));
-  return true;
 }
 
 void publisher::send(pending_record& record) {
-  rd_kafka_headers_t* const headers = rd_kafka_headers_new(record.headers.size());
-  for (const auto& [name, value] : record.headers)
+  rd_kafka_headers_t* const headers = rd_kafka_headers_new(record.content.headers.size());
+  for (const auto& [name, value] : record.content.headers)
     rd_kafka_header_add(headers, name.c_str(), -1, value.data(), std::ssize(value));
   std::string& key = record.content.key;
-  std::string& value = record.content.value;
+  std::optional<std::string>& value = record.content.value;
   const std::vector<rd_kafka_vu_t> parts{
       {RD_KAFKA_VTYPE_TOPIC, {.cstr = record.topic.c_str()}},
       {RD_KAFKA_VTYPE_KEY, {.mem = {key.empty() ? nullptr : key.data(), key.size()}}},
-      {RD_KAFKA_VTYPE_VALUE, {.mem = {value.data(), value.size()}}},
+      {RD_KAFKA_VTYPE_VALUE, {.mem = {value ? value->data() : nullptr, value ? value->size() : 0}}},
       {RD_KAFKA_VTYPE_MSGFLAGS, {.i = RD_KAFKA_MSG_F_COPY}},
       {RD_KAFKA_VTYPE_HEADERS, {.headers = headers}},
       {RD_KAFKA_VTYPE_OPAQUE, {.ptr = &record}}};
@@ -146,25 +179,112 @@ void publisher::send(pending_record& record) {
     return;
   }
   rd_kafka_headers_destroy(headers);  // Only an accepted message owns them.
-  failure_ = producer_->failure(record.topic, rd_kafka_error_code(rejection.get()));
+  record.rejection = rd_kafka_error_code(rejection.get());
 }
 
-error publisher::flush() {
-  if (pending_.empty()) return {};
-  if (!producer_ || rd_kafka_fatal_error(producer_->get(), nullptr, 0)) connect();
-  failure_ = {};
+void publisher::send_round() {
   for (const auto& record : pending_) {
-    if (record->phase == pending_record::unsent) send(*record);
+    if (round_.size() == max_round_records_) return;
+    if (record->phase != pending_record::unsent) continue;
+    send(*record);
+    // The limit of librdkafka is for each record on its own.
+    while (record->phase == pending_record::unsent && is_too_large(record->rejection) &&
+           adapt(*record))
+      send(*record);
+    round_.push_back(record.get());
+    if (record->phase == pending_record::unsent) return;
   }
+}
+
+bool publisher::adapt(pending_record& record) {
+  output& content = record.content;
+  if (record.topic != options_.dead_letter_topic) {
+    const std::string reason = fmt::format("the topic {} rejects this output: {}", record.topic,
+                                           rd_kafka_err2str(record.rejection));
+    log_.warn("kafka_output_rejected", {{"reason", reason}});
+    content.headers["troupe-topic"] = record.topic;
+    make_dead_letter(record, reason);
+    return true;
+  }
+  if (!is_too_large(record.rejection)) {
+    if (!content.key.empty()) return false;
+    dead_letters_need_keys_ = true;
+    content.key = content.id;
+    return true;
+  }
+  std::string& value = content.value ? *content.value : content.value.emplace();
+  const auto parts = {&value, &content.key, &content.headers["troupe-error"]};
+  std::string& longest = *std::ranges::max(parts, {}, &std::string::size);
+  if (longest.size() < 64) return false;
+  longest.resize(longest.size() / 2);
+  return true;
+}
+
+// A batch may be accepted after an earlier one was rejected. Its outputs are then written again behind the
+// earlier ones with their key, so that the last one stays the last.
+void publisher::keep_order() {
+  std::set<std::string_view> keys;  // of this round, as far as it is confirmed
+  auto next = round_.begin();
+  for (const auto& record : pending_) {
+    const bool is_of_round = next != round_.end() && *next == record.get();
+    if (is_of_round) ++next;
+    if (record->phase != pending_record::confirmed || record->topic != options_.output_topic ||
+        record->content.key.empty())
+      continue;
+    if (is_of_round) {
+      keys.insert(record->content.key);
+    } else if (keys.contains(record->content.key)) {
+      record->phase = pending_record::unsent;
+    }
+  }
+}
+
+error publisher::end_round() {
+  if (round_.size() < pending_.size()) keep_order();
+  const std::vector<pending_record*> round = std::exchange(round_, {});
+  const auto failed = std::ranges::find(round, pending_record::unsent, &pending_record::phase);
+  if (failed == round.end()) {
+    max_round_records_ = std::min(2 * max_round_records_, max_round);
+    return {};
+  }
+  pending_record& record = **failed;
+  if (!is_about_content(record.rejection)) return failure_of(record, record.rejection);
+  max_round_records_ = std::max<std::size_t>(round.size() / 2, 1);
+  return round.size() > 1 || adapt(record) ? error{} : failure_of(record, record.rejection);
+}
+
+error publisher::failure_of(const pending_record& record, rd_kafka_resp_err_t code) const {
+  return producer_->failure(fmt::format("writing {} to {}", record.content.id, record.topic), code);
+}
+
+error publisher::run_round() {
+  if (rd_kafka_fatal_error(producer_->get(), nullptr, 0)) {
+    connect();
+    keep_order();
+    round_.clear();
+  }
+  if (round_.empty()) send_round();
   const rd_kafka_resp_err_t code = rd_kafka_flush(producer_->get(), 1000);
-  for (auto& record : pending_) {
+  for (pending_record* record : round_) {
     if (record->phase == pending_record::confirmed && record->content.on_published)
       std::exchange(record->content.on_published, {})();
   }
-  std::erase_if(pending_,
-                [](const auto& record) { return record->phase == pending_record::confirmed; });
-  if (pending_.empty()) return {};
-  return failure_ ? failure_ : producer_->failure(pending_.front()->topic, code);
+  const auto waiting = std::ranges::find(round_, pending_record::sent, &pending_record::phase);
+  return waiting == round_.end() ? end_round() : failure_of(**waiting, code);
+}
+
+error publisher::flush(const std::stop_token& stop) {
+  const auto is_open = [](const auto& record) {
+    return record->phase != pending_record::confirmed;
+  };
+  for (bool is_first = true; std::ranges::any_of(pending_, is_open); is_first = false) {
+    if (!is_first && stop.stop_requested()) return {errc::cancelled, "the node stops"};
+    if (error problem = run_round()) return problem;
+  }
+  for (const auto& record : std::exchange(pending_, {}))
+    ++(record->topic == options_.output_topic ? totals_.outputs : totals_.dead_letters);
+  max_round_records_ = max_round;
+  return {};
 }
 
 }  // namespace troupe::kafka

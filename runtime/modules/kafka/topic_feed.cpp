@@ -82,14 +82,15 @@ void topic_feed::stop() {
 feed_status topic_feed::status() const {
   const std::lock_guard hold(state_.lock);
   feed_status out = state_.totals;
-  std::vector<std::string> problems{state_.fetch_problem, state_.publish_problem};
+  std::vector<std::string> problems{state_.fetch_problem, state_.publish_problem,
+                                    state_.commit_problem, state_.expiry_problem};
   for (const auto& [number, partition] : state_.partitions) {
     ++out.partitions;
     out.paused += partition->is_paused ? 1U : 0U;
     out.lag += partition->waiting.size() + partition->in_process;
     if (partition->position >= 0 && partition->end > partition->position)
       out.lag += static_cast<std::uint64_t>(partition->end - partition->position);
-    if (!partition->problem.empty() && problems.size() < 5)
+    if (!partition->problem.empty() && problems.size() < 7)
       problems.push_back(fmt::format("partition {} waits: {}", number, partition->problem));
   }
   std::erase(problems, "");
@@ -160,12 +161,10 @@ void topic_feed::process_batch(partition_state& partition, const std::stop_token
   if (!batch.empty() && is_replayed(partition, batch.front())) {
     for (output& each : result.outputs) each.continues_earlier = true;
   }
-  std::uint64_t outputs = 0;
-  std::uint64_t dead_letters = 0;
-  for (output& each : result.outputs) outputs += publisher_.add(std::move(each)) ? 1U : 0U;
+  for (output& each : result.outputs) publisher_.add(std::move(each));
   for (const auto& [index, reason] : result.rejected)
-    dead_letters += publisher_.add_dead_letter(batch.at(index), reason) ? 1U : 0U;
-  if (!persist([&] { return publisher_.flush(); }, stop)) return;
+    publisher_.add_dead_letter(batch.at(index), reason);
+  if (!persist([&] { return publisher_.flush(stop); }, stop)) return;
 
   const std::lock_guard hold(state_.lock);
   if (result.done > 0) partition.processed = batch.at(result.done - 1).offset + 1;
@@ -180,10 +179,9 @@ void topic_feed::process_batch(partition_state& partition, const std::stop_token
   partition.last_batch = std::chrono::steady_clock::now();
   partition.next_attempt = partition.last_batch + std::max(partition.backoff, result.retry_after);
   state_.totals.records += result.done;
-  state_.totals.outputs += outputs;
-  state_.totals.dead_letters += dead_letters;
-  state_.totals.repetitions +=
-      result.outputs.size() + result.rejected.size() - outputs - dead_letters;
+  state_.totals.outputs = publisher_.totals().outputs;
+  state_.totals.dead_letters = publisher_.totals().dead_letters;
+  state_.totals.repetitions = publisher_.totals().repetitions;
 }
 
 bool topic_feed::persist(const std::function<error()>& step, const std::stop_token& stop) {

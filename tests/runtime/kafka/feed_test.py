@@ -1,11 +1,11 @@
 """The services of shop.cpp, fed from librdkafka's mock cluster over real sockets."""
 
-from mock_cluster import OFFSET_COMMIT, PRODUCE, MockCluster
+from mock_cluster import OFFSET_COMMIT, PRODUCE, MockCluster, call
 from running_node import Node, arguments_of, eventually, main, run
 from secure_front import secure_front
 
 TOPICS = {'orders': 2, 'confirmations': 1}
-OFFSET_METADATA_TOO_LARGE, TOPIC_AUTHORIZATION_FAILED = 12, 29
+MESSAGE_TOO_LARGE, OFFSET_METADATA_TOO_LARGE, TOPIC_AUTHORIZATION_FAILED, INVALID_RECORD = 10, 12, 29, 87
 
 
 def orders(start, end):
@@ -33,6 +33,70 @@ def test_each_record_gets_its_response_or_is_a_dead_letter_with_the_reason(folde
         assert dead[b'crash']['troupe-error'].startswith('poisoned')
         assert dead[large[:900_000]]['troupe-bytes'] == '999000'
         assert node.stop() == 0
+
+
+def test_an_output_that_can_never_be_written_is_a_dead_letter_which_is_shortened_or_gets_a_key(folder):
+    with MockCluster(TOPICS) as cluster:
+        cluster.produce('orders', [b'first', b'x' * 1_000_000, b'last'], key=b'ada')
+        with Node(folder, cluster.settings()) as node:
+            eventually(lambda: node.metric('troupe_kafka_records_total') == 3)
+            assert confirmed(cluster) == [b'first', b'last']
+            (folder / 'closed').touch()  # Otherwise the order itself would meet the errors.
+            cluster.produce('orders', [b'y' * 990], key=None)
+            for code in MESSAGE_TOO_LARGE, MESSAGE_TOO_LARGE, INVALID_RECORD:
+                cluster.reject(PRODUCE, code, times=1)
+            (folder / 'closed').unlink()
+            eventually(lambda: node.metric('troupe_kafka_records_total') == 4)
+            assert (node.metric('troupe_kafka_outputs_total'), node.metric('troupe_kafka_dead_letters_total')) == (2, 2)
+        large, keyless = cluster.records('troupe-dead-letters')
+        assert (large.key, len(large.value), large.headers['troupe-bytes']) == (b'ada', 900_000, '1000010')
+        assert large.headers['troupe-topic'] == 'confirmations' and 'too large' in large.headers['troupe-error']
+        assert keyless.value == b'y' * 500 and keyless.key.startswith(b'orders/0/3/')
+
+
+def test_a_deletion_stays_apart_from_an_empty_value(folder):
+    (folder / 'stock').touch()
+    with MockCluster({**TOPICS, 'counts': 1, 'stock': 1}) as cluster, Node(folder, cluster.settings()) as node:
+        cluster.produce('orders', [None, b''], key=b'ada')
+        cluster.produce('counts', [None, b'', b'0'], key=b'tea')
+        eventually(lambda: node.metric('troupe_kafka_records_total') == 8)
+        assert [record.value for record in cluster.records('confirmations')] == [None, b' confirmed']
+        assert [record.value for record in cluster.records('stock')] == [b'unknown', b'', None]
+        unseen, = cluster.records('troupe-dead-letters')
+        assert (unseen.value, unseen.headers['troupe-group'], unseen.headers['troupe-bytes']) == (b'', 'audit', '-1')
+
+
+def test_the_trace_of_a_record_reaches_its_service_its_output_and_its_dead_letter(folder):
+    trace, parent = 'ab' * 16, 'cd' * 8
+    with MockCluster(TOPICS) as cluster, Node(folder, cluster.settings()) as node:
+        cluster.produce('orders', [b'tea', b'bad'], headers={'traceparent': f'00-{trace}-{parent}-01', 'tracestate': 'a=1'})
+        cluster.produce('orders', [b'jam'], headers={'traceparent': 'nonsense', 'tracestate': 'a=1'})
+        eventually(lambda: node.metric('troupe_kafka_records_total') == 3)
+        traced, untraced = [record.headers for record in cluster.records('confirmations')]
+        _, same_trace, span, flags = traced['traceparent'].split('-')
+        assert (same_trace, flags) == (trace, '01') and span != parent and traced['tracestate'].endswith('a=1')
+        assert not {'traceparent', 'tracestate'} & untraced.keys()
+        assert trace in cluster.records('troupe-dead-letters')[0].headers['traceparent']
+        login = {'Authorization': 'Bearer ' + (folder / 'troupe/token').read_text().strip()}
+        for link in f'"parent":"{parent}"', f'"parent":"{span}"':
+            eventually(lambda: link in node.request(f'/v1/traces/show?id={trace}', **login)[1])
+
+
+def expire(cluster, topic):
+    """The mock keeps 5 MiB of a partition. Returns the first offset that is left."""
+    for _ in range(7):
+        cluster.produce(topic, [b'x' * 900_000])
+    return cluster.offsets(topic, 0)[0]
+
+
+def test_records_that_expired_unread_are_counted_and_degrade_the_node(folder):
+    with MockCluster(TOPICS) as cluster:
+        cluster.produce('orders', orders(0, 10))
+        cluster.commit('orders', 2, 'troupe 1 5')
+        first = expire(cluster, 'orders')
+        with Node(folder, {**cluster.settings(), 'kafka.properties.log_level': 0}) as node:
+            eventually(lambda: f'the offsets 5 to {first - 1} of partition 0 expired unread' in node.health())
+            assert node.metric('troupe_kafka_expired_total') == first - 5
 
 
 def test_a_slow_node_pauses_its_partition_and_is_not_ready_above_the_lag(folder):
@@ -66,15 +130,22 @@ def test_nothing_is_committed_while_the_brokers_reject_the_output(folder):
         assert sorted(confirmed(cluster)) == orders(0, 10)
 
 
-def test_what_was_published_and_not_committed_is_not_published_again(folder):
+def test_what_was_published_and_not_committed_is_not_published_again_whatever_the_user_resets_to(folder):
     with MockCluster(TOPICS) as cluster:
+        expire(cluster, 'confirmations')
+        cluster.commit('orders', 0)
         cluster.produce('orders', [b'bad', *orders(0, 10)])
         cluster.reject(OFFSET_COMMIT, OFFSET_METADATA_TOO_LARGE)
         for repetitions in 0, 11:
-            with Node(folder, cluster.settings()) as node:
+            with Node(folder, {**cluster.settings(), 'kafka.properties.auto.offset.reset': 'latest'}) as node:
                 eventually(lambda: node.metric('troupe_kafka_records_total') == 11)
                 assert node.metric('troupe_kafka_repetitions_total') == repetitions
-        assert confirmed(cluster) == orders(0, 10) and len(cluster.records('troupe-dead-letters')) == 1
+                if repetitions:
+                    eventually(lambda: 'commits fail' in node.health() and node.metric('troupe_kafka_failed_commits'))
+                    cluster.reject(OFFSET_COMMIT, None)
+                    eventually(lambda: 'commits fail' not in node.health())
+        assert [value for value in confirmed(cluster) if len(value) == 5] == orders(0, 10)
+        assert len(cluster.records('troupe-dead-letters')) == 1
 
 
 def test_two_nodes_share_a_group_and_one_takes_over_though_the_brokers_go_away_meanwhile(folder):
@@ -119,6 +190,16 @@ def test_records_flow_over_tls_and_sasl_only_with_the_right_password_and_authori
                 assert 'sesame' not in node.log() + node.health() and not confirmed(cluster)
         with Node(folder, settings):
             eventually(lambda: confirmed(cluster) == orders(0, 3))
+
+
+def test_a_library_whose_scram_kafka_4_rejects_is_named_at_the_start(folder):
+    (folder / 'password').write_text('open sesame')
+    login = {'kafka.security': 'sasl_plaintext', 'kafka.user': 'ada', 'kafka.password_file': 'password'}
+    with MockCluster(TOPICS) as cluster:
+        for mechanism, is_affected in ('PLAIN', False), ('SCRAM-SHA-512', call('version') < 0x02060100):
+            with Node(folder, {**cluster.settings(), **login, 'kafka.sasl_mechanism': mechanism}) as node:
+                node.wait_for('kafka_fetch_failed')
+                assert ('librdkafka 2.6.1 or later' in node.log()) == is_affected
 
 
 def test_settings_that_cannot_work_or_would_lose_records_end_the_start(folder):

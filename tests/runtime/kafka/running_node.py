@@ -38,10 +38,12 @@ def run(folder, *arguments):
 
 
 class Process:
+    program = PROGRAM
+
     def __init__(self, folder, *arguments):
         with tempfile.NamedTemporaryFile(dir=folder, suffix='.out', delete=False) as output:
             self.output = pathlib.Path(output.name)
-            self.process = subprocess.Popen(['setpriv', '--pdeathsig', 'KILL', PROGRAM, *arguments],
+            self.process = subprocess.Popen(['setpriv', '--pdeathsig', 'KILL', self.program, *arguments],
                                             **within(folder), stdout=output, stderr=output)
 
     def __enter__(self):
@@ -72,9 +74,9 @@ class Node(Process):
         super().__init__(folder, 'node', *arguments_of({'http.port': 0, **settings}), *arguments)
         self.url = self.wait_for(r'listens on (http://\S+)\s')[1]
 
-    def request(self, path, body=None):
+    def request(self, path, body=None, **headers):
         """Returns status and text."""
-        request = urllib.request.Request(self.url + path, body, {'Content-Type': 'application/octet-stream'})
+        request = urllib.request.Request(self.url + path, body, {'Content-Type': 'application/octet-stream', **headers})
         try:
             with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=60) as response:
                 return response.status, response.read().decode()

@@ -3,6 +3,7 @@
 #include <troupe/kafka.hpp>
 #include <troupe/module.hpp>
 #include <troupe/program.hpp>
+#include <troupe/tracing.hpp>
 
 #include <filesystem>
 
@@ -25,6 +26,7 @@ class fed_shop : public troupe::node_module {
         "orders", [](const std::string& order) { return confirm_order(order); },
         {.workers = 3, .blocking = true});
     kafka_.feed(orders, {.topic = "orders", .output_topic = "confirmations", .recall = 10'000});
+    if (std::filesystem::exists("stock")) add_stock(services);
     if (!std::filesystem::exists("squares")) return;
     kafka_.feed(
         services.add_function("squares", [](const int& number) { return number * number; }),
@@ -36,15 +38,28 @@ class fed_shop : public troupe::node_module {
   }
 
  private:
+  void add_stock(troupe::group& services) {
+    const auto stock = services.add_function(
+        "stock", [](const std::optional<std::string>& count) { return count.value_or("unknown"); });
+    kafka_.feed(
+        stock, {.topic = "counts", .group = "stock", .output_topic = "stock"},
+        [](const troupe::kafka_record& record) {
+          return record.is_deletion ? std::nullopt : std::optional(record.value);
+        },
+        std::identity(), [](const std::string& count) { return count == "0"; });
+    kafka_.feed(services.add_function("audit", [](const std::string& count) { return count; }),
+                {.topic = "counts", .group = "audit"});
+  }
+
   troupe::kafka_handle& kafka_;
 };
 
 }  // namespace
 
 int main(int count, char** arguments) {
-  return troupe::run_program(
-      {.name = "shop",
-       .description = "Confirms orders.",
-       .modules = {troupe::define_module<fed_shop>("shop").needs("kafka"), troupe::kafka_module()}},
-      count, arguments);
+  return troupe::run_program({.name = "shop",
+                              .description = "Confirms orders.",
+                              .modules = {troupe::define_module<fed_shop>("shop").needs("kafka"),
+                                          troupe::kafka_module(), troupe::tracing_module()}},
+                             count, arguments);
 }
