@@ -16,6 +16,7 @@ PATTERNS: dict[str, Callable[[float], float]] = {
 }
 SATURATION, SERIAL = "16 callers", "one by one"
 CALLERS = {SATURATION: 16, SERIAL: 1}
+MIN_ANSWERS: dict[float, int] = {50: 1, 90: 10, 95: 20, 99: 100, 99.9: 1000}  # for each percentile
 SLICES = 12
 
 # Returns how much of an answer is right, from 0 to 1. It runs after the load, so that it delays no request.
@@ -88,8 +89,9 @@ async def closed_loop(send: Send, callers: int, seconds: float) -> list[Sample]:
     return samples
 
 
-def percentile(values: list[float], percent: int) -> float:
-    return sorted(values)[math.ceil(len(values) * percent / 100) - 1]
+def percentile(values: list[float], percent: float) -> float:
+    # In floating point, 99.9 % of 1,000 is a little more than 999.
+    return sorted(values)[math.ceil(len(values) * round(10 * percent) / 1000) - 1]
 
 
 def timeline_of(samples: list[Sample], seconds: float, deadline: float) -> list[list[float]]:
@@ -115,8 +117,8 @@ def summarize(samples: list[Sample], seconds: float, deadline: float, generator_
     if answers:
         figures["accuracy"] = 100 * sum(each.check() for each in answers if each.check is not None) / len(answers)
     # The upper quartile still sees a spike, which lasts for a third of the time.
-    limited = {"throughput", "p50", "p95", "p99"} if percentile(generator_busy, 75) > 0.8 else set()
-    for percent, min_answers in (50, 1), (95, 20), (99, 100):
+    limited = {"throughput", *(f"p{each}" for each in MIN_ANSWERS)} if percentile(generator_busy, 75) > 0.8 else set()
+    for percent, min_answers in MIN_ANSWERS.items():
         if len(answers) >= min_answers:
             figures[f"p{percent}"] = 1000 * percentile(latencies, percent)
             if percentile(latencies, percent) > 2 * percentile(services, percent):

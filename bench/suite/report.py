@@ -69,7 +69,7 @@ def conclusions_of(run: Run, comparison: Comparison | None) -> list[str]:
 
 
 def aligned(table: Table) -> list[str]:
-    widths = [max(7, *map(len, column)) for column in zip(*table)]
+    widths = [max(6, *map(len, column)) for column in zip(*table)]
     return ["  ".join(["", row[0].ljust(widths[0]), *map(str.rjust, row[1:], widths[1:])]) for row in table]
 
 

@@ -23,8 +23,10 @@ class Figure:
 FIGURES = {
     "throughput": Figure("answers/s", True, 1, 0),
     "p50": Figure("p50 ms", False, 1, 0.1),
+    "p90": Figure("p90 ms", False, 2, 1),
     "p95": Figure("p95 ms", False, 2, 1),
     "p99": Figure("p99 ms", False, 4, 2),
+    "p99.9": Figure("p99.9 ms", False, 8, 5),
     "in_time": Figure("in time %", True, 0, 2),
     "accuracy": Figure("right %", True, 0, 2),
     "cpu": Figure("CPU ms", False, 1, 0.01),

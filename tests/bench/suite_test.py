@@ -58,7 +58,13 @@ class Loads(unittest.TestCase):
             self.clock.now = max(self.clock.now, 0.8)
             return lambda: 1
         phase = self.play(send)
-        self.assertEqual((phase.sent, phase.figures["in_time"], phase.limited), (100, 25, ["in_time", "p50", "p95", "p99"]))
+        self.assertEqual((phase.sent, phase.figures["in_time"], phase.limited),
+                         (100, 25, ["in_time", "p50", "p90", "p95", "p99"]))
+
+    def test_a_percentile_needs_an_answer_above_it(self):
+        samples = [load.Sample(0, 0, number / 1000, lambda: 1) for number in range(1, 1001)]
+        for count, name, expected in (9, "p90", 0), (10, "p90", 9), (999, "p99.9", 0), (1000, "p99.9", 999):
+            self.assertAlmostEqual(load.summarize(samples[:count], 1, 1, [0]).figures.get(name, 0), expected)
 
     def test_a_shed_request_is_neither_in_time_nor_an_answer(self):
         async def send():
