@@ -66,6 +66,10 @@ http:
   key_file: ""
   # header in which a trusted proxy names the client; empty: the address is used
   client_header: ""
+  # whether only operators and admins may store anything, such as findings
+  writes_need_operator: false
+  # web sites whose pages may use /ofrep, with commas: https://shop.example.org
+  ofrep_origins: ""
 
 retry:
   # additional attempts, as a fraction of the first attempts of the last 10 s

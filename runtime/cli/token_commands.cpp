@@ -25,7 +25,8 @@ namespace {
 constexpr const char* token_examples =
     "Examples:\n"
     "  troupe token viewer prometheus > prometheus.token\n"
-    "  troupe token operator anna --config /etc/troupe/troupe.yaml\n\n"
+    "  troupe token operator anna --config /etc/troupe/troupe.yaml\n"
+    "  troupe token operator ben --project office --project lab\n\n"
     "Prints the token once, and adds its hash to the file <http.token_file>.hashes. To revoke a\n"
     "token, delete its line there. A running node reads the file again on SIGHUP.\n\n"
     "A viewer reads the status and asks for discoveries. An operator also switches breakers and\n"
@@ -44,6 +45,7 @@ struct token_request {
   settings_request settings;
   std::string role;
   std::string name;
+  std::vector<std::string> projects;
 };
 
 struct open_request {
@@ -58,8 +60,8 @@ error issue(const token_request& request, console& io) {
   if (!settings) return settings.error();
   const auto& file = settings->http.token_file;
   if (file.empty()) return {errc::bad_config, "there is no HOME, so set http.token_file"};
-  const auto token =
-      http::issue_token(file, {http::role_named(request.role).value(), request.name});
+  const auto token = http::issue_token(
+      file, {http::role_named(request.role).value(), request.name, request.projects});
   if (!token) return token.error();
   io.out << *token << '\n';
   io.err << "Its hash is in " << clean_text(http::hashes_file_of(file))
@@ -166,6 +168,9 @@ void add_token_command(CLI::App& program, chosen_command& chosen) {
       ->required()
       ->check(CLI::IsMember({"viewer", "operator", "admin"}));
   command.add_option("name", request->name, "Its owner, for the access log")->required();
+  command.add_option("--project", request->projects, "Limit it to this project; may be repeated")
+      ->type_name("NAME")
+      ->allow_extra_args(false);
   run_when_chosen(command, chosen, request, issue);
 }
 

@@ -75,6 +75,10 @@ std::vector<config_key> make_keys() {
            "private key of that certificate, in PEM format"),
       text("http.client_header", slot_of<&o::http, &http_section::client_header>,
            "header in which a trusted proxy names the client; empty: the address is used"),
+      flag("http.writes_need_operator", slot_of<&o::http, &http_section::writes_need_operator>,
+           "whether only operators and admins may store anything, such as findings"),
+      text("http.ofrep_origins", slot_of<&o::http, &http_section::ofrep_origins>,
+           "web sites whose pages may use /ofrep, with commas: https://shop.example.org"),
 
       number("retry.share", slot_of<&o::retry, &retry_section::share>, 0, 1,
              "additional attempts, as a fraction of the first attempts of the last 10 s"),

@@ -4,6 +4,7 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <cctype>
 #include <sstream>
 #include <utility>
 
@@ -38,7 +39,54 @@ http_response unauthorized(std::string text) {
   return rejection(401, std::move(text), {{"WWW-Authenticate", "Bearer"}});
 }
 
+// A browser asks without the token whether it may send the request (Fetch, "CORS-preflight fetch").
+http_response preflight(const http_request& request) {
+  const std::string names(request.header("Access-Control-Request-Headers").value_or(""));
+  http_response out{
+      .status = 204,
+      .headers = {{"Access-Control-Allow-Methods", "POST"}, {"Access-Control-Max-Age", "600"}}};
+  if (!names.empty()) out.headers.emplace_back("Access-Control-Allow-Headers", names);
+  return out;
+}
+
+std::vector<std::string> origins_in(const std::string& list) {
+  std::vector<std::string> origins;
+  std::istringstream entries(list);
+  for (std::string entry; std::getline(entries, entry, ',');) {
+    if (!trimmed(entry).empty()) origins.emplace_back(trimmed(entry));
+  }
+  return origins;
+}
+
+// Browsers send no path, no port that is the scheme's default, and names only in ASCII.
+bool is_origin(std::string_view text) {
+  const std::size_t end = text.find("://");
+  if (end == 0 || end == std::string_view::npos) return false;
+  const std::string_view scheme = text.substr(0, end);
+  const std::string_view host = text.substr(end + 3);
+  const auto is_allowed = [](unsigned char letter) {
+    return letter < 128 && (std::isalnum(letter) != 0 ||
+                            std::string_view("-._:[]").find(static_cast<char>(letter)) !=
+                                std::string_view::npos);
+  };
+  return !host.empty() && std::ranges::all_of(scheme, is_allowed) &&
+         std::ranges::all_of(host, is_allowed) &&
+         !(equal_ignoring_case(scheme, "http") && host.ends_with(":80")) &&
+         !(equal_ignoring_case(scheme, "https") && host.ends_with(":443"));
+}
+
 }  // namespace
+
+error check_origins(const std::string& list) {
+  for (const std::string& origin : origins_in(list)) {
+    if (is_origin(origin)) continue;
+    return {errc::bad_config,
+            concat({"http.ofrep_origins: '", origin,
+                    "' is no origin as a browser sends it; write https://shop.example.org or "
+                    "http://localhost:3000, without a path, a * or the default port"})};
+  }
+  return {};
+}
 
 std::string host_name_of(std::string_view header) {
   if (header.starts_with('[')) return std::string(header.substr(1, header.find(']') - 1));
@@ -56,7 +104,9 @@ bool is_loopback(std::string_view host) {
 access_policy::access_policy(const http_section& settings, token_set tokens)
     : tokens_(std::move(tokens)),
       allowed_hosts_{"localhost"},
-      trusts_loopback_(settings.trust_loopback && is_loopback_host(settings.address)) {
+      ofrep_origins_(origins_in(settings.ofrep_origins)),
+      trusts_loopback_(settings.trust_loopback && is_loopback_host(settings.address)),
+      writes_need_operator_(settings.writes_need_operator) {
   std::istringstream list(settings.allowed_hosts);
   for (std::string entry; std::getline(list, entry, ',');) {
     allowed_hosts_.push_back(host_name_of(trimmed(entry)));
@@ -76,33 +126,73 @@ bool access_policy::is_local(const http_request& request) const {
          !request.header("Forwarded") && !request.header("X-Forwarded-For");
 }
 
-access_policy::decision access_policy::check(const http_request& request,
-                                             http_access needed) const {
-  if (!is_allowed_host(host_name_of(host_of(request)))) {
-    return {rejection(403,
-                      "the name in the Host header is not in http.allowed_hosts; add it there, "
-                      "or use the node's IP address")};
-  }
-  if (is_from_foreign_page(request)) {
-    return {rejection(403, "pages of other origins may not send requests to this node")};
-  }
-  if (needed == http_access::anybody) return {};
+std::string access_policy::shared_origin_of(const http_request& request,
+                                            const http_route* route) const {
+  if (!(route != nullptr ? route->path : request.path).starts_with("/ofrep/")) return {};
+  const std::string_view origin = request.header("Origin").value_or("");
+  const bool is_listed = std::ranges::any_of(ofrep_origins_, [&](const std::string& listed) {
+    return equal_ignoring_case(listed, origin);
+  });
+  return std::string(is_listed ? origin : "");
+}
+
+// Strangers do not learn which paths there are either.
+http_access access_policy::needed_for(const http_route* route) const {
+  if (route == nullptr) return http_access::local;
+  const bool is_raised = writes_need_operator_ && route->method != "GET" && !route->admits_readers;
+  return is_raised ? std::max(route->access, http_access::operator_) : route->access;
+}
+
+access_policy::decision access_policy::check_token(const http_request& request,
+                                                   const http_route* route) const {
+  const http_access needed = needed_for(route);
   const auto credentials = request.header("Authorization");
-  if (needed == http_access::local && is_local(request)) return {};
+  const token_owner* owner = credentials ? tokens_.find(*credentials) : nullptr;
+  const bool is_open =
+      needed == http_access::anybody || (needed == http_access::local && is_local(request));
+  if (owner == nullptr && is_open) return {.may_write = !writes_need_operator_};
   if (tokens_.size() == 0) return {unauthorized("this node has no tokens; set http.token_file")};
   if (!credentials) {
     return {
         unauthorized("send a token as `Authorization: Bearer TOKEN`; the node's log names the "
                      "file that has one")};
   }
-  const auto* owner = tokens_.find(*credentials);
   if (owner == nullptr) {
     return {unauthorized("the token is not known; a new one counts after the node was reloaded")};
   }
-  if (owner->role >= needed) return {.user = owner->name};
-  return {rejection(403, concat({"this path needs the role ", to_string(needed),
-                                 ", and the token has ", to_string(owner->role)})),
-          owner->name};
+  if (owner->role < needed) {
+    return {rejection(403, concat({"this path needs the role ", to_string(needed),
+                                   ", and the token has ", to_string(owner->role)})),
+            owner->name};
+  }
+  if (!owner->projects.empty() && needed != http_access::anybody && route != nullptr &&
+      !route->admits_limited_tokens) {
+    return {rejection(403, "the token is limited to projects, and this path needs one that is not"),
+            owner->name};
+  }
+  return {.user = is_open ? "" : owner->name,
+          .role = owner->role,
+          .projects = owner->projects,
+          .may_write = !writes_need_operator_ || owner->role >= http_access::operator_};
+}
+
+access_policy::decision access_policy::check(const http_request& request,
+                                             const http_route* route) const {
+  if (!is_allowed_host(host_name_of(host_of(request)))) {
+    return {rejection(403,
+                      "the name in the Host header is not in http.allowed_hosts; add it there, "
+                      "or use the node's IP address")};
+  }
+  std::string origin = shared_origin_of(request, route);
+  if (origin.empty() && is_from_foreign_page(request)) {
+    return {rejection(403,
+                      "pages of other origins may not send requests to this node, except those in "
+                      "http.ofrep_origins to /ofrep")};
+  }
+  decision out = !origin.empty() && request.method == "OPTIONS" ? decision{preflight(request)}
+                                                                : check_token(request, route);
+  out.shared_origin = std::move(origin);
+  return out;
 }
 
 }  // namespace troupe::http

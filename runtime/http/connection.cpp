@@ -35,6 +35,14 @@ bool try_append(std::string& bytes, const std::string& more) try {
   return false;
 }
 
+// Of two parents neither counts, since a proxy may have added either.
+trace_id parent_trace_of(const http_request& head) {
+  const auto parents = std::ranges::count_if(head.headers, [](const auto& field) {
+    return equal_ignoring_case(field.first, "traceparent");
+  });
+  return parents == 1 ? parse_traceparent(head.header("traceparent").value_or("")) : trace_id{};
+}
+
 std::string trace_state_of(const http_request& head) {
   std::string members;
   for (const auto& [name, value] : head.headers) {
@@ -112,8 +120,7 @@ void connection::receive_more(time_point now) {
 std::optional<http_response> connection::check_head() {
   const auto& head = reader_.request();
   const auto& route = request_->route = server_.routes.find(head.method, head.path);
-  // Strangers do not learn which paths there are either.
-  auto access = server_.access.check(head, route ? route->access : http_access::local);
+  auto& access = request_->access = server_.access.check(head, route.get());
   summary().user = std::move(access.user);
   if (access.rejection) return std::move(access.rejection);
   if (!route) return server_.routes.explain_missing(head.path);
@@ -168,7 +175,7 @@ request_summary& connection::summary() {
   if (request_->summary) return *request_->summary;
   const auto& head = reader_.request();
   log_context ids{parse_request_id(head.header("X-Request-Id").value_or("")),
-                  parse_traceparent(head.header("traceparent").value_or(""))};
+                  parent_trace_of(head)};
   server_.assign_ids(ids.request, ids.trace);
   return request_->summary.emplace(request_summary{
       .method = head.method,
@@ -201,6 +208,9 @@ void connection::dispatch(time_point now) {
   request.client = request_->client;
   request.received = now;
   request.user = summary().user;
+  request.role = request_->access.role;
+  request.projects = std::move(request_->access.projects);
+  request.may_write = request_->access.may_write;
   request.attributes = std::move(request_->attributes);
   request.stop = request_->stop.get_token();
   if (route->cancels_calls) request.attributes.cancel = request.stop;
@@ -250,7 +260,8 @@ void connection::respond(const http_response& response, time_point now) {
     return response_head(sent, {.id = summary().ids.request,
                                 .trace = summary().ids.trace,
                                 .keep_alive = keeps_alive_,
-                                .trace_state = request_->trace_state});
+                                .trace_state = request_->trace_state,
+                                .shared_origin = request_->access.shared_origin});
   };
   auto bytes = head_of(response);
   int status = response.status;

@@ -67,6 +67,7 @@ class connection {
     std::stop_source stop{std::nostopstate};
     std::string trace_state = {};
     std::optional<tracing::span> span = {};
+    access_policy::decision access = {};  // without its rejection and its user
   };
 
   void read(time_point now);

@@ -85,6 +85,11 @@ std::string response_head(const http_response& response, const response_context&
   add("X-Request-Id", std::to_string(context.id.value));
   add("traceparent", traceparent_of(context.trace, context.id));
   if (!context.trace_state.empty()) add("tracestate", context.trace_state);
+  if (!context.shared_origin.empty()) {
+    add("Access-Control-Allow-Origin", context.shared_origin);
+    add("Access-Control-Expose-Headers", "ETag, Retry-After");
+    add("Vary", "Origin");
+  }
   if (response.status == 429 || response.status == 503) {
     const auto seconds = std::chrono::ceil<std::chrono::seconds>(response.retry_after).count();
     add("Retry-After", std::to_string(std::max<std::int64_t>(1, seconds)));

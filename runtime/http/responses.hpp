@@ -20,6 +20,7 @@ struct response_context {
   bool keep_alive = false;
   std::chrono::system_clock::time_point date = std::chrono::system_clock::now();
   std::string_view trace_state = {};
+  std::string_view shared_origin = {};  // whose pages may read the response (CORS)
 };
 
 /// Returns the status line and the headers, with the empty line after them.

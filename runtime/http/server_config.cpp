@@ -7,6 +7,7 @@
 
 #include <algorithm>
 
+#include "runtime/http/access_policy.hpp"
 #include "runtime/http/http_rules.hpp"
 
 namespace troupe::http {
@@ -88,6 +89,7 @@ result<server_config> load_server_config(const http_section& settings) {
     return error{errc::bad_config,
                  "http.buffer_bytes must be at least twice http.body_limit_bytes"};
   }
+  if (auto problem = check_origins(settings.ofrep_origins)) return problem;
   auto tokens = load_tokens(settings.token_file);
   if (!tokens) return tokens.error();
   server_config config{fit_limits(settings, max_open_files()), *std::move(tokens)};

@@ -1,5 +1,6 @@
 #include "runtime/http/tokens.hpp"
 
+#include <troupe/learning.hpp>
 #include <troupe/support/hex.hpp>
 #include <troupe/support/text.hpp>
 
@@ -53,6 +54,31 @@ result<std::string> read_hashes(const std::string& file) {
   return read_small_file(file, "http.token_file");
 }
 
+constexpr std::string_view limit_prefix = "#v2 projects=";
+constexpr std::size_t max_token_projects = 100;
+
+// Reads the limit at the beginning of a line. A comma at the end yields an empty name.
+std::vector<std::string> read_limit(std::istream& words) {
+  std::string list;
+  std::getline(words.ignore(std::ssize(limit_prefix)), list, ' ');
+  std::istringstream names(list + ",");
+  std::vector<std::string> projects;
+  for (std::string name; std::getline(names, name, ',');) projects.push_back(name);
+  return projects;
+}
+
+// Returns an empty text if the limit is valid.
+std::string defect_of_limit(const token_owner& owner) {
+  if (!owner.projects.empty() && owner.role == http_access::admin)
+    return "an admin reaches all data, so only a viewer or an operator can be limited to projects";
+  if (owner.projects.size() > max_token_projects ||
+      !std::ranges::all_of(owner.projects, is_project_name)) {
+    return "a token is limited to at most 100 projects, each named by 1 to 64 of a-z, A-Z, 0-9 "
+           "and _-./";
+  }
+  return {};
+}
+
 }  // namespace
 
 void token_set::add(std::string_view token, token_owner owner) {
@@ -64,8 +90,10 @@ error token_set::add_hashes(const std::string& lines, const std::string& file) {
   std::size_t number = 0;
   for (std::string line; std::getline(input, line);) {
     ++number;
-    if (trimmed(line).empty() || trimmed(line).starts_with('#')) continue;
-    std::istringstream words(line);
+    const bool is_limited = trimmed(line).starts_with(limit_prefix);
+    if (trimmed(line).empty() || (trimmed(line).starts_with('#') && !is_limited)) continue;
+    std::istringstream words{std::string(trimmed(line))};
+    const auto projects = is_limited ? read_limit(words) : std::vector<std::string>();
     std::string role_name;
     std::string digits;
     std::string name;
@@ -79,7 +107,10 @@ error token_set::add_hashes(const std::string& lines, const std::string& file) {
                       ": expected viewer, operator or admin, then the 64 digits of a SHA-256 hash, "
                       "then a name; `troupe token` writes such lines"})};
     }
-    owners_[to_hex(*hash)] = {*role, std::string(trimmed(name))};
+    token_owner owner{*role, std::string(trimmed(name)), projects};
+    if (const std::string defect = defect_of_limit(owner); !defect.empty())
+      return {errc::bad_config, concat({file, ":", std::to_string(number), ": ", defect})};
+    owners_[to_hex(*hash)] = std::move(owner);
   }
   return {};
 }
@@ -144,6 +175,8 @@ result<std::string> issue_token(const std::string& token_file, const token_owner
   if (trimmed(owner.name).empty() || std::ranges::any_of(owner.name, is_control)) {
     return error{errc::bad_input, "the name of a token must be one line of text"};
   }
+  if (std::string defect = defect_of_limit(owner); !defect.empty())
+    return error{errc::bad_input, std::move(defect)};
   if (const auto created = create_token_file(token_file); !created) return created.error();
   const auto file = hashes_file_of(token_file);
   const auto known = read_hashes(file);
@@ -151,7 +184,9 @@ result<std::string> issue_token(const std::string& token_file, const token_owner
   auto token = random_token();
   if (!token) return token;
   const bool lacks_line_end = !known->empty() && !known->ends_with('\n');
-  const auto line = concat({lacks_line_end ? "\n" : "", to_string(owner.role), " ",
+  const std::string limit =
+      owner.projects.empty() ? "" : concat({limit_prefix, join(owner.projects, ","), " "});
+  const auto line = concat({lacks_line_end ? "\n" : "", limit, to_string(owner.role), " ",
                             sha256_hex(*token), " ", owner.name, "\n"});
   // Hashes are no secret, and the node may run as another user than the one who adds a token.
   const int descriptor =

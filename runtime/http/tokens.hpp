@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace troupe::http {
 
@@ -14,6 +15,7 @@ namespace troupe::http {
 struct token_owner {
   http_access role = http_access::viewer;
   std::string name;
+  std::vector<std::string> projects = {};  // to which it is limited; empty means all
 
   friend bool operator==(const token_owner&, const token_owner&) = default;
 };
@@ -23,8 +25,10 @@ struct token_owner {
 class token_set {
  public:
   void add(std::string_view token, token_owner owner);
-  /// Adds the lines `<role> <SHA-256 in hexadecimal> <name>`. Empty lines and those that begin with #
-  /// are skipped. The error names `file` and the line, and never repeats its content.
+  /// Adds the lines `<role> <SHA-256 in hexadecimal> <name>`. That of a limited token begins with
+  /// `#v2 projects=a,b `: a release that knows no limits takes it for a comment, and rejects the token.
+  /// Empty lines and others that begin with # are skipped. The error names `file` and the line, and
+  /// never repeats its content.
   [[nodiscard]] error add_hashes(const std::string& lines, const std::string& file);
 
   /// Returns the owner of the token in an Authorization header, or null if it has no known one.

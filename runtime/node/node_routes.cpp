@@ -1,5 +1,7 @@
 #include "runtime/node/node_routes.hpp"
 
+#include <troupe/support/media_ranges.hpp>
+
 #include <unistd.h>
 
 #include <cmath>
@@ -45,10 +47,16 @@ http_response readiness(node_core& node, const http_request&) {
   return {.body = "{\"status\":\"ready\"}\n"};
 }
 
+// With equal values, OpenMetrics wins. It has to be named, because `*/*` comes from anybody.
+bool prefers_open_metrics(std::string_view accept) {
+  const double any = quality_of(accept, "text/*").value_or(quality_of(accept, "*/*").value_or(0));
+  const double named = quality_of(accept, "application/openmetrics-text").value_or(0);
+  return named > 0 && named >= quality_of(accept, "text/plain").value_or(any);
+}
+
 // Only exemplars are worth the other format.
 http_response metrics_page(node_core& node, const http_request& request) {
-  const bool is_asked =
-      request.header("Accept").value_or("").starts_with("application/openmetrics-text");
+  const bool is_asked = prefers_open_metrics(request.header("Accept").value_or(""));
   if (!is_asked || !node.parts().traces->is_on())
     return {.content_type = metrics_type, .body = node.metrics_text()};
   return {.content_type = telemetry::open_metrics_type, .body = node.metrics_text(true)};
@@ -280,7 +288,10 @@ std::vector<http_route> node_routes(node_core& node, const http::route_table& ta
            }},
   };
   add_schemas(routes);
-  for (auto& route : routes) route.is_traced = false;
+  for (auto& route : routes) {
+    route.is_traced = false;
+    route.admits_limited_tokens = route.method == "GET" && route.name != "chaos";
+  }
   add_alias(routes, "/healthz", "/health/live");
   add_alias(routes, "/livez", "/health/live");
   add_alias(routes, "/ready", "/health/ready");

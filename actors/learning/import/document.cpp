@@ -6,6 +6,7 @@
 
 #include <set>
 
+#include "actors/learning/import/near_members.hpp"
 #include "actors/learning/import/sarif.hpp"
 
 namespace troupe::learning {
@@ -96,13 +97,17 @@ finding from_suricata(const json_record& event) {
           .last_seen = (event["timestamp"] | event["ts"]).time()};
 }
 
-std::optional<finding> from_single_record(const json_record& record) {
+std::optional<finding> from_single_record(const json_record& record, const member_visitor& note) {
   if (record["troupe"]["kind"]) return from_detection(record["troupe"]);
   if (equal_ignoring_case(trimmed(record["event_type"].text()), "alert"))
     return from_suricata(record);
-  if (record["rule"]) return from_plain_record(record);
-  if (record["event_type"]) return std::nullopt;
-  return record["evidence"].is_array() ? from_detection(record) : from_plain_record(record);
+  if (!record["rule"] && record["event_type"]) return std::nullopt;
+  if (!record["rule"] && record["evidence"].is_array()) return from_detection(record);
+  for (const std::string_view name : record.names()) {
+    const std::optional<std::string_view> known = near_member_of(name);
+    if (known && !record[std::string(*known)]) note(name, *known);
+  }
+  return from_plain_record(record);
 }
 
 // From here on, the names are those that a node gives the same findings, so that they share feedback.
@@ -198,7 +203,7 @@ void read_traffic_group(const json_record& entry, const record_visitor& visit) {
 }
 
 void read_json_object(const json_record& object, std::string_view position,
-                      const record_visitor& visit) {
+                      const record_visitor& visit, const member_visitor& note) {
   const bool is_assessment = object["groups"] && object["controls"];
   if (is_assessment) check_record_version(object);
   if (object["runs"].is_array() && !object["rule"]) {
@@ -210,18 +215,23 @@ void read_json_object(const json_record& object, std::string_view position,
     for (const json_record& group : (object["groups"] | object["results"]).items())
       read_traffic_group(group, visit);
   } else {
-    visit(position, [&] { return from_single_record(object); });
+    visit(position, [&] { return from_single_record(object, note); });
   }
 }
 
 }  // namespace
 
-void read_document(const json_record& document, const record_visitor& visit) {
+void read_array_item(const json_record& item, std::uint64_t number, const record_visitor& visit,
+                     const member_visitor& note) {
+  read_json_object(item, fmt::format(", item {}", number), visit, note);
+}
+
+void read_document(const json_record& document, const record_visitor& visit,
+                   const member_visitor& note) {
   const json_record list = document["rule"] ? document : document["findings"] | document;
-  if (!list.is_array()) return read_json_object(document, "", visit);
-  int number = 0;
-  for (const json_record& each : list.items())
-    read_json_object(each, fmt::format(", item {}", ++number), visit);
+  if (!list.is_array()) return read_json_object(document, "", visit, note);
+  std::uint64_t number = 0;
+  for (const json_record& each : list.items()) read_array_item(each, ++number, visit, note);
 }
 
 }  // namespace troupe::learning

@@ -7,6 +7,7 @@
 #include <troupe/support/text.hpp>
 #include <troupe/tables/saved_text.hpp>
 
+#include <set>
 #include <system_error>
 
 #include "actors/learning/import/document.hpp"
@@ -17,6 +18,36 @@ namespace {
 
 constexpr std::size_t max_import_problems = 10;
 constexpr json_limits import_limits{.max_values = 1U << 23U};
+
+// Returns the offset of the comma or bracket behind the item that `text` begins with. It must be valid JSON.
+std::size_t end_of_item(std::string_view text) {
+  int depth = 0;
+  bool is_quoted = false;
+  for (std::size_t offset = 0; offset < text.size(); ++offset) {
+    const char c = text[offset];
+    if (c == '\\') ++offset;
+    if (c == '"') is_quoted = !is_quoted;
+    if (is_quoted) continue;
+    depth += static_cast<int>(c == '{' || c == '[') - static_cast<int>(c == '}' || c == ']');
+    if (depth < 0 || (depth == 0 && c == ',')) return offset;
+  }
+  return text.size();
+}
+
+// Only one item at a time is a tree, which takes many times the memory of its text.
+void read_array(std::string_view text, const record_visitor& visit, const member_visitor& note) {
+  // Of an array that breaks off, nothing is kept. This pass builds nothing, and throws then.
+  const auto discard = [](int, nlohmann::json::parse_event_t, nlohmann::json&) { return false; };
+  nlohmann::json item = nlohmann::json::parse(text, discard);
+  for (std::uint64_t number = 1; !text.starts_with(']'); ++number) {
+    text.remove_prefix(1);
+    const std::string_view written = trimmed(text.substr(0, end_of_item(text)));
+    if (written.empty()) return;
+    item = nlohmann::json::parse(written);
+    read_array_item({item, ""}, number, visit, note);
+    text = trimmed(text.substr(static_cast<std::size_t>(written.end() - text.begin())));
+  }
+}
 
 class finding_stream {
  public:
@@ -49,7 +80,9 @@ class finding_stream {
     splitter_.finish();
     if (failure_) return failure_;
     if (report_.rejected > 0 && report_.findings + report_.skipped == 0)
-      return error{errc::bad_input, report_.problems.front()};
+      return error{errc::bad_input,
+                   concat({report_.problems.front(), report_.notes.empty() ? "" : "; ",
+                           join(report_.notes, "; ")})};
     return report_;
   }
 
@@ -59,10 +92,15 @@ class finding_stream {
     try {
       if (const error excess = check_json_limits(text, import_limits))
         throw record_error(excess.text);
-      const nlohmann::json value = nlohmann::json::parse(text);
-      read_document({value, ""}, [&](std::string_view position, const record_reader& read) {
+      const record_visitor visit = [&](std::string_view position, const record_reader& read) {
         read_record(line, position, read);
-      });
+      };
+      const member_visitor note = [&](std::string_view name, std::string_view known) {
+        note_member(line, name, known);
+      };
+      if (text.starts_with('[')) return read_array(text, visit, note);
+      const nlohmann::json value = nlohmann::json::parse(text);
+      read_document({value, ""}, visit, note);
     } catch (const nlohmann::json::parse_error& problem) {
       reject_syntax(text, line, problem.byte);
     } catch (const nlohmann::json::out_of_range&) {
@@ -70,6 +108,13 @@ class finding_stream {
     } catch (const record_error& problem) {
       reject(fmt::format("line {}: {}", line, problem.what()));
     }
+  }
+
+  void note_member(std::uint64_t line, std::string_view name, std::string_view known) {
+    if (noted_.size() == max_import_problems || !noted_.emplace(name).second) return;
+    report_.notes.push_back(
+        fmt::format(R"(line {}: the member {} is ignored, also further on; did you mean "{}"?)",
+                    line, tables::quoted_cell(name), known));
   }
 
   void reject_syntax(std::string_view text, std::uint64_t line, std::size_t byte) {
@@ -118,6 +163,7 @@ class finding_stream {
   std::optional<tables::text_encoding> encoding_;
   std::string wide_text_;  // all of a file that is not in UTF-8
   import_report report_;
+  std::set<std::string> noted_;
   error failure_;
 };
 

@@ -20,6 +20,7 @@ struct import_report {
   std::uint64_t skipped = 0;   // other events, passed checks, suppressed results
   std::uint64_t rejected = 0;  // records that could not be read, and an early end of the file
   std::vector<std::string> problems = {};  // the first 10 of those, each with its line
+  std::vector<std::string> notes = {};     // on the first 10 members that are nearly known ones
 };
 
 /// Reads a file, plain or packed with gzip; "-" is the standard input. Lines are read as a stream, so

@@ -62,6 +62,15 @@ std::vector<json_record> json_record::items() const {
   return all;
 }
 
+std::vector<std::string_view> json_record::names() const {
+  std::vector<std::string_view> all;
+  if (!*this || !value_->is_object()) return all;
+  all.reserve(value_->size());
+  for (const auto& member : value_->get_ref<const nlohmann::json::object_t&>())
+    all.emplace_back(member.first);
+  return all;
+}
+
 std::string json_record::text(std::string_view fallback) const {
   if (!*this) return std::string(fallback);
   if (value_->is_structured()) reject("a text");

@@ -29,6 +29,8 @@ class json_record {
   [[nodiscard]] json_record item(std::int64_t index) const;
   /// The items of an array, or the values of an object.
   [[nodiscard]] std::vector<json_record> items() const;
+  /// The names of the members of an object.
+  [[nodiscard]] std::vector<std::string_view> names() const;
   /// Returns this value, or the other if this is missing.
   [[nodiscard]] json_record operator|(const json_record& other) const {
     return *this ? *this : other;

@@ -150,6 +150,7 @@ std::vector<http_route> cluster_routes(const std::shared_ptr<cluster_hub>& hub, 
        .handler = [view = hub->view](const http_request&, const http_responder& respond) {
          respond(view_response(*view->get()));
        }}};
+  routes.back().admits_limited_tokens = true;
   const auto handler = std::make_shared<order_handler>(hub);
   if (has_keys) {
     routes.push_back({.path = "/v1/cluster/keys",

@@ -32,6 +32,17 @@ namespace troupe {
 /// Names with their values, in the order in which they are sent.
 using http_fields = std::vector<std::pair<std::string, std::string>>;
 
+/// Who may use a route. The last three are the roles of tokens, and each includes those above it.
+enum class http_access : std::uint8_t {
+  anybody,    // The route needs no token.
+  local,      // It needs none if the node listens on loopback, and otherwise that of a viewer.
+  viewer,     // It reads the state of the node, or does work for the caller.
+  operator_,  // It changes how the node behaves.
+  admin       // It reveals what other clients have sent.
+};
+
+[[nodiscard]] std::string_view to_string(http_access access) noexcept;
+
 /// A complete request of a client that may use the route.
 struct http_request {
   std::string method = {};
@@ -50,6 +61,9 @@ struct http_request {
   // tracestate.
   call_attributes attributes = {};
   http_fields path_parameters = {};  // the parts such as {id} in the path of the route, decoded
+  http_access role = http_access::anybody;  // of its token, also if it needed none
+  std::vector<std::string> projects = {};   // to which its token is limited; empty means all
+  bool may_write = true;  // false if `http.writes_need_operator` is set and `role` is lower
 
   /// Return the first value with this name, which refers to the request. The case of a header's
   /// name does not matter.
@@ -109,17 +123,6 @@ class http_responder {
   std::shared_ptr<detail::http_exchange> exchange_;
 };
 
-/// Who may use a route. The last three are the roles of tokens, and each includes those above it.
-enum class http_access : std::uint8_t {
-  anybody,    // The route needs no token.
-  local,      // It needs none if the node listens on loopback, and otherwise that of a viewer.
-  viewer,     // It reads the state of the node, or does work for the caller.
-  operator_,  // It changes how the node behaves.
-  admin       // It reveals what other clients have sent.
-};
-
-[[nodiscard]] std::string_view to_string(http_access access) noexcept;
-
 /// The threads on which a handler runs. Each executor has a queue and limits of its own, so the
 /// requests of one never wait for those of another.
 enum class http_executor : std::uint8_t {
@@ -177,6 +180,12 @@ struct http_route {
   bool awaits_services = false;
   // Whether the request's `stop` cancels the calls with its `attributes`. `service_route` sets it.
   bool cancels_calls = false;
+  // With `http.writes_need_operator`, every method but GET needs at least an operator. Set this to keep
+  // `access` even then, if the handler stores nothing, or only where the request `may_write`.
+  bool admits_readers = false;
+  // A token that is limited to projects gets status 403, unless the route is for anybody. Set this if
+  // the handler keeps to the request's `projects`, or has to do with no project's data.
+  bool admits_limited_tokens = false;
 };
 
 }  // namespace troupe

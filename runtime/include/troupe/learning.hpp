@@ -46,6 +46,9 @@ struct learning_settings {
   double minutes_per_fix = 30;
   std::uint32_t max_repeats = 50;
   std::map<std::string, std::string> reading = {};  // what to read, by rule or category
+  // The quota that all guests of a store have together, see `finding::is_from_guest`.
+  std::uint32_t max_guest_projects = 100;
+  std::uint32_t max_guest_findings = 100'000;
 };
 
 enum class finding_severity : std::uint8_t { info, low, medium, high, critical };
@@ -76,6 +79,7 @@ struct finding {
   std::int64_t time_ms = 0;  // since 1970; 0 is now
   std::int64_t count = 1;
   std::optional<training_example> example = {};  // The first one of a finding is kept.
+  bool is_from_guest = false;  // A viewer, or a caller without a token, has sent the input.
 };
 
 enum class feedback_verdict : std::uint8_t { right, wrong, duplicate, not_worth_it };
@@ -134,6 +138,10 @@ class learning_handle : public interface {
   [[nodiscard]] virtual error give_feedback(const finding_feedback& feedback) = 0;
   [[nodiscard]] virtual error retract_feedback(std::int64_t finding_id,
                                                const std::string& user) = 0;
+
+  /// Returns `too_large` if the store had no room for a new finding of a guest in this project when the node
+  /// last looked. An empty project is `learning.project`. Never blocks.
+  [[nodiscard]] virtual error check_guest_quota(std::string_view /*project*/) const { return {}; }
 };
 
 /// The module "learning". It needs "store" and "jobs", and uses "rollouts" for its gates and "alerts" for its

@@ -73,6 +73,8 @@ struct http_section {
   std::string certificate_file;  // with these two files in PEM format, the node speaks only TLS
   std::string key_file;
   std::string client_header;  // header in which a trusted proxy names the client
+  bool writes_need_operator = false;  // whether viewers and callers without a token store nothing
+  std::string ofrep_origins = {};     // web sites that may use /ofrep, with commas between them
 };
 
 struct discovery_section {

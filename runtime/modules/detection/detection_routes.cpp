@@ -28,8 +28,9 @@ route_json engines_json(const std::map<std::string, engine_counts>& engines) {
 }
 
 http_response detect_in_body(threats_module& module, const http_request& request) {
-  const auto keep = detail::reporter_for(module.learning(), request.parameter("project"));
-  if (!keep) return error_response(keep.error());
+  if (auto rejection = detail::project_rejection(module.learning(), request))
+    return *std::move(rejection);
+  const detail::finding_reporter keep = detail::reporter_for(module.learning(), request);
   if (const error problem = module.start()) return error_response(problem);
   const line_form form{.is_eve = request.parameter("format") == "eve",
                        .explains = request.parameter("explain") == "true"};
@@ -38,7 +39,7 @@ http_response detect_in_body(threats_module& module, const http_request& request
   pipeline_options options =
       module.options_until(request.stop, request.parameter("explain") == "true");
   options.on_closed = [&](const incident& closed) {
-    if (*keep) (*keep)(finding_of(closed, "a request"));
+    if (keep) keep(finding_of(closed, "a request"));
     if (++incident_count <= stream_board::max_incidents)
       incidents.push_back(route_json::parse(incident_line(closed, "request", form)));
   };
@@ -130,7 +131,9 @@ std::vector<http_route> detection_routes(threats_module& module) {
        .request_body = {{"application/octet-stream"}},
        .handler = [&module](
                       const http_request& request,
-                      const http_responder& respond) { respond(detect_in_body(module, request)); }},
+                      const http_responder& respond) { respond(detect_in_body(module, request)); },
+       .admits_readers = true,
+       .admits_limited_tokens = true},
       {.path = "/v1/threats/forest",
        .name = "threats_forest",
        .description = "Returns the forest that an input has fitted, as a file for the registry.",

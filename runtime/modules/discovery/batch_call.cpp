@@ -10,6 +10,8 @@
 #include <atomic>
 #include <utility>
 
+#include "runtime/modules/discovery/result_findings.hpp"
+
 namespace troupe::detail {
 namespace {
 
@@ -35,6 +37,9 @@ class batch_call : public std::enable_shared_from_this<batch_call> {
 
   void start() {
     if (auto problem = read_deadline()) return respond_(error_response(problem));
+    if (auto rejection = project_rejection(node_->learning, request_);
+        rejection && rejection->status == 403)
+      return respond_(*std::move(rejection));
     if (auto problem = read_inputs()) return respond_(error_response(problem));
     respond_.expire_at(deadline_ + std::chrono::seconds(3));  // only if the node is stuck
     unanswered_ = inputs_.size();

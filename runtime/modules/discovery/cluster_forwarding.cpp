@@ -84,7 +84,9 @@ struct discovery_worker {
         .trace = context.trace(),
         .client = {forwarded.client()},
         .received = context.now(),
-        .attributes = context.attributes()};
+        .attributes = context.attributes(),
+        .role = forwarded.is_from_guest() ? http_access::viewer : http_access::operator_,
+        .may_write = !forwarded.may_not_write()};
     request.attributes.version = forwarded.version();
     const http_responder responder(
         std::make_shared<forwarded_exchange>(threads, context, std::move(respond), node));
@@ -125,6 +127,8 @@ void forward_discovery(const cluster_access& members, std::uint64_t message_limi
   forwarded.set_accept(std::string(request.header("Accept").value_or("")));
   forwarded.set_details(request.parameter("details") == "true");
   forwarded.set_client(request.client.value);
+  forwarded.set_is_from_guest(request.role < http_access::operator_);
+  forwarded.set_may_not_write(!request.may_write);
   call_attributes attributes = request.attributes;
   forwarded.set_version(
       std::exchange(attributes.version, {}));  // of the models, not of the service

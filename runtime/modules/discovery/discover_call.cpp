@@ -56,12 +56,12 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
     if (auto error = known_ ? recall() : decode()) return reject_body(error);
     if (auto error = check_deadline()) return respond_(error_response(error));
     if (auto error = check_additions()) return respond_(error_response(error));
-    const auto project = request_.parameter("project");
-    auto reporter = reporter_for(node_->learning, project);
-    if (!reporter) return respond_(error_response(reporter.error()));
-    report_ = *std::move(reporter);
+    if (auto rejection = project_rejection(node_->learning, request_))
+      return respond_(*std::move(rejection));
+    report_ = reporter_for(node_->learning, request_);
+    const bool has_project = request_.parameter("project") || !request_.projects.empty();
     // Another node may lack a step, and one of an older release would ignore the request for it.
-    if (!cluster_ || !body_.additions.empty() || project) return run_locally();
+    if (!cluster_ || !body_.additions.empty() || has_project) return run_locally();
     respond_.expire_at(deadline_ + stuck_node_grace);
     cluster_->forward(request_, body_, deadline_,
                       [self = shared_from_this()](std::optional<http_response> response) {

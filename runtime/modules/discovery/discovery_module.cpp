@@ -112,7 +112,7 @@ discovery_module::discovery_module(const module_context& node, const node_parts&
 void discovery_module::discover(discovery_request request,
                                 std::function<void(discovery_outcome)> done) {
   if (learning_ != nullptr && learning_->is_enabled()) {
-    done = [report = *reporter_for(learning_), input = request.input,
+    done = [report = reporter_for(learning_), input = request.input,
             masks = request.assess || request.summary,
             caller = std::move(done)](const discovery_outcome& outcome) {
       if (report && outcome) report_findings(*input, (*outcome)->found, masks, report);
@@ -146,7 +146,7 @@ error discovery_module::attach_additions(discovery_request& request,
                                          std::function<void(discovery_outcome)>& done) {
   if (!wants_additions(request)) return {};
   auto attached = with_additions(
-      request, {additions_, clock_, std::move(models), *reporter_for(learning_)},
+      request, {additions_, clock_, std::move(models), reporter_for(learning_)},
       [done, log = parts_.log](discovery_outcome outcome) {
         try {
           done(std::move(outcome));

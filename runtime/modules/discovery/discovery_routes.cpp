@@ -132,7 +132,9 @@ std::vector<http_route> discovery_routes(discovery_backend backend) {
                          {"application/x-protobuf"}},
        .schemas = schemas,
        .handler = std::bind_front(handle_discover, node),
-       .on_overload = node->count_rejection},
+       .on_overload = node->count_rejection,
+       .admits_readers = true,
+       .admits_limited_tokens = true},
       {.method = "POST",
        .path = "/v1/cache/invalidate",
        .name = "cache",
@@ -167,7 +169,9 @@ std::vector<http_route> discovery_routes(discovery_backend backend) {
        .response_body = {{"application/json", "BatchResponse"}},
        .schemas = schemas,
        .handler = std::bind_front(handle_batch, node),
-       .on_overload = node->count_rejection},
+       .on_overload = node->count_rejection,
+       .admits_readers = true,
+       .admits_limited_tokens = true},
   };
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <troupe/discovery/findings.hpp>
+#include <troupe/http.hpp>
 #include <troupe/learning.hpp>
 
 #include <functional>
@@ -10,9 +11,13 @@ namespace troupe::detail {
 /// It is empty while findings are not kept.
 using finding_reporter = std::function<void(finding)>;
 
-/// `learning` may be null. A request that names a project is rejected if the node keeps no findings.
-[[nodiscard]] result<finding_reporter> reporter_for(learning_handle* learning,
-                                                    std::optional<std::string_view> project = {});
+/// For the program's own calls. `learning` may be null, also in the next two.
+[[nodiscard]] finding_reporter reporter_for(learning_handle* learning);
+/// Returns the response to a request whose findings cannot be kept where it asks for that.
+[[nodiscard]] std::optional<http_response> project_rejection(const learning_handle* learning,
+                                                             const http_request& request);
+/// For a request without such a rejection.
+[[nodiscard]] finding_reporter reporter_for(learning_handle* learning, const http_request& request);
 
 /// Returns a finding with the location, port and time of a group. It has the server as its target if the group
 /// has only one.

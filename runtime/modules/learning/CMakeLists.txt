@@ -1,10 +1,10 @@
 # Findings and feedback in the store. It needs no node.
 troupe_library(troupe_learning_store
   SOURCES schema.cpp rows.cpp workspace.cpp intake.cpp backlog.cpp changes.cpp
-          ranked_pages.cpp views.cpp upkeep.cpp documents.cpp
+          ranked_pages.cpp views.cpp upkeep.cpp learning_health.cpp documents.cpp
   LIBRARIES troupe_core_learning_import troupe_store_core troupe_pseudonyms nlohmann_json::nlohmann_json)
 
-troupe_actor_library(troupe_learning SOURCES learning_module.cpp learning_routes.cpp
+troupe_actor_library(troupe_learning SOURCES learning_module.cpp learning_metrics.cpp learning_routes.cpp
   LIBRARIES troupe_learning_store troupe_jobs)
 troupe_embed(troupe_learning troupe::learning::page_files
   page/findings.html page/findings.css page/findings.js page/insights.html page/insights.css page/insights.js)

@@ -20,8 +20,10 @@ error backlog::add(incoming_finding next) {
   const auto known = waiting_.find(key);
   const bool is_new = known == waiting_.end();
   const std::size_t bytes = is_new || !known->second.example ? example_size(next) : 0;
-  if ((is_new && size_ >= team_.settings.max_backlog) ||
-      example_bytes_ + bytes > max_waiting_example_bytes) {
+  // Guests leave a quarter to all others.
+  const auto limit = [&](std::size_t max) { return next.is_from_guest ? max - max / 4 : max; };
+  if ((is_new && size_ >= limit(team_.settings.max_backlog)) ||
+      (bytes > 0 && example_bytes_ + bytes > limit(max_waiting_example_bytes))) {
     return {errc::overloaded, "too many findings wait for the store; see learning.max_backlog"};
   }
   example_bytes_ += bytes;

@@ -52,7 +52,29 @@ auto feedback_recency(const finding_feedback& entry) {
                   entry.comment);
 }
 
-error write_feedback(sql_connection& connection, finding_feedback feedback) {
+// `row` is the finding as it was before.
+void audit_verdict(sql_connection& connection, const finding_row& row,
+                   const finding_feedback& feedback, const std::string& author) {
+  const auto value = static_cast<verdict>(feedback.verdict);
+  const auto audit = [&](const char* action, const char* relation, const judgement& other) {
+    audit_change(connection, author, action,
+                 fmt::format("{}: {}: {} {} {} of {}", row.project, row.id, to_string(value),
+                             relation, to_string(other.value), other.person));
+  };
+  const std::vector<judgement>& earlier = row.record.judgements;
+  const auto replaced = std::ranges::find(earlier, feedback.user, &judgement::person);
+  if (replaced != earlier.end()) {
+    if (author != feedback.user) return audit("feedback replace", "in place of", *replaced);
+    if (replaced->value == value) return;
+  }
+  const auto opposed = std::ranges::find_if(earlier, [&](const judgement& each) {
+    return each.person != feedback.user && each.value != value;
+  });
+  if (opposed != earlier.end()) audit("feedback contradict", "against", *opposed);
+}
+
+error write_feedback(sql_connection& connection, const finding_row& row, finding_feedback feedback,
+                     const std::string& author) {
   const std::int64_t now_ms = select_number(connection, "SELECT troupe_now()");
   if (feedback.time_ms < 0 || feedback.time_ms > now_ms + 60'000) {
     return {errc::bad_input, "the time of feedback lies between 1970 and now"};
@@ -72,6 +94,7 @@ error write_feedback(sql_connection& connection, finding_feedback feedback) {
        feedback.corrected_field, feedback.comment, feedback.time_ms});
   connection.execute("UPDATE learning_findings SET changed_ms = $1, archived = 0 WHERE id = $2",
                      {now_ms, feedback.finding_id});
+  audit_verdict(connection, row, feedback, author);
   return {};
 }
 
@@ -147,9 +170,10 @@ error check_no_legal_hold(sql_connection& connection) {
 
 }  // namespace
 
-error store_feedback(const workspace& team, finding_feedback feedback) {
+error store_feedback(const workspace& team, finding_feedback feedback, std::string author) {
+  if (author.empty()) author = feedback.user;
   for (const error& problem :
-       {clean_user_name(team, feedback.user),
+       {clean_user_name(team, feedback.user), clean_user_name(team, author),
         clean_feedback_text(team, feedback.corrected_name, "a corrected name", 200),
         clean_feedback_text(team, feedback.corrected_field, "a corrected field", 200),
         clean_feedback_text(team, feedback.comment, "a comment", 2000)}) {
@@ -162,18 +186,25 @@ error store_feedback(const workspace& team, finding_feedback feedback) {
                           if (error closed = team.check_open(learning_part::feedback, row.project))
                             return closed;
                           team.pseudonyms.record_key(connection);
-                          return write_feedback(connection, feedback);
+                          return write_feedback(connection, row, feedback, author);
                         });
 }
 
-result<bool> remove_feedback(const workspace& team, std::int64_t id, std::string user) {
+result<bool> remove_feedback(const workspace& team, std::int64_t id, std::string user,
+                             std::string author) {
+  if (author.empty()) author = user;
   if (error problem = clean_user_name(team, user)) return problem;
+  if (error problem = clean_user_name(team, author)) return problem;
   store::sql_rows removed;
   error problem = change_finding(team, id, [&](sql_connection& connection, const finding_row& row) {
     if (error closed = team.check_open(learning_part::feedback, row.project)) return closed;
     removed = connection.execute(
-        "DELETE FROM learning_feedback WHERE finding_id = $1 AND person = $2 RETURNING 1",
+        "DELETE FROM learning_feedback WHERE finding_id = $1 AND person = $2 RETURNING verdict",
         {id, user});
+    if (!removed.empty() && author != user) {
+      audit_change(connection, author, "feedback replace",
+                   fmt::format("{}: {}: undo of {} of {}", row.project, id, removed[0][0], user));
+    }
     return error{};
   });
   if (problem) return problem;

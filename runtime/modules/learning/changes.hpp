@@ -6,10 +6,13 @@
 
 namespace troupe::learning {
 
-/// See `learning_handle`. Retracting what is not there does nothing, and returns false.
-[[nodiscard]] error store_feedback(const workspace& team, finding_feedback feedback);
-[[nodiscard]] result<bool> remove_feedback(const workspace& team, std::int64_t id,
-                                           std::string user);
+/// See `learning_handle`. Retracting what is not there does nothing, and returns false. `author` is
+/// who does it in the name of the user; empty stands for that user. It is audited if the verdict of
+/// anybody but the author is replaced, taken back or contradicted.
+[[nodiscard]] error store_feedback(const workspace& team, finding_feedback feedback,
+                                   std::string author = {});
+[[nodiscard]] result<bool> remove_feedback(const workspace& team, std::int64_t id, std::string user,
+                                           std::string author = {});
 
 /// Deletes a finding, or a whole project if `id` is 0, unless a legal hold is in force.
 [[nodiscard]] error delete_findings(const workspace& team, const std::string& project,

@@ -120,6 +120,11 @@ json_value precision_object(const precision_table::value_type& entry) {
                       {"high", json_figure(sums.high())}});
 }
 
+json_value component_object(const learning_component& component) {
+  return json_object(
+      {{"name", component.name}, {"status", component.state}, {"why", component.reason}});
+}
+
 json_value job_object(const job_status& job) {
   return json_object({{"name", job.name},
                       {"state", job.state},
@@ -192,6 +197,7 @@ std::string json_text(const learning_health& report) {
                    {"findings", report.stored.findings},
                    {"open_findings", report.stored.open_findings},
                    {"thresholds_age_seconds", report.stored.thresholds_age_seconds},
+                   {"components", json_array(report.components, component_object)},
                    {"jobs", json_array(report.jobs, job_object)}}));
 }
 

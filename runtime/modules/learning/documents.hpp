@@ -1,20 +1,11 @@
 #pragma once
 
 #include "actors/learning/patterns.hpp"
-#include "runtime/modules/learning/upkeep.hpp"
+#include "runtime/modules/learning/learning_health.hpp"
 
 // The JSON of routes and commands.
 
 namespace troupe::learning {
-
-struct learning_health {
-  bool is_enabled = false;
-  std::string_view state = "healthy";
-  std::vector<std::string> problems = {};
-  std::size_t backlog = 0;
-  upkeep_status stored = {};
-  std::vector<job_status> jobs = {};
-};
 
 [[nodiscard]] std::string json_text(const shown_finding& shown);
 [[nodiscard]] std::string json_text(const finding_page& page, const std::string& project);

@@ -5,6 +5,7 @@
 #include <cmath>
 #include <filesystem>
 #include <set>
+#include <utility>
 
 namespace troupe::learning {
 namespace {
@@ -14,6 +15,13 @@ constexpr std::int64_t max_stored_count = 1'000'000'000'000;  // Sums of them fi
 constexpr unix_seconds time_not_in_file = 1;
 constexpr std::size_t max_record_receipts = 1'000'000;  // different records of one file
 constexpr std::size_t record_receipt_digits = 16;
+// Fingerprints are random, so each finding changes a page of its own in a large index, and SQLite writes
+// each changed page at each commit. Other writers wait for a transaction, which limits its size.
+constexpr std::size_t max_joined_batches = 20;
+constexpr std::size_t max_joined_text_bytes = std::size_t{4} << 20U;
+// The indexes and the journal of a statement stay in memory.
+constexpr const char* sqlite_import_settings =
+    "PRAGMA cache_size = -65536; PRAGMA temp_store = MEMORY";
 
 // Pseudonyms come first, because a text may be cut in the middle of an address.
 incoming_finding with_fingerprint(const workspace& team, std::string project, finding item) {
@@ -36,7 +44,9 @@ void merge_into_row(finding_row& row, const incoming_finding& next, unix_seconds
   if (row.fingerprint.empty()) {
     row = {.project = next.project,
            .fingerprint = next.fingerprint,
-           .record = {.item = item, .group = group_key(item), .created = now}};
+           .record = {.group = group_key(item), .created = now},
+           .is_from_guest = next.is_from_guest};
+    row.record.item = std::move(item);
   } else {
     merge(row.record.item, item);
   }
@@ -56,42 +66,61 @@ bool write_receipt(sql_connection& connection, const finding_batch& batch) {
   return !written.empty();
 }
 
-void write_examples(sql_connection& connection, const finding_batch& batch) {
-  for (const incoming_finding& next : batch.findings) {
-    if (!next.example) continue;
+// The findings of one transaction, all of one project.
+using finding_list = std::vector<const incoming_finding*>;
+
+void write_examples(sql_connection& connection, const finding_list& findings) {
+  for (const incoming_finding* next : findings) {
+    if (!next->example) continue;
     connection.execute(
         "INSERT INTO learning_examples SELECT id, $1, $2, troupe_now() FROM learning_findings "
         "WHERE project = $3 AND fingerprint = $4 ON CONFLICT DO NOTHING",
-        {next.example->model, store::blob{next.example->bytes}, batch.project, next.fingerprint});
+        {next->example->model, store::blob{next->example->bytes}, next->project,
+         next->fingerprint});
   }
 }
 
-void write_batch(sql_connection& connection, const finding_batch& batch, std::int64_t max_findings,
-                 intake_counts& counts) {
-  const project_row project = read_projects(connection, batch.project).at(0);
-  std::set<std::string> keys;
-  for (const incoming_finding& next : batch.findings) keys.insert(next.fingerprint);
-  std::vector<finding_row> rows =
-      read_rows_by(connection, batch.project, "fingerprint", sql_values(keys.begin(), keys.end()));
+// In this order, one search of an index follows the path of the one before.
+std::vector<std::string_view> sorted_keys(const finding_list& findings,
+                                          std::string incoming_finding::*member) {
+  std::vector<std::string_view> keys;
+  for (const incoming_finding* next : findings)
+    if (!(next->*member).empty()) keys.emplace_back(next->*member);
+  std::ranges::sort(keys);
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  return keys;
+}
+
+void write_findings(sql_connection& connection, const project_row& project,
+                    const finding_list& findings, std::int64_t max_findings,
+                    std::int64_t guest_room, intake_counts& counts) {
+  sql_values keys;
+  for (const std::string_view key : sorted_keys(findings, &incoming_finding::fingerprint))
+    keys.emplace_back(std::string(key));
+  std::vector<finding_row> rows = read_rows_by(connection, project.name, "fingerprint", keys);
+  rows.reserve(keys.size());
   tallies change;
-  std::map<std::string, std::size_t> indices;
+  std::unordered_map<std::string, std::size_t> indices(keys.size());
   for (const finding_row& row : rows) {
     add_tallies(change, row.record, -1);
     indices.emplace(row.fingerprint, indices.size());
   }
   std::int64_t added = 0;
-  for (const incoming_finding& next : batch.findings) {
-    if (indices.contains(next.fingerprint)) {
+  for (const incoming_finding* next : findings) {
+    const bool has_room =
+        project.findings + added < max_findings && (!next->is_from_guest || guest_room > 0);
+    if (const auto known = indices.find(next->fingerprint); known != indices.end()) {
       ++counts.repeats;
-    } else if (project.findings + added < max_findings) {
+      merge_into_row(rows[known->second], *next, project.now());
+    } else if (has_room) {
       ++added;
-      indices.emplace(next.fingerprint, rows.size());
-      rows.emplace_back();
+      guest_room -= static_cast<std::int64_t>(next->is_from_guest);
+      counts.of_guests += static_cast<std::size_t>(next->is_from_guest);
+      indices.emplace(next->fingerprint, rows.size());
+      merge_into_row(rows.emplace_back(), *next, project.now());
     } else {
       ++counts.dropped;
-      continue;
     }
-    merge_into_row(rows[indices.at(next.fingerprint)], next, project.now());
   }
   counts.added += static_cast<std::size_t>(added);
   std::int64_t id = take_numbers(connection, "finding", added);
@@ -100,42 +129,55 @@ void write_batch(sql_connection& connection, const finding_batch& batch, std::in
     add_tallies(change, row.record);
   }
   write_rows(connection, rows);
-  write_examples(connection, batch);
-  add_to_tallies(connection, batch.project, change);
+  write_examples(connection, findings);
+  add_to_tallies(connection, project.name, change);
   connection.execute("UPDATE learning_projects SET findings = findings + $1 WHERE project = $2",
-                     {added, batch.project});
+                     {added, project.name});
 }
 
-finding_batch without_known_records(sql_connection& connection, finding_batch batch,
-                                    intake_counts& counts) {
-  std::vector<std::string> receipts;
-  for (const incoming_finding& next : batch.findings)
-    if (!next.receipt.empty()) receipts.push_back(next.receipt);
-  const std::set<std::string> added =
-      add_receipts(connection, read_projects(connection, batch.project).at(0), receipts);
-  counts.known += std::erase_if(batch.findings, [&](const incoming_finding& next) {
-    return !next.receipt.empty() && !added.contains(next.receipt);
+// Writes the receipts, and returns the findings that had none yet.
+finding_list unknown_findings(sql_connection& connection, const project_row& project,
+                              std::span<const finding_batch> batches) {
+  finding_list findings;
+  for (const finding_batch& batch : batches) {
+    if (!write_receipt(connection, batch)) continue;
+    for (const incoming_finding& next : batch.findings) findings.push_back(&next);
+  }
+  const std::unordered_set<std::string> added =
+      add_receipts(connection, project, sorted_keys(findings, &incoming_finding::receipt));
+  std::erase_if(findings, [&](const incoming_finding* next) {
+    return !next->receipt.empty() && !added.contains(next->receipt);
   });
-  return batch;
+  return findings;
 }
 
-void write_batch_once(sql_connection& connection, const finding_batch& batch,
-                      std::int64_t max_findings, intake_counts& counts) {
-  if (select_number(connection, "SELECT count(*) FROM learning_projects WHERE project <> $1",
-                    {batch.project}) >= max_stored_projects) {
-    counts.dropped += batch.findings.size();
+// The batches are of one project.
+void write_batches_once(sql_connection& connection, std::span<const finding_batch> batches,
+                        const learning_settings& settings, intake_counts& counts) {
+  const std::string& name = batches.front().project;
+  std::size_t total = 0;
+  std::size_t of_guests = 0;
+  for (const finding_batch& batch : batches) {
+    total += batch.findings.size();
+    of_guests += static_cast<std::size_t>(
+        std::ranges::count_if(batch.findings, &incoming_finding::is_from_guest));
+  }
+  const std::int64_t guest_room =
+      of_guests == 0 ? 0 : read_guest_usage(connection).room_in(name, settings);
+  // Guests without room leave no empty project behind.
+  const bool is_beyond_quota = of_guests > 0 && of_guests == total && guest_room == 0 &&
+                               read_projects(connection, name).empty();
+  if (is_beyond_quota ||
+      select_number(connection, "SELECT count(*) FROM learning_projects WHERE project <> $1",
+                    {name}) >= max_stored_projects) {
+    counts.dropped += total;
     return;
   }
-  touch_project(connection, batch.project);
-  if (!write_receipt(connection, batch)) {
-    counts.known += batch.findings.size();
-  } else if (std::ranges::all_of(batch.findings, [](const incoming_finding& next) {
-               return next.receipt.empty();
-             })) {
-    write_batch(connection, batch, max_findings, counts);
-  } else {
-    write_batch(connection, without_known_records(connection, batch, counts), max_findings, counts);
-  }
+  touch_project(connection, name);
+  const project_row project = read_projects(connection, name).at(0);
+  const finding_list findings = unknown_findings(connection, project, batches);
+  counts.known += total - findings.size();
+  write_findings(connection, project, findings, settings.max_findings, guest_room, counts);
 }
 
 // Tells two scans with equal reports apart. What comes through a pipe is always a new one.
@@ -155,6 +197,9 @@ struct running_import {
   intake_counts& counts;
   std::set<std::string> receipts = {};
   finding_batch batch{order.project};
+  std::vector<finding_batch> sealed = {};  // They wait for their transaction.
+  std::size_t waiting_bytes = 0;
+  std::size_t stored_batches = 0;
   std::int64_t written = time_of_writing(team, order.path);
   std::unordered_map<std::uint64_t, std::uint64_t> occurrences = {};  // by the hash of a record
 
@@ -180,21 +225,46 @@ struct running_import {
       counts.known += batch.findings.size();
       batch.findings.clear();
     }
-    return batch.findings.size() < max_batch_findings ? error{} : commit();
+    if (batch.findings.size() < max_batch_findings) return {};
+    seal();
+    const bool is_sqlite = team.database.settings().postgresql.empty();
+    const bool has_room = is_sqlite && waiting_bytes < max_joined_text_bytes &&
+                          sealed.size() < std::min(stored_batches, max_joined_batches);
+    return has_room ? error{} : commit();
+  }
+
+  void seal() {
+    if (batch.findings.empty()) return;
+    for (const incoming_finding& next : batch.findings)
+      waiting_bytes += next.item.summary.size() + next.item.location.size() + next.item.help.size();
+    sealed.push_back({batch.project, std::exchange(batch.findings, {}), batch.receipt});
+    batch.findings.reserve(max_batch_findings);
+  }
+
+  error commit() {
+    const std::vector<finding_batch> batches = std::exchange(sealed, {});
+    waiting_bytes = 0;
+    error problem = batches.empty() ? error{} : write(batches);
+    if (problem.code != errc::too_large || batches.size() == 1) return problem;
+    for (const finding_batch& single : batches) {
+      if (error full = write({&single, 1})) return full;
+    }
+    return {};
   }
 
   // A batch that does not fit gets no receipt, so the import goes on with it once there is room.
-  error commit() {
-    if (batch.findings.empty()) return {};
+  error write(std::span<const finding_batch> batches) {
     intake_counts after = counts;
     error problem = team.database.transaction([&](sql_connection& connection) {
+      if (connection.language() == store::dialect::sqlite)
+        connection.execute_script(sqlite_import_settings);
       team.pseudonyms.record_key(connection);
-      write_batch_once(connection, batch, team.settings.max_findings, after);
+      write_batches_once(connection, batches, team.settings, after);
       if (after.dropped > 0) throw store::sql_error(errc::too_large, project_is_full().text);
     });
     if (problem) return problem;
     counts = after;
-    batch.findings.clear();
+    stored_batches += batches.size();
     order.after_batch();
     return {};
   }
@@ -207,6 +277,7 @@ void incoming_finding::add_repeat(incoming_finding repeat) {
   item.count = std::min(item.count, max_stored_count);
   if (!repeat.details.empty()) details = std::move(repeat.details);
   if (!example) example = std::move(repeat.example);
+  is_from_guest = is_from_guest && repeat.is_from_guest;
 }
 
 result<incoming_finding> prepare_finding(const workspace& team, troupe::finding found) {
@@ -247,6 +318,7 @@ result<incoming_finding> prepare_finding(const workspace& team, troupe::finding 
   normalize(details);
   next.details = std::move(details.summary);
   next.example = std::move(found.example);
+  next.is_from_guest = found.is_from_guest;
   return next;
 }
 
@@ -254,7 +326,7 @@ error store_batch(const workspace& team, const finding_batch& batch, intake_coun
   intake_counts after = counts;
   error problem = team.database.transaction([&](sql_connection& connection) {
     team.pseudonyms.record_key(connection);
-    write_batch_once(connection, batch, team.settings.max_findings, after);
+    write_batches_once(connection, {&batch, 1}, team.settings, after);
   });
   if (!problem) counts = after;
   return problem;
@@ -262,8 +334,8 @@ error store_batch(const workspace& team, const finding_batch& batch, intake_coun
 
 error project_is_full() {
   return {errc::too_large,
-          "a project has at most learning.max_findings findings, and a store 1,000 projects; "
-          "raise that key, or see `findings delete`"};
+          "a project has at most learning.max_findings findings, a store 1,000 projects, and "
+          "guests their quota (learning.max_guest_*); raise the key, or see `findings delete`"};
 }
 
 result<import_report> import_findings(const workspace& team, const import_order& order,
@@ -280,7 +352,8 @@ result<import_report> import_findings(const workspace& team, const import_order&
   }
   result<import_report> report = read_finding_file(
       order.path, time_not_in_file, [&](finding item) { return run.add(std::move(item)); });
-  if (error problem = report ? run.commit() : error{}) return problem;
+  if (report) run.seal();
+  if (error problem = run.commit()) return problem;
   return report;
 }
 

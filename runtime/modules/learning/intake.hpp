@@ -18,6 +18,7 @@ struct incoming_finding {
   std::string details = {};
   std::optional<training_example> example = {};
   std::string receipt = {};  // of a dated record of an import, which counts once
+  bool is_from_guest = false;
 
   void add_repeat(incoming_finding repeat);
 };
@@ -37,8 +38,9 @@ struct finding_batch {
 struct intake_counts {
   std::size_t added = 0;
   std::size_t repeats = 0;
-  std::size_t known = 0;    // by their receipt
-  std::size_t dropped = 0;  // for `learning.max_findings`
+  std::size_t known = 0;      // by their receipt
+  std::size_t dropped = 0;    // for `learning.max_findings`, or the quota of guests
+  std::size_t of_guests = 0;  // among those that were added
 };
 
 /// Adds to `counts` if it succeeds. A full project still takes repeats.
@@ -55,7 +57,8 @@ struct import_order {
 
 /// A receipt is a hash of all findings up to the end of its batch. So the beginning of a file that an
 /// earlier import has stored is skipped, whether that one was killed or the file has grown since.
-/// A dated record also has a receipt of its own, which holds wherever it stands.
+/// A dated record also has a receipt of its own, which holds wherever it stands. On SQLite, a transaction
+/// has as many batches as were stored before it, up to 20.
 [[nodiscard]] result<import_report> import_findings(const workspace& team,
                                                     const import_order& order,
                                                     intake_counts& counts);

@@ -1,10 +1,10 @@
 #include "runtime/modules/learning/learning_module.hpp"
 
 #include <troupe/rollouts.hpp>
-
-#include <prometheus/histogram.h>
+#include <troupe/support/blocking_http.hpp>
 
 #include "runtime/modules/learning/changes.hpp"
+#include "runtime/modules/learning/learning_metrics.hpp"
 #include "runtime/modules/learning/schema.hpp"
 
 namespace troupe::learning {
@@ -14,35 +14,9 @@ std::map<std::string_view, std::string_view> page_files();
 
 namespace {
 
-constexpr std::int64_t max_thresholds_age_seconds = 691'200;  // A weekly job is a day late.
-
-void count_findings(const module_context& node, const char* outcome, std::size_t count) {
-  node.parts.node_metrics
-      ->counter("troupe_learning_findings_total", "Findings that were reported",
-                {{"outcome", outcome}})
-      .Increment(static_cast<double>(count));
-}
-
-prometheus::Counter& feedback_counter(const module_context& node, std::string_view action) {
-  return node.parts.node_metrics->counter("troupe_learning_feedback_total",
-                                          "Judgements that this node has stored",
-                                          {{"verdict", std::string(action)}});
-}
-
-prometheus::Counter& read_counter(const module_context& node, const char* source) {
-  return node.parts.node_metrics->counter("troupe_learning_reads_total",
-                                          "Pages of findings and insights that were read",
-                                          {{"source", source}});
-}
-
-prometheus::Histogram& computation_times(const module_context& node, const char* operation) {
-  return node.parts.node_metrics->latency("troupe_learning_seconds",
-                                          "Time of a computation, with its queries",
-                                          {{"operation", operation}});
-}
-
 workspace workspace_of_node(const module_context& node) {
-  const result<address_pseudonyms> pseudonyms = address_pseudonyms::load(node.parts.settings);
+  const result<address_pseudonyms> pseudonyms =
+      address_pseudonyms::load(node.parts.settings, key_warning_in(node.parts.log));
   if (!pseudonyms) throw std::runtime_error(pseudonyms.error().text);
   workspace team{node.find<durable_store>(), node.settings<learning_settings>(), *pseudonyms};
   team.wall_time = [node] { return node.wall_time(); };
@@ -70,6 +44,10 @@ std::vector<config_key> learning_keys() {
       number("learning.max_backlog", &settings::max_backlog, 1, 1e6,
              "findings that may wait for the store"),
       number("learning.max_findings", &settings::max_findings, 1, 5e6, "findings of one project"),
+      number("learning.max_guest_projects", &settings::max_guest_projects, 0, 1000,
+             "projects with findings of viewers and of callers without a token"),
+      number("learning.max_guest_findings", &settings::max_guest_findings, 0, 5e6,
+             "findings of these callers in all projects"),
       number("learning.archive_days", &settings::archive_days, 1, 36500,
              "days without a repeat or a judgement until a finding is archived"),
       number("learning.minutes_per_finding", &settings::minutes_per_finding, 0, 10000,
@@ -182,9 +160,15 @@ learning_module::learning_module(const module_context& node)
   team_.on_read = [this](const char* source) {
     if (is_active_) read_counter(node_, source).Increment();
   };
+  team_.on_ranked = [this](const page_figures& page) {
+    if (is_active_) observe_first_page(node_, page);
+  };
+  const auto count_step = [this](const threshold_step& step) {
+    threshold_counter(node_, step.to_percent > step.from_percent).Increment();
+  };
   // The node of `jobs list` is asked before its worker has looked at the store.
   const bool is_command = node.settings<job_settings>().is_command;
-  schedule_upkeep(jobs_, {team_, views_, node.find_if_present<alerts_handle>()},
+  schedule_upkeep(jobs_, {team_, views_, node.find_if_present<alerts_handle>(), count_step},
                   [this, is_command] {
                     if (is_active_ || !is_command) return is_active_.load();
                     const result<upkeep_status> status = refresh_status();
@@ -202,27 +186,14 @@ void learning_module::add_services(group& services) {
 
 void learning_module::activate() {
   if (is_active_.exchange(true)) return;
-  for (const char* outcome : {"new", "repeat", "invalid", "dropped"})
-    count_findings(node_, outcome, 0);
-  for (const verdict value : verdicts) feedback_counter(node_, to_string(value));
-  for (const char* source : {"cache", "store"}) read_counter(node_, source);
-  for (const char* name : {"learning", "ranking", "insights", "patterns"})
-    computation_times(node_, name);
-  metric_registry& metrics = *node_.parts.node_metrics;
-  metrics.observable_gauge("troupe_learning_backlog", "Findings that wait for the store",
-                           [this] { return static_cast<double>(backlog_.size()); });
-  const auto gauge = [&](const char* name, const char* help, std::int64_t upkeep_status::*member) {
-    metrics.observable_gauge(
-        name, help, [this, member] { return static_cast<double>((*status_.get()).*member); });
-  };
-  gauge("troupe_learning_open_findings", "Findings without a judgement",
-        &upkeep_status::open_findings);
-  gauge("troupe_learning_saved_seconds", "Estimated time saved in twelve weeks",
-        &upkeep_status::seconds_saved);
-  gauge("troupe_learning_thresholds_age_seconds", "Time since thresholds were reviewed",
-        &upkeep_status::thresholds_age_seconds);
-  gauge("troupe_learning_failed_checks", "Projects whose figures were wrong in the last day",
-        &upkeep_status::failed_checks);
+  define_learning_metrics(node_, backlog_, status_);
+  const http_section& server = node_.parts.settings.http;
+  if (server.enabled && server.trust_loopback && http::is_loopback(server.address)) {
+    node_.parts.log.warn(
+        "personal_data_readable",
+        {{"data", "findings with addresses, and feedback with names and comments"},
+         {"advice", "each local user can read them; set http.trust_loopback to false"}});
+  }
 }
 
 result<upkeep_status> learning_module::refresh_status() {
@@ -240,30 +211,12 @@ std::vector<component_health> learning_module::health_report() const {
 }
 
 learning_health learning_module::check_health() {
-  learning_health out{.is_enabled = is_enabled(), .backlog = backlog_.size()};
   const result<upkeep_status> status = refresh_status();
-  const result<std::vector<job_status>> jobs = status ? jobs_.list() : status.error();
-  if (!jobs) {
-    out.state = "unhealthy";
-    out.problems = {jobs.error().text};
-    return out;
-  }
-  out.stored = *status;
-  for (const job_status& job : *jobs) {
-    if (!job.name.starts_with("learning-")) continue;
-    out.jobs.push_back(job);
-    if (job.failed_runs > 0) out.problems.push_back(fmt::format("the job {} fails", job.name));
-  }
-  if (const auto problem = store_problem_.get(); !problem->empty())
-    out.problems.push_back(*problem);
-  if (out.backlog * 2 > team_.settings.max_backlog)
-    out.problems.emplace_back("the backlog is over half full");
-  if (status->failed_checks > 0) out.problems.emplace_back("a check has found wrong figures");
-  if (status->thresholds_age_seconds > max_thresholds_age_seconds) {
-    out.problems.emplace_back("thresholds were not reviewed for eight days");
-  }
-  if (!out.problems.empty()) out.state = "degraded";
-  return out;
+  return evaluate_health({.settings = team_.settings,
+                          .backlog = backlog_.size(),
+                          .store_problem = *store_problem_.get(),
+                          .stored = status,
+                          .jobs = status ? jobs_.list() : status.error()});
 }
 
 void learning_module::save(bool /*was_ready*/) {
@@ -290,6 +243,8 @@ error learning_module::flush() {
   count_findings(node_, "new", counts.added);
   count_findings(node_, "repeat", counts.repeats);
   count_findings(node_, "dropped", counts.dropped);
+  // If that fails, `check_guest_quota` lags until the next refresh. The store keeps the quota anyway.
+  if (counts.of_guests > 0) static_cast<void>(refresh_status());
   return problem || counts.dropped == 0 ? problem : project_is_full();
 }
 
@@ -334,6 +289,16 @@ error learning_module::retract_feedback(std::int64_t finding_id, const std::stri
   if (!removed) return removed.error();
   if (*removed) feedback_counter(node_, "undo").Increment();
   return {};
+}
+
+error learning_module::check_guest_quota(std::string_view project) const {
+  const learning_settings& settings = team_.settings;
+  if (status_.get()->guests.room_in(project.empty() ? settings.project : project, settings) > 0)
+    return {};
+  return {errc::too_large,
+          fmt::format("viewers and callers without a token may have {} findings in {} projects "
+                      "(learning.max_guest_*), and that is used up; send the token of an operator",
+                      settings.max_guest_findings, settings.max_guest_projects)};
 }
 
 // The caches hold only what the tables have.

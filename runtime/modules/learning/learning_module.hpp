@@ -30,6 +30,7 @@ class learning_module final : public node_module,
                                                           std::size_t limit) override;
   [[nodiscard]] error give_feedback(const finding_feedback& feedback) override;
   [[nodiscard]] error retract_feedback(std::int64_t finding_id, const std::string& user) override;
+  [[nodiscard]] error check_guest_quota(std::string_view project) const override;
 
   [[nodiscard]] result<std::vector<personal_record>> export_data(
       const data_subject& subject) override;

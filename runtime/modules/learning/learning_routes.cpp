@@ -2,6 +2,7 @@
 
 #include <troupe/support/enum_named.hpp>
 #include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
 
 #include "runtime/modules/learning/learning_module.hpp"
 
@@ -27,6 +28,21 @@ std::string query_value(const http_request& request, const char* name, const cha
   return std::string(request.parameter(name).value_or(fallback));
 }
 
+http_response forbidden_project(const http_request& request) {
+  http_response response = error_response(
+      {errc::bad_input,
+       concat({"parameter \"project\": the token is limited to ", join(request.projects, ", ")})});
+  response.status = 403;
+  return response;
+}
+
+// A limited token does not learn which ids the findings of other projects have.
+result<finding_details> within_limit(result<finding_details> details, const http_request& request) {
+  if (details && !is_within(request.projects, details->shown.row.project)) return no_such_finding();
+  return details;
+}
+
+// `body` must keep to the `projects` of the request.
 http_route learning_route(const char* path, const char* description,
                           std::vector<http_parameter> parameters, route_body body,
                           const http_content& content = {}) {
@@ -37,14 +53,20 @@ http_route learning_route(const char* path, const char* description,
           .parameters = std::move(parameters),
           .response_body = {content},
           .schemas = {{"StoredFinding", finding_schema}, {"FindingPage", finding_page_schema}},
-          .handler = [body = std::move(body), type = content.type](const http_request& request,
-                                                                   const http_responder& respond) {
-            result<std::string> text = body(request);
-            if (text) return respond({.content_type = type, .body = std::move(text->append("\n"))});
-            http_response response = error_response(text.error());
-            if (text.error() == no_such_finding()) response.status = 404;
-            respond(std::move(response));
-          }};
+          .handler =
+              [body = std::move(body), type = content.type](const http_request& request,
+                                                            const http_responder& respond) {
+                const std::string project = query_value(request, "project");
+                if (!project.empty() && !is_within(request.projects, project))
+                  return respond(forbidden_project(request));
+                result<std::string> text = body(request);
+                if (text)
+                  return respond({.content_type = type, .body = std::move(text->append("\n"))});
+                http_response response = error_response(text.error());
+                if (text.error() == no_such_finding()) response.status = 404;
+                respond(std::move(response));
+              },
+          .admits_limited_tokens = true};
 }
 
 result<std::string> serve_finding_page(views& reader, const http_request& request) {
@@ -59,17 +81,19 @@ result<std::string> serve_finding_page(views& reader, const http_request& reques
                            .state = query_value(request, "state", "all"),
                            .group = query_value(request, "group"),
                            .offset = *offset,
-                           .limit = *limit});
+                           .limit = *limit,
+                           .projects = request.projects});
 }
 
 result<std::string> serve_finding(views& reader, const http_request& request) {
   const auto id = parse_number<std::int64_t>(request.path.substr(request.path.rfind('/') + 1));
-  const result<finding_details> details = reader.details(id.value_or(0));
+  const result<finding_details> details = within_limit(reader.details(id.value_or(0)), request);
   if (!details) return details.error();
   return json_text(*details);
 }
 
-result<std::string> serve_feedback(learning_handle& module, const http_request& request) {
+result<std::string> serve_feedback(learning_handle& module, const views& reader,
+                                   const http_request& request) {
   const std::string action = query_value(request, "verdict");
   const std::optional<verdict> value = enum_named(action, verdicts);
   const finding_feedback feedback{
@@ -79,6 +103,10 @@ result<std::string> serve_feedback(learning_handle& module, const http_request& 
       .corrected_name = query_value(request, "name"),
       .corrected_field = query_value(request, "field"),
       .comment = query_value(request, "comment")};
+  if (!request.projects.empty()) {
+    const auto details = within_limit(reader.unranked_details(feedback.finding_id), request);
+    if (!details) return details.error();
+  }
   error problem = value ? module.give_feedback(feedback)
                         : module.retract_feedback(feedback.finding_id, feedback.user);
   if (problem) return problem;
@@ -87,7 +115,8 @@ result<std::string> serve_feedback(learning_handle& module, const http_request& 
 
 result<std::string> serve_stored_feedback(const views& reader, const http_request& request) {
   const auto id = parse_number<std::int64_t>(query_value(request, "id"));
-  const result<finding_details> details = reader.unranked_details(id.value_or(0));
+  const result<finding_details> details =
+      within_limit(reader.unranked_details(id.value_or(0)), request);
   if (!details) return details.error();
   return feedback_json_text(*details);
 }
@@ -96,7 +125,7 @@ http_parameter finding_parameter() {
   return {.name = "id", .description = "The finding.", .type = "integer", .required = true};
 }
 
-http_route feedback_route(learning_handle& module) {
+http_route feedback_route(learning_handle& module, const views& reader) {
   http_route route = learning_route(
       "/v1/feedback", "Stores or takes back a judgement, under the name of the token.",
       {finding_parameter(),
@@ -108,7 +137,7 @@ http_route feedback_route(learning_handle& module) {
        {"name", "The correct name of the protocol or threat."},
        {"field", "A corrected field."},
        {"comment", "Up to 2,000 bytes."}},
-      std::bind_front(serve_feedback, std::ref(module)));
+      std::bind_front(serve_feedback, std::ref(module), std::cref(reader)));
   route.method = "POST";
   route.access = http_access::operator_;
   return route;
@@ -120,16 +149,16 @@ std::vector<http_route> learning_module::routes() {
   const http_parameter project{"project", "All projects by default."};
   const auto document = [this](document_kind kind) {
     return [this, kind](const http_request& request) {
-      return views_.document(kind, query_value(request, "project"), true);
+      return views_.document(kind, query_value(request, "project"), true, request.projects);
     };
   };
-  const auto list_projects = [this](const http_request&) -> result<std::string> {
-    const result<std::vector<project_row>> projects = team_.projects();
+  const auto list_projects = [this](const http_request& request) -> result<std::string> {
+    const result<std::vector<project_row>> projects = team_.projects({}, request.projects);
     if (!projects) return projects.error();
     return json_text(*projects, team_.settings);
   };
   const auto show_reports = [this](const http_request& request) {
-    return views_.latest_reports(query_value(request, "project"));
+    return views_.latest_reports(query_value(request, "project"), request.projects);
   };
   return {
       learning_route(
@@ -147,7 +176,7 @@ std::vector<http_route> learning_module::routes() {
                      std::bind_front(serve_finding, std::ref(views_)), {.schema = "StoredFinding"}),
       learning_route("/v1/feedback", "The feedback on a finding.", {finding_parameter()},
                      std::bind_front(serve_stored_feedback, std::ref(views_))),
-      feedback_route(*this),
+      feedback_route(*this, views_),
       learning_route("/v1/insights", "Trends, time saved, recurring problems and learning paths.",
                      {project}, document(document_kind::insights)),
       learning_route("/v1/learning/precision", "Precision with intervals, and the thresholds.",
@@ -162,11 +191,13 @@ std::vector<http_route> learning_module::routes() {
            "Backlog, jobs and checks of learning; status 503 if its tables cannot be read.",
        .access = http_access::local,
        .executor = http_executor::status,
-       .handler = [this](const http_request&, const http_responder& respond) {
-         const learning_health found = check_health();
-         respond({.status = found.state == "unhealthy" ? 503 : 200,
-                  .body = json_text(found).append("\n")});
-       }}};
+       .handler =
+           [this](const http_request&, const http_responder& respond) {
+             const learning_health found = check_health();
+             respond({.status = found.state == "unhealthy" ? 503 : 200,
+                      .body = json_text(found).append("\n")});
+           },
+       .admits_limited_tokens = true}};
 }
 
 }  // namespace troupe::learning

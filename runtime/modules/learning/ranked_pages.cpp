@@ -1,5 +1,7 @@
 // The functions of `views` that rank.
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <unordered_set>
 
@@ -84,6 +86,22 @@ void rank_project(sql_connection& connection, const workspace& team, const std::
   }
 }
 
+page_figures first_page_of(const project_ranking& ranking) {
+  page_figures page;
+  std::unordered_set<std::string_view> groups;
+  std::unordered_set<std::string_view> rules;
+  for (const ranked_finding& entry : ranking.order) {
+    if (page.scores.size() == first_page_size) break;
+    if (ranking.state_of(entry) != "open") continue;
+    page.scores.push_back(entry.score);
+    groups.insert(ranking.candidates[entry.index].group);
+    rules.insert(ranking.candidates[entry.index].rule);
+  }
+  page.groups = groups.size();
+  page.rules = rules.size();
+  return page;
+}
+
 // Adds the matches up to the end of the page, and returns how many there are in all.
 std::size_t select_entries(const project_ranking& ranking, const list_query& query,
                            std::vector<page_entry>& entries) {
@@ -134,6 +152,7 @@ result<views::shared_ranking> views::ranking_of(const project_row& project,
     });
   });
   if (problem) return problem;
+  if (team_.on_ranked) team_.on_ranked(first_page_of(*ranking));
   std::size_t candidates = 0;
   for (const auto& [key, other] : rankings_) candidates += other->candidates.size();
   if (candidates > max_cached_candidates) rankings_.clear();
@@ -141,7 +160,7 @@ result<views::shared_ranking> views::ranking_of(const project_row& project,
 }
 
 result<finding_page> views::page(const list_query& query) {
-  const result<std::vector<project_row>> projects = ready_projects(query.project);
+  const result<std::vector<project_row>> projects = ready_projects(query.project, query.projects);
   if (!projects) return projects.error();
   finding_page out;
   std::vector<shared_ranking> rankings;
@@ -164,10 +183,10 @@ result<finding_page> views::page(const list_query& query) {
 }
 
 result<std::string> views::page_json(const list_query& query) {
-  const result<std::vector<project_row>> projects = ready_projects(query.project);
+  const result<std::vector<project_row>> projects = ready_projects(query.project, query.projects);
   if (!projects) return projects.error();
-  return cached(fmt::format("page {} {} {} {} {}", query.project, query.state, query.offset,
-                            query.limit, query.group),
+  return cached(fmt::format("page {} {} {} {} {} {}", query.project, join(query.projects, ","),
+                            query.state, query.offset, query.limit, query.group),
                 stamp_of(*projects, ranking_period_ms), [&]() -> result<std::string> {
                   const result<finding_page> found = page(query);
                   if (!found) return found.error();

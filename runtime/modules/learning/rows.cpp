@@ -40,10 +40,17 @@ void insert_tuples(sql_connection& connection, const std::string& statement, std
                    std::span<const store::sql_value> values, const store::row_visitor& visit) {
   while (!values.empty()) {
     const std::size_t count = std::min(values.size(), rows_per_insert * width);
-    connection.for_each_row(fmt::format(fmt::runtime(statement), parameter_tuples(1, count, width)),
-                            values.first(count), visit);
-    values = values.subspan(count);
+    const std::string text =
+        fmt::format(fmt::runtime(statement), parameter_tuples(1, count, width));
+    for (; values.size() >= count; values = values.subspan(count))
+      connection.for_each_row(text, values.first(count), visit);
   }
+}
+
+// Unlike a list in braces, this copies each text once.
+template <class... Values>
+void append_values(sql_values& values, Values&&... added) {
+  (values.emplace_back(std::forward<Values>(added)), ...);
 }
 
 severity severity_in_cell(const std::string& cell) {
@@ -142,8 +149,31 @@ void touch_project(sql_connection& connection, const std::string& name) {
       {name, take_numbers(connection, "revision"), tally_version});
 }
 
+std::int64_t guest_usage::room_in(std::string_view project,
+                                  const learning_settings& settings) const {
+  if (!projects.contains(project) && projects.size() >= settings.max_guest_projects) return 0;
+  return std::max<std::int64_t>(0, settings.max_guest_findings - findings);
+}
+
+guest_usage read_guest_usage(sql_connection& connection) {
+  guest_usage usage;
+  for (const row_cells& cells :
+       connection.execute("SELECT project, count(*) FROM learning_findings WHERE from_guest = 1 "
+                          "GROUP BY project")) {
+    usage.projects.insert(cells[0]);
+    usage.findings += whole_number(cells[1]);
+  }
+  return usage;
+}
+
 std::vector<finding_row> read_rows(sql_connection& connection, const std::string& clauses,
                                    const sql_values& values) {
+  store::sql_rows found = connection.execute_list(
+      fmt::format(
+          "SELECT {}, archived, judgements, accepted, rejected FROM learning_findings WHERE {}",
+          finding_columns, clauses),
+      values);
+  if (found.empty()) return {};
   std::unordered_map<std::string, std::vector<judgement>> feedback;
   connection.for_each_row(
       fmt::format("SELECT finding_id, person, verdict, time_ms FROM learning_feedback WHERE "
@@ -154,18 +184,14 @@ std::vector<finding_row> read_rows(sql_connection& connection, const std::string
                                       whole_number(cells[3]) / 1000});
       });
   std::vector<finding_row> rows;
-  connection.for_each_row(
-      fmt::format(
-          "SELECT {}, archived, judgements, accepted, rejected FROM learning_findings WHERE {}",
-          finding_columns, clauses),
-      values, [&](row_cells& cells) {
-        finding_row& row = rows.emplace_back(finding_in_row(cells));
-        row.record.judgements = std::move(feedback[row.record.id]);
-        const candidate counts = candidate::of(row.record);
-        row.has_wrong_counts = whole_number(cells[22]) != std::ssize(row.record.judgements) ||
-                               whole_number(cells[23]) != counts.accepted ||
-                               whole_number(cells[24]) != counts.rejected;
-      });
+  for (row_cells& cells : found) {
+    finding_row& row = rows.emplace_back(finding_in_row(cells));
+    row.record.judgements = std::move(feedback[row.record.id]);
+    const candidate counts = candidate::of(row.record);
+    row.has_wrong_counts = whole_number(cells[22]) != std::ssize(row.record.judgements) ||
+                           whole_number(cells[23]) != counts.accepted ||
+                           whole_number(cells[24]) != counts.rejected;
+  }
   return rows;
 }
 
@@ -197,19 +223,19 @@ void visit_rows(sql_connection& connection, const std::string& project,
 void write_rows(sql_connection& connection, std::span<const finding_row> rows) {
   if (rows.empty()) return;
   sql_values values;
+  values.reserve(rows.size() * 23);
   for (const finding_row& row : rows) {
     const finding& item = row.record.item;
     const std::int64_t confidence = item.confidence ? std::llround(*item.confidence * 1e6) : -1;
-    values.insert(values.end(),
-                  {row.id, row.project, row.fingerprint, row.record.group, item.origin, item.rule,
-                   item.category, static_cast<std::int64_t>(item.level), confidence});
-    values.insert(values.end(), {item.summary, item.source, item.target, item.port, item.location,
-                                 item.help, row.details, item.count, item.first_seen * 1000,
-                                 item.last_seen * 1000, row.record.created * 1000,
-                                 row.record.updated * 1000, row.record.updated * 1000});
+    append_values(values, row.id, row.project, row.fingerprint, row.record.group, item.origin,
+                  item.rule, item.category, static_cast<std::int64_t>(item.level), confidence,
+                  item.summary, item.source, item.target, std::int64_t{item.port}, item.location,
+                  item.help, row.details, item.count, item.first_seen * 1000, item.last_seen * 1000,
+                  row.record.created * 1000, row.record.updated * 1000, row.record.updated * 1000,
+                  static_cast<std::int64_t>(row.is_from_guest));
   }
   std::string statement = fmt::format(
-      "INSERT INTO learning_findings ({}, changed_ms) VALUES {{}} "
+      "INSERT INTO learning_findings ({}, changed_ms, from_guest) VALUES {{}} "
       "ON CONFLICT (id) DO UPDATE SET archived = 0",
       finding_columns);
   for (const char* column :
@@ -220,12 +246,13 @@ void write_rows(sql_connection& connection, std::span<const finding_row> rows) {
   insert_tuples(connection, statement, values.size() / rows.size(), values, [](row_cells&) {});
 }
 
-std::set<std::string> add_receipts(sql_connection& connection, const project_row& project,
-                                   const std::vector<std::string>& receipts) {
+std::unordered_set<std::string> add_receipts(sql_connection& connection, const project_row& project,
+                                             const std::vector<std::string_view>& receipts) {
   sql_values values;
-  for (const std::string& each : receipts)
-    values.insert(values.end(), {project.name, each, project.now_ms});
-  std::set<std::string> added;
+  values.reserve(3 * receipts.size());
+  for (const std::string_view each : receipts)
+    append_values(values, project.name, std::string(each), project.now_ms);
+  std::unordered_set<std::string> added(receipts.size());
   insert_tuples(connection,
                 "INSERT INTO learning_receipts VALUES {} ON CONFLICT DO NOTHING RETURNING receipt",
                 3, values, [&](row_cells& cells) { added.insert(std::move(cells[0])); });

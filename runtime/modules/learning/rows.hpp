@@ -6,6 +6,7 @@
 
 #include <set>
 #include <span>
+#include <unordered_set>
 
 #include "actors/learning/thresholds.hpp"
 
@@ -44,6 +45,17 @@ struct finding_row {
   std::string details = {};
   bool is_archived = false;
   bool has_wrong_counts = false;  // The counts in its row differ from its feedback.
+  bool is_from_guest = false;     // It is only written, with a new row.
+};
+
+/// What guests have of their quota, see `finding::is_from_guest`.
+struct guest_usage {
+  std::int64_t findings = 0;
+  std::set<std::string, std::less<>> projects = {};
+
+  /// How many findings they may still add to this project.
+  [[nodiscard]] std::int64_t room_in(std::string_view project,
+                                     const learning_settings& settings) const;
 };
 
 [[nodiscard]] std::int64_t whole_number(const std::string& cell);
@@ -59,6 +71,8 @@ struct finding_row {
 /// Gives it a new revision, and creates it if it is not there.
 void touch_project(sql_connection& connection, const std::string& name);
 
+[[nodiscard]] guest_usage read_guest_usage(sql_connection& connection);
+
 /// Returns findings with their judgements. `clauses` is what follows WHERE.
 [[nodiscard]] std::vector<finding_row> read_rows(sql_connection& connection,
                                                  const std::string& clauses,
@@ -73,9 +87,9 @@ void visit_rows(sql_connection& connection, const std::string& project,
 /// Inserts or updates them, without their feedback. They leave the archive.
 void write_rows(sql_connection& connection, std::span<const finding_row> rows);
 /// Stores them, and returns those that were not there.
-[[nodiscard]] std::set<std::string> add_receipts(sql_connection& connection,
-                                                 const project_row& project,
-                                                 const std::vector<std::string>& receipts);
+[[nodiscard]] std::unordered_set<std::string> add_receipts(
+    sql_connection& connection, const project_row& project,
+    const std::vector<std::string_view>& receipts);
 /// Sets the counts in the row of a finding from its feedback.
 void recount_feedback(sql_connection& connection, std::int64_t id);
 [[nodiscard]] std::vector<finding_feedback> read_feedback(sql_connection& connection,

@@ -53,6 +53,12 @@ CREATE TABLE learning_reports (
   project {project}, week_ms BIGINT NOT NULL, content TEXT NOT NULL, PRIMARY KEY (project, week_ms))
 )";
 
+// A finding counts against the quota of guests for as long as it is there.
+constexpr const char* guest_column = R"(
+ALTER TABLE learning_findings ADD COLUMN from_guest BIGINT NOT NULL DEFAULT 0;
+CREATE INDEX learning_findings_of_guests ON learning_findings (project) WHERE from_guest = 1
+)";
+
 // The next reader computes the tallies anew, outside of the transaction of the erasure.
 void drop_derived_rows(sql_connection& connection) {
   connection.execute_script("DELETE FROM learning_tallies; DELETE FROM learning_documents");
@@ -80,7 +86,8 @@ std::vector<migration> migrations() {
                         "ON DELETE CASCADE ON UPDATE CASCADE"),
                fmt::arg("finding",
                         "BIGINT NOT NULL REFERENCES learning_findings (id) ON DELETE CASCADE")),
-           .keeps_older_programs = true}};
+           .keeps_older_programs = true},
+          {.sql = guest_column, .keeps_older_programs = true}};
 }
 
 std::vector<data_declaration> table_declarations() {

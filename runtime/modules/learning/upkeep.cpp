@@ -109,14 +109,14 @@ struct project_upkeep : upkeep_parts {
   }
 
   [[nodiscard]] error move_thresholds() const {
-    return run.transaction([&](sql_connection& connection) {
+    std::vector<threshold_step> steps;
+    error problem = run.transaction([&](sql_connection& connection) {
       require_same_generation(connection);
       tallies sums;
       read_tallies(connection, project.name, in_scope(tally_scope::kind), sums);
-
-      for (const threshold_step& step :
-           next_threshold_steps(knowledge(sums, project.now()),
-                                read_thresholds(connection, project.name), project.now())) {
+      steps = next_threshold_steps(knowledge(sums, project.now()),
+                                   read_thresholds(connection, project.name), project.now());
+      for (const threshold_step& step : steps) {
         connection.execute(
             "INSERT INTO learning_thresholds VALUES ($1, $2, $3, $4) ON CONFLICT (project, rule) "
             "DO UPDATE SET percent = $3, changed_ms = $4",
@@ -130,6 +130,8 @@ struct project_upkeep : upkeep_parts {
                          {project.now_ms, project.name});
       touch_project(connection, project.name);
     });
+    if (!problem && on_step) std::ranges::for_each(steps, on_step);
+    return problem;
   }
 
   [[nodiscard]] error remove_orphans() const {
@@ -208,6 +210,28 @@ error run_upkeep(const upkeep_job& job, const upkeep_parts& parts, const job_run
   return failure;
 }
 
+void read_recent_judgements(sql_connection& connection, unix_seconds now, upkeep_status& status) {
+  for (const auto& cells : connection.execute(
+           fmt::format("SELECT period, sum(accepted), sum(wrong + not_worth_it) FROM "
+                       "learning_tallies WHERE project IN (SELECT project FROM learning_projects) "
+                       "AND {} AND detail = '' AND period > $1 GROUP BY period",
+                       in_scope(tally_scope::week)),
+           {week_of(now) - insight_weeks})) {
+    for (std::size_t index = 0; index < precision_weeks.size(); ++index) {
+      if (week_of(now) - whole_number(cells[0]) >= precision_weeks.at(index)) continue;
+      status.judged.at(index).add({static_cast<double>(whole_number(cells[1])),
+                                   static_cast<double>(whole_number(cells[2]))});
+    }
+  }
+}
+
+void add_open_gates(const workspace& team, const std::string& project, upkeep_status& status) {
+  for (std::size_t part = 0; part < part_gates.size(); ++part) {
+    bool& is_open = status.is_open.at(part);
+    is_open = is_open || team.is_open(static_cast<learning_part>(part), project);
+  }
+}
+
 }  // namespace
 
 void schedule_upkeep(jobs_handle& jobs, const upkeep_parts& parts,
@@ -220,11 +244,22 @@ void schedule_upkeep(jobs_handle& jobs, const upkeep_parts& parts,
   }
 }
 
+std::optional<learning_part> part_of_job(std::string_view name) {
+  const auto* job = std::ranges::find(upkeep_jobs, name, &upkeep_job::name);
+  return job == upkeep_jobs.end() ? std::nullopt : std::optional(job->part);
+}
+
 result<upkeep_status> read_upkeep_status(const workspace& team) {
   upkeep_status status;
+  add_open_gates(team, team.settings.project, status);
   if (!team.database.exists()) return status;
   error problem = team.database.read([&](sql_connection& connection) {
-    for (const project_row& project : read_projects(connection, {})) {
+    const std::vector<project_row> projects = read_projects(connection, {});
+    if (projects.empty()) return;
+    read_recent_judgements(connection, projects[0].now(), status);
+    status.guests = read_guest_usage(connection);
+    for (const project_row& project : projects) {
+      add_open_gates(team, project.name, status);
       ++status.projects;
       status.findings += project.findings;
       status.seconds_saved += project.seconds_saved;

@@ -1,6 +1,7 @@
 #include "runtime/modules/learning/views.hpp"
 
 #include <troupe/support/sha256.hpp>
+#include <troupe/support/text.hpp>
 
 #include <algorithm>
 
@@ -80,17 +81,18 @@ views::views(const workspace& team)
       reader_(team.database.with_timeout(std::chrono::minutes(1))),
       revisions_{store_for_revisions(team.database)} {}
 
-result<std::vector<project_row>> views::ready_projects(const std::string& name) {
-  result<std::vector<project_row>> projects = revisions_.projects(name);
+result<std::vector<project_row>> views::ready_projects(const std::string& name,
+                                                       const project_limit& limit) {
+  result<std::vector<project_row>> projects = revisions_.projects(name, limit);
   if (!projects || std::ranges::all_of(*projects, &project_row::has_tallies)) return projects;
   const std::lock_guard hold(repair_lock_);
-  projects = team_.projects(name);  // Another thread may have done it.
+  projects = team_.projects(name, limit);  // Another thread may have done it.
   if (!projects) return projects;
   for (const project_row& project : *projects) {
     if (project.has_tallies) continue;
     if (const auto wrong = recompute_project(team_, project.name); !wrong) return wrong.error();
   }
-  return team_.projects(name);
+  return team_.projects(name, limit);
 }
 
 // All that a result depends on. The revisions are read before the rows, so a result may be newer than its
@@ -208,8 +210,9 @@ result<std::string> views::load(document_kind kind, const std::vector<project_ro
   return as_json ? forms->json : forms->text;
 }
 
-result<std::string> views::document(document_kind kind, const std::string& project, bool as_json) {
-  result<std::vector<project_row>> projects = ready_projects(project);
+result<std::string> views::document(document_kind kind, const std::string& project, bool as_json,
+                                    const project_limit& limit) {
+  result<std::vector<project_row>> projects = ready_projects(project, limit);
   if (!projects) return projects.error();
   const learning_part part =
       kind == document_kind::patterns ? learning_part::patterns : learning_part::insights;
@@ -219,7 +222,7 @@ result<std::string> views::document(document_kind kind, const std::string& proje
     return static_cast<bool>(closed);
   });
   if (closed && projects->empty()) return closed;
-  return cached(fmt::format("{} {}", document_name(kind, as_json), project),
+  return cached(fmt::format("{} {} {}", document_name(kind, as_json), project, join(limit, ",")),
                 stamp_of(*projects, ms_per_day), [&] { return load(kind, *projects, as_json); });
 }
 
@@ -242,8 +245,9 @@ error views::publish(document_kind kind, const std::string& project) {
   });
 }
 
-result<std::string> views::latest_reports(const std::string& project) const {
-  const result<std::vector<project_row>> projects = team_.projects(project);
+result<std::string> views::latest_reports(const std::string& project,
+                                          const project_limit& limit) const {
+  const result<std::vector<project_row>> projects = team_.projects(project, limit);
   if (!projects) return projects.error();
   std::string text;
   const auto read = [&](sql_connection& connection, const project_row& each) {

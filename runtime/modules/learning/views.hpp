@@ -18,6 +18,7 @@ struct list_query {
   std::string group = {};
   std::size_t offset = 0;
   std::size_t limit = 20;
+  project_limit projects = {};
 };
 
 struct shown_finding {
@@ -57,14 +58,16 @@ class views {
   [[nodiscard]] result<finding_details> unranked_details(std::int64_t id) const;
   /// An empty project stands for all whose gate is open.
   [[nodiscard]] result<std::string> document(document_kind kind, const std::string& project,
-                                             bool as_json);
+                                             bool as_json, const project_limit& limit = {});
   /// Puts a document into the store in both forms, where other processes find it.
   [[nodiscard]] error publish(document_kind kind, const std::string& project);
   /// These are not cached.
   [[nodiscard]] result<insights> figures(const std::vector<project_row>& projects) const;
-  [[nodiscard]] result<std::string> latest_reports(const std::string& project) const;
+  [[nodiscard]] result<std::string> latest_reports(const std::string& project,
+                                                   const project_limit& limit = {}) const;
   /// Like `workspace::projects`, but their tallies can be read.
-  [[nodiscard]] result<std::vector<project_row>> ready_projects(const std::string& name);
+  [[nodiscard]] result<std::vector<project_row>> ready_projects(const std::string& name,
+                                                                const project_limit& limit = {});
   void clear();
 
  private:

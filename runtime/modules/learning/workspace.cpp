@@ -1,6 +1,12 @@
 #include "runtime/modules/learning/workspace.hpp"
 
+#include <algorithm>
+
 namespace troupe::learning {
+
+bool is_within(const project_limit& limit, std::string_view project) {
+  return limit.empty() || std::ranges::find(limit, project) != limit.end();
+}
 
 bool workspace::is_open(learning_part part, std::string_view project) const {
   return !is_gate_open || (is_gate_open(main_gate, project) &&
@@ -15,13 +21,15 @@ error workspace::check_open(learning_part part, std::string_view project) const 
           fmt::format("the gate {} is closed for the project {}; see `gate list`", gate, project)};
 }
 
-result<std::vector<project_row>> workspace::projects(const std::string& name) const {
+result<std::vector<project_row>> workspace::projects(const std::string& name,
+                                                     const project_limit& limit) const {
   if (error problem = name.empty() ? error{} : check_project_name(name)) return problem;
   std::vector<project_row> rows;
   if (!database.exists()) return rows;
   error problem =
       database.read([&](sql_connection& connection) { rows = read_projects(connection, name); });
   if (problem) return problem;
+  std::erase_if(rows, [&](const project_row& row) { return !is_within(limit, row.name); });
   return rows;
 }
 

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <sys/stat.h>
 
+#include "runtime/http/access_policy.hpp"
 #include "runtime/http/http_rules.hpp"
 #include "tests/runtime/http/simulated_server.hpp"
 #include "tests/support/contains.hpp"
@@ -18,6 +19,20 @@ class http_access_rules : public testing::Test, public simulated_server {
   }
   int status_for_token(const std::string& line, const std::string& credentials) {
     return call(head(line, "Authorization: " + credentials + "\r\n")).status;
+  }
+  void add_open_route(const char* path) {
+    ASSERT_FALSE(routes.add({.method = "POST",
+                             .path = path,
+                             .name = "open",
+                             .description = "",
+                             .access = http_access::local,
+                             .handler = [](auto, auto) {},
+                             .admits_readers = true,
+                             .admits_limited_tokens = true}));
+  }
+  http_request at_handler(const std::string& line, const std::string& token) {
+    const auto id = connect(head(line, "Authorization: Bearer " + token + "\r\n"));
+    return peers.at(id).at_handler.value();
   }
 };
 
@@ -89,6 +104,81 @@ TEST_F(http_access_rules, local_paths_need_a_token_behind_a_proxy_beyond_loopbac
     EXPECT_EQ(call(head("GET /none")).status, 401);
     EXPECT_EQ(status_for_token("GET /metrics", "Bearer viewer"), 200);
     EXPECT_EQ(call(head("GET /live")).status, 200);
+  }
+}
+
+TEST_F(http_access_rules, a_listed_origin_reaches_ofrep_and_nothing_else) {
+  add_open_route("/ofrep/flags");
+  add_open_route("/{any}/other");
+  settings.ofrep_origins = "https://a.test, https://Shop.test:8443";
+  settings.trust_loopback = false;
+  configure();
+  const std::string origin = "Origin: https://shop.test:8443\r\n";
+  const std::string token = "Authorization: Bearer viewer\r\n";
+  const auto asked = call(
+      head("OPTIONS /ofrep/flags", origin + "Access-Control-Request-Headers: authorization\r\n"));
+  EXPECT_EQ(asked.status, 204) << "a preflight has no token";
+  EXPECT_EQ(asked.header("Access-Control-Allow-Headers"), "authorization");
+  const auto served = call(head("POST /ofrep/flags", origin + token));
+  EXPECT_EQ(served.status, 200);
+  EXPECT_EQ(served.header("Access-Control-Expose-Headers"), "ETag, Retry-After");
+  const auto unknown = call(head("POST /ofrep/flags", origin));
+  EXPECT_EQ(unknown.status, 401);
+  for (const auto* response : {&asked, &served, &unknown})
+    EXPECT_EQ(response->header("Access-Control-Allow-Origin"), "https://shop.test:8443");
+  for (const std::string& request :
+       {head("POST /ofrep/flags", "Origin: https://shop.test\r\n" + token),
+        head("OPTIONS /ofrep/flags", "Origin: null\r\n"), head("OPTIONS /work", origin),
+        head("GET /live", origin), head("POST /ofrep/other", origin + token)}) {
+    EXPECT_EQ(call(request).status, 403) << request;
+    EXPECT_EQ(call(request).header("Access-Control-Allow-Origin"), "") << request;
+  }
+  EXPECT_FALSE(check_origins("http://[::1]:443, capacitor://localhost,"));
+  for (const auto* wrong :
+       {"*", "null", "a.test", "https://a.test/", "https://*.a.test", "https://a.test:443"})
+    EXPECT_TRUE(contains(check_origins(wrong).text, wrong));
+}
+
+TEST_F(http_access_rules, on_request_only_a_route_that_admits_readers_takes_their_posts) {
+  add_open_route("/open");
+  EXPECT_TRUE(at_handler("POST /open", "none").may_write);
+  settings.writes_need_operator = true;
+  configure();
+  EXPECT_EQ(call(head("POST /work")).status, 401);
+  EXPECT_EQ(status_for_token("POST /work", "Bearer viewer"), 403);
+  EXPECT_EQ(status_for_token("POST /work", "Bearer operator"), 200);
+  EXPECT_EQ(call(head("GET /metrics")).status, 200);
+  EXPECT_FALSE(at_handler("POST /open", "none").may_write);
+  EXPECT_FALSE(at_handler("POST /open", "viewer").may_write);
+  EXPECT_TRUE(at_handler("POST /open", "operator").may_write);
+}
+
+TEST_F(http_access_rules, a_limited_token_reaches_only_routes_that_admit_it_also_on_loopback) {
+  add_open_route("/open");
+  token_set tokens;
+  tokens.add("operator", {http_access::operator_, "ben", {"a", "b"}});
+  state.configure(settings, tokens);
+  EXPECT_EQ(at_handler("POST /open", "operator").projects, (std::vector<std::string>{"a", "b"}));
+  EXPECT_EQ(status_for_token("GET /live", "Bearer operator"), 200);
+  EXPECT_EQ(status_for_token("POST /work", "Bearer operator"), 403);
+  EXPECT_EQ(status_for_token("POST /order", "Bearer operator"), 403);
+}
+
+TEST(http_tokens, a_limit_is_a_comment_to_older_releases_and_is_never_misread_as_none) {
+  const test::token_file file;
+  const token_owner owner{http_access::viewer, "Ben Ott", {"a", "b/c"}};
+  const auto token = *issue_token(file.path, owner);
+  EXPECT_EQ(*load_tokens(file.path)->find("Bearer " + token), owner);
+  const std::string line = *read_small_file(hashes_file_of(file.path), "");
+  EXPECT_EQ(line, "#v2 projects=a,b/c viewer " + sha256_hex(token) + " Ben Ott\n");
+  EXPECT_FALSE(issue_token(file.path, {http_access::viewer, "x", {"a b"}}));
+  using names = std::vector<std::string>;
+  EXPECT_TRUE(issue_token(file.path, {http_access::viewer, "x", names(100, "a")}));
+  EXPECT_FALSE(issue_token(file.path, {http_access::viewer, "x", names(101, "a")}));
+  for (const auto* start :
+       {"#v2 projects= viewer ", "#v2 projects=a, viewer ", "#v2 projects=a admin "}) {
+    const error problem = token_set().add_hashes(start + sha256_hex(token) + " x", "f");
+    EXPECT_TRUE(problem.text.starts_with("f:1:")) << start;
   }
 }
 

@@ -1,5 +1,6 @@
 """The commands, routes and jobs of learning, with real processes."""
 
+import base64
 import csv
 import functools
 import json
@@ -38,15 +39,35 @@ class Team(Installation):
     def listed(self, *words):
         return self.json('findings', 'list', *words)
 
-    def post(self, path, **parameters):
-        """Returns the status."""
-        token = (self.folder / 'troupe/token').read_text().strip()
-        url = f'{self.nodes[0].url}{path}?{urllib.parse.urlencode(parameters)}'
-        request = urllib.request.Request(url, headers={'Authorization': f'Bearer {token}'}, method='POST')
+    def ask(self, token, method, path, body=None, kind='application/json'):
+        """Returns the status and the text from the latest node."""
+        headers = {'Content-Type': kind, **({'Authorization': f'Bearer {token}'} if token else {})}
+        request = urllib.request.Request(self.nodes[-1].url + path, body, headers, method=method)
         try:
-            return urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=60).status
-        except urllib.error.HTTPError as response:
-            return response.code
+            response = urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=60)
+        except urllib.error.HTTPError as rejection:
+            response = rejection
+        return response.status, response.read().decode(errors='replace')
+
+    def post(self, path, **parameters):
+        token = (self.folder / 'troupe/token').read_text().strip()
+        return self.ask(token, 'POST', f'{path}?{urllib.parse.urlencode(parameters)}')[0]
+
+    def token(self, *words):
+        return self.run('token', *words).strip()
+
+    def send_input(self, token, path, query=''):
+        """Returns the status of a request that would bring a finding."""
+        capture = (ROOT / 'tests/captures/modbus_rtu.pcap').read_bytes()
+        flow = {'id.orig_h': '10.0.0.1', 'id.orig_p': 50000, 'id.resp_h': '10.0.0.2', 'proto': 'tcp', 'conn_state': 'REJ'}
+        scan = ''.join(json.dumps({'ts': 1e9 + port / 100, 'id.resp_p': port, **flow}) + '\n' for port in range(1, 400))
+        body = {'/v1/discover': (capture, 'application/vnd.tcpdump.pcap'), '/v1/detect': (scan.encode(), 'text/plain'),
+                '/v1/discover/batch': (json.dumps({'inputs': [{'capture': base64.b64encode(capture).decode()}]}).encode(),)}
+        deadline = 'deadline_ms=50000&' * ('discover' in path)
+        return self.ask(token, 'POST', f'{path}?{deadline}{query}'.rstrip('?&'), *body.get(path, [b'{"context": {}}']))[0]
+
+    def projects(self):
+        return self.sql('SELECT project FROM learning_projects ORDER BY 1')
 
     def job(self, name):
         return self.run('jobs', 'run', f'learning-{name}', '--node', self.nodes[0].url)
@@ -70,7 +91,7 @@ def test_without_configuration_nothing_is_stored_until_an_import(folder):
     with Node(folder, {}) as node:
         assert node.json('/v1/findings')['total'] == 0 and node.json('/health/learning')['status'] == 'healthy'
         assert [week['acceptance'] for week in node.json('/v1/insights')['weeks']] == [None] * 12
-        assert 'troupe_learning' not in node.request('/metrics')[1]
+        assert 'troupe_learning' not in node.request('/metrics')[1] and 'personal_data_readable' not in node.log()
     assert not list(folder.glob('**/*.sqlite'))
     write_findings(folder, findings_of('noise', 4, severity='high') + findings_of('leak', 1) * 3)
     assert '5 new and 2 repeated' in run(folder, 'findings', 'import', 'in.jsonl', '--project', 'p').stdout
@@ -85,6 +106,9 @@ def test_an_import_goes_on_after_a_broken_file_a_full_project_and_a_full_disk(te
     findings = findings_of('scan', 3000, summary='x' * 300)
     assert '20 new' in team.add(findings[:20], end='{"rule": "sc', code=1)
     assert 'learning.max_findings' in team.add(findings, '--set', 'learning.max_findings=600', code=3)
+    assert 'max_findings' in team.add(findings, '--project', 'p', '--set', 'learning.max_findings=1600', code=3)
+    assert len(team.listed('--project', 'p')) == 1500, 'of a transaction that is too large, what fits is kept'
+    team.run('findings', 'delete', '--project', 'p')
     full = subprocess.run([PROGRAM, 'findings', 'import', 'in.jsonl', *arguments_of(team.settings)], **within(team.folder),
                           restore_signals=False, capture_output=True, check=False,
                           preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (900_000, 900_000)))
@@ -174,6 +198,11 @@ def check_texts(team):
     assert team.post('/v1/feedback', id=number, verdict='right') == 404
 
 
+def unusual_components(node):
+    components = json.loads(node.request('/health/learning')[1])['components']
+    return {each['name']: each['status'] for each in components if each['status'] != 'healthy'}
+
+
 def check_routes_and_jobs(team):
     team.add(findings_of('noise', 60, confidence=0.2) + findings_of('leak', 5))
     node = team.node('a', {'alerts.interval': '200ms', 'alerts.channels.journal.type': 'log'})
@@ -192,9 +221,14 @@ def check_routes_and_jobs(team):
     assert [(each['rule'], each['percent']) for each in node.json('/v1/learning/precision')['thresholds']] == [('noise', 5)]
     assert team.run('audit', 'show').count('learning threshold') == 1 and 'intact' in team.run('audit', 'verify')
     assert node.json('/v1/findings?state=hidden')['total'] == 19, 'one stays in the queue, to be asked about'
+    assert node.metric('troupe_learning_threshold_changes_total{direction="up"}') == 1
+    assert node.metric('troupe_learning_ranking_score_sum') > 0
+    by_rule, by_group = (node.metric(f'troupe_learning_ranking_diversity_sum{{by="{by}"}}') for by in ('rule', 'group'))
+    assert 0 < by_rule < by_group == node.metric('troupe_learning_ranking_diversity_count{by="group"}')
     assert node.json('/v1/learning/patterns')['patterns'][0]['findings'] == 60
     assert team.run('insights', '--report').count('Report on default') == 1
     assert node.json('/health/learning')['problems'] == [] and node.metric('troupe_learning_saved_seconds') == 20 * 300
+    assert abs(node.metric('troupe_learning_precision{weeks="4"}') - 1 / 42) < 1e-6
     assert team.json('insights', '--set', 'learning.minutes_per_finding=1')['minutes_saved'] == 20
 
     hits = node.metric('troupe_learning_reads_total{source="cache"}')
@@ -214,6 +248,7 @@ def check_routes_and_jobs(team):
     team.sql(f'UPDATE learning_projects SET thresholds_ms = thresholds_ms - {9 * DAY_MS}')
     team.job('integrity')
     assert len(node.json('/health/learning')['problems']) == 2 and node.json('/v1/findings/61')['state'] == 'open'
+    assert unusual_components(node) == {'ranking': 'degraded', 'thresholds': 'degraded'}
     expected = {'learning_check_failed', 'thresholds_stale', 'learning_report'}
     eventually(lambda: expected <= {each['rule'] for each in node.json('/v1/alerts')['alerts']})
 
@@ -258,6 +293,7 @@ def test_routes_and_jobs_on_postgresql_which_is_then_lost_for_a_while(team):
     check_loss_in_a_job(team)
     allow_connections(False)
     assert node.request('/health/learning')[0] == team.post('/v1/feedback', id=2, verdict='right') == 503
+    assert unusual_components(node)['store'] == 'unhealthy'
     allow_connections(True)
     eventually(lambda: team.post('/v1/feedback', id=2, verdict='right') == 200)
 
@@ -283,9 +319,64 @@ def test_gates_open_in_phases_and_also_hold_for_commands(team):
     assert 'switched learned ranking off' in team.listed('--project', 'default')[0]['reason']
     gate('off', 'learning')
     eventually(lambda: node.request('/v1/insights')[0] == 503)
+    assert list(unusual_components(node).values()) == ['off'] * 7
     assert 'gate learning is closed' in team.run('feedback', 1, 'right', code=3)
     team.add(findings_of('late', 1), code=3)
     assert len(team.listed()) == 5
+
+
+@with_team
+def test_on_request_no_route_stores_anything_for_a_viewer_or_a_caller_without_a_token(team):
+    viewer, operator = team.token('viewer', 'v'), team.token('operator', 'o')
+    node = team.node('a', {'learning.enabled': 'true', 'http.writes_need_operator': 'true'})
+    routes = [(path, route) for path, methods in node.json('/openapi.json')['paths'].items()
+              for method, route in methods.items() if method != 'get']
+    writers = [path for path, route in routes if 'project' in [each['name'] for each in route.get('parameters', [])]]
+    for token in None, viewer:
+        served = {path for path, _ in routes if team.send_input(token, path.replace('{key}', 'k')) not in (401, 403)}
+        assert served == {*writers, '/ofrep/v1/evaluate/flags', '/ofrep/v1/evaluate/flags/{key}'} and len(routes) > 25
+        assert {team.send_input(token, path, 'project=p') for path in writers} == {403}
+    assert {team.send_input(operator, path, f'project=p{number}') for number, path in enumerate(writers)} == {200}
+    assert node.stop() == 0 and team.projects() == ['p0', 'p1', 'p2']
+
+
+@with_team
+def test_guests_cannot_use_up_the_projects_and_a_node_says_what_they_can_read(team):
+    viewer, operator = team.token('viewer', 'v'), team.token('operator', 'o')
+    node = team.node('a', {'learning.enabled': 'true', 'learning.max_guest_projects': 1})
+    assert team.send_input(None, '/v1/detect', 'project=first') == 200
+    eventually(lambda: node.metric('troupe_learning_guest_findings') > 0)
+    assert [team.send_input(token, '/v1/detect', 'project=p') for token in (None, viewer, operator)] == [403, 403, 200]
+    assert team.send_input(viewer, '/v1/detect') == 200
+    assert 'readable without a token: findings' in team.get(node, '/v1/compliance').decode()
+    assert node.stop() == 0 and team.projects() == ['first', 'p'] and node.log().count('personal_data_readable') == 1
+    node = team.node('b', {'learning.enabled': 'true', 'http.trust_loopback': 'false'})
+    assert node.stop() == 0 and 'personal_data_readable' not in node.log()
+
+
+@with_team
+def test_a_token_that_is_limited_to_projects_finds_no_other_on_any_route(team):
+    for project in 'hush', 'mine', 'ours':
+        team.add(findings_of(f'{project}_rule', 12), '--project', project)
+    one = team.token('viewer', 'v', '--project', 'own')
+    two = team.token('operator', 'o', '--project', 'mine', '--project', 'ours')
+    node = team.node('a', {'learning.enabled': 'true', 'http.trust_loopback': 'false'})
+    assert {team.post('/v1/feedback', id=number, verdict='wrong', comment='hush') for number in range(1, 13)} == {200}
+    team.job('report')
+    admin = (team.folder / 'troupe/token').read_text().strip()
+    paths = [path.replace('{id}', '1') for path, methods in json.loads(team.get(node, '/openapi.json'))['paths'].items()
+             if 'get' in methods]
+    revealing = [path for path in paths if 'hush' in team.ask(admin, 'GET', f'{path}?id=1&limit=99')[1]]
+    assert len(revealing) >= 8, revealing
+    for path in revealing:
+        for query in '', '&project=hush':
+            assert 'hush' not in team.ask(two, 'GET', f'{path}?id=1&limit=99{query}')[1], path
+    assert json.loads(team.ask(two, 'GET', '/v1/findings')[1])['total'] == 24
+    assert [team.ask(two, 'GET', f'/v1/findings?project={name}')[0] for name in ('mine', 'hush')] == [200, 403]
+    assert [team.ask(two, 'POST', f'/v1/feedback?id={number}&verdict=right')[0] for number in (12, 13)] == [404, 200]
+    assert [team.send_input(two, '/v1/detect', query) for query in ('', 'project=hush', 'project=mine')] == [400, 403, 200]
+    assert team.send_input(one, '/v1/detect') == 200
+    assert node.stop() == 0 and team.projects() == ['hush', 'mine', 'ours', 'own']
 
 
 @with_team

@@ -159,6 +159,43 @@ TEST_P(stored_findings, feedback_in_any_order_and_from_many_connections_gives_th
   EXPECT_EQ(figures_of("ordered"), figures_of("shuffled"));
 }
 
+TEST_P(stored_findings, guests_have_a_quota_of_their_own_which_a_deletion_frees) {
+  team.settings.max_guest_projects = 2;
+  team.settings.max_guest_findings = 3;
+  const auto is_kept = [&](const char* project, int number) {
+    finding_batch batch{project, {numbered_finding(team, project, number)}};
+    batch.findings[0].is_from_guest = true;
+    intake_counts outcome;
+    return !store_batch(team, batch, outcome) && outcome.dropped == 0;
+  };
+  EXPECT_TRUE(is_kept("a", 1) && is_kept("b", 1));
+  EXPECT_FALSE(is_kept("c", 1));
+  EXPECT_EQ(rows_in("projects"), 2);
+  EXPECT_TRUE(is_kept("a", 2));
+  EXPECT_FALSE(is_kept("a", 3));
+  EXPECT_TRUE(is_kept("a", 2)) << "a repeat";
+  add_findings("c", 5);
+  EXPECT_EQ(counts.added, 5U);
+  EXPECT_EQ(delete_findings(team, "b", 0, "u").text, "");
+  EXPECT_TRUE(is_kept("d", 1));
+}
+
+TEST_P(stored_findings, a_verdict_is_audited_if_it_replaces_or_contradicts_that_of_another_person) {
+  add_findings("p", 1);
+  const auto wrong = feedback_verdict::wrong;
+  for (const error& problem :
+       {store_feedback(team, {1, "ann", wrong}, "root"), store_feedback(team, {1, "ann"}),
+        store_feedback(team, {1, "ben"}), store_feedback(team, {1, "ben", wrong}),
+        store_feedback(team, {1, "ben", wrong}), store_feedback(team, {1, "ann", wrong}, "ben")})
+    EXPECT_EQ(problem.text, "");
+  EXPECT_TRUE(*remove_feedback(team, 1, "ann", "root") && *remove_feedback(team, 1, "ben"));
+  EXPECT_EQ(*team.database.query("SELECT user_name, action, detail FROM troupe_audit WHERE action "
+                                 "LIKE 'feedback%' ORDER BY sequence"),
+            (store::sql_rows{{"ben", "feedback contradict", "p: 1: wrong against right of ann"},
+                             {"ben", "feedback replace", "p: 1: wrong in place of right of ann"},
+                             {"root", "feedback replace", "p: 1: undo of wrong of ann"}}));
+}
+
 // This process opens the store only at the end, because no connection may cross a fork.
 TEST_P(stored_findings, a_kill_leaves_no_lost_or_half_write) {
   const char* variable = secure_getenv("TROUPE_KILLS");
@@ -203,6 +240,18 @@ TEST(finding_backlog, a_batch_whose_commit_was_not_confirmed_counts_once) {
   EXPECT_EQ(waiting.flush(counts).text, "");
   EXPECT_EQ(waiting.size(), 0U);
   EXPECT_EQ(team.database.query("SELECT sum(count) FROM learning_findings")->at(0).at(0), "3");
+}
+
+TEST(finding_backlog, guests_leave_a_quarter_of_it_to_others) {
+  workspace team = workspace_on({.file = ":memory:"});
+  team.settings.max_backlog = 4;
+  backlog waiting(team, 1);
+  for (int number = 1; number <= 4; ++number) {
+    incoming_finding next = numbered_finding(team, "p", number);
+    next.is_from_guest = true;
+    EXPECT_EQ(waiting.add(next).code, number < 4 ? errc::none : errc::overloaded);
+  }
+  EXPECT_FALSE(waiting.add(numbered_finding(team, "p", 4)));
 }
 
 TEST(findings_of_a_program, are_kept_only_once_that_is_enabled_and_outlive_the_node) {

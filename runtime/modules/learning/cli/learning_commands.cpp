@@ -46,7 +46,10 @@ struct learning_call {
   }
 
   [[nodiscard]] std::string user() const {
-    if (!arguments.feedback.user.empty()) return arguments.feedback.user;
+    return arguments.feedback.user.empty() ? login_name() : arguments.feedback.user;
+  }
+
+  [[nodiscard]] std::string login_name() const {
     if (!io.environment["USER"].empty()) return io.environment["USER"];
     passwd entry{};
     passwd* found = nullptr;
@@ -87,6 +90,8 @@ error import_one_file(learning_call& call, const std::string& path) {
                                counts.added, counts.repeats, order.project);
   }
   if (!report) return {report.error().code, fmt::format("{}: {}", path, report.error().text)};
+  for (const std::string& note : report->notes)
+    print_error(call.io, fmt::format("{}: {}", path, note));
   if (counts.known > 0)
     call.io.out << "  " << counts.known << " imported before; --again counts them as repeats\n";
   if (report->skipped > 0)
@@ -177,9 +182,10 @@ error feedback_command(learning_call& call) {
   std::ranges::replace(action, '-', '_');
   if (const std::optional<verdict> value = enum_named(action, verdicts)) {
     feedback.verdict = static_cast<feedback_verdict>(*value);
-    if (error problem = store_feedback(call.team, feedback)) return problem;
+    if (error problem = store_feedback(call.team, feedback, call.login_name())) return problem;
   } else if (action == "undo") {
-    const result<bool> removed = remove_feedback(call.team, call.id(), feedback.user);
+    const result<bool> removed =
+        remove_feedback(call.team, call.id(), feedback.user, call.login_name());
     if (!removed) return removed.error();
     action = *removed ? "taken back" : "nothing to take back";
   } else {

@@ -70,25 +70,30 @@ class trainers_module final : public node_module, public retraining_handle {
 
 troupe::module_definition troupe::retraining_module() {
   using settings = retraining_settings;
-  return define_module<retraining::trainers_module>("retraining")
-      .needs("learning")
-      .needs("jobs")
-      .needs("models")
-      .needs("rollouts")
-      .needs("store")
-      .keeps({{.name = "retrained models",
-               .medium = data_medium::unreachable,
-               .holds = "weights and hashes that were learned from judged findings",
-               .kept = "the job retraining offers a version without erased findings; promote it"}})
-      .settings({keys::text("retraining.calendar", &settings::calendar, "when the job runs"),
-                 keys::text("retraining.key_file", &settings::key_file,
-                            "secret key of minisign, without a password, that signs candidates"),
-                 keys::number("retraining.min_gain", &settings::min_gain, 0, 10'000,
-                              "held-out groups of findings by which a candidate must be better"),
-                 keys::number("retraining.max_forgotten", &settings::max_forgotten, 0, 1,
-                              "fraction of the earlier answers that a candidate may lose"),
-                 keys::number("retraining.shadow_percent", &settings::shadow_percent, 0.01, 100,
-                              "share of the calls that are copied to a candidate"),
-                 keys::number("retraining.max_examples", &settings::max_examples, 2, 100'000,
-                              "judged findings that are used for one model; the latest count")});
+  auto module =
+      define_module<retraining::trainers_module>("retraining")
+          .needs("learning")
+          .needs("jobs")
+          .needs("models")
+          .needs("rollouts")
+          .needs("store")
+          .keeps(
+              {{.name = "retrained models",
+                .medium = data_medium::unreachable,
+                .holds = "weights and hashes that were learned from judged findings",
+                .kept = "the job retraining offers a version without erased findings; promote it"}})
+          .settings(
+              {keys::text("retraining.calendar", &settings::calendar, "when the job runs"),
+               keys::text("retraining.key_file", &settings::key_file,
+                          "secret key of minisign, without a password, that signs candidates"),
+               keys::number("retraining.min_gain", &settings::min_gain, 0, 10'000,
+                            "held-out groups of findings by which a candidate must be better"),
+               keys::number("retraining.max_forgotten", &settings::max_forgotten, 0, 1,
+                            "fraction of the earlier answers that a candidate may lose"),
+               keys::number("retraining.shadow_percent", &settings::shadow_percent, 0.01, 100,
+                            "share of the calls that are copied to a candidate"),
+               keys::number("retraining.max_examples", &settings::max_examples, 2, 100'000,
+                            "judged findings that are used for one model; the latest count")});
+  module.declaration().uses_store_on_demand = true;
+  return module;
 }

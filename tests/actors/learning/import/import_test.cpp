@@ -120,6 +120,27 @@ TEST_F(an_import, names_what_is_wrong) {
   expect(std::string(201, '['), "depth");
 }
 
+TEST_F(an_import, notes_each_member_once_that_is_nearly_a_known_one) {
+  for (const char* name :
+       {"Severity", "severty", "sevrity", "sources", "firstSeen", "@timestamp", "prot"}) {
+    const auto report = read(
+        fmt::format("{{\"rule\": 1}}\n[{0}, {0}]", fmt::format(R"({{"rule": 2, "{}": 1}})", name)));
+    ASSERT_EQ(report->notes.size(), 1U) << name;
+    EXPECT_PRED2(contains, report->notes[0], fmt::format("line 2: the member \"{}\"", name));
+  }
+  EXPECT_PRED2(contains, read(R"({"Rule": "a"})").error().text, "did you mean \"rule\"?");
+  EXPECT_TRUE(read(R"({"rule": "a", "role": 1, "type": 1, "score": 1, "port": 1, "Port": 2})")
+                  ->notes.empty());
+}
+
+TEST_F(an_import, takes_an_array_apart_whatever_its_texts_contain) {
+  EXPECT_EQ(read("[ ]")->findings, 0U);
+  const auto report = read(R"([ {"rule": "a\\"} , 7, {"rule": "],\"{", "x": [1, {}]}
+    ])");
+  EXPECT_EQ(rules(), R"(a\ medium;],"{ medium;)");
+  EXPECT_PRED2(contains, report->problems.at(0), "item 2");
+}
+
 TEST_F(an_import, reads_text_as_windows_saves_it) {
   std::string wide = "\xff\xfe";
   for (const char c : std::string_view("[\r\n{\"rule\":\"\xe4\"}\r\n]")) wide += {c, 0};
