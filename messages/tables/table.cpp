@@ -78,17 +78,73 @@ bool have_equal_cell(const sample_row& first, const sample_row& second) {
   return false;
 }
 
+bool has_hash(const table_row& row) { return row[0].starts_with('#') && row.is_blank(); }
+
+bool has_later_value(const table_row& row) {
+  return row.cells.size() > 1 && std::any_of(row.cells.begin() + 1, row.cells.end(), is_value);
+}
+
+// `take_row` leaves a line whole if it begins with "# ".
+table_row take_split_row(std::string_view& text, char separator) {
+  table_row row = take_row(text, separator);
+  if (separator == ' ' || row.cells.size() > 1 || !row[0].starts_with("# ")) return row;
+  std::string_view rest = std::string_view(row[0]).substr(1);
+  table_row split = take_row(rest, separator);
+  if (row.has_open_quote || row.lines > 1 || split.has_open_quote) return row;
+  split.cells.front().insert(0, "# ");
+  return split;
+}
+
+// Returns a row that shows what the rows of values look like: one without # if there is any.
+table_row usual_row(const sample& rows) {
+  for (const bool is_hashed : {false, true}) {
+    std::vector<const sample_row*> found;
+    for (const sample_row& row : rows)
+      if (row.has_value && has_hash(row) == is_hashed) found.push_back(&row);
+    if (!found.empty()) return {found[found.size() / 2]->cells};
+  }
+  return {};
+}
+
+// A row such as "#1001,12,0.25" is data if it has all its cells. A remark with as many commas has no
+// value in them. No time begins with #, and no number with "# ", so there it switches a row off.
+bool is_hashed_data(const table_row& row, const table_row& usual,
+                    std::span<const std::string> headings) {
+  const std::size_t width = headings.size();
+  if (!has_hash(row) || (row.cells.size() != width && row.cells.size() != usual.cells.size()))
+    return false;
+  if (width > 0 && names_time(headings.front())) return false;
+  const bool is_number = read_number(usual[0], decimal_mark::point).has_value();
+  const bool is_switched_off =
+      is_number ? row[0].starts_with("# ") : read_written_time(usual[0]).has_value();
+  return (has_hash(usual) || !is_switched_off) && has_later_value(row);
+}
+
+void remove_comments(sample& rows) {
+  const table_row usual = usual_row(rows);
+  const auto first = std::ranges::find_if(
+      rows, [](const sample_row& row) { return row.width > 1 && !has_hash(row); });
+  const std::size_t heading_line = first == rows.end() || first->has_value ? 0 : first->line;
+  std::erase_if(rows, [&](const sample_row& row) {
+    return has_hash(row) && (row.line < heading_line || !is_hashed_data(row, usual, {}));
+  });
+}
+
 sample sample_of(std::string_view text, char separator, std::size_t line) {
   sample rows;
-  while (!text.empty() && rows.size() < sample_rows) {
-    sample_row row{take_row(text, separator), line};
+  for (std::size_t hashed = 0; !text.empty() && rows.size() - hashed < sample_rows;) {
+    sample_row row{take_split_row(text, separator), line};
     line += row.lines;
-    if (row.is_blank()) continue;
+    if (row.is_blank()) {
+      if (hashed == sample_rows || !has_hash(row) || !has_later_value(row)) continue;
+      ++hashed;
+    }
     row.width = width_of(row);
     row.has_value = std::ranges::any_of(row.cells, is_value);
     row.has_time_heading = std::ranges::any_of(row.cells, names_time);
     rows.push_back(std::move(row));
   }
+  remove_comments(rows);
   // "TX,ff" has only words, but it is no heading if rows with values have TX in the same column.
   for (sample_row& row : rows)
     row.has_value =
@@ -252,11 +308,15 @@ result<table> read_table(std::string_view text) {
     read.columns.push_back({heading, units[read.columns.size()]});
   std::size_t next_line = 1;
   for (; next_line < layout.first_line; ++next_line) take_line(text);
+  const table_row usual = usual_row(sample_of(text.substr(0, sample_bytes), layout.separator, 1));
+  const auto says_nothing = [&](const table_row& row) {
+    return row.is_blank() && !row.has_open_quote && !is_hashed_data(row, usual, layout.headings);
+  };
   while (!text.empty()) {
-    table_row row = take_row(text, layout.separator);
+    table_row row = take_split_row(text, layout.separator);
     const std::size_t line = std::exchange(next_line, next_line + row.lines);
     const bool is_repeated = row.cells == layout.headings || row.cells == layout.units;
-    if (is_repeated || (row.is_blank() && !row.has_open_quote)) continue;
+    if (is_repeated || says_nothing(row)) continue;
     if (auto error = check_row(row, line, layout)) return error;
     read.columns.resize(std::max(read.columns.size(), width_of(row)));
     if ((read.lines.size() + 1) * read.columns.size() > max_cells)

@@ -227,6 +227,19 @@ TEST(table, no_row_of_values_is_taken_for_a_heading_or_for_units) {
       contains(error_of(read_table("time,a\n1,23,5\n")), "line 2: \"5\" is a cell too many"));
 }
 
+TEST(table, a_row_that_begins_with_a_hash_is_data_if_it_has_all_its_cells) {
+  const std::vector<std::pair<std::string, std::vector<std::size_t>>> cases{
+      {"ticket,a,b\n#7,1,2\n8,3,4\n\"#9\",5,\n", {2, 3, 4}},
+      {"#f00;1;2\n#0f0;3;4\n", {1, 2}},
+      {"#7,1,2\n8,3,4\n", {1, 2}},
+      {"name,a\n# of hosts,1\nload,2\n", {2, 3}},
+      {"#rate,60\nname,a\nx,1\n#y,2,3\n#so, then\n# \"a b, 2\nz,3\n", {3, 7}},
+      {"a,b\n1,2\n# 3,4\n5,6\n", {2, 4}},
+      {"time,b\n1,2\n#3,4\n", {2}},
+      {"12:00,2\n#12:01,4\n12:02,5\n", {1, 3}}};
+  for (const auto& [text, lines] : cases) EXPECT_EQ(read_table(text)->lines, lines) << text;
+}
+
 TEST(table, limits_of_columns_and_cells_are_exact) {
   std::string row = "1";
   for (std::size_t i = 1; i < max_columns; ++i) row += ",1";
