@@ -4,10 +4,12 @@
 #include <troupe/support/text.hpp>
 #include <troupe/tables/saved_text.hpp>
 
+#include <compare>
 #include <numeric>
 #include <stdexcept>
 
 #include "actors/trees/lightgbm_text.hpp"
+#include "actors/trees/ubjson.hpp"
 #include "actors/trees/xgboost_json.hpp"
 
 namespace troupe::trees {
@@ -15,7 +17,9 @@ namespace {
 
 double linked(link function, double score) {
   switch (function) {
-    case link::identity: break;
+    case link::identity:
+    case link::sorted:
+    case link::increments: break;
     case link::sigmoid: return 1 / (1 + std::exp(-score));
     case link::softmax:
     case link::exp: return std::exp(score);
@@ -26,21 +30,37 @@ double linked(link function, double score) {
   return score;
 }
 
+void add_increments(std::span<double> scores) {
+  for (std::size_t index = 1; index < scores.size(); ++index) {
+    const double score = scores[index];
+    const double softplus = std::max(score, 0.0) + std::log1p(std::exp(-std::abs(score)));
+    scores[index] = scores[index - 1] + min_increment + softplus;
+  }
+}
+
+model_content content_of(std::string_view bytes) {
+  if (is_ubjson(bytes)) return read_xgboost_ubjson(bytes);
+  const result<std::string> decoded = tables::decode_text(bytes);
+  const std::string_view text = decoded ? trimmed(*decoded) : "";
+  if (text.starts_with("tree")) return read_lightgbm_text(text);
+  if (text.starts_with('{')) return read_xgboost_json(text);
+  throw std::invalid_argument(
+      "this is neither LightGBM's text format nor XGBoost's JSON or UBJSON; write it with "
+      "save_model(\"model.txt\") of LightGBM or save_model(\"model.json\") of XGBoost");
+}
+
 }  // namespace
 
-result<ensemble> ensemble::read(std::string_view text) {
+result<ensemble> ensemble::read(std::string_view text, tree_choice choice) {
   if (text.size() > max_model_bytes) return error{errc::too_large, "a model has at most 128 MiB"};
-  const result<std::string> decoded = tables::decode_text(text);
-  text = decoded ? trimmed(*decoded) : "";
   try {
-    if (text.starts_with("tree")) return ensemble(read_lightgbm_text(text));
-    if (text.starts_with('{') && !text.starts_with("{L")) return ensemble(read_xgboost_json(text));
+    model_content content = content_of(text);
+    if (choice == tree_choice::up_to_best_iteration && content.best_trees)
+      content.trees.resize(*content.best_trees);
+    return ensemble(std::move(content));
   } catch (const std::invalid_argument& defect) {
     return error{errc::bad_input, defect.what()};
   }
-  return error{errc::bad_input,
-               "this is neither LightGBM's text format nor XGBoost's JSON; write it with "
-               "save_model(\"model.txt\") of LightGBM or save_model(\"model.json\") of XGBoost"};
 }
 
 ensemble::ensemble(model_content content) : content_(std::move(content)) {
@@ -86,6 +106,10 @@ void ensemble::raw_scores(std::span<const double> row, std::span<double> out) co
 void ensemble::predict(std::span<const double> row, std::span<double> out) const {
   raw_scores(row, out);
   const link function = content_.output_link;
+  if (function == link::increments) return add_increments(out);
+  if (function == link::sorted)
+    return std::sort(out.begin(), out.end(),
+                     [](double a, double b) { return std::strong_order(a, b) < 0; });
   const double shift = function == link::softmax ? std::ranges::max(out) : 0;
   for (double& score : out) score = linked(function, (score - shift) * content_.link_factor);
   if (function != link::softmax) return;

@@ -10,12 +10,15 @@ namespace troupe::trees {
 
 inline constexpr std::size_t max_model_bytes = std::size_t{128} << 20U;
 
+enum class tree_choice : std::uint8_t { all, up_to_best_iteration };
+
 /// Boosted trees or a random forest. It does not change, so threads can share it. A row has one
 /// number for each feature, NaN if it is missing; `out` has one for each output.
 class ensemble {
  public:
-  /// Reads LightGBM's text format or XGBoost's JSON. The error names the tree and its defect.
-  [[nodiscard]] static result<ensemble> read(std::string_view text);
+  /// Reads LightGBM's text format, or XGBoost's JSON or UBJSON. The error names the tree and its defect.
+  [[nodiscard]] static result<ensemble> read(std::string_view text,
+                                             tree_choice choice = tree_choice::all);
 
   void raw_scores(std::span<const double> row, std::span<double> out) const;
   /// Probabilities for a classifier, and values for a regression.

@@ -7,6 +7,8 @@
 
 #include <stdexcept>
 
+#include "actors/trees/pandas_categories.hpp"
+
 namespace troupe::trees {
 namespace {
 
@@ -194,7 +196,7 @@ model_content read_lightgbm_text(std::string_view text) {
           (!header.has("tree_sizes") || header.words("tree_sizes").size() == out.trees.size()),
       "it names another number of trees than the file has");
   read_text_objective(header, out);
-  out.has_named_categories = text.find("\npandas_categorical:[[") != std::string_view::npos;
+  read_pandas_categories(text, header.words("feature_infos"), out);
   return out;
 }
 

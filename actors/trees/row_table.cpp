@@ -8,6 +8,7 @@
 #include <troupe/tables/table.hpp>
 
 #include <numeric>
+#include <set>
 #include <stdexcept>
 #include <utility>
 
@@ -41,66 +42,130 @@ std::optional<double> cell_value(const std::string& cell, decimal_mark mark) {
 bool is_word(const std::string& cell) { return !cell_value(cell, decimal_mark::point); }
 bool is_number(const std::string& cell) { return !tables::is_missing(cell) && !is_word(cell); }
 
-/// Passes the rows of a text but for empty lines, rules and comments.
-struct row_cursor {
-  std::string_view text;
-  char separator = ',';
-  std::size_t line = 0;
-  std::size_t next_line = 1;
-  row_cells cells = {};
-
-  [[noreturn]] void reject(std::string_view reason) const {
-    throw std::invalid_argument(fmt::format("line {}: {}", line, reason));
-  }
-
-  bool advance() {
-    while (!text.empty()) {
-      tables::table_row row = tables::take_row(text, separator);
-      line = std::exchange(next_line, next_line + row.lines);
-      if (row.has_open_quote) reject("a quote is never closed; close or remove it");
-      if (row.cells.size() > tables::max_columns) reject("a table has at most 1,024 columns");
-      if (separator == ' ' && row.cells.back().empty()) row.cells.pop_back();
-      if (row.is_blank() && (row.cells.size() <= 1 || std::ranges::any_of(row.cells, is_word)))
-        continue;
-      cells = std::move(row.cells);
-      return true;
-    }
-    return false;
-  }
-};
+// pandas numbers the columns of a table that has no names.
+bool counts_up(std::span<const std::string> cells) {
+  for (std::size_t index = 0; index < cells.size(); ++index)
+    if (cells[index] != std::to_string(index)) return false;
+  return true;
+}
 
 class row_reader {
  public:
-  row_reader(std::string_view text, const model_content& model, const row_sink& sink)
-      : rows_{text, tables::find_layout(text).separator}, model_(model), sink_(sink) {
-    if (text.starts_with("sep=")) rows_.advance();
-    if (!find_columns_by_name()) find_columns_by_order();
+  row_reader(const text_source& source, const model_content& model, const row_sink& sink,
+             const row_options& options)
+      : source_(source), model_(model), sink_(sink) {
+    prepare_categories(options.categories);
+    rows_.refill(buffer_, source_);
+    rows_.separator = tables::find_layout(rows_.text).separator;
+    if (rows_.text.starts_with("sep=")) rows_.advance();
+    if (!find_columns_by_name()) find_columns_by_order(options.has_headings);
     row_cells sample;
     for (row_cursor ahead = rows_; ahead.advance() && ahead.line < rows_.line + sampled_rows;) {
+      if (is_comment(ahead)) continue;
       ahead.cells.resize(width_);
-      for (const std::size_t column : columns_) sample.push_back(ahead.cells[column]);
+      for (std::size_t feature = 0; feature < columns_.size(); ++feature)
+        if (!has_words(feature)) sample.push_back(ahead.cells[columns_[feature]]);
     }
     mark_ = tables::shown_decimal_mark(sample);
+    preview_categories();
   }
 
   void read() {
     std::vector<double> row(columns_.size());
-    bool has_empty_row = false;
-    while (rows_.advance()) {
-      if (rows_.cells == headings_) continue;
-      while (rows_.cells.size() > width_ && rows_.cells.back().empty()) rows_.cells.pop_back();
-      if (rows_.cells.size() != width_)
-        rows_.reject(fmt::format("{} cells instead of {}", rows_.cells.size(), width_));
-      std::ranges::transform(columns_, row.begin(), [&](std::size_t at) { return value_in(at); });
-      const bool is_empty = std::ranges::all_of(row, [](double each) { return std::isnan(each); });
-      if (is_empty && !std::exchange(has_empty_row, true))
-        sink_.on_note(
-            fmt::format("line {} has no value; such rows get a prediction too", rows_.line));
+    while (advance()) {
+      if (!has_values()) continue;
+      for (std::size_t feature = 0; feature < row.size(); ++feature)
+        row[feature] = value_of(feature);
+      if (std::ranges::all_of(row, [](double each) { return std::isnan(each); }))
+        note_once("empty", "has no value; such rows get a prediction too");
+      if (equal_ignoring_case(rows_.cells.front(), "total"))
+        note_once("total", "looks like a total; it gets a prediction too");
       sink_.on_row(row);
     }
   }
 
  private:
+  bool advance() {
+    while (!rows_.advance()) {
+      if (!rows_.has_more_text) return false;
+      rows_.refill(buffer_, source_);
+    }
+    return true;
+  }
+
+  /// Whether the row is neither repeated headings nor a comment. It then has `width_` cells.
+  bool has_values() {
+    if (rows_.cells == headings_ && !counts_up(headings_)) return false;
+    while (rows_.cells.size() > width_ && rows_.cells.back().empty()) rows_.cells.pop_back();
+    if (is_comment(rows_)) {
+      if (rows_.cells.size() == width_ && std::ranges::any_of(rows_.cells, is_number))
+        note_once("comment", "begins with # where a feature stands; such rows are comments");
+      return false;
+    }
+    if (rows_.cells.size() != width_)
+      rows_.reject(fmt::format("{} cells instead of {}", rows_.cells.size(), width_));
+    return true;
+  }
+
+  void note_once(const std::string& topic, std::string_view text) {
+    if (noted_.insert(topic).second) sink_.on_note(fmt::format("line {} {}", rows_.line, text));
+  }
+
+  void prepare_categories(category_form form) {
+    if (form == category_form::codes) return;
+    for (const auto& [feature, list] : model_.categories)
+      categories_.try_emplace(feature, list, form);
+    if (!model_.has_unlisted_categories) return;
+    constexpr std::string_view reason =
+        "the model does not list the categories of each feature, so the cells must hold their "
+        "codes (.cat.codes of pandas)";
+    if (form == category_form::values) throw std::invalid_argument(std::string(reason));
+    sink_.on_note(concat({reason, "; --categories codes confirms that"}));
+  }
+
+  void preview_categories() {
+    const auto is_open = [](const auto& entry) { return !entry.second.has_values(); };
+    for (row_cursor ahead = rows_; std::ranges::any_of(categories_, is_open) && ahead.advance();) {
+      if (ahead.cells.size() < width_ || ahead.cells == headings_ || is_comment(ahead)) continue;
+      for (auto& [feature, column] : categories_) {
+        const std::string& cell = ahead.cells[columns_[feature]];
+        column.preview(cell, cell_value(cell, mark_.value_or(decimal_mark::point)));
+      }
+    }
+  }
+
+  [[nodiscard]] bool has_words(std::size_t feature) const {
+    return categories_.contains(feature) && !model_.categories.at(feature).is_numeric;
+  }
+
+  [[nodiscard]] bool is_category(std::size_t feature, const std::string& cell) const {
+    const auto entry = categories_.find(feature);
+    return entry != categories_.end() && entry->second.is_listed(cell, std::nullopt);
+  }
+
+  /// A row that begins with # is data if it has all its cells. But a remark has no value in them, and
+  /// # in front of the number of a feature switches the row off.
+  [[nodiscard]] bool is_comment(const row_cursor& row) const {
+    if (!row.has_hash) return false;
+    if (row.cells.size() < width_ ||
+        !std::ranges::all_of(std::span(row.cells).subspan(width_), &std::string::empty))
+      return true;
+    bool has_value = false;
+    for (std::size_t feature = 0; feature < columns_.size(); ++feature) {
+      const std::string& cell = row.cells[columns_[feature]];
+      const bool is_value = !is_word(cell) || is_category(feature, cell);
+      if (!is_value && columns_[feature] == 0 && !has_hashed_words(feature)) return true;
+      has_value = has_value || is_value;
+    }
+    return !has_value;
+  }
+
+  [[nodiscard]] bool has_hashed_words(std::size_t feature) const {
+    return has_words(feature) &&
+           std::ranges::any_of(model_.categories.at(feature).names,
+                               [](const std::string& name) { return name.starts_with('#'); });
+  }
+
   [[nodiscard]] std::string name_of(std::size_t feature) const {
     return model_.feature_names.empty() ? fmt::format("f{}", feature)
                                         : heading_key(model_.feature_names[feature]);
@@ -123,8 +188,13 @@ class row_reader {
     return columns;
   }
 
+  [[nodiscard]] bool is_name(const std::string& cell) const {
+    return std::ranges::count(model_.feature_names, cell) > 0;
+  }
+
   bool find_columns_by_name() {
     for (row_cursor ahead = rows_; ahead.advance() && ahead.line < sampled_rows;) {
+      if (ahead.has_hash && !is_name(ahead.cells.front())) continue;
       columns_ = named_columns(ahead);
       if (columns_.size() == model_.features) {
         rows_ = ahead;
@@ -137,18 +207,48 @@ class row_reader {
     return false;
   }
 
-  void find_columns_by_order() {
+  /// Whether the row is a title or has headings, if the columns count in their order.
+  [[nodiscard]] bool is_text(const row_cells& cells) const {
+    if (cells.size() == model_.features + 1 && model_.features > 1 && cells.front().empty() &&
+        counts_up(std::span(cells).subspan(1)))
+      return true;  // pandas writes them so above its index.
+    const std::size_t first = cells.size() == model_.features + 1 ? 1 : 0;
+    for (std::size_t column = first; column < cells.size(); ++column)
+      if (is_category(column - first, cells[column])) return false;
+    return std::ranges::any_of(cells, is_word) && std::ranges::none_of(cells, is_number);
+  }
+
+  /// Moves behind titles and headings, and returns a cursor at a row of values.
+  row_cursor pass_text() {
     row_cursor ahead = rows_;
-    const auto is_text = [&cells = ahead.cells] {
-      return std::ranges::any_of(cells, is_word) && std::ranges::none_of(cells, is_number);
-    };
-    while (ahead.advance() && is_text()) rows_ = ahead;
+    row_cursor hashed;  // It is all there is if each row begins with #.
+    while (ahead.advance()) {
+      const bool is_data = !is_text(ahead.cells);
+      if (is_data && !ahead.has_hash) return ahead;
+      if (is_data) hashed = ahead;
+      if (!ahead.has_hash) rows_ = ahead;
+    }
+    if (hashed.line > rows_.line) return hashed;
+    if (rows_.cells.empty())
+      throw std::invalid_argument(rows_.has_more_text ? "the first 8 MiB have no row"
+                                                      : "the table is empty");
+    return rows_;
+  }
+
+  void find_columns_by_order(bool has_headings) {
+    row_cursor top = rows_;
+    if (has_headings && top.advance_to_plain_row()) rows_ = top;
+    const row_cursor ahead = pass_text();
     width_ = ahead.cells.size();
-    if (width_ == 0) throw std::invalid_argument("the table is empty");
     if (rows_.cells.size() > 1 || width_ == 1) headings_ = rows_.cells;
     if (!headings_.empty()) check_unknown_headings();
     columns_.resize(model_.features);
     std::iota(columns_.begin(), columns_.end(), first_column(ahead));
+    if (headings_.empty() && counts_up(ahead.cells))
+      sink_.on_note(
+          fmt::format("line {} is taken for values, but pandas writes such headings; if it has "
+                      "them, pass --headings",
+                      ahead.line));
   }
 
   void check_unknown_headings() const {
@@ -174,7 +274,8 @@ class row_reader {
       return is_label(headings_.front()) ? 1 : 0;
     }
     while (ahead.cells.back().empty()) {
-      if (!ahead.advance()) ahead.reject("each row ends with a separator; remove it or write nan");
+      if (!ahead.advance_to_plain_row())
+        ahead.reject("each row ends with a separator; remove it or write nan");
     }
     sink_.on_note(
         "the rows have one cell more than the model has features, so the first is "
@@ -182,35 +283,75 @@ class row_reader {
     return 1;
   }
 
-  [[nodiscard]] double value_in(std::size_t column) const {
-    const std::string& cell = rows_.cells[column];
-    const auto value = cell_value(cell, mark_.value_or(decimal_mark::point));
-    const bool is_ambiguous = !mark_ && cell.find(',') != std::string::npos &&
-                              value != cell_value(cell, decimal_mark::comma);
-    if (value && !is_ambiguous) return *value;
-    rows_.reject(fmt::format("{} in column {} {}", tables::quoted_cell(cell), column + 1,
-                             value ? "has two readings; write it without a comma"
-                                   : "is no number; write a category as its code"));
+  [[nodiscard]] std::string cell_text(std::size_t feature) const {
+    const std::size_t column = columns_[feature];
+    return fmt::format("{} in column {}", tables::quoted_cell(rows_.cells[column]), column + 1);
   }
 
-  row_cursor rows_;
+  [[nodiscard]] double value_of(std::size_t feature) {
+    const std::string& cell = rows_.cells[columns_[feature]];
+    const auto value = cell_value(cell, mark_.value_or(decimal_mark::point));
+    if (value && !mark_ && cell.find(',') != std::string::npos && !has_words(feature) &&
+        value != cell_value(cell, decimal_mark::comma))
+      rows_.reject(concat({cell_text(feature), " has two readings; write it without a comma"}));
+    if (const auto entry = categories_.find(feature); entry != categories_.end()) {
+      if (const auto code = entry->second.read(cell, value)) return checked_code(feature, *code);
+    }
+    if (value) return *value;
+    rows_.reject(concat({cell_text(feature), " is no number; write a category as its code"}));
+  }
+
+  double checked_code(std::size_t feature, const category_column::cell_code& cell) {
+    using enum category_column::reading;
+    if (cell.kind == sure) return cell.code;
+    if (cell.kind == mixed)
+      rows_.reject(concat({cell_text(feature),
+                           " is a category, but the cells above were taken for codes; pass "
+                           "--categories values or --categories codes"}));
+    if (cell.kind == unknown && model_.rejects_unknown_categories)
+      rows_.reject(concat({cell_text(feature),
+                           " is no category of the training, which XGBoost rejects too; leave the "
+                           "cell empty, or pass --categories codes if it is a code"}));
+    if (!noted_categories_.emplace(feature, cell.kind).second) return cell.code;
+    sink_.on_note(fmt::format(
+        "line {}: {} {}", rows_.line, cell_text(feature),
+        cell.kind == unknown
+            ? "is no category of the training; such cells count as missing, as in LightGBM"
+            : "is taken for the code of a category, as is that whole column; the library takes "
+              "values, and so does --categories values; --categories codes confirms codes"));
+    return cell.code;
+  }
+
+  const text_source& source_;
   const model_content& model_;
   const row_sink& sink_;
+  std::string buffer_;
+  row_cursor rows_;
   row_cells headings_;
-  std::vector<std::size_t> columns_;  // by feature
+  std::vector<std::size_t> columns_;                   // by feature
+  std::map<std::size_t, category_column> categories_;  // by feature
   std::size_t width_ = 0;
   std::optional<decimal_mark> mark_;
+  std::set<std::string> noted_;
+  std::set<std::pair<std::size_t, category_column::reading>> noted_categories_;
 };
 
 }  // namespace
 
-error read_rows(std::string_view text, const model_content& model, const row_sink& sink) {
+error read_rows(const text_source& source, const model_content& model, const row_sink& sink,
+                const row_options& options) {
   try {
-    row_reader(text, model, sink).read();
+    row_reader(source, model, sink, options).read();
     return {};
   } catch (const std::invalid_argument& defect) {
     return {errc::bad_input, defect.what()};
   }
+}
+
+error read_rows(std::string_view text, const model_content& model, const row_sink& sink,
+                const row_options& options) {
+  const text_source source = [&text] { return std::string(std::exchange(text, {})); };
+  return read_rows(source, model, sink, options);
 }
 
 }  // namespace troupe::trees

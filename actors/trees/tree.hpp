@@ -4,6 +4,7 @@
 #include <cmath>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -48,7 +49,24 @@ struct tree {
 };
 
 /// How raw scores become predictions.
-enum class link : std::uint8_t { identity, sigmoid, softmax, exp, softplus, signed_square, step };
+enum class link : std::uint8_t {
+  identity,
+  sigmoid,
+  softmax,
+  exp,
+  softplus,
+  signed_square,
+  step,
+  sorted,      // Quantiles do not cross.
+  increments,  // Each expectile is the one before it, `min_increment`, and the softplus of its score.
+};
+inline constexpr double min_increment = 1e-6;
+
+/// The categories of a feature. The trees know each by its index, which is its code.
+struct category_list {
+  std::vector<std::string> names = {};
+  bool is_numeric = false;
+};
 
 /// What a model file says.
 struct model_content {
@@ -60,7 +78,11 @@ struct model_content {
   double link_factor = 1;    // Raw scores are multiplied by it before the link.
   bool sums_floats = false;  // Each sum is rounded to 32 bits, as XGBoost does.
   std::map<std::string, std::string> attributes = {};
-  bool has_named_categories = false;  // The trees know them by their codes.
+  std::map<std::size_t, category_list> categories = {};  // by feature
+  bool has_unlisted_categories =
+      false;  // The trees know codes, and the file not what they stand for.
+  bool rejects_unknown_categories = false;     // as XGBoost does; to LightGBM, they are missing
+  std::optional<std::size_t> best_trees = {};  // those up to the best iteration, if more follow
 };
 
 [[nodiscard]] inline double just_below(double number) { return std::nextafter(number, -HUGE_VAL); }

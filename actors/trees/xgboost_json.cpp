@@ -11,6 +11,8 @@
 #include <set>
 #include <stdexcept>
 
+#include "actors/trees/ubjson.hpp"
+
 namespace troupe::trees {
 namespace {
 
@@ -41,7 +43,8 @@ std::string standard_json(std::string_view text) {
 }
 
 std::uint32_t index_in(const json& number) {
-  require(number.is_number_unsigned() && number <= UINT32_MAX, "an index is out of range");
+  require(number.is_number_integer() && number.get<std::uint64_t>() <= UINT32_MAX,
+          "an index is out of range");
   return number.get<std::uint32_t>();
 }
 
@@ -96,8 +99,12 @@ std::vector<node> read_json_nodes(const json& source, float weight) {
   return nodes;
 }
 
-link xgboost_link(std::string_view objective) {
+using xgboost_version = std::vector<std::uint32_t>;
+
+link xgboost_link(std::string_view objective, const xgboost_version& version) {
   using tables::is_among;
+  if (objective == "reg:quantileerror" && version >= xgboost_version{3, 4}) return link::sorted;
+  if (objective == "reg:expectileerror") return link::increments;
   if (is_among(objective, "binary:logistic reg:logistic")) return link::sigmoid;
   if (is_among(objective, "multi:softprob multi:softmax")) return link::softmax;
   if (is_among(objective, "count:poisson reg:gamma reg:tweedie survival:cox survival:aft"))
@@ -111,8 +118,25 @@ link xgboost_link(std::string_view objective) {
   return link::identity;
 }
 
+// XGBoost 3.2 keeps a probability away from 0 and 1, which it has if the training saw one class.
+float log_odds(float probability, const xgboost_version& version) {
+  constexpr float margin = 1e-6F;
+  const bool is_clamped = version >= xgboost_version{3, 2} || probability == 0 || probability == 1;
+  if (is_clamped && probability >= 0 && probability <= 1)
+    probability = std::clamp(probability, margin, 1 - margin);
+  return -std::log(1 / probability - 1);
+}
+
+void undo_increments(std::vector<double>& scores) {
+  for (std::size_t index = scores.size() - 1; index > 0; --index) {
+    const double gap = std::max(scores[index] - scores[index - 1] - min_increment, min_increment);
+    scores[index] = gap + std::log(-std::expm1(-gap));
+  }
+}
+
 // The file has them as predictions: one for all outputs, or a list.
-std::vector<double> read_base_scores(const json& parameters, link function) {
+std::vector<double> read_base_scores(const json& parameters, link function,
+                                     const xgboost_version& version) {
   const auto outputs = std::max<std::size_t>(
       {1, parameter(parameters, "num_class"), parameter(parameters, "num_target")});
   require(outputs <= max_outputs, "a model has 1 to 4,096 classes");
@@ -121,19 +145,24 @@ std::vector<double> read_base_scores(const json& parameters, link function) {
   std::vector<double> scores;
   for (const json& each : json::parse(text)) {
     auto score = each.get<float>();
-    if (function == link::sigmoid) score = -std::log(1 / score - 1);
+    if (function == link::sigmoid) score = log_odds(score, version);
     if (function == link::exp) score = std::log(score);
     require(std::isfinite(score), "base_score does not fit the objective");
     scores.push_back(score);
   }
   require(scores.size() == 1 || scores.size() == outputs, "base_score does not fit the classes");
   scores.resize(outputs, scores.front());
+  if (function == link::increments) undo_increments(scores);
   return scores;
 }
 
-std::vector<tree> read_booster(const json& booster) {
+const json& model_of(const json& booster) {
   require(booster.at("name") != "gblinear", "the booster gblinear has no trees");
-  const json& model = (booster.contains("gbtree") ? booster.at("gbtree") : booster).at("model");
+  return (booster.contains("gbtree") ? booster.at("gbtree") : booster).at("model");
+}
+
+std::vector<tree> read_booster(const json& booster) {
+  const json& model = model_of(booster);
   const json& weighted = booster.contains("weight_drop") ? booster : model;
   require(model.at("trees").size() == model.at("tree_info").size(), "trees are missing");
   std::vector<tree> trees;
@@ -150,27 +179,114 @@ std::vector<tree> read_booster(const json& booster) {
   return trees;
 }
 
+std::optional<std::size_t> best_trees_of(const json& model, const model_content& content) {
+  const auto attribute = content.attributes.find("best_iteration");
+  if (attribute == content.attributes.end()) return std::nullopt;
+  const auto best = parse_number<std::uint32_t>(attribute->second);
+  if (!best || *best >= content.trees.size()) return std::nullopt;
+  const std::size_t rounds = *best + std::size_t{1};
+  const json starts = model.value("iteration_indptr", json::array());  // since XGBoost 2.0
+  const std::size_t parallel =
+      parameter(model.value("gbtree_model_param", json::object()), "num_parallel_tree");
+  const std::size_t count = rounds < starts.size() ? index_in(starts.at(rounds))
+                                                   : rounds * content.base_scores.size() *
+                                                         std::max<std::size_t>(parallel, 1);
+  return count < content.trees.size() ? std::optional(count) : std::nullopt;
+}
+
+// Words stand in one array of bytes.
+category_list listed_words(const json& source) {
+  std::string bytes;
+  for (const json& byte : source.at("values")) {
+    require(byte.is_number_integer(), "a list of categories is damaged");
+    bytes += static_cast<char>(byte.get<int>());
+  }
+  category_list list;
+  const json& offsets = source.at("offsets");
+  for (std::size_t index = 1; index < offsets.size(); ++index) {
+    const std::size_t begin = index_in(offsets.at(index - 1));
+    const std::size_t end = index_in(offsets.at(index));
+    require(begin <= end && end <= bytes.size(), "a list of categories is damaged");
+    list.names.push_back(bytes.substr(begin, end - begin));
+  }
+  return list;
+}
+
+// UBJSON lacks the types 12 and 14, unsigned numbers of 16 and 32 bits, so it has them with a sign.
+category_list listed_numbers(const json& source) {
+  const int type = source.value("type", 0);
+  category_list list{.is_numeric = true};
+  for (const json& value : source.at("values")) {
+    require(value.is_number(), "a list of categories is damaged");
+    if (value.is_number_float()) {
+      list.names.push_back(value.dump());
+      continue;
+    }
+    auto number = value.get<std::int64_t>();
+    if (type == 12) number &= UINT16_MAX;
+    if (type == 14) number &= UINT32_MAX;
+    list.names.push_back(std::to_string(number));
+  }
+  return list;
+}
+
+void read_category_lists(const json& learner, const json& model, model_content& out) {
+  const json none = json::array();
+  const json& lists = model.contains("cats") ? model.at("cats").at("enc") : none;
+  require(lists.size() <= out.features, "it has more lists of categories than features");
+  for (std::size_t feature = 0; feature < lists.size(); ++feature) {
+    const json& source = lists.at(feature);
+    category_list list = source.contains("offsets") ? listed_words(source) : listed_numbers(source);
+    if (!list.names.empty()) out.categories.emplace(feature, std::move(list));
+  }
+  const json types = learner.value("feature_types", none);
+  out.has_unlisted_categories =
+      out.categories.empty() && std::find(types.begin(), types.end(), "c") != types.end();
+  out.rejects_unknown_categories = true;
+}
+
+model_content read_learner(const json& file) {
+  require(file.contains("learner"), "this JSON is not from XGBoost's save_model");
+  const json& learner = file.at("learner");
+  const json& parameters = learner.at("learner_model_param");
+  xgboost_version version;
+  for (const json& part : file.value("version", json::array())) version.push_back(index_in(part));
+  const link function =
+      xgboost_link(learner.at("objective").at("name").get<std::string>(), version);
+  model_content out{.features = parameter(parameters, "num_feature"),
+                    .output_link = function,
+                    .sums_floats = true};
+  out.feature_names = learner.value("feature_names", std::vector<std::string>{});
+  out.trees = read_booster(learner.at("gradient_booster"));
+  out.base_scores = read_base_scores(parameters, function, version);
+  out.attributes = learner.value("attributes", std::map<std::string, std::string>{});
+  const json& model = model_of(learner.at("gradient_booster"));
+  out.best_trees = best_trees_of(model, out);
+  read_category_lists(learner, model, out);
+  return out;
+}
+
+[[noreturn]] void reject_damage(std::string_view format, std::string_view reason) {
+  throw std::invalid_argument(concat({"the ", format, " is cut or damaged:",
+                                      clean_text(reason.substr(reason.find(']') + 1, 200))}));
+}
+
 }  // namespace
 
 model_content read_xgboost_json(std::string_view text) {
   if (const error defect = check_json_limits(text, report_limits)) require(false, defect.text);
   try {
-    const json file = json::parse(standard_json(text));
-    require(file.contains("learner"), "this JSON is not from XGBoost's save_model");
-    const json& learner = file.at("learner");
-    const json& parameters = learner.at("learner_model_param");
-    const link function = xgboost_link(learner.at("objective").at("name").get<std::string>());
-    return {.features = parameter(parameters, "num_feature"),
-            .feature_names = learner.value("feature_names", std::vector<std::string>{}),
-            .trees = read_booster(learner.at("gradient_booster")),
-            .base_scores = read_base_scores(parameters, function),
-            .output_link = function,
-            .sums_floats = true,
-            .attributes = learner.value("attributes", std::map<std::string, std::string>{})};
+    return read_learner(json::parse(standard_json(text)));
   } catch (const json::exception& defect) {
-    const std::string_view reason = defect.what();
-    throw std::invalid_argument(concat(
-        {"the JSON is cut or damaged:", clean_text(reason.substr(reason.find(']') + 1, 200))}));
+    reject_damage("JSON", defect.what());
+  }
+}
+
+model_content read_xgboost_ubjson(std::string_view bytes) {
+  try {
+    return read_learner(read_ubjson(bytes));
+  } catch (const json::exception& defect) {
+    reject_damage("UBJSON", defect.what());
   }
 }
 

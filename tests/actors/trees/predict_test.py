@@ -1,8 +1,8 @@
-"""Compares `troupe predict` with XGBoost and LightGBM, and tries `troupe train detector`.
+"""Compares `troupe predict` with XGBoost and with stored outputs of LightGBM, and tries `troupe train detector`.
 
 TROUPE names the program. Arguments choose classes; the exit code is 77 if all their tests were skipped.
 """
-import importlib.util
+import gzip
 import json
 import os
 import pathlib
@@ -14,6 +14,7 @@ import unittest
 import numpy
 
 GOLDEN = pathlib.Path(__file__).resolve().parents[4] / "shared/data/intrusion/lightgbm-golden"
+SMALL_MODEL = pathlib.Path(__file__).resolve().parents[2] / "fuzz/seeds/fuzz_trees/lightgbm.txt"
 
 
 def troupe(*arguments):
@@ -45,6 +46,7 @@ class Case(unittest.TestCase):
         self.assertEqual(run.returncode, 0, run.stderr)
         numpy.testing.assert_allclose(numpy.loadtxt(run.stdout.splitlines(), ndmin=2),
                                       expected.reshape(len(expected), -1), atol=atol, rtol=rtol)
+        return run.stderr
 
 
 @unittest.skipUnless(GOLDEN.is_dir(), "needs the stored outputs of LightGBM")
@@ -58,24 +60,6 @@ class Golden(Case):
             self.model, self.table = GOLDEN / f"{model}.model.txt.gz", GOLDEN / f"{rows}.tsv.gz"
             with self.subTest(path.name):
                 self.compare(numpy.loadtxt(path), *outputs[output][0], atol=outputs[output][1])
-
-
-@unittest.skipUnless(importlib.util.find_spec("lightgbm"), "needs lightgbm from conda-forge")
-class LightGbm(Case):
-    def test_outputs_equal_those_of_the_library(self):
-        import lightgbm
-        for objective, more in [
-                ("binary", {"sigmoid": 2}), ("binary", {"zero_as_missing": True}), ("binary", {"use_missing": False}),
-                ("binary", {"min_data_in_leaf": 1000}), ("regression", {"num_leaves": 600, "min_data_in_leaf": 1}),
-                ("regression", {"reg_sqrt": True}), ("poisson", {"boosting": "dart"}), ("cross_entropy", {}),
-                ("cross_entropy_lambda", {}), ("multiclass", {"num_class": 3}), ("multiclassova", {"num_class": 3})]:
-            with self.subTest(objective, **more):
-                data = lightgbm.Dataset(self.rows, self.labels(objective), categorical_feature=[0])
-                booster = lightgbm.train({"objective": objective, "num_threads": 1, "verbose": -1, **more}, data, 10)
-                booster.save_model(self.model)
-                self.compare(booster.predict(self.probes, raw_score=True), "--raw", atol=1e-12)
-                self.compare(booster.predict(self.probes), rtol=1e-12)
-                self.compare(booster.predict(self.probes, pred_contrib=True), "--contributions", atol=1e-9)
 
 
 class XgBoost(Case):
@@ -102,6 +86,10 @@ class XgBoost(Case):
                 self.compare(predict(), rtol=1e-5)
                 self.compare(predict(pred_contribs=True), "--contributions", atol=1e-5 * max(1, abs(raw).max()))
 
+    def test_ubjson_is_read(self):
+        self.model = self.folder / "model.ubj"
+        self.compare(self.train("binary:logistic", {})(), rtol=1e-5)
+
     def test_a_cut_or_circular_model_is_rejected(self):
         self.train("binary:logistic", {})
         text = self.model.read_text()
@@ -112,6 +100,23 @@ class XgBoost(Case):
             run = troupe("predict", "--model", self.model, self.table)
             self.assertEqual((run.returncode, run.stdout), (3, ""))
             self.assertRegex(run.stderr, reason)
+
+
+class Stream(Case):
+    def predict(self, table):
+        self.table.write_bytes(table)
+        return troupe("predict", "--model", SMALL_MODEL, self.table)
+
+    def test_characters_and_line_ends_may_cross_the_pieces_of_a_file(self):
+        # A piece has one byte less than 256 KiB, so its end moves through these rows of 8 bytes.
+        rows = "duration,dns_labels,x\r\n" + "\uff11,0,\r\n" * 300_000
+        for table in gzip.compress(rows.encode(), 1), rows.encode("utf-16"):
+            self.assertEqual(len(self.predict(table).stdout.split()), 300_000)
+        self.assertIn("line 300002 has a zero byte", self.predict(rows.encode() + bytes(300_000) + b"1,0,").stderr)
+        self.assertEqual(self.predict(b"1,0\n" + bytes(600_000)).returncode, 0)
+
+    def test_cut_gzip_is_an_error(self):
+        self.assertEqual(self.predict(gzip.compress(b"1,0\n" * 100)[:-5]).returncode, 3)
 
 
 class Training(Case):

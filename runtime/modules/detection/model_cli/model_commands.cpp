@@ -34,12 +34,21 @@ void add_predict(cli::command_table& commands) {
       .add_option("rows", request.rows, "A table with or without headings; - is the standard input")
       ->type_name("FILE")
       ->required();
-  command.add_option("--model", request.model, "LightGBM's text format or XGBoost's JSON")
+  command
+      .add_option("--model", request.model, "LightGBM's text format, or XGBoost's JSON or UBJSON")
       ->type_name("FILE")
       ->required();
   command.add_flag("--raw", request.is_raw, "Print raw scores instead of probabilities");
   command.add_flag("--contributions", request.has_contributions,
                    "Print each feature's part of the raw score, then the expected score");
+  command.add_flag("--headings", request.has_headings,
+                   "The first row has headings, even if they are numbers");
+  command
+      .add_option("--categories", request.categories,
+                  "What cells hold; without it, codes wherever they can be")
+      ->check(CLI::IsMember({"codes", "values"}));
+  command.add_option("--trees", request.trees, "All of them, or those up to the best iteration")
+      ->check(CLI::IsMember({"all", "best"}));
   command.footer(
       "Prints one line for each row, with tabs between the classes.\n\n"
       "Examples:\n"

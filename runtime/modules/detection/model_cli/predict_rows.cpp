@@ -1,5 +1,6 @@
 #include "runtime/modules/detection/model_cli/predict_rows.hpp"
 
+#include <fmt/core.h>
 #include <troupe/support/number_text.hpp>
 #include <troupe/tables/saved_text.hpp>
 
@@ -13,21 +14,101 @@
 namespace troupe::detection {
 namespace {
 
-constexpr std::size_t max_rows_bytes = std::size_t{512} << 20U;
+using reader_ptr = std::unique_ptr<ingest::byte_reader>;
 
-std::string unpacked_file(const std::string& path, std::size_t max_bytes, const cli::console& io) {
-  const progress_callback poll = [&](std::uint64_t, std::uint64_t) { throw_if_signalled(io); };
+/// `max_bytes` is 0 for a file of any size.
+reader_ptr open_unpacked(const std::string& path, std::size_t max_bytes, const cli::console& io) {
+  const progress_callback poll = [&io](std::uint64_t, std::uint64_t) { throw_if_signalled(io); };
   auto reader = std::make_unique<ingest::byte_reader>(
       value_or_throw(ingest::open_file(path, poll, {})), max_bytes);
-  if (as_text(reader->peek(2)) == "\x1f\x8b")
-    reader = std::make_unique<ingest::byte_reader>(ingest::inflate(std::move(reader)), max_bytes);
+  if (as_text(reader->peek(2)) != "\x1f\x8b") return reader;
+  return std::make_unique<ingest::byte_reader>(ingest::inflate(std::move(reader)), max_bytes);
+}
+
+trees::ensemble read_ensemble(const predict_request& request, const cli::console& io) try {
+  const reader_ptr reader = open_unpacked(request.model, trees::max_model_bytes, io);
   std::string bytes;
   while (!reader->peek(1).empty()) {
     bytes += as_text(reader->buffered());
     reader->skip(reader->buffered().size());
   }
-  if (!reader->problem().empty()) throw std::runtime_error(concat({path, ": ", reader->problem()}));
-  return bytes;
+  if (!reader->problem().empty())
+    throw std::runtime_error(concat({request.model, ": ", reader->problem()}));
+  using enum trees::tree_choice;
+  return value_or_throw(
+      trees::ensemble::read(bytes, request.trees == "best" ? up_to_best_iteration : all),
+      request.model);
+} catch (const std::bad_alloc&) {
+  throw std::runtime_error(concat({request.model, ": there is not enough memory for this model"}));
+}
+
+/// Does what `tables::decode_text` does, piece by piece.
+class decoded_file {
+ public:
+  decoded_file(reader_ptr reader, std::string name)
+      : reader_(std::move(reader)), name_(std::move(name)) {
+    using enum tables::text_encoding;
+    const tables::text_encoding encoding = tables::encoding_of(as_text(reader_->peek(256)));
+    if (encoding == utf8) return;
+    const std::size_t unit_bytes = encoding == utf16_le || encoding == utf16_be ? 2 : 4;
+    reader_ = std::make_unique<ingest::byte_reader>(ingest::from_wide_text(
+        std::move(reader_), unit_bytes, encoding == utf16_le || encoding == utf32_le));
+  }
+
+  /// The piece is empty only at the end.
+  std::string next_piece(const cli::console& io) {
+    for (std::string_view bytes = whole_characters(); !bytes.empty(); bytes = whole_characters()) {
+      throw_if_signalled(io);
+      std::string text = decoded(bytes);
+      reader_->skip(bytes.size());
+      if (!text.empty()) return text;
+    }
+    return {};
+  }
+
+ private:
+  std::string_view whole_characters() {
+    constexpr std::size_t piece_bytes = std::size_t{256} << 10U;
+    const std::string_view bytes = as_text(reader_->peek(piece_bytes));
+    if (bytes.size() < piece_bytes) {
+      if (!reader_->problem().empty()) fail(reader_->problem());
+      return bytes;
+    }
+    std::size_t end = bytes.size() - 1;
+    while (end + 4 > bytes.size() && (as_bytes(bytes)[end] & 0xc0U) == 0x80U) --end;
+    return bytes.substr(0, bytes.substr(end - 1, 2) == "\r\n" ? end - 1 : end);
+  }
+
+  // Zeros may only fill the end of a file. A space keeps a later piece from passing for the start of one.
+  std::string decoded(std::string_view bytes) {
+    const bool is_first = reader_->position() == 0;
+    const std::size_t zero = has_zeros_ ? 0 : std::min(bytes.find('\0'), bytes.size());
+    std::string text = value_or_throw(
+        tables::decode_text(concat({is_first ? "" : " ", bytes.substr(0, zero)})), name_);
+    if (!is_first) text.erase(0, 1);
+    line_ += static_cast<std::size_t>(std::ranges::count(text, '\n'));
+    has_zeros_ = zero < bytes.size();
+    if (bytes.find_first_not_of(std::string_view("\0\x1a", 2), zero) != bytes.npos)
+      fail(
+          fmt::format("line {} has a zero byte, so this is no text; save it as plain text", line_));
+    return text;
+  }
+
+  [[noreturn]] void fail(std::string_view reason) const {
+    throw std::runtime_error(concat({name_, ": ", reason}));
+  }
+
+  reader_ptr reader_;
+  std::string name_;
+  std::size_t line_ = 1;
+  bool has_zeros_ = false;
+};
+
+trees::row_options row_options_of(const predict_request& request) {
+  trees::row_options options{.has_headings = request.has_headings};
+  if (request.categories == "codes") options.categories = trees::category_form::codes;
+  if (request.categories == "values") options.categories = trees::category_form::values;
+  return options;
 }
 
 std::vector<double> printed_numbers(const predict_request& request, const trees::ensemble& model,
@@ -46,23 +127,27 @@ std::vector<double> printed_numbers(const predict_request& request, const trees:
 }  // namespace
 
 void predict_rows(const predict_request& request, cli::console& io) {
-  const trees::ensemble model = value_or_throw(
-      trees::ensemble::read(unpacked_file(request.model, trees::max_model_bytes, io)),
-      request.model);
+  const trees::ensemble model = read_ensemble(request, io);
+  if (const auto best = model.content().best_trees; best && request.trees.empty()) {
+    cli::print_error(
+        io, fmt::format("{}: all {} trees count, but XGBoost's estimators stop at the best "
+                        "iteration, after {}; so does --trees best; --trees all confirms all",
+                        request.model, model.content().trees.size(), *best));
+  }
   const std::string name = request.rows == "-" ? "standard input" : request.rows;
-  const std::string text =
-      value_or_throw(tables::decode_text(unpacked_file(request.rows, max_rows_bytes, io)), name);
+  decoded_file rows(open_unpacked(request.rows, 0, io), name);
   const auto note = [&](std::string_view line) {
     cli::print_error(io, concat({name, ": ", line}));
   };
-  if (model.content().has_named_categories)
-    note("the model has categories of pandas, so their columns must hold .cat.codes");
   std::size_t count = 0;
   const auto print = [&](std::span<const double> row) {
     io.out << join(printed_numbers(request, model, row), "\t", exact_number) << '\n';
+    if (!io.out) throw std::runtime_error("cannot write the standard output");
     if (++count % 256 == 0) throw_if_signalled(io);
   };
-  throw_if_failed(trees::read_rows(text, model.content(), {print, note}), name);
+  const trees::text_source source = [&] { return rows.next_piece(io); };
+  throw_if_failed(trees::read_rows(source, model.content(), {print, note}, row_options_of(request)),
+                  name);
   if (!io.out.flush()) throw std::runtime_error("cannot write the standard output");
 }
 
