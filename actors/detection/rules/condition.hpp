@@ -3,6 +3,9 @@
 #include <map>
 
 #include "actors/detection/base/engine.hpp"
+#include "actors/detection/rules/condition_text.hpp"
+#include "actors/detection/rules/flow_bounds.hpp"
+#include "actors/detection/rules/operand_value.hpp"
 
 namespace troupe::detection {
 
@@ -25,26 +28,42 @@ struct rule_input {
 struct condition {
   std::function<truth(const rule_input&)> evaluate = {};
   bool reads_payload = false;
+  outcome_bounds bounds = {};
 };
 
-using named_lists = std::map<std::string, std::vector<std::string>, std::less<>>;
+/// A condition is valid, but probably not what its author meant.
+struct condition_doubt {
+  std::string text;
+  std::size_t line = 0;  // as in `operand_value`
+};
 
-/// Reads conditions such as "sent_bytes > 1e6" or "source not in $office", and limits what all of
-/// them cost together. Its functions throw std::invalid_argument.
+/// Reads conditions such as "sent_bytes > 1e6" or "source not in $office and is_tcp == 1", and limits
+/// what all of them cost together. Its functions throw std::invalid_argument.
 class condition_parser {
  public:
-  void add_to_list(const std::string& name, std::span<const std::string> values);
+  void add_list(const std::string& name);
+  void add_to_list(const std::string& name, const std::string& value, std::size_t line);
   [[nodiscard]] condition parse(std::string_view text);
+  /// Returns the doubts since the last call; at most one for each comparison.
+  [[nodiscard]] std::vector<condition_doubt> take_doubts();
 
  private:
-  [[nodiscard]] condition parse_test(std::string_view subject, std::string_view operation,
-                                     std::string_view operand);
-  [[nodiscard]] std::vector<std::string_view> values_in(std::string_view text);
-  void charge(std::string_view text);
+  using list_entry = std::pair<std::string, std::size_t>;  // with its line
 
-  named_lists lists_;
+  [[nodiscard]] condition parse_parts(
+      const std::vector<std::vector<std::string_view>>& alternatives);
+  [[nodiscard]] condition parse_comparison(std::string_view text);
+  [[nodiscard]] condition parse_test(const comparison& test);
+  [[nodiscard]] condition parse_pattern(const comparison& test);
+  [[nodiscard]] std::vector<operand_value> values_in(std::string_view text);
+  void charge(std::string_view text);
+  void doubt(const operand_value& value, std::string_view reason);
+
+  std::map<std::string, std::vector<list_entry>, std::less<>> lists_;
+  std::vector<condition_doubt> doubts_;
   std::size_t bytes_ = 0;
   std::size_t patterns_ = 0;
+  std::size_t comparisons_ = 0;
 };
 
 [[nodiscard]] condition negated(condition part);

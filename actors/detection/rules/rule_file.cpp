@@ -21,6 +21,7 @@ namespace {
 constexpr std::size_t max_rule_file_bytes = std::size_t{2} << 20U;
 constexpr std::size_t max_rule_conditions = 20'000;
 constexpr std::size_t max_rule_text_bytes = 4'096;
+constexpr std::size_t max_rule_warnings = 100;
 constexpr int max_rule_depth = 16;
 
 void require_yaml(bool holds, const YAML::Node& position, std::string_view reason) {
@@ -67,8 +68,22 @@ bool true_by_default(const YAML::Node& value) {
   return flag;
 }
 
+std::size_t line_of(const YAML::Mark& position) {
+  return static_cast<std::size_t>(std::max(position.line, 0)) + 1;
+}
+
+// Editors and web pages leave these, and the parser does not name them.
+std::string_view syntax_hint(std::string_view text) {
+  if (text.find("\n\t") != text.npos) return "; indent with spaces, not with tabs";
+  if (text.find("\xc2\xa0") != text.npos) return "; replace the no-break spaces by plain ones";
+  if (text.starts_with("```")) return "; remove the code fence of Markdown";
+  return {};
+}
+
 class rule_reader {
  public:
+  explicit rule_reader(std::string_view prefix) : prefix_(prefix) {}
+
   /// A rule replaces one of its name from an earlier text.
   void read(std::string_view text) try {
     for (const std::uint8_t byte : as_bytes(text))
@@ -89,6 +104,14 @@ class rule_reader {
     }
     for (const YAML::Node& name : yaml_items(root["disable"]))
       require_yaml(remove(yaml_text(name)), name, "no rule has this name");
+  } catch (const YAML::ParserException& defect) {
+    throw YAML::Exception(defect.mark, concat({defect.msg, syntax_hint(text)}));
+  } catch (const bad_operand& defect) {
+    if (defect.line == 0) throw YAML::Exception(position_, defect.what());
+    YAML::Mark entry;
+    entry.line = static_cast<int>(defect.line) - 1;
+    throw YAML::Exception(entry, concat({defect.what(), "; line ",
+                                         std::to_string(line_of(position_)), " uses this list"}));
   } catch (const std::invalid_argument& defect) {
     throw YAML::Exception(position_, defect.what());
   }
@@ -111,6 +134,14 @@ class rule_reader {
     return root;
   }
 
+  void warn(std::size_t line, std::string_view text) {
+    if (++warnings_ <= max_rule_warnings)
+      out_.warnings.push_back(
+          concat({prefix_, "line ", std::to_string(line), ": rule ", rule_name_, ": ", text}));
+    if (warnings_ == max_rule_warnings + 1)
+      out_.warnings.push_back(concat({prefix_, "there are more warnings than these 100"}));
+  }
+
   bool remove(const std::string& name) {
     return std::erase_if(out_.rules,
                          [&](const auto& rule) { return rule.reason.detector == name; }) > 0;
@@ -122,9 +153,11 @@ class rule_reader {
     for (const auto& entry : lists) {
       position_ = entry.first.Mark();
       const std::string name = yaml_text(entry.first);
-      parser_.add_to_list(name, {});
-      for (const YAML::Node& item : yaml_items(entry.second))
-        parser_.add_to_list(name, std::array{yaml_text(item)});
+      parser_.add_list(name);
+      for (const YAML::Node& item : yaml_items(entry.second)) {
+        position_ = item.Mark();
+        parser_.add_to_list(name, yaml_text(item), line_of(position_));
+      }
     }
   }
 
@@ -141,7 +174,14 @@ class rule_reader {
                     .is_sure = true_by_default(item["sure"]),
                     .detector = name};
     reason.summary = item["summary"] ? yaml_text(item["summary"]) : "the rule matches";
+    rule_name_ = name;
+    const std::size_t earlier_warnings = warnings_;
     condition test = read_group(item["when"], truth::no, 0);
+    const flow_bounds bounds = std::exchange(test.bounds, {}).if_yes;
+    if (bounds.is_impossible && warnings_ == earlier_warnings)
+      warn(line_of(item.Mark()),
+           concat({"it cannot fire: no ", bounds.conflict,
+                   " meets all that it asks for; use `any` or `in` for alternatives"}));
     return {std::move(reason), std::move(test)};
   }
 
@@ -156,7 +196,7 @@ class rule_reader {
     position_ = item.Mark();
     require_yaml(++conditions_ <= max_rule_conditions && depth <= max_rule_depth, item,
                  "rules have at most 20,000 conditions, in at most 16 levels");
-    if (!item.IsMap()) return parser_.parse(yaml_text(item));
+    if (!item.IsMap()) return read_text(item);
     check_yaml_keys(item, "all any none",
                     "; write a condition as `target_port == 23`, in quotes if it contains a colon");
     require_yaml(item.size() == 1, item, "give each of all, any and none a dash of its own");
@@ -165,10 +205,20 @@ class rule_reader {
     return negated(read_group(item["none"], truth::yes, depth + 1));
   }
 
+  condition read_text(const YAML::Node& item) {
+    condition test = parser_.parse(yaml_text(item));
+    for (const condition_doubt& doubt : parser_.take_doubts())
+      warn(doubt.line == 0 ? line_of(position_) : doubt.line, doubt.text);
+    return test;
+  }
+
+  std::string_view prefix_;
   rule_set out_;
   condition_parser parser_;
   YAML::Mark position_;  // of what `parser_` reads
+  std::string rule_name_;
   std::size_t conditions_ = 0;
+  std::size_t warnings_ = 0;
 };
 
 // A file that cannot be reached has a stamp of its own, and loading it then reports the reason.
@@ -182,15 +232,15 @@ std::pair<std::filesystem::file_time_type, std::uintmax_t> rule_file_stamp(
 
 }  // namespace
 
-result<rule_set_ptr> parse_rules(std::string_view text) {
+result<rule_set_ptr> parse_rules(std::string_view text, std::string_view prefix) {
   try {
-    rule_reader reader;
+    rule_reader reader(prefix);
     reader.read(shipped_rule_files().at("shipped.yaml"));
     reader.read(text);
     return reader.take();
   } catch (const YAML::Exception& defect) {
-    const std::string line = std::to_string(std::max(defect.mark.line, 0) + 1);
-    return error{errc::bad_config, concat({"line ", line, ": ", clean_text(defect.msg)})};
+    const std::string line = std::to_string(line_of(defect.mark));
+    return error{errc::bad_config, concat({prefix, "line ", line, ": ", clean_text(defect.msg)})};
   }
 }
 
@@ -198,21 +248,25 @@ result<rule_set_ptr> load_rules(const std::string& path) {
   if (path.empty()) return parse_rules("rules: []");
   const auto text = tables::read_text_file(path, max_rule_file_bytes, "a file of rules");
   if (!text) return error{errc::bad_config, text.error().text};
-  result<rule_set_ptr> rules = parse_rules(*text);
-  if (!rules) rules.error().text = concat({path, ": ", rules.error().text});
-  return rules;
+  return parse_rules(*text, concat({path, ": "}));
 }
 
 result<engine> rules_engine(const std::string& path,
-                            const std::function<void(const error&)>& on_reload) {
+                            const std::function<void(const error&)>& on_reload,
+                            const std::function<void(std::string_view)>& on_warning) {
   auto stamp = rule_file_stamp(path);
   const result<rule_set_ptr> first = load_rules(path);
   if (!first) return first.error();
+  std::ranges::for_each((*first)->warnings, on_warning);
+  const auto report = [=](const result<rule_set_ptr>& next) {
+    if (on_reload) on_reload(next ? error{} : next.error());
+    if (next) std::ranges::for_each((*next)->warnings, on_warning);
+  };
   auto evaluate = [=, rules = *first](const batch_ptr& batch) mutable -> result<findings> {
     if (const auto latest = rule_file_stamp(path); std::exchange(stamp, latest) != latest) {
       const result<rule_set_ptr> next = load_rules(path);
       if (next) rules = *next;
-      if (on_reload) on_reload(next ? error{} : next.error());
+      report(next);
     }
     return rules->evaluate(*batch);
   };

@@ -22,6 +22,7 @@ measured_flow flow_of_message(const traffic_group& group, const message& item) {
   flow_side& side = item.dir == direction::client_to_server ? out.record.sent : out.record.received;
   side.opening = as_text(group.payload(item));
   if (group.l4 == transport::none) return out;
+  out.record.key.transport = group.l4 == transport::tcp ? ip_tcp : ip_udp;
   out.features[feature::is_tcp] = group.l4 == transport::tcp ? 1 : 0;
   out.features[feature::is_udp] = group.l4 == transport::udp ? 1 : 0;
   return out;

@@ -14,7 +14,8 @@ struct flow_rule {
 /// The rules of docs/detection_rules.md. They do not change, so threads can share them.
 struct rule_set {
   std::vector<flow_rule> rules = {};
-  std::uint64_t fingerprint = 0;  // of their texts
+  std::uint64_t fingerprint = 0;           // of their texts
+  std::vector<std::string> warnings = {};  // about rules that cannot fire; each names its line
 
   /// It abstains on a flow for which no rule can be decided.
   [[nodiscard]] findings evaluate(const flow_batch& batch) const;

@@ -30,6 +30,8 @@ void live_rules::load() {
   problem_ = rules ? error{} : rules.error();
   if (!rules) return log_.error("rules_rejected", {{"reason", problem_.text}});
   rules_ = *rules;
+  for (const std::string& warning : rules_->warnings)
+    log_.warn("rule_doubted", {{"reason", warning}});
   if (validator_ != nullptr) validator_->set_message_rules(message_rules_of(rules_));
   log_.info("rules_loaded", {{"rules", std::to_string(rules_->rules.size())}});
 }

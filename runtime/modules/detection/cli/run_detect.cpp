@@ -75,9 +75,11 @@ class detect_run {
   }
 
   error load_engines() {
-    const result<engine> rules = rules_engine(keys().rules, [this](const error& problem) {
+    const auto on_reload = [this](const error& problem) {
       note(problem ? problem.text + "; the earlier rules stay" : "the rules were loaded again");
-    });
+    };
+    const result<engine> rules =
+        rules_engine(keys().rules, on_reload, [this](std::string_view warning) { note(warning); });
     if (!rules) return rules.error();
     common_.engines = {
         {"statistics", [](const batch_ptr& batch) { return evaluate_statistics(*batch); }}, *rules};

@@ -14,3 +14,5 @@ rules:
       - established == 1
   - name: firmware_write
     when: request contains_hex a5 5a 7f
+  - name: lookups
+    when: domain contains "bad" and protocol == udp or source in 10.0.0.1-10.0.0.9
