@@ -95,7 +95,47 @@ std::string hex_runs_in(std::string_view text) {
   return out;
 }
 
+// Bytes that Protobuf prints are escaped once, and again if that text is stored as JSON.
+bool in_any_form(std::string_view bytes, const std::function<bool(std::string_view)>& is_in) {
+  if (is_in(bytes) || is_in(hex_runs_in(bytes))) return true;
+  const std::string once = without_escapes(bytes);
+  return once.size() != bytes.size() && (is_in(once) || is_in(without_escapes(once)));
+}
+
+void visit_words(std::string_view text, std::size_t size, const candidate_visitor& visit) {
+  for (std::size_t offset = 0; offset + size <= text.size(); ++offset) {
+    if (is_whole_word(text.substr(0, offset), text.substr(offset + size)))
+      visit(subject_kind::name, text.substr(offset, size));
+  }
+}
+
 }  // namespace
+
+void visit_candidates(std::string_view text, const subject_sizes& sizes,
+                      const candidate_visitor& visit) {
+  for (const std::size_t size : sizes.names) visit_words(text, size, visit);
+  for (const mention& found : find_addresses(text)) {
+    if (sizes.addresses.contains(found.address.size())) visit(subject_kind::address, found.address);
+  }
+  for (std::size_t dash = text.find('-', 2); dash != no_offset; dash = text.find('-', dash + 1)) {
+    const std::string_view word = text.substr(dash - 2, pseudonym_bytes);
+    if (equal_ignoring_case(word.substr(0, 2), "ip") &&
+        is_pseudonym(concat({"ip", word.substr(2)})))
+      visit(subject_kind::pseudonym, word);
+  }
+}
+
+void visit_candidates_in_bytes(std::string_view bytes, const subject_sizes& sizes,
+                               const candidate_visitor& visit) {
+  in_any_form(bytes, [&](std::string_view form) {
+    visit_candidates(form, sizes, visit);
+    for (const std::size_t size : sizes.addresses) {
+      for (std::size_t offset = 0; offset + size <= form.size(); ++offset)
+        visit(subject_kind::address, form.substr(offset, size));
+    }
+    return false;
+  });
+}
 
 result<std::string> canonical_subject(std::string_view text) {
   text = trimmed(text);
@@ -153,14 +193,10 @@ std::vector<mention> subject_matcher::find(std::string_view text) const {
   return found;
 }
 
-// Bytes that Protobuf prints are escaped once, and again if that text is stored as JSON.
 bool subject_matcher::occurs_in_bytes(std::string_view bytes) const {
-  const auto is_in = [&](std::string_view form) {
+  return in_any_form(bytes, [&](std::string_view form) {
     return (!address_.empty() && form.find(address_) != no_offset) || occurs_in(form);
-  };
-  if (is_in(bytes) || is_in(hex_runs_in(bytes))) return true;
-  const std::string once = without_escapes(bytes);
-  return once.size() != bytes.size() && (is_in(once) || is_in(without_escapes(once)));
+  });
 }
 
 std::string subject_matcher::redact(std::string_view text) const {

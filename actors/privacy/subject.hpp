@@ -2,6 +2,8 @@
 
 #include <troupe/personal_data.hpp>
 
+#include <set>
+
 #include "actors/privacy/addresses.hpp"
 
 namespace troupe::privacy {
@@ -12,6 +14,22 @@ namespace troupe::privacy {
 
 /// Whether the text has the pseudonym of any address.
 [[nodiscard]] bool has_pseudonym(std::string_view text);
+
+enum class subject_kind : std::uint8_t { name, address, pseudonym };
+/// The sizes in bytes of the subjects that are looked for. An address has 4 or 16.
+struct subject_sizes {
+  std::set<std::size_t> names = {};
+  std::set<std::size_t> addresses = {};
+};
+/// It gets an address as its bytes, and the others as they are spelt.
+using candidate_visitor = std::function<void(subject_kind, std::string_view)>;
+
+/// Visits each pseudonym, and each other subject of these sizes that a `subject_matcher` would find in the text.
+void visit_candidates(std::string_view text, const subject_sizes& sizes,
+                      const candidate_visitor& visit);
+/// The same for `occurs_in_bytes`.
+void visit_candidates_in_bytes(std::string_view bytes, const subject_sizes& sizes,
+                               const candidate_visitor& visit);
 
 /// Finds one address or name in texts and bytes.
 class subject_matcher final : public data_subject {

@@ -73,7 +73,7 @@ bool may_replace(const std::string& file, const std::string& database_file) {
 }
 
 // Two expressions: the type of a value, and the value with all its digits.
-std::string typed_column(bool is_sqlite, const std::vector<std::string>& column) {
+std::string typed_column(bool is_sqlite, bool converts, const std::vector<std::string>& column) {
   const std::string name = quoted_name(column[0]);
   const std::string& type = column[1];
   if (is_sqlite)
@@ -82,11 +82,12 @@ std::string typed_column(bool is_sqlite, const std::vector<std::string>& column)
   char letter = type == "bytea" ? 'b' : 't';
   if (type == "double precision") letter = 'r';
   if (type == "bigint" || type == "integer" || type == "boolean") letter = 'i';
-  return fmt::format("CASE num_nulls({0}) WHEN 1 THEN 'n' ELSE '{1}' END, {0}{2}", name, letter,
-                     type == "boolean" ? "::integer" : "");
+  std::string value = type == "boolean" ? name + "::integer" : name;
+  if (converts && letter == 't') value = fmt::format("convert_to(format('%s', {}), 'UTF8')", name);
+  return fmt::format("CASE num_nulls({}) WHEN 1 THEN 'n' ELSE '{}' END, {}", name, letter, value);
 }
 
-std::uint64_t copy_table(sql_connection& connection, const std::string& table,
+std::uint64_t copy_table(sql_connection& connection, const std::string& table, bool converts,
                          backup_writer& writer, const table_progress& progress) {
   const bool is_sqlite = uses_sqlite(connection);
   const sql_rows columns = columns_of(connection, table);
@@ -96,9 +97,10 @@ std::uint64_t copy_table(sql_connection& connection, const std::string& table,
 
   record.kind = record_kind::row;
   std::uint64_t rows = 0;
-  const std::string statement = fmt::format(
-      "SELECT {} FROM {}{}", join(columns, ", ", std::bind_front(typed_column, is_sqlite)),
-      is_sqlite ? "" : "ONLY ", quoted_name(table));
+  const std::string statement =
+      fmt::format("SELECT {} FROM {}{}",
+                  join(columns, ", ", std::bind_front(typed_column, is_sqlite, converts)),
+                  is_sqlite ? "" : "ONLY ", quoted_name(table));
   connection.for_each_row(statement, {}, [&](std::vector<std::string>& row) {
     record.fields.clear();
     for (std::size_t index = 0; index < row.size(); index += 2)
@@ -120,9 +122,43 @@ void copy_sqlite_schema(sql_connection& connection, backup_writer& writer) {
   }
 }
 
+table_set readable_tables(sql_connection& connection) {
+  table_set tables;
+  for (const std::string& table : table_names(connection)) {
+    if (may_read_table(connection, table)) tables.insert(table);
+  }
+  return tables;
+}
+
+// In PostgreSQL, a table that is truncated or rewritten looks empty to older snapshots. So all are locked against that
+// before the first query takes the snapshot. Returns false if a table has come or gone since they were listed.
+bool begin_locked_snapshot(sql_connection& connection) try {
+  const table_set tables = readable_tables(connection);
+  connection.begin_snapshot();
+  for (const std::string& table : tables)
+    connection.execute_script(
+        fmt::format("LOCK TABLE ONLY {} IN ACCESS SHARE MODE", quoted_name(table)));
+  return readable_tables(connection) == tables;
+} catch (const sql_error& failure) {
+  if (!failure.is_rejection) throw;
+  return false;
+}
+
+void begin_backup(sql_connection& connection) {
+  if (uses_sqlite(connection)) return connection.begin_snapshot();
+  for (int attempt = 0; attempt < 10; ++attempt) {
+    if (begin_locked_snapshot(connection)) return;
+    connection.execute("ROLLBACK");
+  }
+  throw sql_error(errc::unavailable,
+                  "the tables could not be locked in 10 attempts, as when they are created and "
+                  "dropped all the time; back up at a quieter time");
+}
+
 backup_summary copy_store(sql_connection& connection, backup_writer& writer,
                           const table_set& declared, const table_progress& progress) {
-  connection.begin_snapshot();
+  begin_backup(connection);
+  const bool converts = has_other_encoding(connection);
   backup_summary out{.time_ms = database_time_ms(connection)};
   writer.add({record_kind::head,
               {{std::to_string(out.time_ms)},
@@ -143,7 +179,8 @@ backup_summary copy_store(sql_connection& connection, backup_writer& writer,
   }
   for (const std::string& table : tables) {
     if (declared.contains(table) || may_read_table(connection, table)) {
-      out.rows_by_table[table] = copy_table(connection, table, writer, progress);
+      out.rows_by_table[table] =
+          copy_table(connection, table, converts && !declared.contains(table), writer, progress);
     } else {
       out.skipped.emplace(table, unreadable_reason);
     }
@@ -163,7 +200,7 @@ result<backup_summary> back_up(const durable_store& source, const std::string& f
     return error{errc::bad_config,
                  fmt::format("'{}' is not replaced: name a new file or an earlier backup", file)};
   }
-  return database_as_it_is(settings, maintenance_time).query([&](sql_connection& connection) {
+  return database_to_read(settings, maintenance_time).query([&](sql_connection& connection) {
     durable_file output(file);
     backup_writer writer([&output](std::string_view bytes) { output.write(bytes); });
     backup_summary summary = copy_store(connection, writer, declared, progress);

@@ -15,6 +15,13 @@ database database_as_it_is(store_section settings, duration time) {
   return database({.connect = connect, .timeout = time});
 }
 
+database database_to_read(store_section settings, duration time) {
+  if (settings.postgresql.empty()) return database_as_it_is(std::move(settings), time);
+  settings.timeout = time;
+  return database(
+      {.connect = [settings] { return open_postgresql_to_read(settings); }, .timeout = time});
+}
+
 std::string quoted_name(const std::string& name) {
   std::string out = "\"";
   for (const char letter : name) out.append(letter == '"' ? 2 : 1, letter);
@@ -61,6 +68,12 @@ sql_rows columns_of(sql_connection& connection, const std::string& table) {
       FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
       WHERE attrelid = to_regclass(quote_ident($1)) AND attnum > 0 AND attgenerated = '' ORDER BY attnum)";
   return connection.execute(uses_sqlite(connection) ? sqlite : postgresql, {table});
+}
+
+bool has_other_encoding(sql_connection& connection) {
+  return !uses_sqlite(connection) &&
+         !connection.execute("SELECT 1 WHERE pg_client_encoding() NOT IN ('UTF8', 'SQL_ASCII')")
+              .empty();
 }
 
 module_versions read_module_versions(sql_connection& connection) {

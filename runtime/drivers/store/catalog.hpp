@@ -14,6 +14,8 @@ namespace troupe::store {
 
 /// Connects without creating or upgrading a table. `time` is the limit of each call.
 [[nodiscard]] database database_as_it_is(store_section settings, duration time);
+/// The same for work that only reads, which a read-only database or a replica allows too.
+[[nodiscard]] database database_to_read(store_section settings, duration time);
 
 [[nodiscard]] inline bool uses_sqlite(const sql_connection& connection) {
   return connection.language() == dialect::sqlite;
@@ -41,6 +43,10 @@ inline constexpr const char* unreadable_reason = "the user of the database may n
 
 /// The name and the type of each column that is not generated.
 [[nodiscard]] sql_rows columns_of(sql_connection& connection, const std::string& table);
+
+/// Whether the connection carries texts in an encoding such as LATIN1. The store has always passed its own UTF-8
+/// through such a database unconverted, and the hashes of the audit log rest on that. Other programs mean the encoding.
+[[nodiscard]] bool has_other_encoding(sql_connection& connection);
 
 using module_versions = std::map<std::string, std::int64_t>;
 [[nodiscard]] module_versions read_module_versions(sql_connection& connection);

@@ -41,10 +41,16 @@ std::int64_t database_time_ms(sql_connection& connection) {
 }
 
 error require_store(const durable_store& source) {
-  const result<std::uint32_t> version = source.schema_version();
+  const store_section& settings = source.settings();
+  const auto read_version = [](sql_connection& connection) {
+    return static_cast<std::uint32_t>(schema_version(connection));
+  };
+  const result<std::uint32_t> version =
+      settings.postgresql.empty()
+          ? source.schema_version()
+          : database_to_read(settings, settings.timeout).query(read_version);
   if (!version) return version.error();
   if (*version > 0) return {};
-  const store_section& settings = source.implementation()->settings;
   return {errc::unavailable,
           fmt::format("there is no store in {}: nothing was kept yet, or the nodes use another one "
                       "(see --config)",

@@ -1,9 +1,11 @@
 #pragma once
 
+#include <troupe/restore.hpp>
+
 #include "runtime/drivers/store/catalog.hpp"
 #include "runtime/drivers/store/migrations.hpp"
 
-// Checks, backups and restores of a whole store. They have connections of their own, and upgrade nothing.
+// Checks, backups and restores of a whole store. They have connections of their own.
 
 namespace troupe::store {
 
@@ -22,6 +24,7 @@ struct backup_summary {
   std::map<std::string, std::uint64_t> rows_by_table = {};
   // The undeclared tables that a backup or a restore has left out, each with the reason.
   std::map<std::string, std::string> skipped = {};
+  restore_outcome carried = {};  // what a restore has kept of the time after the backup
 };
 
 /// Writes the `declared` tables and all readable others as they are at one moment. An earlier backup of this name
@@ -39,10 +42,13 @@ struct restore_request {
   bool replaces_all_tables =
       false;  // Otherwise undeclared tables are filled only if they are empty.
   table_progress progress;
+  const options& settings;
+  std::vector<const module_declaration*> declarations;  // for their `restore_rules`
+  std::string user;                                     // for the audit record
 };
 
-/// Replaces the content of the store in one transaction. Fencing numbers only rise. Returns `fenced` while a
-/// node uses the store.
+/// Replaces the content of the store in one transaction. Fencing numbers only rise, and the audit log only
+/// grows. Returns `fenced` while a node uses the store.
 [[nodiscard]] result<backup_summary> restore(const durable_store& target, const std::string& file,
                                              const restore_request& request);
 

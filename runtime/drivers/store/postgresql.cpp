@@ -45,7 +45,8 @@ bool rejects_statement(const PGresult* response) {
 /// Uses the asynchronous functions of libpq, because the others wait for ever for a server that hangs.
 class postgresql_connection final : public sql_connection {
  public:
-  postgresql_connection(const store_section& settings, const std::string& password) {
+  postgresql_connection(const store_section& settings, const std::string& password,
+                        const char* session) {
     const auto seconds =
         std::to_string(std::chrono::ceil<std::chrono::seconds>(settings.timeout).count());
     const std::array<const char*, 6> keys{"connect_timeout",
@@ -55,8 +56,7 @@ class postgresql_connection final : public sql_connection {
                                           "dbname",
                                           nullptr};
     const std::array<const char*, 6> values{
-        seconds.c_str(), "troupe", "read-write", password.c_str(), settings.postgresql.c_str(),
-        nullptr};
+        seconds.c_str(), "troupe", session, password.c_str(), settings.postgresql.c_str(), nullptr};
     handle_.reset(PQconnectdbParams(keys.data(), values.data(), 1));
     if (PQstatus(handle_.get()) != CONNECTION_OK || PQsetnonblocking(handle_.get(), 1) != 0) fail();
     // The default prints them.
@@ -193,6 +193,15 @@ class postgresql_connection final : public sql_connection {
   std::string transaction_start_;  // the settings, if they cannot be those of the session
 };
 
+std::unique_ptr<sql_connection> open_session(const store_section& settings, const char* session) {
+  const auto password = settings.password_file.empty()
+                            ? std::string()
+                            : http::read_small_file(settings.password_file, "store.password_file");
+  if (!password) throw sql_error(errc::unavailable, password.error().text);
+  return std::make_unique<postgresql_connection>(settings, std::string(trimmed(*password)),
+                                                 session);
+}
+
 }  // namespace
 
 bool is_pooled(const sql_connection& connection) {
@@ -216,11 +225,14 @@ error check_connection_string(const std::string& text) {
 }
 
 std::unique_ptr<sql_connection> open_postgresql(const store_section& settings) {
-  const auto password = settings.password_file.empty()
-                            ? std::string()
-                            : http::read_small_file(settings.password_file, "store.password_file");
-  if (!password) throw sql_error(errc::unavailable, password.error().text);
-  return std::make_unique<postgresql_connection>(settings, std::string(trimmed(*password)));
+  return open_session(settings, "read-write");
+}
+
+// Among several hosts, a replica may be behind.
+std::unique_ptr<sql_connection> open_postgresql_to_read(const store_section& settings) try {
+  return open_postgresql(settings);
+} catch (const sql_error&) {
+  return open_session(settings, "any");
 }
 
 }  // namespace troupe::store

@@ -11,6 +11,9 @@ namespace troupe::store {
 
 /// Reads the password file each time, so that a password can change while the node runs.
 [[nodiscard]] std::unique_ptr<sql_connection> open_postgresql(const store_section& settings);
+/// The same, but if no server may be written to, it takes one that may be read.
+[[nodiscard]] std::unique_ptr<sql_connection> open_postgresql_to_read(
+    const store_section& settings);
 
 /// Whether a pooler such as PgBouncer stands between this connection and its server.
 [[nodiscard]] bool is_pooled(const sql_connection& connection);

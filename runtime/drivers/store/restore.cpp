@@ -11,6 +11,7 @@
 #include "runtime/drivers/store/backup_file.hpp"
 #include "runtime/drivers/store/maintenance.hpp"
 #include "runtime/drivers/store/presence.hpp"
+#include "runtime/drivers/store/restore_history.hpp"
 #include "runtime/drivers/store/restore_rows.hpp"
 #include "runtime/drivers/store/shared_state.hpp"
 
@@ -98,6 +99,14 @@ void migrate_to_backup(sql_connection& connection, const backup_summary& backup,
   }
 }
 
+// Pages that were split may still have copies of erased rows. The log goes when the connection is closed.
+void scrub_file(sql_connection& connection, restore_outcome& outcome) try {
+  connection.execute_script("VACUUM");
+} catch (const sql_error& failure) {
+  outcome.warnings.push_back(
+      concat({"free space of the file may have erased rows; run VACUUM on it: ", failure.what()}));
+}
+
 void replace_content(sql_connection& connection, std::istream& input, backup_summary& backup,
                      const restore_request& request) {
   if (uses_sqlite(connection)) connection.execute_script("PRAGMA foreign_keys = OFF");
@@ -108,6 +117,7 @@ void replace_content(sql_connection& connection, std::istream& input, backup_sum
       !connection.execute("SELECT 1 FROM troupe_identity WHERE id = $1", {backup.identity}).empty();
   if (has_leases)
     connection.execute_script("CREATE TEMP TABLE troupe_kept AS SELECT * FROM troupe_leases");
+  restore_history history(connection, request);
   restore_scope scope(connection, request, backup);
   if (uses_sqlite(connection)) scope.replace_sqlite_schema();
   if (!uses_sqlite(connection) || backup.sqlite_schema.empty())
@@ -128,8 +138,10 @@ void replace_content(sql_connection& connection, std::istream& input, backup_sum
           SET owner = excluded.owner, fencing = excluded.fencing, expires_ms = excluded.expires_ms
           WHERE excluded.fencing > troupe_leases.fencing)");
   }
+  backup.carried = history.carry_over(backup, is_same_store);
   record_maintenance(connection, "backup", backup.time_ms);
   connection.execute_script("COMMIT");
+  if (backup.carried.has_erased && uses_sqlite(connection)) scrub_file(connection, backup.carried);
 }
 
 }  // namespace

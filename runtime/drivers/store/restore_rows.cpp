@@ -12,11 +12,23 @@
 namespace troupe::store {
 namespace {
 
+// Backups of earlier releases have texts in the encoding of their database.
+bool is_utf8_beyond_ascii(const std::string& text) {
+  std::size_t characters = 0;
+  for (std::size_t offset = 0; offset < text.size(); ++characters) {
+    const std::size_t size = utf8_size(text, offset);
+    if (size == 0) return false;
+    offset += size;
+  }
+  return characters < text.size();
+}
+
 /// Inserts the rows of one table, many in each statement. It first deletes the others, unless they are preserved.
 class table_loader {
  public:
-  table_loader(sql_connection& connection, const backup_record& table, bool is_preserved)
-      : connection_(connection), name_(table.fields[0].bytes) {
+  table_loader(sql_connection& connection, const backup_record& table, bool is_preserved,
+               bool converts)
+      : connection_(connection), name_(table.fields[0].bytes), converts_(converts) {
     const sql_rows columns = columns_of(connection, name_);
     if (columns.empty() && name_ == "sqlite_sequence") return;
     for (const backup_field& field : std::span(table.fields).subspan(1)) {
@@ -67,6 +79,10 @@ class table_loader {
       values_.emplace_back(blob{blobs_.emplace_back(std::move(field.bytes))});
     } else if (field.type == field_type::integer) {
       values_.emplace_back(number_in<std::int64_t>(field));
+    } else if (converts_ && is_utf8_beyond_ascii(field.bytes)) {
+      values_.emplace_back(
+          connection_.select<std::string>("SELECT convert_from($1, 'UTF8')", {blob{field.bytes}})
+              .at(0));
     } else {
       values_.emplace_back(std::move(field.bytes));
     }
@@ -105,6 +121,7 @@ class table_loader {
 
   sql_connection& connection_;
   std::string name_;
+  bool converts_;     // from UTF-8 to the encoding of the connection
   sql_rows columns_;  // in the order of the backup
   std::string insert_;
   std::string rows_;
@@ -185,7 +202,9 @@ class content_loader {
   std::unique_ptr<table_loader> begin_table(const backup_record& record) {
     current_ = record.fields[0].bytes;
     if (!tables_.contains(current_)) return nullptr;
-    return std::make_unique<table_loader>(connection_, record, scope_.is_preserved(current_));
+    return std::make_unique<table_loader>(
+        connection_, record, scope_.is_preserved(current_),
+        !scope_.is_declared(current_) && has_other_encoding(connection_));
   }
 
   // The counters of AUTOINCREMENT share one table, which the backup has replaced.

@@ -17,6 +17,9 @@ class restore_scope {
   /// Returns the tables that get rows of the backup. Call it once the tables are created.
   [[nodiscard]] table_set select_tables();
 
+  [[nodiscard]] bool is_declared(const std::string& table) const {
+    return request_.declared.contains(table);
+  }
   /// Whether the restore can do without the table.
   [[nodiscard]] bool is_optional(const std::string& table) const;
   /// Whether nothing may be deleted from the table.

@@ -107,6 +107,12 @@ class sqlite_connection final : public sql_connection {
     throw_for(failure, database_.getFilename());
   }
 
+  void enforce_foreign_keys() {
+    if (sqlite3_db_config(database_.getHandle(), SQLITE_DBCONFIG_ENABLE_FKEY, 1, nullptr) !=
+        SQLITE_OK)
+      throw sql_error(errc::unavailable, "SQLite cannot enforce foreign keys");
+  }
+
  private:
   SQLite::Statement& compiled(const std::string& text) {
     if (const auto found = statements_.find(text); found != statements_.end()) return found->second;
@@ -133,6 +139,10 @@ class sqlite_connection final : public sql_connection {
 };
 
 }  // namespace
+
+void enforce_foreign_keys(sql_connection& connection) {
+  dynamic_cast<sqlite_connection&>(connection).enforce_foreign_keys();
+}
 
 std::int64_t system_milliseconds() {
   return std::chrono::floor<std::chrono::milliseconds>(

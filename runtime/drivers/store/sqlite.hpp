@@ -12,4 +12,7 @@ namespace troupe::store {
     const std::string& file, duration timeout,
     std::function<std::int64_t()> clock_ms = system_milliseconds);
 
+/// Turns foreign keys on within a transaction, where the PRAGMA does nothing. The connection must be of SQLite.
+void enforce_foreign_keys(sql_connection& connection);
+
 }  // namespace troupe::store

@@ -25,6 +25,7 @@ class actor_system_config;
 namespace troupe {
 
 struct data_declaration;  // <troupe/personal_data.hpp>
+struct restore_rules;     // <troupe/restore.hpp>
 
 /// One step in the history of a module's tables. A step that was released is never changed; the next
 /// one is added behind it.
@@ -77,6 +78,7 @@ struct module_declaration {
   bool uses_store_on_demand = false;
   std::vector<alert_declaration> alerts = {};  // They act in a node with `alerts_module`.
   std::vector<std::shared_ptr<const data_declaration>> data = {};
+  std::shared_ptr<const restore_rules> restore = {};  // what `store restore` must not undo
 };
 
 /// The declarations of those modules that have one. They are valid while the definitions are.

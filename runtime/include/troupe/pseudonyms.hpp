@@ -2,8 +2,11 @@
 
 // Addresses as keyed pseudonyms, see docs/privacy.md. Link troupe::pseudonyms, which needs no module.
 
+#include <troupe/log.hpp>
 #include <troupe/result.hpp>
 
+#include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -24,16 +27,26 @@ class address_pseudonyms {
  public:
   /// Reads the key, if the settings name one. Returns `bad_config` if its file cannot be used.
   [[nodiscard]] static result<address_pseudonyms> load(const options& settings);
+  /// The same, with a thread-safe function that gets the warning of `record_key`, once for all copies.
+  [[nodiscard]] static result<address_pseudonyms> load(
+      const options& settings, std::function<void(const std::string&)> warn);
 
   [[nodiscard]] bool is_enabled() const noexcept { return !key_.empty(); }
   /// Replaces each address in plain text or JSON. Call it before a text is stored or hashed.
   [[nodiscard]] std::string apply(std::string_view text) const;
   /// Notes in the store that this key has written to it, so that an erasure under another key says what it cannot
-  /// reach. Call it in each transaction that stores pseudonyms, before it does so. Without a key it does nothing.
+  /// reach. Call it in each transaction that stores pseudonyms, before it does so, also without a key.
+  /// If other keys have written to the store, it warns, and appends a record to the audit log.
   void record_key(store::sql_connection& connection) const;
 
  private:
+  struct warning;
+
   std::string key_;
+  std::shared_ptr<warning> warning_;
 };
+
+/// For `address_pseudonyms::load` in a node: logs the warning as `pseudonym_key_differs`.
+[[nodiscard]] std::function<void(const std::string&)> key_warning_in(const logger& log);
 
 }  // namespace troupe

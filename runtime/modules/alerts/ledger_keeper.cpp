@@ -134,11 +134,12 @@ result<channel_states> ledger_keeper::exchange(time_point now) {
 // After its start and after an outage of the store, a node first gives the others time to report.
 void ledger_keeper::update_ledger(sql_connection& connection, stored_view& stored,
                                   std::vector<alert> own, time_point now) const {
-  const auto has_pseudonym = [](const alert& current) {
-    return privacy::has_pseudonym(concat({labels_text(current.labels), " ", current.detail}));
+  const auto names_host = [this](const alert& current) {
+    const std::string text = concat({labels_text(current.labels), " ", current.detail});
+    return parts_.pseudonyms.is_enabled() ? privacy::has_pseudonym(text)
+                                          : !privacy::find_addresses(text).empty();
   };
-  if (parts_.pseudonyms.is_enabled() && std::ranges::any_of(own, has_pseudonym))
-    parts_.pseudonyms.record_key(connection);
+  if (std::ranges::any_of(own, names_host)) parts_.pseudonyms.record_key(connection);
   const bool drops_reports = !view_.store_problem && is_store_settled(now);
   const store_time oldest =
       drops_reports ? stored.now - std::chrono::ceil<store_time>(node_timeout_) : store_time{0};

@@ -7,10 +7,10 @@
 namespace troupe::privacy {
 
 catalog::catalog(options settings, std::span<const module_declaration* const> modules,
-                 bool is_simulated)
+                 bool is_simulated, std::function<void(const std::string&)> warn_of_key)
     : settings_(std::move(settings)),
       is_simulated_(is_simulated),
-      pseudonyms_(value_of(address_pseudonyms::load(settings_))) {
+      pseudonyms_(value_of(address_pseudonyms::load(settings_, std::move(warn_of_key)))) {
   std::vector<std::string> expiring;
   for (const module_declaration* module : modules) {
     for (const auto& data : module->data) {

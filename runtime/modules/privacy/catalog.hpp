@@ -40,7 +40,7 @@ class catalog {
  public:
   /// Throws `sql_error` with `bad_config` if the keys `privacy.*` cannot be used. The modules must outlive it.
   catalog(options settings, std::span<const module_declaration* const> modules,
-          bool is_simulated = false);
+          bool is_simulated = false, std::function<void(const std::string&)> warn_of_key = {});
 
   [[nodiscard]] const options& settings() const noexcept { return settings_; }
   [[nodiscard]] const address_pseudonyms& pseudonyms() const noexcept { return pseudonyms_; }

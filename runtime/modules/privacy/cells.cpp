@@ -5,18 +5,27 @@
 namespace troupe::privacy {
 namespace {
 
+bool is_json_text(const std::string& text) {
+  return text.find('\0') == std::string::npos && json::accept(text);
+}
+
 // It looks at one string at a time, so the depth of the document does not matter.
-std::string redacted_json(const std::string& text, const subject_matcher& subject) {
-  if (text.find('\0') != std::string::npos || !json::accept(text)) return subject.redact(text);
+std::vector<mention> string_literals(const std::string& text, bool with_keys) {
   std::vector<mention> strings;
   for (std::size_t start = text.find('"'); start != std::string::npos;) {
     std::size_t end = start + 1;
     while (text[end] != '"') end += text[end] == '\\' ? 2U : 1U;
     const std::size_t next = text.find_first_not_of(" \t\r\n", ++end);
-    if (subject.is_address() || next == std::string::npos || text[next] != ':')
+    if (with_keys || next == std::string::npos || text[next] != ':')
       strings.push_back({start, end - start});
     start = text.find('"', end);
   }
+  return strings;
+}
+
+std::string redacted_json(const std::string& text, const subject_matcher& subject) {
+  if (!is_json_text(text)) return subject.redact(text);
+  const std::vector<mention> strings = string_literals(text, subject.is_address());
   return replace_mentions(text, strings, [&](const mention& each) {
     const std::string literal = text.substr(each.offset, each.size);
     const auto content = json::parse(literal).get<std::string>();
@@ -25,6 +34,14 @@ std::string redacted_json(const std::string& text, const subject_matcher& subjec
 }
 
 }  // namespace
+
+std::vector<std::string> strings_in_json(const std::string& text) {
+  std::vector<std::string> strings;
+  if (!is_json_text(text)) return strings;
+  for (const mention& each : string_literals(text, true))
+    strings.push_back(json::parse(text.substr(each.offset, each.size)).get<std::string>());
+  return strings;
+}
 
 bool names_subject(data_form form, const std::string& value, const subject_matcher& subject) {
   switch (form) {

@@ -6,6 +6,9 @@
 
 namespace troupe::privacy {
 
+/// Its strings and keys without their escapes. None if the text is no JSON.
+[[nodiscard]] std::vector<std::string> strings_in_json(const std::string& text);
+
 [[nodiscard]] bool names_subject(data_form form, const std::string& value,
                                  const subject_matcher& subject);
 /// For a value that names the subject. JSON keeps its layout, and its keys unless they are addresses.

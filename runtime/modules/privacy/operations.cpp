@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "runtime/modules/privacy/erasure_marks.hpp"
 #include "runtime/modules/privacy/key_fingerprints.hpp"
 #include "runtime/modules/privacy/orders.hpp"
 #include "runtime/modules/privacy/row_changes.hpp"
@@ -19,7 +20,7 @@ namespace {
 std::int64_t record_request(sql_connection& connection, const privacy_request& request,
                             const std::string& action) {
   const std::string reason = request.data.pseudonyms().apply(clean_text(request.reason));
-  if (reason != clean_text(request.reason)) request.data.pseudonyms().record_key(connection);
+  if (!find_addresses(request.reason).empty()) request.data.pseudonyms().record_key(connection);
   return store::append_audit(connection,
                              {clean_text(request.user), concat({"privacy ", action}), reason});
 }
@@ -36,6 +37,13 @@ void add_unreached(json& report, const std::string& name, const std::string& hol
 std::string store_name(const privacy_request& request) {
   const store_section& settings = request.database.settings();
   return settings.postgresql.empty() ? settings.file : settings.postgresql;
+}
+
+// A wrong name must not pass as an empty store.
+void require_tables(const privacy_request& request, const char* remedy) {
+  if (value_of(request.database.schema_version()) > 0) return;
+  throw_if({errc::bad_input, concat({"there is no store at ", store_name(request),
+                                     "; give the nodes' --config, or ", remedy})});
 }
 
 /// Rejects a wrong key of pseudonyms. Returns `key_coverage::other_keys`.
@@ -151,6 +159,7 @@ std::int64_t begin_erasure(const privacy_request& request, const std::string& su
     privacy_request recorded = request;
     recorded.reason = request.data.matcher(subject).redact(request.reason);
     number = record_request(connection, recorded, "erase");
+    leave_mark(connection, request.data, subject, number);
   }));
   return number;
 }
@@ -205,6 +214,7 @@ void record_blocked(const privacy_request& request, const std::string& subject, 
 
 json erase_subject(const privacy_request& request) {
   const std::string subject = value_of(canonical_subject(request.argument));
+  if (!request.is_in_node) require_tables(request, "--node for a node that has stored nothing");
   json report = new_report(request, subject, check_key(request, subject));
   report["caches"] = json::array();
   const std::int64_t number = begin_erasure(request, subject);
@@ -222,6 +232,12 @@ json erase_subject(const privacy_request& request) {
   begin_step(request, "Erasing in the tables");
   const changed_rows changed = erase_rows(patient, request.data, *request.clock, matcher);
   for (const std::string& problem : changed.problems) report["problems"].push_back(problem);
+  if (changed.held.empty() && changed.problems.empty()) {
+    throw_if(request.database.transaction([&](sql_connection& connection) {
+      connection.execute("UPDATE privacy_erasures SET is_complete = 1 WHERE erasure = $1",
+                         {number});
+    }));
+  }
   erase_in_nodes("Dropping the nodes' copies of rows");
   clear_own_caches(request.data, report);
   begin_step(request, "Searching all tables for what is left");
@@ -255,11 +271,7 @@ json place_hold(const privacy_request& request) {
   json out{{"hold", 0}, {"other_keys", json::array()}};
   if (!subject.empty()) out["other_keys"] = check_key(request, subject);
   if (trimmed(request.reason).empty()) throw_if({errc::bad_input, "a legal hold needs a reason"});
-  if (value_of(request.database.schema_version()) == 0) {
-    throw_if({errc::bad_input,
-              concat({"there is no store at ", store_name(request),
-                      "; give the nodes' --config, or create it with `store migrate`"})});
-  }
+  require_tables(request, "create it with `store migrate`");
   throw_if(request.database.transaction([&](sql_connection& connection) {
     if (number_in(connection.execute("SELECT count(*) FROM privacy_holds")) >= max_holds)
       throw_if(

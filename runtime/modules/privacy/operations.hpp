@@ -21,6 +21,7 @@ struct privacy_request {
   std::function<bool()> should_stop = [] { return false; };
   std::function<void(std::string_view)> progress = [](std::string_view) {};
   std::shared_ptr<const thread_clock> clock = std::make_shared<thread_clock>();
+  bool is_in_node = false;  // Its store is the right one, even if it is not there yet.
 };
 
 struct privacy_operation {

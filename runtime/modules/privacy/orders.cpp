@@ -41,6 +41,12 @@ std::vector<migration> privacy_migrations() {
       CREATE TABLE privacy_audit_texts (seal TEXT PRIMARY KEY, salt TEXT NOT NULL,
                                         user_name TEXT NOT NULL, detail TEXT NOT NULL);
       CREATE INDEX privacy_audit_texts_by_user ON privacy_audit_texts (user_name))",
+           .keeps_older_programs = true},
+          {.sql = R"(
+      CREATE TABLE privacy_erasures (erasure BIGINT PRIMARY KEY, time_ms BIGINT NOT NULL, salt TEXT NOT NULL,
+                                     digest TEXT NOT NULL, name_bytes BIGINT NOT NULL,
+                                     address_bytes BIGINT NOT NULL, capitals TEXT NOT NULL,
+                                     fingerprint TEXT NOT NULL, is_complete BIGINT NOT NULL))",
            .keeps_older_programs = true}};
 }
 
@@ -64,6 +70,11 @@ std::vector<data_declaration> privacy_declarations() {
        .kept = "until it is erased again after the release",
        .key = {"erasure"},
        .columns = {{"subject", data_form::user, on_erasure::remove_row}}},
+      {.name = "privacy_erasures",
+       .holds = "salted hashes of erased subjects, by which a restore erases them again",
+       .kept = "for ever; set its retention to the age of your oldest backup",
+       .key = {"erasure"},
+       .time_column = "time_ms"},
       {.name = audit_texts_table,
        .holds = "users and details of audit records",
        .kept = "until they are erased",

@@ -5,6 +5,7 @@
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/text.hpp>
 
+#include "runtime/modules/privacy/after_restore.hpp"
 #include "runtime/modules/privacy/compliance.hpp"
 #include "runtime/modules/privacy/operations.hpp"
 #include "runtime/modules/privacy/order_follower.hpp"
@@ -22,7 +23,8 @@ class privacy_node final : public node_module, public personal_data_holder {
   explicit privacy_node(const module_context& node)
       : node_(node),
         database_(node.find<durable_store>()),
-        data_(node.parts.settings, node.declarations(), node.parts.is_simulated),
+        data_(node.parts.settings, node.declarations(), node.parts.is_simulated,
+              key_warning_in(node.parts.log)),
         settings_(node.parts.settings) {
     // The node of `jobs run` has only the declarations of most modules, and keeps nothing.
     if (!node.settings<job_settings>().is_command)
@@ -120,7 +122,8 @@ class privacy_node final : public node_module, public personal_data_holder {
                              .user = request.user,
                              .reason = std::string(request.parameter("reason").value_or("")),
                              .should_stop = [this] { return is_stopping_.load(); },
-                             .clock = node_.actors.clock()});
+                             .clock = node_.actors.clock(),
+                             .is_in_node = true});
       respond(outcome ? http_response{.body = json_text(*outcome)}
                       : error_response(outcome.error()));
     };
@@ -189,7 +192,7 @@ troupe::module_definition troupe::privacy_module() {
                     .uses("cluster")
                     .uses("jobs")
                     .tables({"privacy_orders", "privacy_replies", "privacy_nodes", "privacy_holds",
-                             "privacy_blocked", "privacy_audit_texts"},
+                             "privacy_blocked", "privacy_audit_texts", "privacy_erasures"},
                             privacy::privacy_migrations())
                     .keeps(privacy::privacy_declarations())
                     .keeps({{.name = privacy::service_caches,
@@ -197,5 +200,7 @@ troupe::module_definition troupe::privacy_module() {
                              .holds = "whatever the services respond",
                              .kept = "until their max_entries are full"}});
   module.declaration().uses_store_on_demand = true;
+  module.declaration().restore =
+      std::make_shared<const restore_rules>(privacy::privacy_restore_rules());
   return module;
 }

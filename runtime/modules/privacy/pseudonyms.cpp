@@ -10,11 +10,23 @@
 #include <stdexcept>
 
 #include "actors/privacy/addresses.hpp"
+#include "runtime/modules/privacy/key_fingerprints.hpp"
 
 namespace troupe {
 
 result<address_pseudonyms> address_pseudonyms::load(const options& settings) {
+  return load(settings, {});
+}
+
+std::function<void(const std::string&)> key_warning_in(const logger& log) {
+  return [log](const std::string& text) { log.warn("pseudonym_key_differs", {{"reason", text}}); };
+}
+
+result<address_pseudonyms> address_pseudonyms::load(const options& settings,
+                                                    std::function<void(const std::string&)> warn) {
   address_pseudonyms out;
+  out.warning_ = std::make_shared<warning>();
+  out.warning_->report = std::move(warn);
   const std::string& file = settings.of<pseudonym_settings>().key_file;
   if (file.empty()) return out;
   const result<std::string> key = http::read_token(file, "privacy.pseudonym_key_file");

@@ -94,33 +94,24 @@ bool erase_row(sql_connection& connection, const data_declaration& table, const 
   return true;
 }
 
-changed_rows erase_once(const durable_store& database, const catalog& data,
-                        const thread_clock& clock, const subject_matcher& subject) {
-  const auto select = [&](sql_connection& connection) {
-    return rows_naming(connection, data, {subject.text()});
-  };
-  const auto erase = [&](sql_connection& connection, const data_declaration& table,
-                         std::span<const row_key> keys) {
-    if (table.erase) table.erase(connection, subject);
-    std::size_t count = 0;
-    for (const row_key& key : keys) {
-      if (table.erase || erase_row(connection, table, key, subject)) ++count;
-    }
-    return count;
-  };
-  return change_rows(database, data, clock, select, erase);
+std::size_t erase_batch(const subject_matcher& subject, sql_connection& connection,
+                        const data_declaration& table, std::span<const row_key> keys) {
+  if (table.erase) table.erase(connection, subject);
+  std::size_t count = 0;
+  for (const row_key& key : keys) {
+    if (table.erase || erase_row(connection, table, key, subject)) ++count;
+  }
+  return count;
 }
 
-}  // namespace
-
 // A node may copy a row between the search and its change, as when an alert ends and enters the history.
-changed_rows erase_rows(const durable_store& database, const catalog& data,
-                        const thread_clock& clock, const subject_matcher& subject) {
+// A cascade may change its key.
+changed_rows in_passes(const catalog& data, const std::function<changed_rows()>& erase_once) {
   constexpr int max_passes = 4;
-  changed_rows total = erase_once(database, data, clock, subject);
+  changed_rows total = erase_once();
   bool has_changed = !total.counts.empty();
   for (int pass = 1; pass < max_passes && has_changed; ++pass) {
-    changed_rows next = erase_once(database, data, clock, subject);
+    changed_rows next = erase_once();
     // A module that erases by itself may rightly leave a row that the search finds again.
     std::erase_if(next.counts,
                   [&](const auto& each) { return data.find(each.first)->erase != nullptr; });
@@ -129,6 +120,38 @@ changed_rows erase_rows(const durable_store& database, const catalog& data,
     total = std::move(next);
   }
   return total;
+}
+
+}  // namespace
+
+changed_rows erase_rows(const durable_store& database, const catalog& data,
+                        const thread_clock& clock, const subject_matcher& subject) {
+  const auto select = [&](sql_connection& connection) {
+    return rows_naming(connection, data, {subject.text()});
+  };
+  return in_passes(data, [&] {
+    return change_rows(database, data, clock, select,
+                       std::bind_front(erase_batch, std::cref(subject)));
+  });
+}
+
+changed_rows erase_rows_within(sql_connection& connection, const catalog& data,
+                               const subject_matcher& subject, const std::string& spared_table) {
+  return in_passes(data, [&] {
+    selection rows = rows_naming(connection, data, {subject.text()});
+    rows.erase(spared_table);
+    changed_rows out;
+    out.held = withhold(connection, data, rows);
+    for (const auto& [name, keys] : rows) {
+      if (keys.empty()) continue;
+      const data_declaration& table = *data.find(name);
+      const std::size_t count =
+          erase_batch(subject, connection, table, std::vector<row_key>(keys.begin(), keys.end()));
+      if (count > 0) out.counts[name] = count;
+      if (table.after_change) table.after_change(connection);
+    }
+    return out;
+  });
 }
 
 changed_rows expire_rows(const durable_store& database, const catalog& data,

@@ -18,6 +18,10 @@ struct changed_rows {
 
 [[nodiscard]] changed_rows erase_rows(const durable_store& database, const catalog& data,
                                       const thread_clock& clock, const subject_matcher& subject);
+/// The same within a transaction of the caller, who is alone in the database. It throws at the first problem.
+[[nodiscard]] changed_rows erase_rows_within(sql_connection& connection, const catalog& data,
+                                             const subject_matcher& subject,
+                                             const std::string& spared_table);
 [[nodiscard]] changed_rows expire_rows(const durable_store& database, const catalog& data,
                                        const thread_clock& clock,
                                        const std::function<bool()>& should_stop);

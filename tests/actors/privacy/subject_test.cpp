@@ -11,11 +11,24 @@ namespace {
 
 using namespace std::string_view_literals;
 
+bool is_candidate(const subject_matcher& subject, std::string_view bytes) {
+  const std::string& address = subject.address_bytes();
+  bool found = false;
+  visit_candidates_in_bytes(
+      bytes, {{subject.text().size()}, {4, 16}}, [&](subject_kind kind, std::string_view each) {
+        found |= kind == subject_kind::address
+                     ? each == address
+                     : address.empty() && equal_ignoring_case(each, subject.text());
+      });
+  return found;
+}
+
 void expect_mentions(const char* subject, std::initializer_list<std::string_view> matches,
                      std::initializer_list<std::string_view> others) {
   const subject_matcher matcher(subject);
   for (const std::string_view text : matches) {
     EXPECT_TRUE(matcher.occurs_in(text)) << text;
+    EXPECT_TRUE(is_candidate(matcher, text)) << text;
     EXPECT_FALSE(matcher.occurs_in(matcher.redact(text))) << text;
   }
   for (const std::string_view text : others) EXPECT_EQ(matcher.redact(text), text);
@@ -30,6 +43,14 @@ TEST(a_subject, is_found_in_each_spelling_of_ipv4_and_in_no_other_address) {
                   {"10.0.0.12", "110.0.0.1", "10.0.0", "10.0.0.1000", "1.10.0.0.1", "10.0.0.1.2.3",
                    "::ffff:a00:12", ""});
   expect_mentions("172.16.0.1", {R"(\\172.16.0.1\share)", R"(C:\172.16.0.1)"}, {});
+}
+
+TEST(a_subject, is_a_candidate_as_bytes_and_as_a_pseudonym_within_a_word) {
+  for (const std::string_view bytes :
+       {"x\xcb\x01\x71\x07"sv, "cb 01 71 07"sv, R"(\\313\\001q\\007)"sv})
+    EXPECT_TRUE(is_candidate(subject_matcher("203.1.113.7"), bytes)) << bytes;
+  EXPECT_TRUE(is_candidate(subject_matcher("ip-5f0c2a9e41d7b386"), "xIP-5F0c2a9e41d7b386x"));
+  EXPECT_FALSE(is_candidate(subject_matcher("ann"), "ann-marie, joann"));
 }
 
 TEST(a_subject, is_found_in_each_spelling_of_ipv6_and_in_no_other_address) {

@@ -8,6 +8,7 @@ import glob
 import json
 import os
 import random
+import re
 import resource
 import shutil
 import signal
@@ -58,6 +59,11 @@ def small_disk():
     resource.setrlimit(resource.RLIMIT_FSIZE, (200_000, 200_000))
 
 
+def without_log(lines):
+    """Each restore adds to the audit log."""
+    return [line for line in lines if not re.match(r'INSERT INTO (public\.|")troupe_audit', line)]
+
+
 class Sqlite:
     serial = 'INTEGER PRIMARY KEY AUTOINCREMENT'
     unchecked = ''
@@ -76,7 +82,7 @@ class Sqlite:
 
     def dump(self):
         with self.connect() as connection:
-            return list(connection.iterdump())
+            return without_log(connection.iterdump())
 
     def load_release(self):
         shutil.copy(RELEASED / 'filled.sqlite', self.file)
@@ -87,10 +93,10 @@ class Postgresql:
     unchecked = 'SET session_replication_role = replica; '
     blob = "'\\x{}'"
 
-    def __init__(self, folder):
+    def __init__(self, folder, options=''):
         name = Path(tempfile.mkdtemp(dir=folder)).name
         self.address = f'user=troupe host={SERVER} dbname=postgres'
-        self.sql(f'CREATE DATABASE {name}')
+        self.sql(f'CREATE DATABASE {name} {options}')
         self.address = f'user=troupe host={SERVER} dbname={name}'
         self.setting = f'store.postgresql={self.address}'
 
@@ -100,7 +106,7 @@ class Postgresql:
 
     def dump(self):
         lines = subprocess.check_output([TOOLS / 'pg_dump', '--inserts', self.address], text=True).splitlines()
-        return [line for line in lines if line and not line.startswith(('--', '\\'))]
+        return without_log(line for line in lines if line and not line.startswith(('--', '\\')))
 
     def load_release(self):
         self.sql((RELEASED / 'state/postgresql.sql').read_text())
@@ -268,6 +274,17 @@ class OnEitherEngine:
             self.assertIn(problem, self.command('store check', code=1))
         self.assertIn('ledger_runs', self.command('jobs run store-check', code=1))
 
+    def test_a_restore_mends_the_audit_log_up_to_the_backup_and_hides_no_later_damage(self):
+        self.command('store backup empty')
+        for words in 'restore empty', 'restore empty', 'backup saved', 'restore empty':
+            self.command('store ' + words)
+        known_hash = self.command('audit verify').split()[-1]
+        self.store.sql('DELETE FROM troupe_audit WHERE sequence < 3')
+        self.command('store restore saved')
+        self.assertIn('Records: 4', self.command(f'audit verify --known-hash {known_hash}'))
+        self.store.sql('DELETE FROM troupe_audit WHERE sequence > 2')
+        self.assertIn('does not verify: record 3 is missing', self.spawn('store restore saved').communicate()[1])
+
     def test_a_restore_brings_back_a_table_that_was_dropped(self):
         self.command('store backup saved')
         before = content(self.store)
@@ -334,6 +351,38 @@ class OnPostgresql(OnEitherEngine, UndeclaredTablesOfOtherRoles, unittest.TestCa
         for words in ['jobs run close', 'jobs list', 'store check', 'store backup saved']:
             self.command(words)
         self.assertIn('pooler', self.command('store restore saved', code=2))
+
+    def test_a_backup_has_the_rows_of_tables_that_are_rewritten_or_replaced_while_it_waits(self):
+        for change in ['ALTER TABLE zzz ALTER x TYPE BIGINT',
+                       'ALTER TABLE zzz RENAME TO yyy; ALTER TABLE yyy ALTER x TYPE INT']:
+            self.execute('DROP TABLE IF EXISTS aaa; CREATE TABLE aaa (x INT)',
+                         'CREATE TABLE IF NOT EXISTS zzz AS SELECT 7 AS x')
+            with subprocess.Popen([TOOLS / 'psql', '-XAtq', self.store.address], stdin=subprocess.PIPE,
+                                  stdout=subprocess.PIPE, text=True) as other:
+                print('BEGIN; LOCK aaa; SELECT 1;', file=other.stdin, flush=True)
+                other.stdout.readline()
+                backup = self.spawn('store backup saved')
+                until(lambda: self.store.sql('SELECT 1 FROM pg_locks WHERE NOT granted'))
+                self.execute(change)
+            self.assertEqual(backup.wait(), 0)
+            self.command('store restore saved --all-tables')
+            self.assertEqual(self.values('yyy' if 'yyy' in change else 'zzz'), ['7'])
+
+    def test_a_read_only_database_of_another_encoding_is_backed_up_and_its_texts_keep_their_meaning(self):
+        latin, other = [Postgresql(self.folder, "TEMPLATE template0 ENCODING 'LATIN1'") for _ in range(2)]
+        for store in latin, other, self.store:
+            store.sql('CREATE TABLE towns (x VARCHAR(4))')
+        self.command('store migrate', latin)
+        # The store passes its own UTF-8 through unconverted.
+        latin.sql(r"INSERT INTO towns VALUES (E'K\xf6ln'), (NULL); INSERT INTO troupe_settings VALUES (E'\xe2\x82\xac', '')")
+        latin.sql(f'ALTER DATABASE {latin.address.split("=")[-1]} SET default_transaction_read_only = on')
+        self.command('store check', latin)
+        self.command('store backup saved', latin)
+        for store, town in (self.store, '4bc3b66c6e'), (other, '4bf66c6e'):
+            self.command('store restore saved', store)
+            stored = "SELECT encode(convert_to({}, getdatabaseencoding()), 'hex') FROM {} ORDER BY 1"
+            self.assertEqual(store.sql(stored.format('x', 'towns')), [town, ''])
+            self.assertIn('e282ac', store.sql(stored.format('name', 'troupe_settings')))
 
     def test_a_check_finds_an_index_that_lacks_a_row_if_amcheck_is_installed(self):
         switch = "UPDATE pg_index SET indisready = NOT indisready WHERE indrelid = 'ledger_totals'::regclass"

@@ -92,9 +92,11 @@ def test_each_table_has_a_declaration_and_personal_data_have_a_time(site):
 
 @installed
 def test_a_node_without_a_store_is_reached_as_well(site):
-    discover(site.node('plain'), 'a55a')
+    node = site.node('plain')
+    discover(node, 'a55a')
+    assert '--node' in site.run('privacy', 'erase', HOST, code=3)
     assert site.places(HOST) == {'/v1/cache/entries'} and not (site.folder / 'store.sqlite').exists()
-    site.privacy('erase', HOST)
+    site.privacy('erase', HOST, '--node', node.url)
     eventually(lambda: site.places(HOST) == set())
 
 
@@ -113,6 +115,68 @@ def use_key(site, name):
     site.settings['privacy.pseudonym_key_file'] = name
     pseudonym = site.privacy('pseudonym', '192.0.2.0')['pseudonym']
     return hashlib.sha256(f'troupe key 1:{pseudonym}'.encode()).hexdigest()[:16]
+
+
+def check_restore(site):
+    def hosts():
+        return site.sql('SELECT source FROM learning_findings')
+
+    assert 'there is no store' in site.run('privacy', 'erase', HOST, code=3)
+    import_findings(site)
+    site.sql('CREATE TABLE invoices AS SELECT 1 AS x')
+    early = site.privacy('hold', 'ben', '--reason', 'case 1')['hold']
+    site.run('store', 'backup', 'saved')
+    site.sql('INSERT INTO invoices VALUES (2)')
+    site.sql(f"DELETE FROM learning_findings WHERE source = '{HOST_6}'")
+    site.sql('DELETE FROM learning_feedback')
+    for subject in HOST, HOST_6, USER:
+        site.privacy('erase', subject)
+    site.privacy('release', early)
+    for subject in NEIGHBOUR, '*':
+        site.privacy('hold', subject, '--reason', 'case 2')
+    holds, log, known_hash = site.privacy('list')['holds'], site.actions(), site.run('audit', 'verify').split()[-1]
+    for _ in range(2):
+        assert site.warnings('store', 'restore', 'saved') == ''
+        assert hosts() == [NEIGHBOUR] and site.sql('SELECT count(*) FROM learning_feedback') == ['1']
+        assert site.places(HOST) == site.places(HOST_6) == site.places(USER) == set()
+        assert site.privacy('list')['holds'] == holds
+    assert site.actions() == log + ['store restore'] * 2
+    assert site.sql('SELECT x FROM invoices ORDER BY x') == ['1', '2']
+    site.run('audit', 'verify', '--known-hash', known_hash)
+    site.run('store', 'check')
+    site.sql('DELETE FROM privacy_erasures')
+    assert 'erase again: 2, 4, 6' in site.warnings('store', 'restore', 'saved') and HOST in hosts()
+
+
+@installed
+def test_a_restore_keeps_erasures_holds_the_audit_log_and_foreign_tables_with_sqlite(site):
+    check_restore(site)
+
+
+@installed
+def test_a_restore_keeps_erasures_holds_the_audit_log_and_foreign_tables_with_postgresql(site):
+    check_restore(site)
+
+
+@installed
+def test_a_new_or_missing_key_warns_and_a_restore_erases_pseudonyms_without_the_key(site):
+    def import_again(project):
+        return site.warnings('findings', 'import', 'eve.json', '--project', project)
+
+    first = use_key(site, 'first')
+    import_findings(site)
+    second = use_key(site, 'second')
+    assert f'{second}, and the store has pseudonyms of {first}' in import_again('a') and import_again('b') == ''
+    del site.settings['privacy.pseudonym_key_file']
+    assert 'pseudonym_key_file is not set' in import_again('plain')
+    assert site.actions() == ['privacy new key', 'privacy missing key']
+    site.run('store', 'backup', 'saved')
+    use_key(site, 'first')
+    pseudonym = site.privacy('pseudonym', HOST)['pseudonym']
+    site.privacy('erase', HOST)
+    assert site.warnings('store', 'restore', 'saved') == '' and site.places(HOST) == site.places(pseudonym) == set()
+    del site.settings['privacy.pseudonym_key_file']
+    assert first in site.warnings('store', 'restore', 'saved') and site.places(pseudonym) == set()
 
 
 def check_wrong_key(site):
@@ -204,7 +268,8 @@ def test_a_node_that_is_set_up_with_care_passes_each_check_for_soc_2(site):
     subprocess.run('openssl req -x509 -newkey ed25519 -nodes -keyout key -out cert -subj /CN=node '
                    '-addext subjectAltName=IP:127.0.0.1'.split(),
                    cwd=site.folder, check=True, capture_output=True)
-    for words in ['privacy', 'erase', USER], ['store', 'check'], ['store', 'backup', 'backup'], ['token', 'viewer', 'ben']:
+    for words in (['store', 'migrate'], ['privacy', 'erase', USER], ['store', 'check'], ['store', 'backup', 'backup'],
+                  ['token', 'viewer', 'ben']):
         site.run(*words)
     settings = {**site.settings, 'http.port': 0, 'http.certificate_file': 'cert', 'http.key_file': 'key',
                 'http.trust_loopback': 'false',

@@ -69,6 +69,14 @@ class Installation(contextlib.ExitStack):
         assert done.returncode == code, done
         return done.stdout if code < 2 else done.stderr
 
+    def warnings(self, *words):
+        done = run(self.folder, *words, *arguments_of(self.settings))
+        assert done.returncode == 0, done
+        return done.stderr
+
+    def actions(self):
+        return self.sql('SELECT action FROM troupe_audit ORDER BY sequence')
+
     def privacy(self, *words, code=0):
         return json.loads(self.run('privacy', *words, '--json', code=code))
 

@@ -161,6 +161,11 @@ def test_alerts_have_pseudonyms_which_an_erasure_of_the_address_finds(site):
     (site.folder / 'key').write_text('k' * 32)
     site.privacy('erase', GUEST)
     assert site.places(pseudonym) == set()
+    del site.settings['privacy.pseudonym_key_file']
+    node = site.node('keyless', ALERTS)
+    node.json('/visit', NEIGHBOUR.encode())
+    node.wait_for('pseudonym_key_differs')
+    eventually(lambda: site.actions().count('privacy missing key') == 1)
 
 
 @installed
@@ -168,6 +173,7 @@ def test_bad_input_is_rejected_before_a_store_is_made(site):
     for words, code, text in [(['erase', '10.0.0.0/8'], 3, 'one address'), (['export', ' '], 3, '1 to 256'),
                               (['hold', 'zoe'], 3, 'needs a reason'), (['release', 'x'], 3, 'no legal hold'),
                               (['hold', 'zoe', '--reason', 'case 1'], 3, 'there is no store'),
+                              (['erase', 'zoe'], 3, 'there is no store'),
                               (['erase', 'zoe', '--reason', 'x' * 501], 3, '500 bytes'),
                               (['list', '--set', 'privacy.retention_days.visit=1'], 2, 'visits'),
                               (['list', '--set', 'privacy.pseudonym_key_file=absent'], 2, 'absent')]:
@@ -224,6 +230,53 @@ def test_a_redaction_vouches_only_for_the_mark_of_an_erasure(site):
         site.sql(f'INSERT INTO troupe_audit VALUES {(*fields, digest)}')
         site.sql(f"UPDATE troupe_audit_head SET sequence = {number}, hash = '{digest}'")
         site.run('audit', 'verify', '--known-hash', known, code=code)
+
+
+@installed
+def test_a_restore_erases_names_as_they_were_spelt_spares_held_rows_and_fails_as_a_whole(site):
+    site.run('store', 'migrate')
+    for number, (guest, author) in enumerate([('met ZOë LEE.', 'zoë lee'), (GUEST, 'ann'), (NEIGHBOUR, 'ann')]):
+        add_visit(site, number, guest, author=author)
+    site.sql("UPDATE remarks SET remark = ''")
+    site.sql("INSERT INTO troupe_module_migrations VALUES ('shop', 1, 0)")
+    site.run('store', 'backup', 'saved')
+    site.privacy('erase', 'Zoë Lee')
+    first = site.privacy('hold', GUEST, '--reason', 'case 1')['hold']
+    site.privacy('erase', 'ann', code=1)
+    site.privacy('hold', GUEST, '--reason', 'case 2, of Zoë Lee')
+    site.privacy('release', first)
+
+    def state():
+        return [site.sql(f'SELECT * FROM {table} ORDER BY 1')
+                for table in ('visits', 'remarks', 'privacy_holds', 'privacy_blocked')]
+
+    before = state()
+    warnings = site.warnings('store', 'restore', 'saved')
+    assert 'a legal hold covers rows' in warnings and "module 'shop'" in warnings and state() == before
+    assert 'of Zo' in site.run('audit', 'show')
+    log = site.actions()
+    site.run('store', 'restore', 'saved', '--set', 'privacy.pseudonym_key_file=absent', code=2)
+    assert (state(), site.actions()) == (before, log)
+
+
+@installed
+def test_a_restore_from_another_history_says_what_it_cannot_know_and_keeps_both_logs_on_postgresql(site):
+    address = site.settings.pop('store.postgresql')
+    site.settings['store.file'] = 'lost.sqlite'
+    site.privacy('export', 'ben', '--reason', f'about {GUEST}')
+    site.privacy('hold', 'ben', '--reason', 'case 1')
+    site.run('store', 'backup', 'saved')
+    site.settings['store.file'] = 'empty.sqlite'
+    assert 'cannot know the erasures' in site.warnings('store', 'restore', 'saved')
+    site.settings['store.postgresql'] = address
+    site.privacy('export', 'ann')
+    site.privacy('hold', 'ann', '--reason', 'case 2')
+    site.privacy('erase', GUEST)
+    for _ in range(2):
+        site.run('store', 'restore', 'saved')
+        assert [(hold['id'], hold['subject']) for hold in site.privacy('list')['holds']] == [(2, 'ben'), (4, 'ann')]
+        assert site.places(GUEST) == set() and 'about erased-5' in site.run('audit', 'show')
+        site.run('audit', 'verify')
 
 
 @installed

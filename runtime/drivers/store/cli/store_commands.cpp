@@ -8,6 +8,7 @@
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/remote_command.hpp"
 #include "runtime/cli/settings.hpp"
+#include "runtime/drivers/store/audit_log.hpp"
 #include "runtime/drivers/store/maintenance.hpp"
 #include "runtime/drivers/store/shared_state.hpp"
 
@@ -15,12 +16,13 @@ namespace troupe::cli {
 namespace {
 
 using store_action = std::function<result<exit_code>(const durable_store&, console&)>;
+using settings_action = std::function<result<exit_code>(const options&, console&)>;
 
-exit_code run_on_store(const settings_request& request, const store_action& action,
+exit_code run_on_store(const settings_request& request, const settings_action& action,
                        console& io) try {
   const auto settings = load_settings(request, io);
   const auto outcome =
-      settings ? action(durable_store(settings->values.store), io) : settings.error();
+      settings ? action(settings->values, io) : settings.error();
   if (outcome) return *outcome;
   print_error(io, outcome.error().text);
   if (outcome.error().code == errc::cancelled) return exit_code::too_late;
@@ -30,8 +32,8 @@ exit_code run_on_store(const settings_request& request, const store_action& acti
   return exit_code::usage;
 }
 
-CLI::App& add_store_action(CLI::App& parent, const char* name, const char* description,
-                           chosen_command& chosen, const store_action& action) {
+CLI::App& add_settings_action(CLI::App& parent, const char* name, const char* description,
+                              chosen_command& chosen, const settings_action& action) {
   const auto request = std::make_shared<settings_request>();
   auto& command = *parent.add_subcommand(name, description);
   add_settings_options(command, *request);
@@ -39,6 +41,14 @@ CLI::App& add_store_action(CLI::App& parent, const char* name, const char* descr
     chosen = [request, action](console& io) { return run_on_store(*request, action, io); };
   });
   return command;
+}
+
+CLI::App& add_store_action(CLI::App& parent, const char* name, const char* description,
+                           chosen_command& chosen, const store_action& action) {
+  return add_settings_action(parent, name, description, chosen,
+                             [action](const options& settings, console& io) {
+                               return action(durable_store(settings.store), io);
+                             });
 }
 
 // A log that was deleted, or is looked for in the wrong place, must not pass as an empty one.
@@ -171,7 +181,7 @@ result<exit_code> check_store(const durable_store& source, const std::string& ba
   if (!backup.empty())
     return report_backup(store::inspect_backup(backup), backup + " is intact", io);
   auto tables =
-      store::database_as_it_is(source.implementation()->settings, store::maintenance_time);
+      store::database_to_read(source.implementation()->settings, store::maintenance_time);
   const error missing = store::require_store(source);
   auto problems =
       missing ? missing
@@ -203,14 +213,32 @@ result<exit_code> back_up_store(const durable_store& source, const std::string& 
   return report_backup(backup, "Wrote " + file, io);
 }
 
-result<exit_code> restore_store(const durable_store& target, const std::string& file,
+void report_history(const durable_store& target, const restore_outcome& carried, console& io) {
+  for (const std::string& note : carried.notes) io.out << clean_text(note) << '\n';
+  io.out << "Repeat the revocations of keys since then.\n";
+  for (const std::string& warning : carried.warnings) print_error(io, warning);
+  auto tables = store::database_as_it_is(target.settings(), store::maintenance_time);
+  const result<audit_verdict> verdict = store::verify_audit(tables, {});
+  if (!verdict) return print_error(io, "the audit log was not verified: " + verdict.error().text);
+  if (verdict->problem.empty()) return;
+  print_error(io, "the audit log does not verify: " + verdict->problem +
+                      "; a restore into an empty database has only the log of the backup");
+}
+
+result<exit_code> restore_store(const options& settings, const std::string& file,
                                 bool replaces_all_tables, console& io) {
+  const durable_store target(settings.store);
+  const std::string user =
+      io.environment.contains("USER") ? io.environment["USER"].substr(0, 256) : "command";
   const store::table_set declared = tables_of_program(io);
   const auto backup = store::restore(target, file,
                                      {.modules = store::tables_of(declarations_of(io.modules)),
                                       .declared = declared,
                                       .replaces_all_tables = replaces_all_tables,
-                                      .progress = progress_on(io)});
+                                      .progress = progress_on(io),
+.settings = settings,
+.declarations = declarations_of(io.modules),
+.user = clean_text(user)});
   auto outcome = report_backup(backup, "Restored " + file, io);
   if (!backup) return outcome;
   if (!backup->skipped.empty()) {
@@ -222,7 +250,7 @@ result<exit_code> restore_store(const durable_store& target, const std::string& 
         table != "sqlite_sequence")
       io.out << "Filled the undeclared table " << clean_text(table) << ".\n";
   }
-  io.out << "Repeat the erasures, legal holds and revocations of keys since then.\n";
+  report_history(target, backup->carried, io);
   return outcome;
 }
 
@@ -241,10 +269,10 @@ void add_maintenance_commands(CLI::App& parent, chosen_command& chosen) {
       ->add_option("file", *file, "a new file, or an earlier backup")
       ->required();
   const auto replaces_all_tables = std::make_shared<bool>(false);
-  auto& restore = add_store_action(
+  auto& restore = add_settings_action(
       parent, "restore", "Replace this program's tables by a backup; stop the nodes first", chosen,
-      [file, replaces_all_tables](const durable_store& target, console& io) {
-        return restore_store(target, *file, *replaces_all_tables, io);
+      [file, replaces_all_tables](const options& settings, console& io) {
+        return restore_store(settings, *file, *replaces_all_tables, io);
       });
   restore.add_option("file", *file, "a backup of either engine")->required();
   restore.add_flag("--all-tables", *replaces_all_tables,

@@ -1,5 +1,7 @@
 #include "runtime/modules/learning/cli/local_workspace.hpp"
 
+#include <iostream>
+
 #include "runtime/drivers/store/shared_state.hpp"
 #include "runtime/modules/learning/intake.hpp"
 #include "runtime/modules/learning/schema.hpp"
@@ -9,7 +11,8 @@ namespace troupe::learning {
 
 result<workspace> local_workspace(const options& settings,
                                   const std::vector<module_definition>& modules) try {
-  const result<address_pseudonyms> pseudonyms = address_pseudonyms::load(settings);
+  const result<address_pseudonyms> pseudonyms = address_pseudonyms::load(
+      settings, [](const std::string& warning) { std::cerr << "warning: " << warning << '\n'; });
   if (!pseudonyms) return pseudonyms.error();
   store_section patient =
       settings.store;  // A person would rather wait for another writer than fail.

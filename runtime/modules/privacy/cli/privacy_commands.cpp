@@ -113,7 +113,8 @@ result<json> execute_on_node(const privacy_operation& operation, remote_command&
 result<json> execute_on_store(const privacy_operation& operation, const remote_command& call,
                               const cli::settings_request& request, console& io) try {
   const std::vector<const module_declaration*> modules = declarations_of(io.modules);
-  const catalog data(value_of(load_settings(request, io)).values, modules);
+  const catalog data(value_of(load_settings(request, io)).values, modules, false,
+                     [&io](const std::string& warning) { print_error(io, warning); });
   const durable_store database(data.settings().store);
   database.implementation()->modules = store::tables_of(modules);
   bool is_interrupted = false;
