@@ -13,16 +13,6 @@
 #include <system_error>
 
 namespace troupe::http {
-namespace {
-
-/// Accepts lower-case digits only, as the trace headers require.
-std::optional<std::uint64_t> parse_lower_hex(std::string_view text) {
-  const auto digit = [](char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); };
-  if (!std::ranges::all_of(text, digit)) return std::nullopt;
-  return parse_number<std::uint64_t>(text, 16);
-}
-
-}  // namespace
 
 std::optional<std::string> percent_decoded(std::string_view text, char for_plus) {
   std::string decoded;
@@ -56,35 +46,15 @@ std::optional<http_fields> parse_query(std::string_view query) {
   return parameters;
 }
 
-trace_id parse_traceparent(std::string_view header) {
-  // The header has a version (2 digits), trace (32), parent (16) and flags (2), separated by
-  // dashes. Later versions may append more after another dash.
-  constexpr std::size_t size = 55;
-  header = trimmed(header);
-  if (header.size() < size || header[2] != '-' || header[35] != '-' || header[52] != '-') return {};
-  const auto version = parse_lower_hex(header.substr(0, 2));
-  const auto high = parse_lower_hex(header.substr(3, 16));
-  const auto low = parse_lower_hex(header.substr(19, 16));
-  const auto parent = parse_lower_hex(header.substr(36, 16));
-  const auto flags = parse_lower_hex(header.substr(53, 2));
-  if (!version || !high || !low || !parent || !flags) return {};
-  const bool ends_well = header.size() == size || (*version > 0 && header[size] == '-');
-  if (*version == 0xff || *parent == 0 || !ends_well) return {};
-  if (*high == 0 && *low == 0) return {};
-  return {*high,
-          *low,
-          {.span = *parent,
-           .origin = trace_position::source::foreign,
-           .is_decided = true,
-           .is_sampled = (*flags & 1U) != 0}};
-}
+trace_id parse_traceparent(std::string_view header) { return tracing::trace_in(header); }
 
 std::string traceparent_of(const trace_id& trace, request_id request) {
   const trace_position& position = trace.position;
   if (position.is_decided && position.origin == trace_position::source::node)
     return tracing::traceparent_of(trace);
   const auto span = std::max<std::uint64_t>(request.value, 1);  // a span of all zeros is invalid
-  return "00-" + to_string(trace) + "-" + hex_number(span, 16) + "-01";
+  return "00-" + to_string(trace) + "-" + hex_number(span, 16) +
+         (position.is_random ? "-03" : "-01");
 }
 
 request_id parse_request_id(std::string_view header) {

@@ -6,7 +6,9 @@
 namespace troupe::tracing {
 
 trace_position head_sampler::decide(const trace_id& trace, const operation& root, time_point now) {
-  trace_position out{.is_decided = true, .awaits_end = rules_.kind == sampler_kind::errors};
+  trace_position out{.is_decided = true,
+                     .awaits_end = rules_.kind == sampler_kind::errors,
+                     .is_random = trace.position.is_random};
   if (trace.position.is_decided && rules_.follows_parent && rules_.kind != sampler_kind::all) {
     out.is_sampled = trace.position.is_sampled;
     out.probability = out.is_sampled ? trace.position.probability : 0;

@@ -25,13 +25,14 @@ std::vector<std::string_view> parts_of(std::string_view text, char separator) {
   return parts;
 }
 
-// Section 3.3.1.3 of the recommendation.
+// The grammar of Trace Context Level 2, in which a key begins with a letter or a digit.
 bool is_member(std::string_view member) {
   constexpr std::size_t max_part = 256;
   const std::string_view key = member.substr(0, member.find('='));
   const std::string_view value = member.substr(std::min(member.size(), key.size() + 1));
   const auto fits_value = [](char c) { return is_printable(c) && c != '='; };
   return !key.empty() && !value.empty() && key.size() <= max_part && value.size() <= max_part &&
+         key.find_first_of("_-*/@") != 0 &&
          key.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_-*/@") ==
              std::string_view::npos &&
          std::ranges::all_of(value, fits_value);
@@ -53,14 +54,45 @@ std::string threshold_of(float probability) {
   return concat({"th:", digits});
 }
 
+/// Accepts lower-case digits only, as the trace headers require.
+std::optional<std::uint64_t> parse_lower_hex(std::string_view text) {
+  const auto digit = [](char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); };
+  if (!std::ranges::all_of(text, digit)) return std::nullopt;
+  return parse_number<std::uint64_t>(text, 16);
+}
+
 }  // namespace
+
+trace_id trace_in(std::string_view header) {
+  // The header has a version (2 digits), trace (32), parent (16) and flags (2), separated by
+  // dashes. Later versions may append more after another dash.
+  constexpr std::size_t size = 55;
+  header = trimmed(header);
+  if (header.size() < size || header[2] != '-' || header[35] != '-' || header[52] != '-') return {};
+  const auto version = parse_lower_hex(header.substr(0, 2));
+  const auto high = parse_lower_hex(header.substr(3, 16));
+  const auto low = parse_lower_hex(header.substr(19, 16));
+  const auto parent = parse_lower_hex(header.substr(36, 16));
+  const auto flags = parse_lower_hex(header.substr(53, 2));
+  if (!version || !high || !low || !parent || !flags) return {};
+  const bool ends_well = header.size() == size || (*version > 0 && header[size] == '-');
+  if (*version == 0xff || *parent == 0 || !ends_well) return {};
+  if (*high == 0 && *low == 0) return {};
+  return {*high,
+          *low,
+          {.span = *parent,
+           .origin = trace_position::source::foreign,
+           .is_decided = true,
+           .is_sampled = (*flags & 1U) != 0,
+           .is_random = (*flags & 2U) != 0}};
+}
 
 // A span of all zeros is invalid.
 std::string traceparent_of(const trace_id& trace) {
   const trace_position& position = trace.position;
   return concat({"00-", to_string(trace), "-",
-                 hex_number(std::max<std::uint64_t>(position.span, 1), 16),
-                 position.is_sampled ? "-01" : "-00"});
+                 hex_number(std::max<std::uint64_t>(position.span, 1), 16), "-",
+                 hex_number((position.is_sampled ? 1U : 0U) | (position.is_random ? 2U : 0U), 2)});
 }
 
 std::string clean_state(std::string_view header) {

@@ -27,7 +27,7 @@ troupe_fuzzer(fuzz_inference SOURCES fuzz_inference.cpp LIBRARIES troupe_core_gr
 troupe_fuzzer(fuzz_readings SOURCES fuzz_readings.cpp LIBRARIES troupe_core_questions)
 troupe_fuzzer(fuzz_alert_rules SOURCES fuzz_alert_rules.cpp LIBRARIES troupe_alert_channels)
 troupe_fuzzer(fuzz_subject_text SOURCES fuzz_subject_text.cpp LIBRARIES troupe_core_privacy)
-troupe_fuzzer(fuzz_traces SOURCES fuzz_traces.cpp LIBRARIES troupe_tracing)
+troupe_fuzzer(fuzz_traces SOURCES fuzz_traces.cpp LIBRARIES troupe_tracing_files)
 troupe_fuzzer(fuzz_saved_series SOURCES fuzz_saved_series.cpp LIBRARIES troupe_anomaly_files)
 troupe_fuzzer(fuzz_detection SOURCES fuzz_detection.cpp LIBRARIES troupe_detection_input)
 troupe_fuzzer(fuzz_flow_records SOURCES fuzz_flow_records.cpp LIBRARIES troupe_core_detection_records)

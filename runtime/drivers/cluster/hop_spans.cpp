@@ -38,6 +38,7 @@ std::shared_ptr<hop_spans> hop_spans::start(const std::shared_ptr<detail::tracer
     sent.set_foreign(position.origin == trace_position::source::foreign);
     sent.set_sampled(position.is_sampled);
     sent.set_awaits_end(position.awaits_end);
+    sent.set_random(position.is_random);
   }
   return begun ? std::make_shared<hop_spans>(traces, *std::move(begun)) : nullptr;
 }
@@ -96,7 +97,8 @@ trace_id trace_in(const wire::Call& call) {
            .origin = position.foreign() ? source::foreign : source::member,
            .is_decided = true,
            .is_sampled = position.sampled(),
-           .awaits_end = position.awaits_end()}};
+           .awaits_end = position.awaits_end(),
+           .is_random = position.random()}};
 }
 
 void write_kept_traces(detail::tracer& traces, wire::Heartbeat& sent) {

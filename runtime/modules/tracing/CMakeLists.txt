@@ -5,4 +5,5 @@ troupe_actor_library(troupe_tracing
   LIBRARIES troupe_core_tracing troupe_runtime troupe_otlp_proto troupe_http_get nlohmann_json::nlohmann_json)
 target_compile_definitions(troupe_tracing PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 troupe_embed(troupe_tracing troupe::tracing::page_files page/traces.html page/traces.css page/traces.js)
+add_subdirectory(files)
 add_subdirectory(cli)

@@ -26,10 +26,6 @@ struct span_set {
 
 [[nodiscard]] otlp::Traces to_otlp(std::span<const span> spans);
 
-/// Adds the spans to `out`, with the limits of `trace_span` for their attributes and events. A span that lacks an id
-/// or a time is an error.
-[[nodiscard]] error read_otlp(const otlp::Traces& traces, span_set& out);
-
 [[nodiscard]] std::string to_json(const otlp::Traces& traces);
 
 // A span in a message needs ten times its own memory. So the following make messages of a few hundred spans at a time,
@@ -55,15 +51,12 @@ struct encoded_traces {
 /// The first traces that fit into both limits.
 [[nodiscard]] encoded_traces encode_traces(const std::vector<shared_trace>& traces,
                                            std::size_t max_spans, std::size_t max_bytes);
+/// Adds the spans to `out`, as a `span_builder` does.
 [[nodiscard]] error read_otlp(const encoded_traces& traces, span_set& out);
 
-inline constexpr std::size_t max_trace_file_bytes = std::size_t{256} << 20U;
+inline constexpr std::size_t max_read_spans = 16'000'000;
 
-/// Reads one object of OTLP's JSON, one in each line, or an array of them. Also takes ids in base64 and kinds by
-/// their names, as the JSON mapping of Protobuf writes them.
-[[nodiscard]] result<span_set> read_otlp_json(std::string_view text);
-
-/// 32 hexadecimal digits, or a whole `traceparent`.
+/// 16 to 32 hexadecimal digits, or a whole `traceparent`.
 [[nodiscard]] result<trace_id> parse_trace_id(std::string_view text);
 
 /// The attributes for what the semantic conventions have no name for.
@@ -82,6 +75,7 @@ inline constexpr std::string_view cache_hit = "troupe.cache.hit";
 
 inline constexpr std::array<std::string_view, 4> role_names{"other", "call", "attempt", "hop"};
 inline constexpr std::uint32_t status_error = 2;
+inline constexpr std::uint32_t flag_random = 2;
 inline constexpr std::uint32_t flag_remote_parent = 0x200;
 
 }  // namespace troupe::tracing

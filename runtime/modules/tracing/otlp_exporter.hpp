@@ -22,7 +22,7 @@ class otlp_exporter {
   otlp_exporter(exporter_setup setup, std::function<bool()> should_stop)
       : setup_(std::move(setup)), should_stop_(std::move(should_stop)) {}
 
-  /// Blocks for the timeout of the setup at most.
+  /// Blocks for the timeout of the setup at most, if that has one.
   [[nodiscard]] outcome send(std::span<const span> batch);
   [[nodiscard]] bool has_given_up() const { return should_stop_(); }
 

@@ -76,7 +76,8 @@ void write_span(const span& from, otlp::Span& out) {
       outgoing_state(from.details ? from.details->trace_state : "", from.trace.position));
   const bool is_remote =
       from.parent_at == parent_place::member || from.parent_at == parent_place::foreign;
-  out.set_flags(flag_sampled | flag_knows_parent | (is_remote ? flag_remote_parent : 0));
+  out.set_flags(flag_sampled | flag_knows_parent | (is_remote ? flag_remote_parent : 0) |
+                (from.trace.position.is_random ? flag_random : 0));
   out.set_name(from.name());
   out.set_kind(static_cast<std::uint32_t>(from.source->kind));
   out.set_start_time_unix_nano(unix_nano(from.start));

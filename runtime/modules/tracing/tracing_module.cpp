@@ -67,6 +67,8 @@ class tracing_module final : public node_module,
             node, setup_.exporter, node.settings<tracing_settings>().memory_bytes)) {
     for (const std::string& problem : setup_.problems)
       parts_.log.warn("tracing_setting_ignored", {{"reason", problem}});
+    for (const std::string& note : setup_.notes)
+      parts_.log.warn("tracing_setting_ignored", {{"reason", note}});
     collector_->configure(node.settings<tracing_settings>(), setup_.sampling);
     if (!parts_.is_simulated) return;
     parts_.traces->collect_by([collector = std::weak_ptr(collector_)] {
@@ -107,12 +109,13 @@ class tracing_module final : public node_module,
   }
 
   [[nodiscard]] std::vector<component_health> health_report() const override {
-    if (!collector_->exports() && setup_.problems.empty()) return {};
+    if (!collector_->exports() && setup_.problems.empty() && setup_.notes.empty()) return {};
     std::vector<std::string> problems = setup_.problems;
     if (std::string problem = collector_->export_problem(); !problem.empty())
       problems.push_back(std::move(problem));
-    return {
-        {"tracing", problems.empty() ? health::healthy : health::degraded, join(problems, "; ")}};
+    const health state = problems.empty() ? health::healthy : health::degraded;
+    problems.insert(problems.end(), setup_.notes.begin(), setup_.notes.end());
+    return {{"tracing", state, join(problems, "; ")}};
   }
 
   void save(bool /*was_ready*/) override {

@@ -6,7 +6,10 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <array>
+#include <cmath>
 #include <map>
+#include <sstream>
 
 namespace troupe::tracing {
 namespace {
@@ -79,7 +82,7 @@ class setup_reader {
       report(exporter_name("COMPRESSION"), "must be gzip or none");
     const auto time = [this](const std::string& name, double fallback) {
       return std::chrono::milliseconds(
-          static_cast<std::int64_t>(number(name, 1, 600'000).value_or(fallback)));
+          static_cast<std::int64_t>(std::ceil(number(name, 0, INT32_MAX).value_or(fallback))));
     };
     exporter = {.url = url,
                 .is_json = protocol == "http/json",
@@ -94,9 +97,57 @@ class setup_reader {
                             .delay = time("OTEL_BSP_SCHEDULE_DELAY", 5000)}};
   }
 
+  /// Call it last.
+  void name_what_is_ignored() {
+    const std::string disabled = word("OTEL_SDK_DISABLED");
+    if (!disabled.empty() && disabled != "true" && disabled != "false")
+      report("OTEL_SDK_DISABLED", "must be true or false");
+    const std::vector<std::string> propagators = words("OTEL_PROPAGATORS");
+    name_others("OTEL_PROPAGATORS", {"tracecontext"},
+                std::ranges::count(propagators, "tracecontext") > 0,
+                "Troupe reads and sends only traceparent and tracestate");
+    name_others("OTEL_TRACES_EXPORTER", {"otlp", "none"},
+                !out.exporter.url.empty() || disabled == "true",
+                "Troupe exports only with otlp, and `trace export` writes a file");
+    for (const char* name :
+         {"OTEL_CONFIG_FILE", "OTEL_EXPERIMENTAL_CONFIG_FILE", "OTEL_BSP_EXPORT_TIMEOUT",
+          "OTEL_BSP_MAX_QUEUE_SIZE", "OTEL_ATTRIBUTE_VALUE_LENGTH_LIMIT",
+          "OTEL_ATTRIBUTE_COUNT_LIMIT", "OTEL_SPAN_ATTRIBUTE_VALUE_LENGTH_LIMIT",
+          "OTEL_SPAN_ATTRIBUTE_COUNT_LIMIT", "OTEL_SPAN_EVENT_COUNT_LIMIT",
+          "OTEL_EVENT_ATTRIBUTE_COUNT_LIMIT", "OTEL_EXPORTER_ZIPKIN_ENDPOINT"}) {
+      if (!word(name).empty()) out.notes.push_back(concat({name, " is ignored"}));
+    }
+  }
+
   tracing_setup out;
 
  private:
+  // Only the words of the specification are repeated, since any other might be a secret.
+  void name_others(const std::string& name, std::initializer_list<std::string_view> supported,
+                   bool is_harmless, std::string_view advice) {
+    constexpr std::array specified{"baggage", "b3",      "b3multi",    "jaeger",
+                                   "xray",    "ottrace", "none",       "zipkin",
+                                   "console", "logging", "otlp/stdout"};
+    std::vector<std::string> others = words(name);
+    std::erase_if(others,
+                  [&](const std::string& each) { return std::ranges::count(supported, each) > 0; });
+    if (others.empty()) return;
+    for (std::string& each : others) {
+      if (std::ranges::count(specified, each) == 0) each = "an unknown name";
+    }
+    (is_harmless ? out.notes : out.problems)
+        .push_back(concat({name, " has ", join(others, " and "), ", which is ignored: ", advice}));
+  }
+
+  [[nodiscard]] std::vector<std::string> words(const std::string& name) const {
+    std::vector<std::string> found;
+    std::istringstream list(word(name));
+    for (std::string each; std::getline(list, each, ',');) {
+      if (!trimmed(each).empty()) found.emplace_back(trimmed(each));
+    }
+    return found;
+  }
+
   void read_standard_sampler(std::string_view name) {
     constexpr std::string_view prefix = "parentbased_";
     sampling_rules rules{.kind = sampler_kind::random, .follows_parent = name.starts_with(prefix)};
@@ -115,8 +166,8 @@ class setup_reader {
   [[nodiscard]] std::string url_of(const tracing_settings& settings) const {
     std::string base = settings.endpoint;
     if (base.empty()) {
-      const std::string exporters = word("OTEL_TRACES_EXPORTER");
-      const bool is_named = exporters.find("otlp") != std::string::npos;
+      const std::vector<std::string> exporters = words("OTEL_TRACES_EXPORTER");
+      const bool is_named = std::ranges::count(exporters, "otlp") > 0;
       if ((!exporters.empty() && !is_named) || word("OTEL_SDK_DISABLED") == "true") return {};
       if (std::string whole = variable_("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"); !whole.empty())
         return whole;
@@ -180,6 +231,7 @@ tracing_setup make_setup(const tracing_settings& settings, const environment_rea
   reader.read_sampler(settings);
   reader.read_process(settings);
   reader.read_exporter(settings);
+  reader.name_what_is_ignored();
   return std::move(reader.out);
 }
 

@@ -16,9 +16,9 @@ struct exporter_setup {
   std::string url = {};  // empty: nothing is exported
   bool is_json = false;
   bool is_gzip = false;
-  http_fields headers = {};  // They are secrets.
-  duration timeout = std::chrono::seconds(10);
-  std::string certificate_file = {};  // of the authorities that it trusts
+  http_fields headers = {};                     // They are secrets.
+  duration timeout = std::chrono::seconds(10);  // 0: none
+  std::string certificate_file = {};            // of the authorities that it trusts
   std::string client_certificate_file = {};
   std::string client_key_file = {};
   export_queue::rules batches = {};
@@ -30,6 +30,7 @@ struct tracing_setup {
   exporter_setup exporter;
   // Variables that were not understood, without their values. Their defaults hold, or nothing is exported.
   std::vector<std::string> problems;
+  std::vector<std::string> notes;  // Variables that are ignored, while traces arrive all the same.
 };
 
 /// Returns an empty text for a variable that is not set.

@@ -210,7 +210,7 @@ TEST(tracestate, carries_the_probability_and_is_dropped_if_malformed) {
                            {.probability = 0.25F, .is_decided = true, .is_sampled = true}),
             "ot=th:c;x:y,a=1");
   EXPECT_EQ(probability_in("a=1,ot=th:c"), 0.25F);
-  for (const char* state : {"a", "A=1", "a=1\r\nb: 2", "a=1,=2"})
+  for (const char* state : {"a", "A=1", "a=1\r\nb: 2", "a=1,=2", "@a=1,b=2", "_a=1"})
     EXPECT_EQ(clean_state(state), "") << state;
 }
 

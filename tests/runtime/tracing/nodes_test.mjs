@@ -105,6 +105,7 @@ test('three nodes', async context => {
     const { traceId, spanId } = parent.spanContext();
     const headers = { tracestate: 'vendor=7' };
     new W3CTraceContextPropagator().inject(otel.trace.setSpan(otel.ROOT_CONTEXT, parent), headers, otel.defaultTextMapSetter);
+    headers.traceparent = headers.traceparent.replace(/01$/, '03'); // with the flag "random"
     const response = await first.buy('fragile', headers);
     assert.equal(response.status, 200);
     await eventually(() => exported(traceId).length >= 14);
@@ -121,7 +122,7 @@ test('three nodes', async context => {
     assert.deepEqual(new Set(collector.requests.map(({ url, headers: sent }) => [url, sent['api-key'], sent['content-type'], sent['content-encoding']].join())),
       new Set(['json,', 'x-protobuf,', 'x-protobuf,gzip'].map(form => `/v1/traces,the key,application/${form}`)));
     const booking = spans.find(span => span.name === 'sqlite').parentSpanId;
-    assert.equal(response.text, `"00-${traceId}-${booking}-01 ot=th:0,vendor=7 "`);
+    assert.equal(response.text, `"00-${traceId}-${booking}-03 ot=th:0,vendor=7 "`);
     await third.logs(new RegExp(`booked .*trace=${traceId} span=${booking}`));
     const shown = await eventually(() => third.trace('show', traceId).match(/.*14 spans.*/s));
     assert.match(shown[0], /attempt 1 .* crashed/);
@@ -244,8 +245,10 @@ test('a file that the SDK has written is analysed, and a broken one is rejected 
   assert.match(analyse(text, 'latency'), /SELECT.* 100 +12 +25 ms/);
   const shown = analyse(text.replace('endTimeUnixNano', 'other'), 'show', exporter.getFinishedSpans()[0].spanContext().traceId);
   assert.ok(shown.includes('never ended') && !shown.includes('\x1b'), shown);
+  const piped = JSON.parse(run('sh', ['-c', `gzip < '${saved(`${text}\n${text.slice(0, 99)}`)}' | '${shop}' trace list --json --file -`]));
+  assert.deepEqual([piped.matches, piped.warnings], [100, ['standard input: it is cut off at line 2; the whole spans before that are used (200)']]);
   for (const [content, reason] of [
-    [`${text}\n${text.slice(0, 99)}`, /line 2: the text is no JSON/], ['{"data": []}', /save the traces as OTLP JSON/],
+    [`${text}\n${text.slice(0, 99)}\n${text}`, /line 2: the JSON should have/], ['{"rows": []}', /save the traces as OTLP JSON/],
     [text.replace(/"traceId":"\w+"/, `"traceId":"${'0'.repeat(32)}"`), /needs a traceId/], ['{}', /it has no span/]]) {
     assert.throws(() => analyse(content, 'list'), reason);
   }

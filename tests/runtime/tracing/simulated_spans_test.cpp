@@ -3,7 +3,7 @@
 #include <troupe/tracing.hpp>
 
 #include "actors/tracing/waterfall.hpp"
-#include "runtime/modules/tracing/otlp.hpp"
+#include "runtime/modules/tracing/files/trace_file.hpp"
 #include "runtime/modules/tracing/tracing_setup.hpp"
 #include "tests/actors/tracing/span_maker.hpp"
 #include "tests/runtime/tracing/drawn_system.hpp"
@@ -67,7 +67,8 @@ struct recorded_spans : testing::Test {
     return out;
   }
   std::vector<trace_tree> traces() {
-    read = *read_otlp_json(world.find_module<tracing_handle>("shop").export_json(1h));
+    read = std::move(
+        read_trace_bytes(world.find_module<tracing_handle>("shop").export_json(1h))->content);
     return assemble(read.spans);
   }
   void expect_shown(std::string_view part) {
@@ -141,13 +142,13 @@ TEST(many_spans, become_one_document_and_one_message_that_earlier_releases_read)
   for (std::uint64_t trace = 1; trace <= 700; ++trace) store.add(maker.make(trace, {}));
   maker.add(701, {{}});
   const span_set all{.spans = maker.spans, .kept = store.share_since(0s)};
-  EXPECT_EQ(read_otlp_json(to_json(all))->spans.size(), 701U);
+  EXPECT_EQ(read_trace_bytes(to_json(all))->content.spans.size(), 701U);
   encoded_traces sent = encode_traces(all.kept, 600, 1U << 20U);
   otlp::Traces whole;
   span_set earlier;
   span_set later;
   ASSERT_TRUE(whole.ParseFromString(sent.bytes));
-  ASSERT_FALSE(read_otlp(whole, earlier) || read_otlp(sent, later));
+  ASSERT_FALSE(read_otlp({whole.SerializeAsString()}, earlier) || read_otlp(sent, later));
   EXPECT_EQ(std::pair(earlier.spans.size(), later.spans.size()), std::pair(600UL, 600UL));
   EXPECT_EQ(later.spans.front().trace, numbered_trace(700));
   EXPECT_EQ(sent.GetTypeName(), "troupe.tracing.otlp.Traces");
@@ -169,6 +170,30 @@ TEST(otel_variables, the_specific_endpoint_wins_and_a_key_wins_over_both) {
                                                 {"EXPORTER_OTLP_TRACES_ENDPOINT", "http://b"}};
   EXPECT_EQ(setup_from(both).exporter.url, "http://b");
   EXPECT_EQ(setup_from(both, {.endpoint = "http://c"}).exporter.url, "http://c/v1/traces");
+}
+
+TEST(otel_variables, a_timeout_of_zero_is_none) {
+  const tracing_setup setup = setup_from(
+      {{"EXPORTER_OTLP_TIMEOUT", "0"}, {"BSP_SCHEDULE_DELAY", "0"}}, {.endpoint = "http://a"});
+  EXPECT_EQ(std::tuple(setup.exporter.timeout, setup.exporter.batches.delay, setup.problems.size()),
+            std::tuple(duration{0}, duration{0}, 0UL));
+  EXPECT_EQ(setup_from({{"EXPORTER_OTLP_TIMEOUT", "-1"}}, {.endpoint = "http://a"}).problems.size(),
+            1U);
+}
+
+TEST(otel_variables, that_are_ignored_are_named_and_are_a_problem_if_nothing_else_is_asked_for) {
+  const tracing_setup harmless = setup_from({{"PROPAGATORS", "TraceContext, b3"},
+                                             {"TRACES_EXPORTER", "console,otlp"},
+                                             {"BSP_MAX_QUEUE_SIZE", "9"}});
+  EXPECT_TRUE(harmless.problems.empty() && !harmless.exporter.url.empty());
+  EXPECT_TRUE(contains(harmless.notes.at(0), "OTEL_PROPAGATORS has b3, which is ignored"));
+  EXPECT_TRUE(contains(harmless.notes.at(1), "OTEL_TRACES_EXPORTER has console, which"));
+  EXPECT_EQ(harmless.notes.at(2), "OTEL_BSP_MAX_QUEUE_SIZE is ignored");
+  const tracing_setup lost =
+      setup_from({{"PROPAGATORS", "secret"}, {"TRACES_EXPORTER", "otlp/stdout"}});
+  EXPECT_TRUE(contains(lost.problems.at(0), "has an unknown name, which"));
+  EXPECT_TRUE(contains(lost.problems.at(1), "has otlp/stdout, which") && lost.exporter.url.empty());
+  EXPECT_TRUE(setup_from({{"TRACES_EXPORTER", "none"}}).problems.empty());
 }
 
 TEST(otel_variables, choose_the_sampler) {

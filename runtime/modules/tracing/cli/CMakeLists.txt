@@ -1,1 +1,1 @@
-troupe_commands(troupe_tracing_commands SOURCES trace_commands.cpp LIBRARIES troupe_tracing)
+troupe_commands(troupe_tracing_commands SOURCES trace_commands.cpp LIBRARIES troupe_tracing_files)

@@ -11,6 +11,7 @@
 #include "actors/tracing/waterfall.hpp"
 #include "runtime/cli/remote_command.hpp"
 #include "runtime/cli/table.hpp"
+#include "runtime/modules/tracing/files/trace_file.hpp"
 #include "runtime/modules/tracing/trace_reports.hpp"
 
 namespace troupe::cli {
@@ -123,21 +124,21 @@ void print_cause(const json& report, console& io) {
 }
 
 result<json> report_of_file(report_kind kind, const std::string& file,
-                            const http_fields& parameters) {
+                            const http_fields& parameters, console& io) {
   const result<tracing::trace_query> query = tracing::parse_query(parameters);
   if (!query) return query.error();
-  const result<std::string> text =
-      tables::read_text_file(file, tracing::max_trace_file_bytes, "a file of traces");
-  if (!text) return text.error();
-  result<tracing::span_set> read = tracing::read_otlp_json(*text);
-  if (!read) return error{read.error().code, concat({file, ": ", read.error().text})};
-  if (read->spans.empty()) return error{errc::bad_input, concat({file, ": it has no span"})};
+  result<tracing::trace_file> read = tracing::read_trace_file(file, query->trace);
+  if (!read) return read.error();
+  for (const std::string& warning : read->warnings) print_error(io, warning);
+  std::vector<tracing::span>& spans = read->content.spans;
   if (query->last) {  // It counts from the end of the file.
     const duration since =
-        std::ranges::max_element(read->spans, {}, &tracing::span::end)->end - *query->last;
-    std::erase_if(read->spans, [&](const tracing::span& each) { return each.end < since; });
+        std::ranges::max_element(spans, {}, &tracing::span::end)->end - *query->last;
+    std::erase_if(spans, [&](const tracing::span& each) { return each.end < since; });
   }
-  return tracing::make_report(kind, *query, *std::move(read));
+  result<json> report = tracing::make_report(kind, *query, std::move(read->content));
+  if (report && !read->warnings.empty()) (*report)["warnings"] = read->warnings;
+  return report;
 }
 
 http_fields parameters_of(const remote_command& command) {
@@ -150,7 +151,7 @@ result<exit_code> run_report(report_kind kind, const char* path, printer print,
                              remote_command& command, console& io) {
   const std::string file = command.value("file");
   const result<json> report = file.empty() ? command.call("GET", path, parameters_of(command))
-                                           : report_of_file(kind, file, parameters_of(command));
+                                           : report_of_file(kind, file, parameters_of(command), io);
   if (report && !report->at("missing_members").empty())
     print_error(io, concat({"the spans of these members are missing: ",
                             join(report->at("missing_members"), ", ", text_of)}));
@@ -179,7 +180,10 @@ void troupe::tracing_commands(cli::command_table& program) {
     remote_command& command =
         remote_command::add(parent, program.chosen, name, description, examples,
                             std::bind_front(cli::run_report, kind, path, print));
-    command.parameter("--file", "read this file of OTLP JSON instead of asking a node");
+    command.parameter(
+        "--file",
+        "read this file of OTLP, Jaeger, Tempo or Zipkin instead of asking a node; - is the "
+        "standard input");
     command.flag("--local", "leave out the other members of the node's cluster");
     if (kind == report_kind::show) return command;
     command.parameter("--last", "how far to look back; the default is 15m, or all of a file");
