@@ -116,7 +116,7 @@ result<trace_id> parse_trace_id(std::string_view text) {
   }
   return error{
       errc::bad_input,
-      "the id of a trace has 32 hexadecimal digits, as in `trace list` and in traceparent"};
+      "the id of a trace has 16 to 32 hexadecimal digits, as in `trace list` and in traceparent"};
 }
 
 }  // namespace troupe::tracing

@@ -131,6 +131,22 @@ TEST(trace_files, put_children_below_the_server_of_a_shared_id_and_join_the_reco
       "error|2 disk/ ask 3 1ms|spans without a timestamp are left out (1)");
 }
 
+TEST(trace_files, know_failures_and_kinds_in_each_spelling) {
+  const auto with_tags = [](std::string_view tags) {
+    return outline_of(concat({R"({"traceId":"ab","id":"1","timestamp":1,"tags":{)", tags, "}}"}));
+  };
+  for (const char* tags : {R"("error":"False")", R"("error":null)", R"("otel.status_code":"OK")"})
+    EXPECT_EQ(with_tags(tags), "0 unknown_service/  1 0ms") << tags;
+  for (const char* tags : {R"("error":"True")", R"("otel.status_code":"STATUS_CODE_ERROR")"})
+    EXPECT_EQ(with_tags(tags), "0 unknown_service/  1 0ms error") << tags;
+  std::string without_kind = zipkin_records;
+  without_kind.replace(without_kind.find(R"("kind")"), 6, R"("none")");
+  EXPECT_EQ(outline_of(concat({"[", without_kind, "]"})), the_request);
+  EXPECT_EQ(outline_of(R"({"resourceSpans":[{"scopeSpans":[{"spans":[{"traceId":"ab","spanId":"1",
+    "kind":"SpanKind.SERVER","status":{"code":"StatusCode.ERROR"},"startTimeUnixNano":1}]}]}]})"),
+            "0 unknown_service/  2 0ms error");
+}
+
 TEST(trace_files, that_are_cut_anywhere_give_what_is_whole_and_say_so) {
   for (const std::string& whole :
        {otlp_document, jaeger_trace, protobuf_request(), in_frame(protobuf_request())}) {
@@ -163,6 +179,10 @@ TEST(trace_files, that_are_wrong_are_rejected_with_the_place_and_the_reason) {
       {"trace,span\n1,2", "line 1: no JSON object or array begins here: save the traces as"},
       {R"({"traces":[{"traceID":"ab"}]})", "has no member resourceSpans"},
       {R"([{"traceId":"ab","id":"1","binaryAnnotations":[]}])", "version 1 of Zipkin"},
+      {R"({"traceId":"ab","id":"1","timestamp":1,"attributes":{},"status":{"code":2}})",
+       "export it with OTLP"},
+      {R"({"data":null,"errors":[{"msg":"gone"}]})", R"(with an error: [{"msg":"gone"}])"},
+      {R"({"error":{"message":"gone"}})", R"(with an error: {"message":"gone"})"},
       {R"([{"traceId":"xy","id":"1","timestamp":1}])", "needs a traceId"},
       {R"([{"traceId":"ab","id":"1","timestamp":1790000000000000000}])", "between 1970 and 2116"},
       {R"({"spans":[{"traceID":"ab","spanID":"1","startTime":1,"processID":"p1"}]})",

@@ -1,11 +1,11 @@
 #include "runtime/modules/tracing/files/flat_span.hpp"
 
 #include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
 #include <troupe/tables/saved_text.hpp>
 
 #include <algorithm>
 
-#include "actors/tracing/trace_tree.hpp"
 #include "runtime/modules/tracing/files/json_fields.hpp"
 #include "runtime/modules/tracing/otlp.hpp"
 
@@ -32,6 +32,7 @@ void read_tag_value(json_stream& in, otlp::AnyValue& out) {
   const char first = in.peek();
   if (first == '{' || first == '[') return in.skip(out.mutable_string_value());
   const std::string_view text = in.text();
+  if (first == 'n') return;
   if (first == 't' || first == 'f') return out.set_bool_value(first == 't');
   if (first != '"') {
     if (const auto integer = parse_number<std::int64_t>(text)) return out.set_int_value(*integer);
@@ -63,13 +64,14 @@ void read_tags(json_stream& in, tag_list& out) {
   });
 }
 
-// That of Jaeger is a flag, and that of Zipkin a message, which may be empty.
+// That of Jaeger is a flag, and that of Zipkin a message, which may be empty. Python writes "False".
 void read_error_tag(const otlp::AnyValue& value, otlp::Status& out) {
   const std::string& text = value.string_value();
   const bool is_text = value.value_case() == otlp::AnyValue::kStringValue;
-  if (is_text ? text == "false" : !value.bool_value() && value.int_value() == 0) return;
+  if (is_text ? equal_ignoring_case(text, "false") : !value.bool_value() && value.int_value() == 0)
+    return;
   out.set_code(status_error);
-  if (!text.empty() && text != "true") out.set_message(text);
+  if (!text.empty() && !equal_ignoring_case(text, "true")) out.set_message(text);
 }
 
 [[noreturn]] void reject_version_1() {
@@ -122,7 +124,7 @@ void flat_span::clear() {
        {&process_key_, &kind_, &start_, &duration_, &remote_service_, &remote_address_})
     text->clear();
   references_.clear();
-  is_of_zipkin_ = false;
+  is_of_zipkin_ = is_shared_ = has_attributes_ = false;
 }
 
 std::string* flat_span::id_member(std::string_view name) {
@@ -141,6 +143,11 @@ std::string* flat_span::text_member(std::string_view name) {
 
 void flat_span::read_member(json_stream& in, std::string_view name) {
   if (name == "traceId") is_of_zipkin_ = true;
+  if (name == "attributes") has_attributes_ = true;
+  if (name == "shared") {
+    is_shared_ = in.text() == "true";
+    return;
+  }
   if (std::string* const id = id_member(name))
     return set_id(*id, in.text(), id == &span_.trace_id() ? 16 : 8);
   if (name == "tags") return read_tags(in, *span_.mutable_attributes());
@@ -184,7 +191,7 @@ bool flat_span::absorb(const otlp::KeyValue& tag) {
   } else if (key == "otel.status_description") {
     span_.mutable_status()->set_message(text);
   } else if (key == "otel.status_code") {
-    if (text == "ERROR") span_.mutable_status()->set_code(status_error);
+    if (text.ends_with("ERROR")) span_.mutable_status()->set_code(status_error);
   } else if (key == "error") {
     read_error_tag(tag.value(), *span_.mutable_status());
   } else {
@@ -204,6 +211,11 @@ void flat_span::set_times() {
 }
 
 const otlp::Span& flat_span::finish() {
+  if (has_attributes_)  // Its parent, service and status would be lost.
+    throw std::invalid_argument(
+        "a span has attributes in the place of tags, as the console exporter of an SDK prints "
+        "it; export it with OTLP instead");
+  if (is_shared_ && kind_.empty()) kind_ = "SERVER";
   tag_list& tags = *span_.mutable_attributes();
   int kept = 0;
   for (int index = 0; index < tags.size(); ++index) {

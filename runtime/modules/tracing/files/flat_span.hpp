@@ -4,13 +4,15 @@
 #include <string_view>
 #include <vector>
 
+#include "actors/tracing/trace_tree.hpp"
 #include "messages/tracing/otlp.pb.h"
 #include "runtime/modules/tracing/files/json_stream.hpp"
 
 namespace troupe::tracing {
 
-/// Stands for the start of a record of Zipkin that has none, because it only adds to another span.
-inline constexpr std::uint64_t start_of_addition = 1;
+/// Stands for the start of a record of Zipkin that has none, because it only adds to another span. It is far
+/// from the real times, and from the small ones of virtual clocks.
+inline constexpr std::uint64_t start_of_addition = max_span_time.count() - 1;
 
 /// Collects the members of a span of Jaeger or of Zipkin's version 2, and turns them into OTLP.
 class flat_span {
@@ -23,7 +25,7 @@ class flat_span {
   [[nodiscard]] bool has_ids() const noexcept {
     return !span_.trace_id().empty() && !span_.span_id().empty();
   }
-  /// Call it once, after the last member.
+  /// Call it once, after the last member. Throws std::invalid_argument if the span only resembles these formats.
   [[nodiscard]] const otlp::Span& finish();
 
   [[nodiscard]] const otlp::Resource& process() const noexcept { return process_; }
@@ -53,6 +55,8 @@ class flat_span {
   };
   std::vector<reference> references_;
   bool is_of_zipkin_ = false;
+  bool is_shared_ = false;
+  bool has_attributes_ = false;
 };
 
 /// Reads a process of Jaeger or an endpoint of Zipkin.

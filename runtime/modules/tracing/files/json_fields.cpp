@@ -27,9 +27,9 @@ std::optional<std::uint32_t> enumeration_in(std::string_view text,
   if (text.empty()) return 0;
   if (text.ends_with(".0")) text.remove_suffix(2);
   if (const auto number = parse_number<std::uint32_t>(text)) return number;
-  const std::string_view last_word = text.substr(text.rfind('_') + 1);
-  const auto* const found = std::ranges::find_if(
-      names, [&](std::string_view name) { return equal_ignoring_case(name, last_word); });
+  const auto* const found = std::ranges::find_if(names, [&](std::string_view name) {
+    return equal_ignoring_case(name, text.substr(text.size() - std::min(text.size(), name.size())));
+  });
   if (found == names.end()) return std::nullopt;
   return static_cast<std::uint32_t>(found - names.begin());
 }

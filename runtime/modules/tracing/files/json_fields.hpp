@@ -17,7 +17,7 @@ namespace troupe::tracing {
 /// Zeros at the front may be missing. A text that is no id gives bytes of another size, which a `span_builder` rejects.
 void set_id(std::string& out, std::string_view text, std::size_t size);
 
-/// The number of "SPAN_KIND_SERVER", "SERVER", "server" or "2"; 0 for others.
+/// The number of "SPAN_KIND_SERVER", "SpanKind.SERVER", "server" or "2"; 0 for others.
 [[nodiscard]] std::uint32_t kind_named(std::string_view text);
 
 /// Adds an attribute or an event. Each one beyond a thousand replaces the last.

@@ -48,6 +48,9 @@ void trace_json_reader::read_object(json_stream& in) {
     const bool has_process = flat_.process_key().empty() || flat_.process().attributes_size() > 0;
     add(finished,
         has_process ? builder_.process_of(flat_.process()) : waiting_for(flat_.process_key()));
+  } else if (!object.complaint.empty()) {
+    throw std::invalid_argument(
+        concat({"the server has answered with an error: ", span_text(object.complaint)}));
   } else if (object.has_members) {
     throw std::invalid_argument(
         concat({"an object is no span, and has no member resourceSpans, batches or spans: ",
@@ -76,16 +79,21 @@ bool trace_json_reader::read_container(json_stream& in, std::string_view name,
     });
   } else if (is_any(name, {"resourceLogs", "resourceMetrics", "resourceProfiles"})) {
     in.skip();
-  } else if (is_any(name, {"status", "errors"})) {
-    std::string value;
-    in.skip(&value);
-    is_partial_ = is_partial_ || value == "\"PARTIAL\"" || value.starts_with("[{");
+  } else if (is_any(name, {"status", "error", "errors"})) {
+    read_verdict(in, name == "status", object);
     return false;
   } else {
     flat_.read_member(in, name);
     return false;
   }
   return true;
+}
+
+void trace_json_reader::read_verdict(json_stream& in, bool is_status, object_state& object) {
+  std::string value;
+  in.skip(&value);
+  is_partial_ = is_partial_ || value == "\"PARTIAL\"" || value.starts_with("[{");
+  if (!is_status && !is_any(value, {"null", "[]"})) object.complaint = std::move(value);
 }
 
 // "instrumentationLibrarySpans" is the name of OTLP before 1.0, which Grafana still writes.

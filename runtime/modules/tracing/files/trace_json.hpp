@@ -25,11 +25,13 @@ class trace_json_reader {
     bool has_members = false;
     bool is_known = false;
     std::map<std::string, shared_process, std::less<>> processes = {};  // of Jaeger
+    std::string complaint = {};                                         // of a server, as JSON
   };
 
   void read_any(json_stream& in);
   void read_object(json_stream& in);
   [[nodiscard]] bool read_container(json_stream& in, std::string_view name, object_state& object);
+  void read_verdict(json_stream& in, bool is_status, object_state& object);
   void read_resource_spans(json_stream& in);
   void read_scope(json_stream& in, const shared_process& process);
   void assign_processes(std::size_t first, const object_state& object);
