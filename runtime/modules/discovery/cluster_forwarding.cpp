@@ -75,6 +75,8 @@ struct discovery_worker {
                   reply<ForwardedResponse> respond) const {
     // A partial result is ready only at its deadline. The last fifth of the time is for its way back.
     const auto budget_ms = std::max(1.0, 0.8 * in_milliseconds(context.remaining()));
+    const bool is_barred =
+        forwarded.is_from_guest() && local->settings()->http.writes_need_operator;
     http_request request{
         .parameters = {{"details", forwarded.details() ? "true" : "false"},
                        {"deadline_ms", exact_number(budget_ms)}},
@@ -86,7 +88,7 @@ struct discovery_worker {
         .received = context.now(),
         .attributes = context.attributes(),
         .role = forwarded.is_from_guest() ? http_access::viewer : http_access::operator_,
-        .may_write = !forwarded.may_not_write()};
+        .may_write = !forwarded.may_not_write() && !is_barred};
     request.attributes.version = forwarded.version();
     const http_responder responder(
         std::make_shared<forwarded_exchange>(threads, context, std::move(respond), node));

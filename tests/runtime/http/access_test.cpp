@@ -115,16 +115,16 @@ TEST_F(http_access_rules, a_listed_origin_reaches_ofrep_and_nothing_else) {
   configure();
   const std::string origin = "Origin: https://shop.test:8443\r\n";
   const std::string token = "Authorization: Bearer viewer\r\n";
-  const auto asked = call(
+  const auto preflight = call(
       head("OPTIONS /ofrep/flags", origin + "Access-Control-Request-Headers: authorization\r\n"));
-  EXPECT_EQ(asked.status, 204) << "a preflight has no token";
-  EXPECT_EQ(asked.header("Access-Control-Allow-Headers"), "authorization");
+  EXPECT_EQ(preflight.status, 204) << "a preflight has no token";
+  EXPECT_EQ(preflight.header("Access-Control-Allow-Headers"), "authorization");
   const auto served = call(head("POST /ofrep/flags", origin + token));
   EXPECT_EQ(served.status, 200);
   EXPECT_EQ(served.header("Access-Control-Expose-Headers"), "ETag, Retry-After");
   const auto unknown = call(head("POST /ofrep/flags", origin));
   EXPECT_EQ(unknown.status, 401);
-  for (const auto* response : {&asked, &served, &unknown})
+  for (const auto* response : {&preflight, &served, &unknown})
     EXPECT_EQ(response->header("Access-Control-Allow-Origin"), "https://shop.test:8443");
   for (const std::string& request :
        {head("POST /ofrep/flags", "Origin: https://shop.test\r\n" + token),

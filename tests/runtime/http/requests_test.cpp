@@ -43,9 +43,9 @@ TEST_F(http_requests, the_handler_gets_body_parameters_and_ids_and_the_response_
 TEST_F(http_requests, one_traceparent_passes_on_the_flag_random_and_two_begin_a_new_trace) {
   const std::string trace = "00-4bf92f3577b34da6a3ce929d0e0e4736";
   const std::string parent = "traceparent: " + trace + "-00f067aa0ba902b7-ff\r\n";
-  const auto one = connect(head("POST /work", "X-Request-Id: 42\r\n" + parent));
-  finish(one);
-  EXPECT_EQ(last_response(one).header("traceparent"), trace + "-000000000000002a-03");
+  const auto single = connect(head("POST /work", "X-Request-Id: 42\r\n" + parent));
+  finish(single);
+  EXPECT_EQ(last_response(single).header("traceparent"), trace + "-000000000000002a-03");
   const auto two = connect(head("POST /work", parent + parent));
   EXPECT_NE(peers[two].at_handler.value().trace.high, 0x4bf92f3577b34da6U);
   finish(two);

@@ -1,85 +1,17 @@
 """The commands, routes and jobs of learning, with real processes."""
 
-import base64
 import csv
-import functools
 import json
 import os
-import pathlib
 import resource
 import subprocess
-import urllib.error
-import urllib.parse
-import urllib.request
 
-from installation import Installation
+from installation import free_port
 from running_node import PROGRAM, Node, Process, arguments_of, eventually, main, run, within
+from team import ROOT, findings_of, with_team, write_findings
 
 DAY_MS = 86_400_000
-ROOT = pathlib.Path(__file__).resolve().parents[3]
 JOBS = 'figures time-saved integrity archive orphans thresholds insights patterns report'.split()
-
-
-def findings_of(rule, count, **members):
-    return [{'rule': rule, 'source': f'10.0.{i // 200}.{i % 200 + 1}', **members} for i in range(count)]
-
-
-def write_findings(folder, findings, end=''):
-    (folder / 'in.jsonl').write_text(''.join(json.dumps(each) + '\n' for each in findings) + end)
-
-
-class Team(Installation):
-    def add(self, findings, *words, end='', code=0):
-        write_findings(self.folder, findings, end)
-        return self.run('findings', 'import', 'in.jsonl', *words, code=code)
-
-    def json(self, *words):
-        return json.loads(self.run(*words, '--json'))
-
-    def listed(self, *words):
-        return self.json('findings', 'list', *words)
-
-    def ask(self, token, method, path, body=None, kind='application/json'):
-        """Returns the status and the text from the latest node."""
-        headers = {'Content-Type': kind, **({'Authorization': f'Bearer {token}'} if token else {})}
-        request = urllib.request.Request(self.nodes[-1].url + path, body, headers, method=method)
-        try:
-            response = urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=60)
-        except urllib.error.HTTPError as rejection:
-            response = rejection
-        return response.status, response.read().decode(errors='replace')
-
-    def post(self, path, **parameters):
-        token = (self.folder / 'troupe/token').read_text().strip()
-        return self.ask(token, 'POST', f'{path}?{urllib.parse.urlencode(parameters)}')[0]
-
-    def token(self, *words):
-        return self.run('token', *words).strip()
-
-    def send_input(self, token, path, query=''):
-        """Returns the status of a request that would bring a finding."""
-        capture = (ROOT / 'tests/captures/modbus_rtu.pcap').read_bytes()
-        flow = {'id.orig_h': '10.0.0.1', 'id.orig_p': 50000, 'id.resp_h': '10.0.0.2', 'proto': 'tcp', 'conn_state': 'REJ'}
-        scan = ''.join(json.dumps({'ts': 1e9 + port / 100, 'id.resp_p': port, **flow}) + '\n' for port in range(1, 400))
-        body = {'/v1/discover': (capture, 'application/vnd.tcpdump.pcap'), '/v1/detect': (scan.encode(), 'text/plain'),
-                '/v1/discover/batch': (json.dumps({'inputs': [{'capture': base64.b64encode(capture).decode()}]}).encode(),)}
-        deadline = 'deadline_ms=50000&' * ('discover' in path)
-        return self.ask(token, 'POST', f'{path}?{deadline}{query}'.rstrip('?&'), *body.get(path, [b'{"context": {}}']))[0]
-
-    def projects(self):
-        return self.sql('SELECT project FROM learning_projects ORDER BY 1')
-
-    def job(self, name):
-        return self.run('jobs', 'run', f'learning-{name}', '--node', self.nodes[0].url)
-
-
-def with_team(test):
-    @functools.wraps(test)
-    def wrapper(folder):
-        with Team(folder) as team:
-            team.settings = {'store.file': 'store.sqlite', 'store.timeout': '30s', 'jobs.enabled': 'false'}
-            test(team)
-    return wrapper
 
 
 def test_without_configuration_nothing_is_stored_until_an_import(folder):
@@ -338,6 +270,30 @@ def test_on_request_no_route_stores_anything_for_a_viewer_or_a_caller_without_a_
         assert {team.send_input(token, path, 'project=p') for path in writers} == {403}
     assert {team.send_input(operator, path, f'project=p{number}') for number, path in enumerate(writers)} == {200}
     assert node.stop() == 0 and team.projects() == ['p0', 'p1', 'p2']
+
+
+def findings_after_forwarding(team, token, *strict):
+    """Returns the project, which names the node that did the work, and whether it took the caller for a guest."""
+    seed = f'127.0.0.1:{free_port()}'
+    roles = {'worker': {'cluster.listen': seed, 'cluster.capacity': 1_000_000},
+             'front': {'cluster.listen': f'127.0.0.1:{free_port()}', 'cluster.join': seed, 'cluster.capacity': 1}}
+    nodes = [team.node(name, {'learning.enabled': 'true', 'learning.project': name, **settings,
+                              'http.writes_need_operator': json.dumps(name in strict)}) for name, settings in roles.items()]
+    eventually(lambda: [(each['state'], 'discovery' in each['services'])
+                        for each in nodes[1].json('/v1/cluster')['members']] == [('up', True)] * 2)
+    assert team.send_input(token, '/v1/discover') == 200
+    assert [node.stop() for node in reversed(nodes)] == [0, 0]
+    return team.sql('SELECT DISTINCT project, from_guest FROM learning_findings')
+
+
+@with_team
+def test_a_forwarded_request_stays_that_of_a_guest_and_the_key_of_either_node_bars_it(team):
+    viewer, operator = team.token('viewer', 'v'), team.token('operator', 'o')
+    assert findings_after_forwarding(team, viewer) == ['worker|1']
+    team.run('findings', 'delete', '--project', 'worker')
+    assert findings_after_forwarding(team, viewer, 'front') == []
+    assert findings_after_forwarding(team, viewer, 'worker') == []
+    assert findings_after_forwarding(team, operator, 'front', 'worker') == ['worker|0']
 
 
 @with_team
