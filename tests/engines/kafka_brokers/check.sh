@@ -1,0 +1,16 @@
+# shellcheck shell=bash disable=SC2154
+# Three brokers of Apache Kafka 4 from Maven. TROUPE_CASES selects cases by a part of their names.
+
+check_kafka_brokers() {
+  local here=$root/tests/engines/kafka_brokers
+  local -x KAFKA_JARS=$root/build/kafka_brokers/jars NEWER_LIBRDKAFKA=$root/build/kafka_brokers/librdkafka/lib
+  local -x TROUPE=$root/build/release/bin/troupe SHOP=$root/build/release/bin/kafka_test_shop
+  local -x PYTHONPATH=$root/tests/runtime/kafka:$root/tests/runtime/detection
+  configure release TROUPE_BUILD_TESTS
+  build release troupe kafka_test_shop
+  command -v mvn >/dev/null || need_packages default-jre-headless maven
+  need_conda kafka_brokers/librdkafka librdkafka=2.14.1
+  mvn -B -q -f "$here/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies \
+    -DoutputDirectory="$KAFKA_JARS" || fail "Maven could not fetch Kafka"
+  timeout 3600 /usr/bin/python3 -B "$here/brokers_test.py"
+}
