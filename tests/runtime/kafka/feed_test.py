@@ -92,7 +92,7 @@ def expire(cluster, topic):
 def test_records_that_expired_unread_are_counted_and_degrade_the_node(folder):
     with MockCluster(TOPICS) as cluster:
         cluster.produce('orders', orders(0, 10))
-        cluster.commit('orders', 2, 'troupe 1 5')
+        cluster.set_committed('orders', 2, 'troupe 1 5')
         first = expire(cluster, 'orders')
         with Node(folder, {**cluster.settings(), 'kafka.properties.log_level': 0}) as node:
             eventually(lambda: f'the offsets 5 to {first - 1} of partition 0 expired unread' in node.health())
@@ -133,7 +133,7 @@ def test_nothing_is_committed_while_the_brokers_reject_the_output(folder):
 def test_what_was_published_and_not_committed_is_not_published_again_whatever_the_user_resets_to(folder):
     with MockCluster(TOPICS) as cluster:
         expire(cluster, 'confirmations')
-        cluster.commit('orders', 0)
+        cluster.set_committed('orders', 0)
         cluster.produce('orders', [b'bad', *orders(0, 10)])
         cluster.reject(OFFSET_COMMIT, OFFSET_METADATA_TOO_LARGE)
         for repetitions in 0, 11:

@@ -19,8 +19,11 @@ class Message(ctypes.Structure):
 
 
 class Position(ctypes.Structure):
-    _fields_ = [('topic', c_char_p), ('partition', c_int32), ('offset', c_int64), ('metadata', c_char_p),
-                ('metadata_size', c_size_t)]
+    _fields_ = [('topic', c_char_p), ('partition', c_int32), ('offset', c_int64)]
+
+
+class DescribedPosition(Position):
+    _fields_ = [('metadata', c_char_p), ('metadata_size', c_size_t)]
 
 
 class Part(ctypes.Structure):
@@ -137,10 +140,10 @@ class Clients:
             call('message_destroy', message)
         return list(records.values())
 
-    def commit(self, name, offset, metadata=''):
+    def set_committed(self, name, offset, metadata=''):
         """For partition 0, while the group has no member."""
         positions = call('topic_partition_list_new', 1, returns=Handle)
-        position = call('topic_partition_list_add', positions, name, 0, returns=POINTER(Position)).contents
+        position = call('topic_partition_list_add', positions, name, 0, returns=POINTER(DescribedPosition)).contents
         position.offset, position.metadata, position.metadata_size = offset, metadata.encode(), len(metadata)
         succeed('commit', self.consumer, positions, 0)
         position.metadata = None  # The list would free it.
