@@ -155,7 +155,7 @@ class row_reader {
       const std::string& cell = row.cells[columns_[feature]];
       const bool is_value = !is_word(cell) || is_category(feature, cell);
       if (!is_value && columns_[feature] == 0 && !has_hashed_words(feature)) return true;
-      has_value = has_value || is_value;
+      has_value = has_value || (is_value && !cell.empty());
     }
     return !has_value;
   }

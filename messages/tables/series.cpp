@@ -39,7 +39,8 @@ class series_reader {
 
   result<series_table> read() && {
     if (table_.lines.empty()) return series_table{};
-    if (auto error = read_times(take_time_column())) return error;
+    table_column times = take_time_column();
+    if (auto error = read_times(times)) return error;
     std::set<decimal_mark> marks;
     for (const table_column& column : table_.columns)
       if (const auto mark = shown_decimal_mark(column.cells)) marks.insert(*mark);
@@ -52,7 +53,6 @@ class series_reader {
   result<timed_table> read_only_times(std::optional<std::size_t> column) && {
     table_column times = take_time_column(column);
     if (auto error = read_times(times)) return error;
-    times.cells.resize(seconds_.size());
     return timed_table{.rest = std::move(table_),
                        .written_times = std::move(times.cells),
                        .seconds = std::move(seconds_),
@@ -99,7 +99,26 @@ class series_reader {
     return times;
   }
 
-  error read_times(table_column times) {
+  // The reader of cells cannot tell the id #12 from the time 12 in a row that is switched off.
+  void remove_hashed_rows(table_column& times) {
+    std::vector<bool> is_kept;
+    is_kept.reserve(times.cells.size());
+    for (const std::string& cell : times.cells)
+      is_kept.push_back(!cell.starts_with('#') || is_missing(cell));
+    if (std::ranges::count(is_kept, true) == 0) return;
+    const auto filter = [&](auto& cells) {
+      std::size_t kept = 0;
+      for (std::size_t row = 0; row < cells.size(); ++row)
+        if (is_kept[row]) std::swap(cells[kept++], cells[row]);
+      cells.resize(kept);
+    };
+    filter(times.cells);
+    filter(table_.lines);
+    for (table_column& column : table_.columns) filter(column.cells);
+  }
+
+  error read_times(table_column& times) {
+    if (table_.columns.front().cells.empty()) remove_hashed_rows(times);  // The times stood first.
     std::size_t rows = times.cells.size();
     while (rows > 0 && std::ranges::none_of(with_ascii_forms(times.cells[rows - 1]), is_digit))
       --rows;

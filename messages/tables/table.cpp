@@ -107,7 +107,7 @@ table_row usual_row(const sample& rows) {
 }
 
 // A row such as "#1001,12,0.25" is data if it has all its cells. A remark with as many commas has no
-// value in them. No time begins with #, and no number with "# ", so there it switches a row off.
+// value in them. Among times, # switches a row off, and among numbers unless only digits follow.
 bool is_hashed_data(const table_row& row, const table_row& usual,
                     std::span<const std::string> headings) {
   const std::size_t width = headings.size();
@@ -116,7 +116,8 @@ bool is_hashed_data(const table_row& row, const table_row& usual,
   if (width > 0 && names_time(headings.front())) return false;
   const bool is_number = read_number(usual[0], decimal_mark::point).has_value();
   const bool is_switched_off =
-      is_number ? row[0].starts_with("# ") : read_written_time(usual[0]).has_value();
+      is_number ? !std::ranges::all_of(std::string_view(row[0]).substr(1), is_digit)
+                : read_written_time(usual[0]).has_value();
   return (has_hash(usual) || !is_switched_off) && has_later_value(row);
 }
 

@@ -1,5 +1,6 @@
 #include "actors/detection/models/flow_model.hpp"
 
+#include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 #include <troupe/tables/saved_text.hpp>
 
@@ -7,6 +8,15 @@
 #include "actors/trees/contributions.hpp"
 
 namespace troupe::detection {
+namespace {
+
+bool are_own_codes(const trees::category_list& list) {
+  for (std::size_t code = 0; code < list.names.size(); ++code)
+    if (parse_number<double>(list.names[code]) != static_cast<double>(code)) return false;
+  return true;
+}
+
+}  // namespace
 
 result<flow_model> flow_model::read(std::string_view name, std::string_view text) {
   if (name != "ddos" && name != "malware")
@@ -61,6 +71,22 @@ flow_model::flow_model(std::string_view name, trees::ensemble ensemble, std::vec
   std::ranges::sort(tested_, {}, [&](feature id) { return std::pair(-covers[id], id); });
 }
 
+std::vector<std::string> flow_model::warnings() const {
+  const trees::model_content& content = ensemble_.content();
+  std::vector<std::string> out;
+  if (content.best_trees)
+    out.emplace_back(
+        "all trees count, but XGBoost's estimators stop at the best iteration; to do the same, "
+        "save booster[:best_iteration + 1]");
+  if (content.has_unlisted_categories || !std::ranges::all_of(content.categories, [](auto& each) {
+        return are_own_codes(each.second);
+      }))
+    out.emplace_back(
+        "the values of features are taken for the codes of its categories, so scores may be "
+        "wrong; train on columns of numbers");
+  return out;
+}
+
 std::optional<float> flow_model::probability(const feature_row& row) const {
   const auto absent =
       std::ranges::count_if(tested_, [&](feature id) { return std::isnan(row[id]); });
@@ -106,10 +132,6 @@ findings evaluate_model(const std::shared_ptr<const flow_model>& model, const fl
   for (evidence& reason : found.suspicions)
     reason.explain = [model, row = batch[reason.flow].features] { return model->explain(row); };
   return found;
-}
-
-result<engine> model_engine(const std::string& name, const std::string& path, bool explains) {
-  return model_engine(name, flow_model::load(name, path), explains);
 }
 
 result<engine> model_engine(const std::string& name, result<flow_model> loaded, bool explains) {

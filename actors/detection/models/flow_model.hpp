@@ -20,6 +20,8 @@ class flow_model {
   [[nodiscard]] std::optional<float> probability(const feature_row& row) const;
   [[nodiscard]] findings evaluate(const flow_batch& batch) const;
   [[nodiscard]] model_explanation explain(const feature_row& row) const;
+  /// Where its scores may differ from those of the library that trained it.
+  [[nodiscard]] std::vector<std::string> warnings() const;
   [[nodiscard]] const trees::ensemble& ensemble() const { return ensemble_; }
 
  private:
@@ -36,8 +38,6 @@ class flow_model {
                                       const flow_batch& batch, bool explains);
 
 /// With `explains`, its suspicions have `evidence::explain`.
-[[nodiscard]] result<engine> model_engine(const std::string& name, const std::string& path,
-                                          bool explains = false);
 [[nodiscard]] result<engine> model_engine(const std::string& name, result<flow_model> loaded,
                                           bool explains);
 

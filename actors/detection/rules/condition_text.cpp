@@ -53,6 +53,25 @@ bool is_like_domain(std::string_view text) {
   });
 }
 
+// The quotes around `"a" or "b"` look like those of one text.
+bool has_joined_texts(std::string_view operand) {
+  static const RE2 joined(R"((?i)^(?:"[^"]+"|'[^']+')\s+(?:and|or|&&|\|\|)\s)", RE2::Latin1);
+  return RE2::PartialMatch(re2::StringPiece(operand.data(), operand.size()), joined);
+}
+
+// Other tools write bytes so: \x00, \r\n, or |0d 0a|.
+bool has_spelled_bytes(std::string_view text) {
+  static const RE2 bytes(R"(\\x[[:xdigit:]]{2}|\\r\\n|\|[[:xdigit:]]{2}(?: [[:xdigit:]]{2})*\|)",
+                         RE2::Latin1);
+  return RE2::PartialMatch(re2::StringPiece(text.data(), text.size()), bytes);
+}
+
+// In a class or an alternative, these characters do not keep a pattern from matching.
+bool fits_no_domain(std::string_view pattern) {
+  return pattern.find_first_of("[|") == pattern.npos &&
+         (pattern.find_first_of(" /") != pattern.npos || pattern.find("\\\\") != pattern.npos);
+}
+
 // A pattern sees the name of the application alone.
 std::optional<std::string> doubt_about_protocol_text(const comparison& test) {
   RE2::Options options(RE2::Latin1);
@@ -123,7 +142,8 @@ std::vector<std::uint8_t> transports_named(std::string_view name) {
       {"icmp6", {ip_icmp6}}, {"icmpv6", {ip_icmp6}}, {"ipv6-icmp", {ip_icmp6}},
       {"igmp", {2}},         {"gre", {47}},          {"esp", {50}},
       {"sctp", {132}}};
-  if (const auto number = parse_number<std::uint8_t>(name)) return {*number};
+  const auto number = parse_number<std::uint8_t>(name);
+  if (number && *number != 0 && *number != 255) return {*number};  // These two stand for unknown.
   return transports.contains(name) ? transports.at(name) : std::vector<std::uint8_t>{};
 }
 
@@ -147,10 +167,17 @@ std::optional<std::string> doubt_about_text(const comparison& test) {
   if (test.operand.starts_with("“") || test.operand.starts_with("‘") ||
       test.operand.starts_with("„"))
     return "has typographic quotes, which count as part of the text; write plain ones";
+  if (has_joined_texts(test.operand))
+    return "is taken for one text; write a whole condition on each side of `and` and `or`";
   if (test.subject == "protocol") return doubt_about_protocol_text(test);
+  if (test.subject == "domain" && test.operation == "matches" && fits_no_domain(text))
+    return "asks for a space, a slash or a backslash, which no usual domain has; write the bare "
+           "pattern, with | between alternatives";
   if (test.operation != "contains") return std::nullopt;
   if (test.subject == "domain" && !is_like_domain(text))
     return "is part of no usual domain; use `in` for several names, and `matches` for a pattern";
+  if (has_spelled_bytes(text))
+    return "is searched for letter by letter; for bytes, use `contains_hex` or `matches`";
   if (text.size() > max_opening_bytes) return "is longer than the 512 bytes that a flow keeps";
   return std::nullopt;
 }

@@ -115,6 +115,9 @@ class Stream(Case):
         self.assertIn("line 300002 has a zero byte", self.predict(rows.encode() + bytes(300_000) + b"1,0,").stderr)
         self.assertEqual(self.predict(b"1,0\n" + bytes(600_000)).returncode, 0)
 
+    def test_a_remark_with_empty_cells_is_no_row(self):
+        self.assertEqual(len(self.predict(b"id,duration,dns_labels\n# removed,,\n#1,1,\n").stdout.split()), 1)
+
     def test_cut_gzip_is_an_error(self):
         self.assertEqual(self.predict(gzip.compress(b"1,0\n" * 100)[:-5]).returncode, 3)
 
@@ -144,6 +147,26 @@ class Training(Case):
             self.assertEqual(run.returncode, 0, run.stderr)
             self.assertIn("malware is not trained", run.stderr)
             self.assertRegex((self.folder / "out/ddos.md").read_text(), r"all\*\* \| " + total)
+
+    def test_a_row_with_a_hash_is_a_label_if_a_recording_has_that_name(self):
+        self.record("#1", True)
+        self.assertIn("line 3: kind", self.train("#2,worm,-,-,x", "#1,worm,-,-,x").stderr)
+
+    def test_detect_warns_of_trees_behind_the_best_iteration_and_of_codes(self):
+        import xgboost
+        self.record("a", True)
+        rows = xgboost.DMatrix(numpy.array([[0], [1]] * 9), [0, 1] * 9, feature_names=["duration"], nthread=1)
+        booster = xgboost.train({"objective": "binary:logistic", "nthread": 1}, rows, 2)
+
+        def notes():
+            return troupe("detect", self.folder / "a", "--set", f"detection.ddos_model={self.model}").stderr
+        booster.save_model(self.model)
+        self.assertNotIn("model ddos", notes())
+        booster.set_attr(best_iteration="0")
+        booster.save_model(self.model)
+        self.assertIn("model ddos: all trees count", notes())
+        self.model.write_text(SMALL_MODEL.read_text().split("pandas_categorical")[0] + "\npandas_categorical:[[7]]\n")
+        self.assertIn("model ddos: the values of features are taken for the codes", notes())
 
     def test_a_wrong_label_is_an_error_with_its_line(self):
         self.record("a", True)

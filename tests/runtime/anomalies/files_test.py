@@ -124,6 +124,29 @@ class Series(unittest.TestCase):
         self.assertRegex(run(content)[0], 'Time .--time.: .at.. Name .--by.: .what.. Value .--value.: .x.')
         self.assertIn(' in 1 series', run(content, '--by', 'none')[0])
 
+    def test_headings_in_a_comment_count_and_a_second_table_is_rejected(self):
+        content = '# ' + table(';', rows=ROWS[:5]) + 'a;-1;2024-03-11 00:21:00;LINUX-RESTART\n# Time;latency;queue\n'
+        last = '2024-03-11 00:25:00;1;2\n'
+        self.assertEqual(json.loads(run(content + last, '--json')[0])['columns']['value'], ['latency', 'queue'])
+        self.assertIn('line 9: a table with other headings', run(content + '# Time;read;written\n' + last, status=3)[1])
+
+    def test_a_hash_switches_a_row_off_among_counted_times_and_fractions(self):
+        for content in ('#rate,10\n10,7\n#20,5\n30,9\n40,8\n',
+                        'x,at\n7.5,1709596810\n#5.5,1709596820\n9.5,1709596830\n8,1709596840'):
+            self.assertEqual(re.findall(r'(\d0),', run(content, '--format', 'scores')[0]), ['10', '30', '40'])
+
+    def test_declarations_of_k6_and_the_order_of_tags_make_no_series(self):
+        k6 = [{'type': 'Metric', 'metric': 'a', 'data': {'contains': 'time'}}]
+        k6 += [{'type': 'Point', 'metric': 'a', 'data': {'time': t.isoformat(), 'value': x}} for t, x, _ in ROWS[:5]]
+        for content in '\n'.join(map(json.dumps, k6)), 'm,a=1,b=2 x=1 1709596800\nm,b=2,a=1 x=2 1709596860\n':
+            self.assertIn(' in 1 series', run(content)[0])
+
+    def test_members_and_names_of_records_have_limits(self):
+        record = {'time': '2024-03-11 00:00', 'a":' + 'x' * 4093: 1, **{f'c{index}': 1 for index in range(1022)}}
+        self.assertIn(' in 1023 series', run(json.dumps([record]))[0])
+        self.assertIn('1024 members', run(json.dumps([{**record, 'more': 1}]), status=3)[1])
+        self.assertIn('4096 bytes', run(json.dumps([{'x' * 4095: {'a': 1}}]), status=3)[1])
+
     def test_options_set_the_columns(self):
         self.assertEqual([found[3] for found in incidents(table(), '--value', 'latency', '--time', '1')], [[ROWS[SPIKE][1]]])
         self.assertRegex(run(table(), '--value', 'cpu', status=3)[1], '--value: .*cpu.; there are .latency.')

@@ -4,6 +4,7 @@
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 #include <troupe/tables/saved_text.hpp>
+#include <troupe/tables/times.hpp>
 
 #include <algorithm>
 #include <map>
@@ -19,6 +20,9 @@ using record_json = nlohmann::ordered_json;
 using named_cells = std::vector<std::pair<std::string, std::string>>;
 
 constexpr json_limits record_limits{.max_depth = 16, .max_values = 1U << 23U};
+// A name is repeated for each of its members or points.
+constexpr std::size_t max_name_bytes = 4096;
+constexpr std::size_t max_cell_bytes = std::size_t{512} << 20U;
 
 /// Makes a table of records whose members may differ.
 class record_table {
@@ -33,6 +37,11 @@ class record_table {
         return {errc::too_large,
                 fmt::format("line {}: more than {} columns or {} cells; leave some out", line,
                             tables::max_columns, tables::max_cells)};
+      if (bytes_ += cell.size(); bytes_ > max_cell_bytes)
+        return {errc::too_large,
+                fmt::format("line {}: with its name beside each value, it has more than 512 MiB; "
+                            "split it",
+                            line)};
       columns[position->second].cells.resize(row);
       columns[position->second].cells.push_back(std::move(cell));
     }
@@ -63,6 +72,7 @@ class record_table {
  private:
   saved_table out_{.mark = tables::decimal_mark::point};
   std::map<std::string, std::size_t> positions_;
+  std::size_t bytes_ = 0;
 };
 
 // ---- JSON
@@ -73,21 +83,54 @@ std::string cell_of(const record_json& value) {
   return value.is_null() ? "" : value.dump();
 }
 
-named_cells cells_of(const record_json& record, const std::string& prefix = {}) {
-  named_cells out;
-  for (const auto& [name, value] : record.items()) {
-    if (value.is_object()) {
-      std::ranges::move(cells_of(value, concat({prefix, name, "."})), std::back_inserter(out));
-    } else {
-      out.emplace_back(prefix + name, cell_of(value));
+// The parser compares each member of an object with all before it.
+result<record_json> parse_records(std::string_view text) {
+  if (auto excess = check_json_limits(text, record_limits)) return excess;
+  std::vector<std::size_t> members(1);  // of each open object
+  bool is_quoted = false;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (text[i] == '"') is_quoted = !is_quoted;
+    if (is_quoted) {
+      i += text[i] == '\\' ? 1U : 0U;
+    } else if (text[i] == '{') {
+      members.push_back(0);
+    } else if (text[i] == '}' && members.size() > 1) {
+      members.pop_back();
+    } else if (text[i] == ':' && ++members.back() > tables::max_columns) {
+      return error{errc::too_large, "an object has more than 1024 members; leave some out"};
     }
   }
-  return out;
+  return parse_json<record_json>(text, record_limits);
+}
+
+/// Returns false if a name is too long. It stops behind the limit of columns.
+bool add_cells(const record_json& record, const std::string& prefix, named_cells& out) {
+  for (const auto& [name, value] : record.items()) {
+    if (prefix.size() + name.size() > max_name_bytes) return false;
+    if (out.size() > tables::max_columns) break;
+    if (!value.is_object()) {
+      out.emplace_back(prefix + name, cell_of(value));
+    } else if (!add_cells(value, concat({prefix, name, "."}), out)) {
+      return false;
+    }
+  }
+  return true;
+}
+
+// k6 describes each metric in a record of its own, above its points.
+bool declares_metric(const named_cells& cells) {
+  return std::ranges::count(cells, named_cells::value_type{"type", "Metric"}) > 0 &&
+         std::ranges::count(cells, "data.contains", &named_cells::value_type::first) > 0;
 }
 
 error add_record(const record_json& record, std::size_t line, record_table& out) {
-  if (record.is_object()) return out.add(line, cells_of(record));
-  return {errc::bad_input, fmt::format("record {} is no JSON object", line)};
+  if (!record.is_object())
+    return {errc::bad_input, fmt::format("record {} is no JSON object", line)};
+  named_cells cells;
+  if (!add_cells(record, {}, cells))
+    return {errc::too_large, fmt::format("record {} has a name of more than {} bytes; shorten it",
+                                         line, max_name_bytes)};
+  return declares_metric(cells) ? error{} : out.add(line, std::move(cells));
 }
 
 bool has_json_lines(std::string_view text) {
@@ -100,8 +143,8 @@ error read_json_lines(std::string_view text, record_table& out) {
   for (std::size_t line = 1; !text.empty(); ++line) {
     const std::string_view content = trimmed(tables::take_line(text));
     if (content.empty()) continue;
-    const auto record = parse_json<record_json>(content, record_limits);
-    if (!record && trimmed(text).empty()) {
+    const auto record = parse_records(content);
+    if (!record && record.error().code != errc::too_large && trimmed(text).empty()) {
       out.note(fmt::format("line {} is not used: it is cut off or no JSON", line));
     } else if (!record) {
       return {record.error().code, fmt::format("line {}: {}", line, record.error().text)};
@@ -136,7 +179,7 @@ error read_metric_data(const record_json& response, record_table& out) {
 
 // "Datapoints" is the list of `aws cloudwatch get-metric-statistics`.
 error read_json_document(std::string_view text, record_table& out) try {
-  const auto document = parse_json<record_json>(text, record_limits);
+  const auto document = parse_records(text);
   if (!document) return document.error();
   if (document->contains("MetricDataResults")) return read_metric_data(*document, out);
   std::size_t number = 0;
@@ -195,18 +238,30 @@ std::string_view number_in_field(std::string_view value) {
   return value.substr(0, value.size() - (value.ends_with('i') || value.ends_with('u') ? 1 : 0));
 }
 
+// The order of the tags means nothing.
+std::string with_sorted_tags(std::string_view series) {
+  std::vector<std::string> parts{std::string(take_part(series, ','))};
+  while (!series.empty() && parts.size() <= tables::max_columns)
+    parts.emplace_back(take_part(series, ','));
+  std::sort(parts.begin() + 1, parts.end());
+  if (!series.empty()) parts.emplace_back(series);
+  return join(parts, ",");
+}
+
 error add_fields(influx_point point, std::size_t line, record_table& out) {
+  const std::string series = with_sorted_tags(point.series);
   while (!point.fields.empty()) {
     std::string_view value = take_part(point.fields, ',', true);
     const std::string_view field = take_part(value, '=');
-    std::string name = concat({field, " of ", point.series});
-    std::erase(name, '\\');
     if (value.starts_with('"')) {
       out.note(fmt::format("{} is not used: it has text", tables::quoted_cell(field)));
-    } else if (auto problem = out.add_point(line, std::string(point.time), std::move(name),
-                                            std::string(number_in_field(value)))) {
-      return problem;
+      continue;
     }
+    std::string name = concat({field, " of ", series});
+    std::erase(name, '\\');
+    if (auto problem = out.add_point(line, std::string(point.time), std::move(name),
+                                     std::string(number_in_field(value))))
+      return problem;
   }
   return {};
 }
@@ -225,10 +280,11 @@ error read_influx_lines(std::string_view text, record_table& out) {
   return {};
 }
 
-// ---- psql and mysql
+// ---- psql, mysql and sadf
 
 bool is_client_decoration(std::string_view line) {
   if (line.find("-+") != line.npos) return line.find_first_not_of("-+") == line.npos;
+  if (line.find(";LINUX-RESTART") != line.npos) return true;
   if (line.starts_with("Time: ")) return line.find(" ms") != line.npos;
   const std::string_view count = line.substr(line.starts_with('(') ? 1 : 0);
   const std::string_view words = count.substr(std::min(count.find(' '), count.size()));
@@ -247,6 +303,42 @@ std::string without_decorations(std::string_view text) {
   return out;
 }
 
+/// The cells of a line such as "# host;timestamp;load". A remark has none.
+std::vector<std::string> hashed_headings(std::string_view line, char separator) {
+  if (!line.starts_with('#') || separator == ' ') return {};
+  line.remove_prefix(1);
+  std::vector<std::string> cells = tables::take_row(line, separator).cells;
+  const auto is_word = [](const std::string& cell) {
+    return !cell.empty() && !tables::is_digit(cell.front()) && cell.find(' ') == cell.npos;
+  };
+  const bool are_headings = cells.size() > 1 && std::ranges::all_of(cells, is_word) &&
+                            std::ranges::any_of(cells, tables::names_time);
+  return are_headings ? cells : std::vector<std::string>{};
+}
+
+// sadf writes the headings as a comment, and one table after the other.
+error take_hashed_headings(std::string_view text, tables::table& cells) {
+  if (!std::ranges::all_of(cells.columns, &std::string::empty, &tables::table_column::heading))
+    return {};
+  std::vector<std::string> headings;
+  for (std::size_t line = 1; !text.empty(); ++line) {
+    std::vector<std::string> found = hashed_headings(tables::take_line(text), cells.separator);
+    if (found.empty() || found == headings) continue;
+    if (line < cells.lines.front()) {
+      headings = std::move(found);
+    } else if (!headings.empty() && line < cells.lines.back()) {
+      return {errc::bad_input,
+              fmt::format("line {}: a table with other headings begins; save each in a file of its "
+                          "own",
+                          line)};
+    }
+  }
+  if (headings.size() != cells.columns.size()) return {};
+  for (std::size_t index = 0; index < headings.size(); ++index)
+    cells.columns[index].heading = std::move(headings[index]);
+  return {};
+}
+
 }  // namespace
 
 bool is_other_json(std::string_view text) {
@@ -261,6 +353,7 @@ result<saved_table> read_saved_table(std::string_view text) {
   if (!is_json(text) && !has_influx_lines(text)) {
     result<tables::table> cells = read_cells(without_decorations(text));
     if (!cells) return cells.error();
+    if (auto problem = take_hashed_headings(text, *cells)) return problem;
     return saved_table{*std::move(cells)};
   }
   const auto json_reader = has_json_lines(text) ? read_json_lines : read_json_document;

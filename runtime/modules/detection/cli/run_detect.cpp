@@ -88,17 +88,23 @@ class detect_run {
     return load_model("forest", keys().forest_model);
   }
 
-  [[nodiscard]] result<engine> read_version(const model_version& active) const {
+  [[nodiscard]] result<engine> tree_engine(const std::string& name, result<flow_model> model) {
+    for (const std::string& warning : model ? model->warnings() : std::vector<std::string>{})
+      note(fmt::format("the model {}: {}", name, warning));
+    return model_engine(name, std::move(model), request_.explains);
+  }
+
+  [[nodiscard]] result<engine> read_version(const model_version& active) {
     const std::string& bytes = active.files.at(0).bytes;
     if (active.name != "forest")
-      return model_engine(active.name, flow_model::read(active.name, bytes), request_.explains);
+      return tree_engine(active.name, flow_model::read(active.name, bytes));
     const result<forest_ptr> forest = flow_forest::read(bytes);
     if (!forest) return forest.error();
     return forest_engine(*forest, request_.explains);
   }
 
-  [[nodiscard]] result<engine> read_model(const std::string& name, const std::string& path) const {
-    if (name != "forest") return model_engine(name, path, request_.explains);
+  [[nodiscard]] result<engine> read_model(const std::string& name, const std::string& path) {
+    if (name != "forest") return tree_engine(name, flow_model::load(name, path));
     const result<forest_ptr> forest = flow_forest::load(path);
     if (!forest) return forest.error();
     return forest_engine(*forest, request_.explains);

@@ -49,6 +49,15 @@ labelled_flows label_in(const tables::table_row& row, const std::vector<std::str
   return out;
 }
 
+// A # also switches a row off, so it is data only if the file of its first cell exists.
+bool names_hashed_file(const tables::table_row& row, const std::vector<std::string>& headings,
+                       const std::filesystem::path& folder) {
+  std::error_code absent;
+  return row[0].starts_with('#') && headings.front() == "file" &&
+         row.cells.size() >= headings.size() &&
+         std::filesystem::is_regular_file(folder / row[0], absent);
+}
+
 // The table may have no number at all, so its headings are known by the word "file".
 std::vector<labelled_flows> read_label_table(const std::filesystem::path& path) {
   const std::string whole =
@@ -67,7 +76,9 @@ std::vector<labelled_flows> read_label_table(const std::filesystem::path& path) 
         std::ranges::transform(row.cells, headings.begin(), tables::lower_case);
         continue;
       }
-      if (headings.empty() || row.is_blank()) continue;
+      if (headings.empty() ||
+          (row.is_blank() && !names_hashed_file(row, headings, path.parent_path())))
+        continue;
       const labelled_flows& label =
           labels.emplace_back(label_in(row, headings, path.parent_path()));
       if (origins.emplace(label.path, label.origin).first->second != label.origin)

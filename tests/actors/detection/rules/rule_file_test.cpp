@@ -107,6 +107,14 @@ TEST(rule_file, a_rule_that_cannot_fire_loads_with_a_warning) {
                            "domain == http://a.org/",
                            "domain contains *.org",
                            "request contains $office",
+                           "protocol == 0",
+                           "domain matches /bad/i",
+                           "domain matches bad or evil",
+                           R"(domain matches bad\\.org)",
+                           R"(request contains "GET" or "POST")",
+                           R"(request contains "a\r\nHost")",
+                           R"(request contains \x00a)",
+                           "request contains a|0d 0a|",
                            "request contains “a”",
                            "request contains a and target_prot == 53",
                            "request matches a and (target_port=53)",
@@ -126,8 +134,9 @@ TEST(rule_file, a_rule_that_can_just_fire_has_no_warning) {
         "[source in $office, source not in 10.0.0.0/9]",
         "[protocol == udp, protocol == dns, is_tcp == 0]", "[domain in a.org, domain == www.a.org]",
         "[{any: [duration < 1, failed == 1]}, duration > 1]",
-        "request contains log in and sign in now", "request contains x or a=a",
-        "request contains 'a and b == c'"})
+        "request contains log in and sign in now", "request contains x or a=a", "protocol == 254",
+        R"(domain matches ^[^ /]+\.org$)", R"(request matches a\r\n)", R"(request contains C:\new)",
+        "request contains ' or '1'='1", "request contains 'a and b == c'"})
     EXPECT_EQ((*parse_rules(rule_with(test)))->warnings, std::vector<std::string>{}) << test;
 }
 
