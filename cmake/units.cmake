@@ -8,7 +8,7 @@ set(troupe_O3 "actors/trees/" "actors/detection/(records/|models/)?troupe" "benc
 set(troupe_O2
   "runtime/(supervision|routing|interceptors|service|node|telemetry|http|bridge)/troupe"
   "runtime/(drivers/(redis|cluster)|modules/discovery(/wire)?)/troupe"
-  "runtime/.*/troupe_(traffic_split|detection_input)$" "chaos/(engine|cluster)/")
+  "runtime/.*/troupe_(traffic_split|detection_input|tracing_files)$" "chaos/(engine|cluster)/")
 set(troupe_O1 "runtime/" "chaos/" "bench/load/" "actors/(alerts|assessment|jobs|models|detection/(baseline|rules))/"
   "actors/learning/.*_import$" "actors/discovery/pipeline/formats/" "tests/.*/(overload_simulation|structure_rules)_test$")
 set(troupe_Og "chaos/.*/troupe(_operations|_selftest|_chaos_modules|-chaos)$"

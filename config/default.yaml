@@ -66,7 +66,7 @@ http:
   key_file: ""
   # header in which a trusted proxy names the client; empty: the address is used
   client_header: ""
-  # whether only operators and admins may store anything, such as findings
+  # whether only operators and admins may store findings and the like
   writes_need_operator: false
   # web sites whose pages may use /ofrep, with commas: https://shop.example.org
   ofrep_origins: ""

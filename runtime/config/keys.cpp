@@ -76,7 +76,7 @@ std::vector<config_key> make_keys() {
       text("http.client_header", slot_of<&o::http, &http_section::client_header>,
            "header in which a trusted proxy names the client; empty: the address is used"),
       flag("http.writes_need_operator", slot_of<&o::http, &http_section::writes_need_operator>,
-           "whether only operators and admins may store anything, such as findings"),
+           "whether only operators and admins may store findings and the like"),
       text("http.ofrep_origins", slot_of<&o::http, &http_section::ofrep_origins>,
            "web sites whose pages may use /ofrep, with commas: https://shop.example.org"),
 

@@ -13,6 +13,7 @@ constexpr auto allowances = std::to_array<allowance>({
     {"detection/streams/", "", "So are the feeds of NetFlow and Kafka that detection reads."},
     {"detection/detection_module.hpp", "runtime/modules/kafka/", "It starts these feeds."},
     {"discovery/addition_service", "std::jthread", "It adds a service on demand, which blocks."},
+    {"discovery/", "mutex", "Its entrance and caches run on the threads of its callers."},
     // Parts of a module that can be left out of a program.
     {"detection/", "runtime/modules/discovery/", "It names flows with discovery's classifier."},
     {"assessment/steps.hpp", "runtime/modules/discovery/", "It adds to discovery's results."},

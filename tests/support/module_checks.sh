@@ -65,13 +65,7 @@ check_kafka() {
     /usr/bin/python3 -B "$root/tests/runtime/detection/topic_test.py" kills
 }
 
-check_trees() {
-  local peer=$root/build/lightgbm
-  configure release
-  build release troupe
-  need_conda lightgbm lightgbm 'liblightgbm=*=cpu*'
-  TROUPE=$root/build/release/bin/troupe "$peer/bin/python" -B "$root/tests/actors/trees/predict_test.py" LightGbm
-}
+check_trees() { check_boosters; }
 
 check_llm() {
   local -x TROUPE=$root/build/release/bin/troupe LLAMA_SERVER=$root/build/llama/bin/llama-server
@@ -92,3 +86,9 @@ check_detection() {
   build release troupe
   TROUPE_ALL_RECORDINGS=1 ctest --test-dir "$root/build/release" --output-on-failure --no-tests=error -R '^detect\.'
 }
+
+# The steps that install and start an outside system.
+for engine in "$root"/tests/engines/*/check.sh; do
+  # shellcheck source=/dev/null
+  source "$engine"
+done

@@ -56,8 +56,9 @@ cluster_hub::cluster_hub(const detail::tree_parts& parts,
       host(std::move(node)),
       log(parts.log),
       store(std::move(node_store)) {
-  store.implementation()->check_writing = [shared_view = view] {
+  store.implementation()->check_writing = [shared_view = view, is_stopping = is_stopping] {
     const auto current = shared_view->get();
+    if (current->state == member_state::left && *is_stopping) return error{};
     return current->problem.empty() ? error{} : error{errc::unavailable, current->problem};
   };
 }

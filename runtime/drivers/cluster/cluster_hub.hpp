@@ -71,6 +71,8 @@ struct cluster_hub {
   detail::actor_slot actor;
   published<desired_state> desired;
   const std::shared_ptr<published<cluster_view>> view = std::make_shared<published<cluster_view>>();
+  // Modules save their state after the node has left, so it may then still write.
+  const std::shared_ptr<std::atomic<bool>> is_stopping = std::make_shared<std::atomic<bool>>(false);
   const std::shared_ptr<detail::open_request_count> open_calls =
       std::make_shared<detail::open_request_count>();
 };

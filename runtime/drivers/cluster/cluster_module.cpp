@@ -213,6 +213,7 @@ void cluster_module::prepare_stop(time_point until) {
 
 void cluster_module::close(time_point until) {
   if (!has_started_) return;
+  *hub_->is_stopping = true;
   const auto is_drained = [this] { return open_requests() == 0; };
   hub_->open_calls->wait_for_none(hub_->host->prepare_wait(is_drained, until));
   hub_->change_desired([&](desired_state& desired) { desired.leave_deadline = until; });

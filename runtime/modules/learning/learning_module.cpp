@@ -219,12 +219,6 @@ learning_health learning_module::check_health() {
                           .jobs = status ? jobs_.list() : status.error()});
 }
 
-// By the time of `save`, a member has left its cluster and may no longer write.
-void learning_module::close(time_point /*until*/) {
-  if (const error problem = flush())
-    node_.parts.log.warn("findings_not_stored", {{"reason", problem.text}});
-}
-
 void learning_module::save(bool /*was_ready*/) {
   if (const error problem = flush())
     node_.parts.log.error("findings_lost", {{"reason", problem.text}});

@@ -20,7 +20,6 @@ class learning_module final : public node_module,
   [[nodiscard]] std::vector<http_route> routes() override;
   void add_services(group& services) override;
   [[nodiscard]] std::vector<component_health> health_report() const override;
-  void close(time_point until) override;
   void save(bool was_ready) override;
 
   [[nodiscard]] bool is_enabled() const noexcept override { return team_.settings.enabled; }
