@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "runtime/drivers/store/audit_log.hpp"
 #include "runtime/drivers/store/backup_file.hpp"
 #include "runtime/drivers/store/maintenance.hpp"
 #include "runtime/drivers/store/presence.hpp"
@@ -107,8 +108,17 @@ void scrub_file(sql_connection& connection, restore_outcome& outcome) try {
       concat({"free space of the file may have erased rows; run VACUUM on it: ", failure.what()}));
 }
 
+// Returns an empty text if the audit log verifies or is not there.
+std::string damage_of_log(database& tables) {
+  const result<bool> has_log = tables.query(
+      [](sql_connection& connection) { return has_table(connection, "troupe_audit"); });
+  if (has_log && !*has_log) return {};
+  const result<audit_verdict> verdict = verify_audit(tables, {});
+  return verdict ? verdict->problem : "it could not be read";
+}
+
 void replace_content(sql_connection& connection, std::istream& input, backup_summary& backup,
-                     const restore_request& request) {
+                     const restore_request& request, const std::string& log_damage) {
   if (uses_sqlite(connection)) connection.execute_script("PRAGMA foreign_keys = OFF");
   begin_alone(connection);
   const bool has_leases = has_table(connection, "troupe_leases");
@@ -138,7 +148,7 @@ void replace_content(sql_connection& connection, std::istream& input, backup_sum
           SET owner = excluded.owner, fencing = excluded.fencing, expires_ms = excluded.expires_ms
           WHERE excluded.fencing > troupe_leases.fencing)");
   }
-  backup.carried = history.carry_over(backup, is_same_store);
+  backup.carried = history.carry_over(backup, is_same_store, log_damage);
   record_maintenance(connection, "backup", backup.time_ms);
   connection.execute_script("COMMIT");
   if (backup.carried.has_erased && uses_sqlite(connection)) scrub_file(connection, backup.carried);
@@ -162,9 +172,11 @@ result<backup_summary> restore(const durable_store& target, const std::string& f
   if (const auto version = target.schema_version(); !problem && !version) problem = version.error();
   // Each attempt has a connection of its own, whose end rolls back what is not committed.
   for (bool is_done = false; !problem && !is_done;) {
-    problem = database_as_it_is(settings, maintenance_time).run([&](sql_connection& connection) {
+    database tables = database_as_it_is(settings, maintenance_time);
+    const std::string log_damage = damage_of_log(tables);
+    problem = tables.run([&](sql_connection& connection) {
       try {
-        replace_content(connection, input, *backup, request);
+        replace_content(connection, input, *backup, request, log_damage);
         is_done = true;
       } catch (const unfit_table& table) {
         backup->skipped.emplace(table.name, concat({"it stays empty: ", table.what()}));

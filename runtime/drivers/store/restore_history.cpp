@@ -162,7 +162,8 @@ void restore_history::apply_rules(const restore_context& context, restore_outcom
   }
 }
 
-restore_outcome restore_history::carry_over(const backup_summary& backup, bool is_same_store) {
+restore_outcome restore_history::carry_over(const backup_summary& backup, bool is_same_store,
+                                            const std::string& log_damage) {
   if (uses_sqlite(connection_)) enforce_foreign_keys(connection_);
   if (backup.version < latest_schema) set_version(connection_, latest_schema);
   upgrade_tables(false);
@@ -202,6 +203,10 @@ restore_outcome restore_history::carry_over(const backup_summary& backup, bool i
   std::vector<std::string> sentences = out.notes;
   sentences.insert(sentences.begin(), fmt::format("Backup of {} ms since 1970.", backup.time_ms));
   if (!is_history_known) sentences.emplace_back("What came after it is unknown.");
+  if (!log_damage.empty()) {
+    out.warnings.push_back(concat({"the audit log was damaged before the restore: ", log_damage}));
+    sentences.push_back(concat({"The log was damaged before: ", log_damage, "."}));
+  }
   const std::string detail = join(sentences, " ");
   append_audit(connection_, {request_.user, "store restore", detail},
                {.public_bytes = detail.size()});

@@ -15,7 +15,9 @@ class restore_history {
   restore_history(sql_connection& connection, const restore_request& request);
 
   /// Call it once the rows of the backup are loaded. It ends with the audit record of the restore.
-  [[nodiscard]] restore_outcome carry_over(const backup_summary& backup, bool is_same_store);
+  /// That names the `log_damage` from before it, since a mended or newly chained log no longer shows it.
+  [[nodiscard]] restore_outcome carry_over(const backup_summary& backup, bool is_same_store,
+                                           const std::string& log_damage);
 
  private:
   void keep(const std::string& table);

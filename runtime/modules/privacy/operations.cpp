@@ -61,8 +61,10 @@ std::vector<std::string> check_key(const privacy_request& request, const std::st
   return coverage.other_keys;
 }
 
-json new_report(const privacy_request& request, const std::string& subject,
-                const std::vector<std::string>& other_keys) {
+/// Rejects a missing store and a wrong key.
+json new_report(const privacy_request& request, const std::string& subject) {
+  if (!request.is_in_node) require_tables(request, "--node for a node that has stored nothing");
+  const std::vector<std::string> other_keys = check_key(request, subject);
   json report{{"format", 1},
               {"store", store_name(request)},
               {"store_is_new", !request.database.exists()},
@@ -124,7 +126,7 @@ void begin_step(const privacy_request& request, std::string_view text) {
 
 json export_subject(const privacy_request& request) {
   const std::string subject = value_of(canonical_subject(request.argument));
-  json report = new_report(request, subject, check_key(request, subject));
+  json report = new_report(request, subject);
   report["subject"] = subject;
   report["memory"] = json::array();
   throw_if(request.database.transaction(
@@ -214,8 +216,7 @@ void record_blocked(const privacy_request& request, const std::string& subject, 
 
 json erase_subject(const privacy_request& request) {
   const std::string subject = value_of(canonical_subject(request.argument));
-  if (!request.is_in_node) require_tables(request, "--node for a node that has stored nothing");
-  json report = new_report(request, subject, check_key(request, subject));
+  json report = new_report(request, subject);
   report["caches"] = json::array();
   const std::int64_t number = begin_erasure(request, subject);
   const subject_matcher matcher = request.data.matcher(subject, number);
@@ -250,6 +251,9 @@ json erase_subject(const privacy_request& request) {
   add_unreached(report, "audit records of earlier releases",
                 "users and details; any that name the subject are counted under troupe_audit",
                 "none, because a change would break the chain");
+  add_unreached(report, "the mark of this erasure",
+                "a salted hash by which a restore repeats it; it confirms a guess of the subject",
+                "set privacy.retention_days.privacy_erasures to the age of your oldest backup");
   if (!request.data.settings().store.postgresql.empty()) {
     add_unreached(report, "files of PostgreSQL",
                   "old versions of rows, statistics, its write-ahead log and replicas",

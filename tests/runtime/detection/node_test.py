@@ -92,6 +92,7 @@ def test_an_erased_host_loses_its_incident_and_its_past_and_another_keeps_them(f
         assert result.returncode == 0, result
         return result.stdout
 
+    assert run(folder, 'store', 'migrate').returncode == 0
     with Node(folder, {'detection.netflow': 0}) as node:
         assert probe(range(1, 16)) == {'10.1.0.1': 1, '10.1.0.2': 1}
         exported = eventually(lambda: 'port_scan' in (text := privacy('export')) and text)

@@ -159,6 +159,20 @@ def test_a_restore_keeps_erasures_holds_the_audit_log_and_foreign_tables_with_po
 
 
 @installed
+def test_a_restore_that_mends_or_chains_anew_a_damaged_audit_log_says_so_in_its_record(site):
+    site.run('store', 'migrate')
+    site.privacy('hold', 'ann', '--reason', 'case 1')
+    site.run('store', 'backup', 'saved')
+    for damage, problem in [("UPDATE troupe_audit SET action = 'forged'", 'record 1 was changed or moved'),
+                            ('DROP TABLE troupe_audit_head', 'it could not be read'),
+                            ('DELETE FROM troupe_audit WHERE sequence < 3', 'record 1 is missing')]:
+        site.sql(damage)
+        assert f'damaged before the restore: {problem}' in site.warnings('store', 'restore', 'saved')
+        assert problem in site.run('audit', 'show').splitlines()[-1]
+        site.run('audit', 'verify')
+
+
+@installed
 def test_a_new_or_missing_key_warns_and_a_restore_erases_pseudonyms_without_the_key(site):
     def import_again(project):
         return site.warnings('findings', 'import', 'eve.json', '--project', project)

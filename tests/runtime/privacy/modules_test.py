@@ -106,7 +106,7 @@ def test_old_audit_records_and_undeclared_tables_are_named_and_left(site):
     assert site.privacy('export', 'ben')['tables'].keys() == {'forgotten', 'audit log'}
     report = site.privacy('erase', 'ben')
     assert {each['table']: each['rows'] for each in report['remaining']} == {'forgotten': 1, 'troupe_audit': 1}
-    assert {'log files', 'backups'} < {each['name'] for each in report['not_reached']}
+    assert {'log files', 'backups', 'the mark of this erasure'} < {each['name'] for each in report['not_reached']}
     site.run('audit', 'verify')
 
 
@@ -173,7 +173,7 @@ def test_bad_input_is_rejected_before_a_store_is_made(site):
     for words, code, text in [(['erase', '10.0.0.0/8'], 3, 'one address'), (['export', ' '], 3, '1 to 256'),
                               (['hold', 'zoe'], 3, 'needs a reason'), (['release', 'x'], 3, 'no legal hold'),
                               (['hold', 'zoe', '--reason', 'case 1'], 3, 'there is no store'),
-                              (['erase', 'zoe'], 3, 'there is no store'),
+                              (['erase', 'zoe'], 3, 'there is no store'), (['export', 'zoe'], 3, 'there is no store'),
                               (['erase', 'zoe', '--reason', 'x' * 501], 3, '500 bytes'),
                               (['list', '--set', 'privacy.retention_days.visit=1'], 2, 'visits'),
                               (['list', '--set', 'privacy.pseudonym_key_file=absent'], 2, 'absent')]:
@@ -217,6 +217,7 @@ def test_an_erasure_that_a_hold_has_blocked_is_unfinished_until_it_is_repeated(s
 
 @installed
 def test_a_redaction_vouches_only_for_the_mark_of_an_erasure(site):
+    site.run('store', 'migrate')
     site.privacy('export', 'zoe', '--reason', 'asked')
     mark = f'erased-{site.privacy("erase", "zoe")["erasure"]}'
     for column, text, code in [('user_name', 'bob', 1), ('user_name', 'erased-1', 1), ('user_name', f'bob {mark}', 1),
@@ -263,12 +264,14 @@ def test_a_restore_erases_names_as_they_were_spelt_spares_held_rows_and_fails_as
 def test_a_restore_from_another_history_says_what_it_cannot_know_and_keeps_both_logs_on_postgresql(site):
     address = site.settings.pop('store.postgresql')
     site.settings['store.file'] = 'lost.sqlite'
+    site.run('store', 'migrate')
     site.privacy('export', 'ben', '--reason', f'about {GUEST}')
     site.privacy('hold', 'ben', '--reason', 'case 1')
     site.run('store', 'backup', 'saved')
     site.settings['store.file'] = 'empty.sqlite'
     assert 'cannot know the erasures' in site.warnings('store', 'restore', 'saved')
     site.settings['store.postgresql'] = address
+    site.run('store', 'migrate')
     site.privacy('export', 'ann')
     site.privacy('hold', 'ann', '--reason', 'case 2')
     site.privacy('erase', GUEST)

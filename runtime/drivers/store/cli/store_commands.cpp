@@ -21,8 +21,7 @@ using settings_action = std::function<result<exit_code>(const options&, console&
 exit_code run_on_store(const settings_request& request, const settings_action& action,
                        console& io) try {
   const auto settings = load_settings(request, io);
-  const auto outcome =
-      settings ? action(settings->values, io) : settings.error();
+  const auto outcome = settings ? action(settings->values, io) : settings.error();
   if (outcome) return *outcome;
   print_error(io, outcome.error().text);
   if (outcome.error().code == errc::cancelled) return exit_code::too_late;
@@ -236,9 +235,9 @@ result<exit_code> restore_store(const options& settings, const std::string& file
                                       .declared = declared,
                                       .replaces_all_tables = replaces_all_tables,
                                       .progress = progress_on(io),
-.settings = settings,
-.declarations = declarations_of(io.modules),
-.user = clean_text(user)});
+                                      .settings = settings,
+                                      .declarations = declarations_of(io.modules),
+                                      .user = clean_text(user)});
   auto outcome = report_backup(backup, "Restored " + file, io);
   if (!backup) return outcome;
   if (!backup->skipped.empty()) {

@@ -86,9 +86,6 @@ exit_code print_response(std::string_view operation, const json& response, bool 
   } else {
     io.out << printable(response.at("pseudonym")) << '\n';
   }
-  if (response.value("store_is_new", false) && response.at("nodes").empty())
-    print_error(io, concat({"there was no store at ", printable(response.at("store")),
-                            "; if the nodes use another, give --config or --node"}));
   if (const json keys = response.value("other_keys", json::array()); !keys.empty())
     print_error(io, concat({"this covers one key of pseudonyms; run it once with each other key "
                             "that was in use (fingerprints: ",
