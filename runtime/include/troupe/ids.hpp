@@ -49,9 +49,8 @@ struct trace_position {
   source origin = source::node;
   bool is_decided = false;
   bool is_sampled = false;
-  // These two share a byte, because each request and each span has a position.
-  bool awaits_end : 1 = false;  // It is also kept if it fails or is slow.
-  bool is_random : 1 = false;   // The flag of Trace Context Level 2 that the trace came with.
+  bool awaits_end = false;  // It is also kept if it fails or is slow.
+  bool is_random = false;   // The flag of Trace Context Level 2 that the trace came with.
 
   [[nodiscard]] constexpr bool is_recorded() const noexcept { return is_sampled || awaits_end; }
   /// For work that belongs to no trace.
