@@ -21,7 +21,7 @@ struct detection {
 ///
 ///     calm --- departs: alarm ---> episode --- three times as strong: alarm ---> episode
 ///       ^                             |
-///       +--- 32 points that do not ---+
+///       +--- 32 points that do not ---+      or 4 hours, if these have 4 points or more
 class detector {
  public:
   static constexpr std::uint64_t warm_up_points = 100;

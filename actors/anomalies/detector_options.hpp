@@ -8,7 +8,7 @@ namespace troupe::anomalies {
 
 /// How the evidence of the members becomes one number.
 enum class vote : std::uint8_t {
-  weighted,   // the strongest signals count, each with its weight
+  weighted,   // the strongest signals count
   majority,   // more than half of the members must also see something
   consensus,  // all must
 };
@@ -51,6 +51,12 @@ struct detector_options {
   mode voters = mode::either;
   double sensitivity = 1;  // 2 alarms on half of the evidence
   relevance relevant = {};
+
+  /// The default needs only the signals that have helped on labelled series. Every other vote and mode
+  /// compares members, and so needs them all.
+  [[nodiscard]] bool needs_all_signals() const noexcept {
+    return rule != vote::weighted || voters != mode::either;
+  }
 };
 
 }  // namespace troupe::anomalies

@@ -80,9 +80,9 @@ void fence_set::close_block(double max_block_points) {
     history.add(limit.open_peak, blocks_ - 1);
     limit.edge = history.quantile(edge_quantile, blocks_);
     limit.usual = history.quantile(0.5, blocks_);
-    limit.tail = history.quantile(0.75, blocks_) - history.quantile(0.25, blocks_);
   }
   filled_ = 0;
+  if (block_points_ > 2 * max_block_points) block_points_ /= 2;
 }
 
 void fence_set::transfer(state_archive& archive) {

@@ -30,6 +30,10 @@ inline constexpr std::size_t count = isolation + 1;
 inline constexpr std::size_t two_sided = roughness;
 }  // namespace signals
 
+/// Stands for the value of a signal that is not computed. Its fence is then out of reach until the signal
+/// has been computed for nearly all blocks, also for an older program that opens the state.
+inline constexpr float unwatched = 1e30F;
+
 using signal_values = std::array<double, signals::count>;
 
 /// The peaks of one signal in its last blocks of points, in ascending order.
@@ -53,20 +57,22 @@ class peak_history {
 
 /// How far a signal goes in one direction. For the lower side, all values have their sign reversed.
 struct fence {
-  float edge =
-      0;  // Of 48 peaks it is the third highest, so that one incident does not hide the next.
+  // Of 48 peaks it is the third highest, so that one incident does not hide the next.
+  float edge = 0;
   float usual = 0;      // the median peak
-  float tail = 0;       // the distance between the quartiles of the peaks
   float open_peak = 0;  // of the block that is being filled
   double since = 0;     // the time from which the signal has been beyond `usual`
   bool is_beyond = false;
 
-  void transfer(state_archive& archive) { archive(edge, usual, tail, open_peak, since, is_beyond); }
+  void transfer(state_archive& archive) {
+    float reserved = 0;  // Version 1 has a number here that nothing needs.
+    archive(edge, usual, reserved, open_peak, since, is_beyond);
+  }
 };
 
 /// The fences of all signals of a series. They rest on the extremes of blocks of points, and so assume
 /// no distribution. Blocks begin with 8 points and double until they reach `max_block_points`; from then
-/// on the oldest is forgotten.
+/// on the oldest is forgotten. Blocks that are far too long for it are halved.
 class fence_set {
  public:
   [[nodiscard]] const fence& upper(std::size_t index) const { return fences_[index]; }

@@ -188,7 +188,7 @@ result<relation_monitor> relation_monitor::load(std::vector<std::string> names,
   relation_monitor monitor(std::move(names));
   std::uint64_t checksum = 0;
   (*archive)(checksum);
-  archive->require(checksum == checksum_of_names(monitor.names_));
+  if (checksum != checksum_of_names(monitor.names_)) return monitor;
   for (pair& link : monitor.pairs_) (*archive)(link);
   if (auto failure = archive->finish()) return failure;
   return monitor;

@@ -29,7 +29,8 @@ class relation_monitor {
   [[nodiscard]] std::vector<anomaly> push(moment time, std::span<const double> values);
 
   [[nodiscard]] std::string save() const;
-  /// The error is `bad_input` for bytes that are damaged, of another version, or of other names.
+  /// For other names than were saved, the monitor begins anew. The error is `bad_input` for bytes that
+  /// are damaged or of another version.
   [[nodiscard]] static result<relation_monitor> load(std::vector<std::string> names,
                                                      std::string_view bytes);
 

@@ -16,7 +16,7 @@ static_assert(series_monitor::warm_up_points == detector::warm_up_points);
 
 constexpr std::string_view monitor_tag = "TRAS";
 constexpr std::array coarse_spans{30.0, 300.0};
-constexpr double min_points_in_span = 3;
+constexpr double min_points_in_span = 6;
 constexpr double suppressed_score = 0.499;
 constexpr std::uint64_t lingering_points = 4;  // for which a series still counts as anomalous
 

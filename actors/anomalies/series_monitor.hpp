@@ -23,7 +23,7 @@ struct verdict {
 };
 
 /// Watches one series, point by point, and never looks ahead. It turns a counter into a rate, and gives
-/// a fast feed to further detectors as means of 30 seconds and of 5 minutes, so that an outage is seen
+/// a fast feed to further detectors as means of 30 seconds or of 5 minutes, so that an outage is seen
 /// at once and a leak over days. Each resolution takes about 15 KB. It raises no alarm for the first
 /// `warm_up_points` points.
 class series_monitor {

@@ -18,7 +18,7 @@ struct sample {
   double grain = 0;  // what one event adds to the value of a series that counts; 0 for others
 };
 
-/// Where a signal stands against the nearer of its fences. Both amounts are weighted fractions of the
+/// Where a signal stands against the nearer of its fences. Both amounts are fractions of the
 /// width of the fences.
 struct finding {
   double evidence = 0;  // beyond the edge, which few blocks reach
@@ -30,13 +30,15 @@ struct finding {
 struct observation {
   std::array<finding, signals::count> findings = {};
   band range = {};
+  bool knows_shapes = false;  // Without their fences, the two members that compare shapes abstain.
 };
 
 /// Derives the signals from each sample, measures them against their fences, and then learns from them.
 /// It does not decide what is an alarm.
 class signal_tracker {
  public:
-  observation push(const sample& point);
+  /// Without `has_all_signals`, only those of the default are measured, and no shape is compared.
+  observation push(const sample& point, bool has_all_signals);
 
   [[nodiscard]] std::uint64_t count() const { return count_; }
   [[nodiscard]] std::optional<double> period() const { return seasons_.period(); }
@@ -47,9 +49,9 @@ class signal_tracker {
   /// Returns the forecast.
   double track_season(const sample& point);
   void track_shape(const sample& point);
-  [[nodiscard]] finding measure(std::size_t index, const sample& point, double discount) const;
-  /// Limits a value to the fences of a signal and a margin, which is a fraction of their width.
-  [[nodiscard]] double clipped(std::size_t index, double value, double margin, double grain) const;
+  [[nodiscard]] finding measure(std::size_t index, const sample& point) const;
+  /// Limits a value to the fences of a signal and a margin.
+  [[nodiscard]] double clipped(std::size_t index, double value, double grain) const;
   [[nodiscard]] double min_difference() const;
 
   std::uint64_t count_ = 0;

@@ -1,8 +1,12 @@
 #include "actors/anomalies/table_scores.hpp"
 
+#include <algorithm>
+#include <cmath>
+#include <cstdint>
 #include <numeric>
+#include <span>
 
-#include "actors/anomalies/isolation_tree.hpp"
+#include <troupe/support/mix.hpp>
 
 namespace troupe::anomalies {
 namespace {
@@ -13,8 +17,6 @@ using row_numbers = std::vector<std::uint32_t>;
 constexpr std::size_t reference_rows = 2048;
 constexpr std::size_t far_reference_rows = 512;
 constexpr std::size_t near_neighbour = 10;
-constexpr std::size_t forest_trees = 200;
-constexpr std::size_t tree_rows = 256;
 constexpr double core_fraction = 0.75;
 constexpr double ridge =
     0.01;  // A column that is constant in the core would otherwise decide alone.
@@ -49,12 +51,14 @@ numbers on_log_scale(numbers distances) {
   return standardized(std::move(distances));
 }
 
-/// Moves a random choice of at most `size` rows to the front, and returns it.
-std::span<std::uint32_t> random_rows(row_numbers& rows, std::size_t size, std::uint64_t seed) {
-  size = std::min(size, rows.size());
-  for (std::size_t i = 0; i < size; ++i)
-    std::swap(rows[i], rows[i + mix(seed, i) % (rows.size() - i)]);
-  return std::span(rows).first(size);
+/// Returns a random choice of at most `size` rows, which is always the same.
+row_numbers random_rows(std::size_t count, std::size_t size) {
+  row_numbers rows(count);
+  std::iota(rows.begin(), rows.end(), 0);
+  size = std::min(size, count);
+  for (std::size_t i = 0; i < size; ++i) std::swap(rows[i], rows[i + mix(0, i) % (count - i)]);
+  rows.resize(size);
+  return rows;
 }
 
 /// The table with standardized columns, row by row.
@@ -81,20 +85,6 @@ struct point_cloud {
     return std::span(cells).subspan(row * width, width);
   }
 };
-
-numbers forest_scores(const point_cloud& points, row_numbers& rows) {
-  numbers scores(points.size);
-  for (std::size_t seed = 1; seed <= forest_trees; ++seed) {
-    isolation_tree<8, std::uint32_t> tree;
-    tree.grow(random_rows(rows, tree_rows, mix(seed)), points.width, mix(~seed),
-              [&](std::uint32_t row, std::size_t axis) { return points[row][axis]; });
-    for (std::size_t row = 0; row < points.size; ++row)
-      scores[row] += tree.path_length(points[row]);
-  }
-  const double usual = forest_trees * mean_path_length(std::min(tree_rows, points.size));
-  for (double& score : scores) score = std::exp2(-score / usual);
-  return standardized(std::move(scores));
-}
 
 /// By the distance to the neighbour of this rank among the reference.
 numbers neighbour_scores(const point_cloud& points, std::span<const std::uint32_t> reference,
@@ -152,18 +142,19 @@ numbers covariance_scores(const point_cloud& points, const row_numbers& core) {
     std::ranges::transform(points[row], mean, offset.begin(), std::minus());
     distances[row] = std::sqrt(solve_triangle(cholesky, offset));
   }
+  // A row of the core has drawn the covariance towards itself, by much if columns are many and rows are
+  // few. This is its distance without that (Sherman and Morrison), or all other rows would stand out.
+  for (const std::uint32_t row : core)
+    distances[row] /= std::sqrt(1 - distances[row] * distances[row] / count);
   return on_log_scale(std::move(distances));
 }
 
 numbers summed_scores(const point_cloud& points) {
-  row_numbers rows(points.size);
-  std::iota(rows.begin(), rows.end(), 0);
-  numbers sums = forest_scores(points, rows);
+  row_numbers rows = random_rows(points.size, reference_rows);
+  numbers sums = neighbour_scores(points, rows, near_neighbour);
   const auto add = [&](const numbers& scores) {
     std::ranges::transform(sums, scores, sums.begin(), std::plus());
   };
-  rows.resize(random_rows(rows, reference_rows, 0).size());
-  add(neighbour_scores(points, rows, near_neighbour));
   // Outliers that form a cluster have near neighbours, but not a tenth of all rows.
   const std::span few = std::span(rows).first(std::min(far_reference_rows, rows.size()));
   add(neighbour_scores(points, few, few.size() / 10));

@@ -24,10 +24,8 @@ constexpr std::size_t statistics_members = 2;
 constexpr double support_fade = 0.8;
 constexpr double min_support = 0.01;
 
-// The thresholds of the evidence, by mode, and their factors, by vote. The fewer signals there are, and the
-// more members must agree, the less is asked. Each is near the best for its case on labelled series.
-constexpr std::array mode_thresholds{0.125, 0.075, 0.15, 0.05};
-constexpr std::array vote_factors{1.0, 0.85, 0.6};
+// The evidence that raises an alarm, by mode. The fewer signals have a say, the less is asked.
+constexpr std::array mode_thresholds{0.15, 0.11, 0.18, 0.08};
 constexpr double outvoted_strength = 0.9;
 
 bool may_vote(member voter, mode voters) {
@@ -35,19 +33,23 @@ bool may_vote(member voter, mode voters) {
   return voters != (is_statistic ? mode::ensemble : mode::statistics);
 }
 
-/// The mean evidence of the three strongest signals that have a say.
+/// The mean evidence of the two strongest signals that have a say.
 double evidence_of(const observation& seen, mode voters) {
-  std::array<double, 3> strongest{};
+  std::array<double, 2> strongest{};
   for (std::size_t index = 0; index < signals::count; ++index) {
     double evidence = seen.findings[index].evidence;
     if (evidence == 0 || !may_vote(member_of_signal[index], voters)) continue;
     for (double& rank : strongest)
       if (evidence > rank) std::swap(evidence, rank);
   }
-  return (strongest[0] + strongest[1] + strongest[2]) / 3;
+  return (strongest[0] + strongest[1]) / 2;
 }
 
 }  // namespace
+
+std::size_t members_of(const observation& seen) {
+  return seen.knows_shapes ? member_count : static_cast<std::size_t>(member::outlier_factor);
+}
 
 bool has_say(std::size_t signal_index, mode voters) {
   return may_vote(member_of_signal[signal_index], voters);
@@ -63,17 +65,16 @@ double ballot::count(const observation& seen, const detector_options& options) {
       options.voters == mode::both
           ? std::min(evidence_of(seen, mode::statistics), evidence_of(seen, mode::ensemble))
           : evidence_of(seen, options.voters);
-  const double strength = options.sensitivity * evidence /
-                          (mode_thresholds[static_cast<std::size_t>(options.voters)] *
-                           vote_factors[static_cast<std::size_t>(options.rule)]);
-  return has_quorum(options) ? strength : std::min(strength, outvoted_strength);
+  const double strength =
+      options.sensitivity * evidence / mode_thresholds[static_cast<std::size_t>(options.voters)];
+  return has_quorum(options, members_of(seen)) ? strength : std::min(strength, outvoted_strength);
 }
 
-bool ballot::has_quorum(const detector_options& options) const {
+bool ballot::has_quorum(const detector_options& options, std::size_t members) const {
   if (options.rule == vote::weighted) return true;
   std::size_t voters = 0;
   std::size_t in_favour = 0;
-  for (std::size_t index = 0; index < member_count; ++index) {
+  for (std::size_t index = 0; index < members; ++index) {
     if (!may_vote(static_cast<member>(index), options.voters)) continue;
     ++voters;
     if (support_[index] >= min_support) ++in_favour;

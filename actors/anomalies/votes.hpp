@@ -21,10 +21,13 @@ class ballot {
   void transfer(state_archive& archive) { archive(support_); }
 
  private:
-  [[nodiscard]] bool has_quorum(const detector_options& options) const;
+  [[nodiscard]] bool has_quorum(const detector_options& options, std::size_t members) const;
 
   std::array<double, member_count> support_{};
 };
+
+/// How many members take part, counted from the first.
+[[nodiscard]] std::size_t members_of(const observation& seen);
 
 /// Whether the mode gives a say to the member that has this signal.
 [[nodiscard]] bool has_say(std::size_t signal_index, mode voters);

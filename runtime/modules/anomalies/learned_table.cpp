@@ -39,11 +39,11 @@ result<std::set<std::string>> learned_table::names() const {
   return out;
 }
 
-result<std::string> learned_table::read(const std::string& series) const {
+result<std::optional<std::string>> learned_table::read(const std::string& series) const {
   const auto rows = store_.query("SELECT state FROM anomaly_series WHERE node = $1 AND series = $2",
                                  {node_, series});
   if (!rows) return rows.error();
-  return rows->empty() ? std::string() : rows->front().at(0);
+  return rows->empty() ? std::optional<std::string>() : std::optional(rows->front().at(0));
 }
 
 error learned_table::write(std::map<std::string, std::string>& states) const {

@@ -4,6 +4,7 @@
 #include <troupe/store.hpp>
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -22,8 +23,8 @@ class learned_table {
       : store_(std::move(store)), node_(std::move(node)) {}
 
   [[nodiscard]] result<std::set<std::string>> names() const;
-  /// Returns no bytes if the series is not saved.
-  [[nodiscard]] result<std::string> read(const std::string& series) const;
+  /// Returns `nullopt` if the series is not saved.
+  [[nodiscard]] result<std::optional<std::string>> read(const std::string& series) const;
   /// Removes from `states` what it has written, and from the table what nobody has written for 30 days.
   [[nodiscard]] error write(std::map<std::string, std::string>& states) const;
 

@@ -26,6 +26,10 @@ double value_between(const std::optional<reading>& last, const reading& now, sec
   return now.count > last->count ? growth / (now.count - last->count) : no_value;
 }
 
+void log_unusable(const logger& log, const std::string& series, const std::string& reason) {
+  log.warn("anomaly_state_unusable", {{"series", series}, {"reason", reason}});
+}
+
 }  // namespace
 
 load_sample series_feed::step(time_point clock, moment time,
@@ -98,12 +102,22 @@ void series_feed::read_index(time_point clock) {
   auto names = deps_.table->names();
   if (!names) return report("anomalies_not_restored", names.error());
   if (names->contains(relations_name)) {
-    auto relations = deps_.table->read(relations_name);
+    auto relations = read_state(*deps_.table, relations_name);
     if (!relations) return report("anomalies_not_restored", relations.error());
     stored_relations_ = std::make_shared<const std::string>(*std::move(relations));
   }
   for (auto& [name, entry] : records_) entry.is_started &= !names->contains(name);
   stored_ = *std::move(names);
+}
+
+// Returns no bytes if there is nothing to go on from.
+result<std::string> series_feed::read_state(const learned_table& table,
+                                            const std::string& name) const {
+  auto state = table.read(name);
+  if (!state) return state.error();
+  if (*state == std::string())
+    log_unusable(deps_.log, name, "the learned state is empty; it must be learned again");
+  return (*std::move(state)).value_or(std::string());
 }
 
 // Returns `nullopt` if the series has to wait for a later step.
@@ -113,7 +127,7 @@ std::optional<std::string> series_feed::start_of(record& entry, std::size_t& rea
   if (!deps_.table || !stored_ || !stored_->contains(entry.series->name)) return std::string();
   if (reads_left == 0) return std::nullopt;
   --reads_left;
-  auto state = deps_.table->read(entry.series->name);
+  auto state = read_state(*deps_.table, entry.series->name);
   if (!state) {
     report("anomalies_not_restored", state.error());
     stored_.reset();
@@ -202,8 +216,7 @@ void series_feed::send(std::size_t shard_index, shard_batch batch, time_point cl
           return;
         }
         book->add(time, *findings);
-        for (const std::string& name : findings->damaged)
-          log.warn("anomaly_state_unusable", {{"series", name}});
+        for (const auto& [name, problem] : findings->damaged) log_unusable(log, name, problem.text);
         const std::lock_guard hold(received->lock);
         std::ranges::move(findings->unknown, std::back_inserter(received->unknown));
         for (auto& [name, state] : findings->saved) received->saved[name] = std::move(state);

@@ -75,6 +75,8 @@ class series_feed {
   void take(series_identity series, const reading& now, time_point clock);
   void empty_inbox();
   void read_index(time_point clock);
+  [[nodiscard]] result<std::string> read_state(const learned_table& table,
+                                               const std::string& name) const;
   [[nodiscard]] std::optional<std::string> start_of(record& entry, std::size_t& reads_left);
   void forget_vanished(time_point clock, std::vector<shard_batch>& batches);
   void plan_saves(time_point clock, std::vector<shard_batch>& batches);

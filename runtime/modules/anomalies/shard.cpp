@@ -39,11 +39,12 @@ void shard::start(const series_point& point, shard_findings& out) {
   options.relevant = rules_of(point.series->kind).relevant;
   const escalation severities(options.relevant);
   if (point.start && !point.start->empty()) {
-    if (auto restored = series_monitor::load(name, options, *point.start)) {
+    auto restored = series_monitor::load(name, options, *point.start);
+    if (restored) {
       state_->series.insert_or_assign(name, watched_series{*std::move(restored), severities});
       return;
     }
-    out.damaged.push_back(name);
+    out.damaged.emplace(name, restored.error());
   }
   state_->series.insert_or_assign(name, watched_series{series_monitor(name, options), severities});
 }
@@ -68,8 +69,14 @@ void shard::push_related(moment time, const related_points& points, shard_findin
   for (const series_ptr& series : points.series) names.push_back(series->name);
   std::optional<relation_monitor>& relations = state_->relations;
   if (!relations || names != state_->related) {
-    auto restored = relation_monitor::load(names, points.saved ? *points.saved : std::string());
-    relations = restored ? *std::move(restored) : relation_monitor(names);
+    relations.emplace(names);
+    if (points.saved && !points.saved->empty()) {
+      if (auto restored = relation_monitor::load(names, *points.saved)) {
+        relations = *std::move(restored);
+      } else {
+        out.damaged.emplace(relations_name, restored.error());
+      }
+    }
     state_->related = names;
   }
   for (anomaly& broken : relations->push(time, points.values)) {

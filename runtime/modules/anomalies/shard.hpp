@@ -49,9 +49,9 @@ struct series_alarm {
 
 struct shard_findings {
   std::vector<series_alarm> alarms = {};
-  std::vector<std::string> anomalous = {};  // still
-  std::vector<std::string> unknown = {};    // They need a `start`.
-  std::vector<std::string> damaged = {};    // Their `start` was unusable, so they learn anew.
+  std::vector<std::string> anomalous = {};    // still
+  std::vector<std::string> unknown = {};      // They need a `start`.
+  std::map<std::string, error> damaged = {};  // What was saved is unusable, so they learn anew.
   std::map<std::string, std::string> saved = {};
 };
 

@@ -96,7 +96,9 @@ TEST(a_relation_monitor, is_restored_only_for_the_same_series) {
   relation_monitor relations({"a", "b"});
   EXPECT_TRUE(relations.push({}, std::array{1.0, 2.0}).empty());
   EXPECT_EQ(relation_monitor::load({"a", "b"}, relations.save())->save(), relations.save());
-  EXPECT_FALSE(relation_monitor::load({"a", "c"}, relations.save()));
+  EXPECT_EQ(relation_monitor::load({"a", "c"}, relations.save())->save(),
+            relation_monitor({"a", "c"}).save());
+  EXPECT_FALSE(relation_monitor::load({"a", "b"}, relations.save() + "x"));
 }
 
 TEST(table_scores, mark_an_extreme_value_and_an_odd_combination_but_no_missing_cell) {
@@ -115,6 +117,16 @@ TEST(table_scores, mark_an_extreme_value_and_an_odd_combination_but_no_missing_c
   for (std::size_t row = 0; row < scores.size(); ++row)
     EXPECT_EQ(scores[row].score >= alarm_score, row == 10 || row == 20) << row;
   EXPECT_EQ(scores[10].column, 2);
+}
+
+TEST(table_scores, mark_nothing_in_noise_that_has_many_columns_for_its_rows) {
+  rng random(5);
+  for (int table = 0; table < 5; ++table) {
+    std::vector<std::vector<double>> columns(50, std::vector<double>(100));
+    for (std::vector<double>& column : columns)
+      std::ranges::generate(column, [&] { return random.uniform() + random.uniform(); });
+    EXPECT_LT(std::ranges::max(score_rows(columns), {}, &row_score::score).score, alarm_score);
+  }
 }
 
 TEST(table_scores, mark_nothing_among_equal_rows) {

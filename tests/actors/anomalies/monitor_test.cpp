@@ -43,8 +43,9 @@ TEST_F(a_series_monitor, says_what_it_saw_what_it_expected_and_who_agrees) {
   EXPECT_NEAR(found.range.high, 101.5, 0.5);
   EXPECT_EQ(found.since, moment_at(time_));
   EXPECT_EQ(found.level, severity::critical);
-  EXPECT_NEAR(found.confidence, 0.95, 0.05);
-  EXPECT_EQ(found.members.size(), member_count);
+  EXPECT_NEAR(found.confidence, 0.87, 0.01);
+  EXPECT_EQ(found.members,
+            (std::vector{member::adaptive_threshold, member::season, member::quartile_fence}));
   EXPECT_TRUE(describe(found).starts_with("load is 200, above the expected 98."));
 }
 
@@ -60,6 +61,48 @@ TEST_F(a_series_monitor, suppresses_repeats_unless_they_are_much_worse) {
   EXPECT_TRUE(push(1000).alarm);
   feed_level(600, 100);
   EXPECT_TRUE(push(120).alarm);
+}
+
+TEST_F(a_series_monitor, alarms_again_after_32_calm_points_or_after_4_hours_of_at_least_4) {
+  for (const auto& [step, quiet] : {std::pair(300, 32), {1800, 8}, {86'400, 4}}) {
+    for (const int calm : {quiet - 1, quiet}) {
+      // The harmless direction keeps the points between the spikes calm.
+      monitor_ = series_monitor("load", {.relevant = {relevance::direction::up, 20}});
+      step_ = step;
+      feed_level(3000, 100);
+      EXPECT_TRUE(push(200).alarm);
+      feed_level(calm, 100);
+      EXPECT_EQ(push(200).alarm.has_value(), calm == quiet) << step << " s, " << calm;
+    }
+  }
+}
+
+TEST_F(a_series_monitor, forgets_the_incidents_of_a_feed_by_the_minute_within_five_days) {
+  step_ = 60;
+  feed_level(14 * 1440, 100);
+  for (int incident = 0; incident < 4; ++incident) {
+    feed_level(5, 200);
+    feed_level(1440, 100);
+  }
+  feed_level(4 * 1440, 100);
+  EXPECT_FALSE(feed_level(5, 120).empty());
+}
+
+TEST_F(a_series_monitor, lets_members_abstain_until_they_have_learned_when_the_vote_changes) {
+  feed_level(7000, 100);
+  monitor_ = *series_monitor::load("load", {.rule = vote::consensus}, monitor_.save());
+  EXPECT_TRUE(feed_level(200, 100).empty());
+  EXPECT_EQ(push(130).alarm.value().members.size(), 4);
+  feed_level(7000, 100);
+  EXPECT_EQ(push(130).alarm.value().members.size(), member_count);
+}
+
+TEST(a_fence_set, shortens_blocks_that_were_learned_under_a_higher_limit) {
+  fence_set fences;
+  for (int point = 0; point < 30'000; ++point) fences.learn(point, {}, 1024);
+  EXPECT_EQ(fences.block_points(), 1024);
+  for (int point = 0; point < 3000; ++point) fences.learn(point, {}, 128);
+  EXPECT_EQ(fences.block_points(), 256);
 }
 
 TEST_F(a_series_monitor, finds_a_clear_spike_with_each_vote_and_mode) {
@@ -173,6 +216,13 @@ TEST_F(a_series_monitor, goes_on_after_a_restart_as_it_would_have_without) {
     ASSERT_EQ(restored.push(moment_at(time_), value).score, score) << i;
   }
   EXPECT_EQ(restored.save(), monitor_.save());
+}
+
+TEST_F(a_series_monitor, saves_the_layout_of_version_1_which_released_nodes_read) {
+  feed_level(200, 100);
+  const std::string bytes = monitor_.save();
+  EXPECT_EQ(bytes.substr(0, 8), std::string("TRAS\1\0\0\0", 8));
+  EXPECT_EQ(bytes.size(), 15'189);
 }
 
 TEST_F(a_series_monitor, rejects_a_state_that_is_damaged_or_of_another_kind) {

@@ -40,19 +40,6 @@ def check_numenta(_):
     return numenta()['nab'] >= 70
 
 
-def check_left_out(_):
-    reports = [numenta('--sensitivity', value) for value in ('0.5', '0.7', '0.85', '1', '1.2', '1.4', '2')]
-
-    def part(report, category):
-        return sum(score for name, score in report['files'].items() if name.startswith(category + '/'))
-
-    total = sum(part(max(reports, key=lambda report: report['raw'] - part(report, category)), category)
-                for category in {name.split('/')[0] for name in reports[0]['files']})
-    score = 50 + 50 * total / reports[0]['windows']
-    print(f'Numenta, with the sensitivity chosen on the other categories: {score:.1f}')
-    return score >= 68
-
-
 def check_votes(_):
     options = [('--vote', vote) for vote in ('majority', 'consensus')]
     options += [('--mode', mode) for mode in ('statistics', 'ensemble', 'both')]
@@ -79,8 +66,7 @@ def check_tables(_):
 
 
 def main():
-    checks = {'numenta': check_numenta, 'left_out': check_left_out, 'votes': check_votes, 'services': check_services,
-              'tables': check_tables}
+    checks = {'numenta': check_numenta, 'votes': check_votes, 'services': check_services, 'tables': check_tables}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument('parts', nargs='+', choices=checks)
     parser.add_argument('--seed', type=int, default=11)

@@ -245,6 +245,41 @@ TEST_F(a_watching_node, watches_a_metric_of_the_program_and_knows_it_after_a_sto
   }
 }
 
+TEST_F(a_watching_node, logs_each_stored_state_that_is_damaged_and_why) {
+  const auto is_logged = [&](std::string_view series, std::string_view reason) {
+    std::ifstream log(folder_ / "log");
+    for (std::string line; std::getline(log, line);) {
+      if (contains(line, "anomaly_state_unusable") && contains(line, series) &&
+          contains(line, reason))
+        return true;
+    }
+    return false;
+  };
+  settings_.of<anomalies_settings>().save_every = 1s;
+  for (const bool is_first_start : {true, false}) {
+    node shop(settings_, {anomalies_module(), store_module()});
+    for (const char* name : {"tea", "rice"}) {
+      shop.gauge(name, "Items")(5);
+      shop.watch(name);
+    }
+    const durable_store saved(settings_.store);
+    EXPECT_TRUE(eventually([&] {
+      if (!is_first_start) {
+        return is_logged("tea", "unknown format") && is_logged("rice", "is empty") &&
+               is_logged("(relations)", "unknown format");
+      }
+      const auto rows = saved.query(
+          "SELECT series FROM anomaly_series WHERE series IN ('tea', 'rice', '(relations)')");
+      return rows && rows->size() == 3;
+    }));
+    shop.stop();
+    EXPECT_FALSE(saved.transaction([](store::sql_connection& connection) {
+      connection.execute(
+          "UPDATE anomaly_series SET state = CASE series WHEN 'rice' THEN x'' ELSE x'00' END");
+    }));
+  }
+}
+
 TEST_F(a_watching_node, counts_and_watches_recorded_requests) {
   node shop(settings_, {anomalies_module()});
   shop.record_request("GET", "/cart?id=7", 503, 1ms);
