@@ -5,21 +5,23 @@
 namespace troupe::tracing {
 namespace {
 
-constexpr double usual_rank = 0.2;
 constexpr int unusual_factor = 5;
 constexpr duration min_delay = std::chrono::milliseconds(1);
 constexpr std::size_t max_path = 64;  // spans
+constexpr std::uint16_t too_many_requests = 429;
 
 bool lacks_remote_spans(const tree_span& each) {
   return each.data.source->role == span_role::hop && each.size == 1;
 }
 
-symptom symptom_of_failure(const tree_span& failed) {
+symptom symptom_of_failure(const tree_span& failed, const usual_calls::expectation& expected) {
   const span& data = failed.data;
   if (lacks_remote_spans(failed)) return data.has_reply ? symptom::unseen : symptom::no_reply;
   if (data.has_event(breaker_event)) return symptom::open_breaker;
   const bool is_unsent = data.source->role == span_role::call && failed.size == 1;
-  if (is_unsent || data.has_event(rejection_event)) return symptom::rejection;
+  if (is_unsent || data.has_event(rejection_event) || data.status == too_many_requests)
+    return symptom::rejection;
+  if (expected.lacks_callee && data.status == 0) return symptom::no_reply;
   const bool has_crashed = data.code == errc::crashed && data.has_event(crash_event);
   return has_crashed ? symptom::crash : symptom::error;
 }
@@ -31,8 +33,10 @@ symptom symptom_of_delay(const tree_span& slow, symptom otherwise) {
 }
 
 /// For each span, the one of its subtree with the most time beyond the usual.
-std::vector<std::size_t> slowest_below(const trace_tree& tree, const std::vector<duration>& usual) {
-  const auto excess = [&](std::size_t index) { return tree.spans[index].own - usual[index]; };
+std::vector<std::size_t> slowest_below(const trace_tree& tree, const expectations& expected) {
+  const auto excess = [&](std::size_t index) {
+    return tree.spans[index].own - expected[index].usual;
+  };
   std::vector<std::size_t> slowest(tree.spans.size());
   for (std::size_t index = slowest.size(); index-- > 0;) {
     slowest[index] = index;
@@ -43,12 +47,12 @@ std::vector<std::size_t> slowest_below(const trace_tree& tree, const std::vector
   return slowest;
 }
 
-origin follow_failure(const trace_tree& tree, std::size_t top,
+origin follow_failure(const trace_tree& tree, std::size_t top, const expectations& expected,
                       const std::vector<std::size_t>& slowest) {
   const consequence effect = top == 0 ? consequence::failed_request : consequence::none;
   for (std::size_t index = top;;) {
     if (tree.spans[index].data.code == errc::deadline_exceeded) {
-      return {&tree, slowest[index], symptom_of_delay(tree.spans[slowest[index]], symptom::timeout),
+      return {slowest[index], symptom_of_delay(tree.spans[slowest[index]], symptom::timeout),
               effect};
     }
     const auto fit = [&](const span& child) {
@@ -60,32 +64,28 @@ origin follow_failure(const trace_tree& tree, std::size_t top,
       if (data.has_failed() && (last == index || fit(data) >= fit(tree.spans[last].data)))
         last = child;
     });
-    if (last == index) return {&tree, index, symptom_of_failure(tree.spans[index]), effect};
+    if (last == index)
+      return {index, symptom_of_failure(tree.spans[index], expected[index]), effect};
     index = last;
   }
 }
 
-void add_delays(const trace_tree& tree, const std::vector<duration>& usual,
-                std::vector<origin>& out) {
-  const auto first = static_cast<std::ptrdiff_t>(out.size());
-  for (std::size_t index = 0; index < tree.spans.size(); ++index) {
-    const tree_span& each = tree.spans[index];
-    const duration delay = each.critical - usual[index];
-    if (delay < min_delay || delay < tree.root().elapsed() / 5 ||
-        each.own / unusual_factor < usual[index])
-      continue;
-    out.push_back({&tree, index, symptom_of_delay(each, symptom::slow), consequence::none, delay});
-  }
-  const auto worst = std::ranges::max_element(out.begin() + first, out.end(), {}, &origin::delay);
-  if (worst != out.end()) worst->effect = consequence::slow_request;
+// Some programs set no status. A call that is over in half the time of a fast one has not reached its callee; with
+// more time, the callee's spans may just be late or lost.
+bool was_cut_short(const tree_span& call, const usual_calls::expectation& expected) {
+  return expected.lacks_callee && call.data.code == errc::none && call.data.status == 0 &&
+         !call.data.has_reply && call.own < expected.fast / 2;
 }
 
-std::vector<std::string_view> path_of(const origin& found) {
-  std::vector<std::string_view> path;
-  std::size_t index = found.index;
+std::vector<std::string_view> path_of(const trace_tree& tree, std::size_t index,
+                                      const site& where) {
+  std::vector<std::string_view> path{where.at.service};
+  // The client's span may have another name for the callee.
+  if (where.is_link() && tree.spans[index].service != where.caller.service)
+    index = tree.spans[index].parent;
   for (std::size_t steps = 0; index != tree_span::none && steps < max_path; ++steps) {
-    const tree_span& each = found.trace->spans[index];
-    if (path.empty() || path.back() != each.service) path.push_back(each.service);
+    const tree_span& each = tree.spans[index];
+    if (path.back() != each.service) path.push_back(each.service);
     index = each.parent;
   }
   return path;
@@ -93,57 +93,50 @@ std::vector<std::string_view> path_of(const origin& found) {
 
 }  // namespace
 
-const noted_origin& origin_notes::add(const origin& found, std::size_t trace) {
-  const tree_span& where = found.where();
-  origin_place place{.node = where.node,
-                     .version = where.version,
-                     .error = std::string(where.data.error_type()),
-                     .root = found.trace->root().name(),
-                     .path = path_of(found)};
+const noted_origin& origin_notes::add(const trace_tree& tree, std::size_t trace,
+                                      const origin& found, const site& where) {
+  const span& data = tree.spans[found.index].data;
+  origin_place place{.where = where,
+                     .error = std::string(data.has_failed() ? data.error_type() : ""),
+                     .root = tree.root().name(),
+                     .path = path_of(tree, found.index, where)};
   origins_.push_back({.place = &*places_.insert(std::move(place)).first,
                       .trace = trace,
-                      .weight = found.trace->weight,
-                      .start = where.data.start,
-                      .end = where.data.end,
+                      .weight = tree.weight,
+                      .start = data.start,
+                      .end = data.end,
                       .delay = found.delay,
                       .kind = found.kind,
                       .effect = found.effect});
   return origins_.back();
 }
 
-usual_times::usual_times(const trace_sequence& traces) {
-  std::map<key, weighted_times> seen;
-  traces.for_each([&](const trace_tree& tree) {
-    for (const tree_span& each : tree.spans) {
-      if (each.data.code != errc::none) continue;
-      seen[{each.service, each.data.name(), each.data.source->role}].emplace_back(each.own,
-                                                                                  tree.weight);
-    }
-  });
-  for (auto& [operation_key, times] : seen) {
-    std::ranges::sort(times);
-    times_[operation_key] = quantile_of(times, usual_rank);
-  }
-}
-
-duration usual_times::of(const tree_span& each) const {
-  const auto found = times_.find({each.service, each.data.name(), each.data.source->role});
-  return found == times_.end() ? duration{0} : found->second;
-}
-
-std::vector<origin> origins_of(const trace_tree& tree, const usual_times& usual) {
-  std::vector<duration> usual_own;
-  usual_own.reserve(tree.spans.size());
-  for (const tree_span& each : tree.spans) usual_own.push_back(usual.of(each));
-  const std::vector<std::size_t> slowest = slowest_below(tree, usual_own);
+std::vector<origin> failures_of(const trace_tree& tree, const expectations& expected) {
+  std::vector<std::size_t> slowest;
   std::vector<origin> out;
   for (std::size_t index = 0; index < tree.spans.size(); ++index) {
     const tree_span& each = tree.spans[index];
+    if (was_cut_short(each, expected[index])) out.push_back({index, symptom::no_reply});
     if (!each.data.has_failed() || (each.depth > 0 && tree.spans[each.parent].data.has_failed()))
       continue;
-    out.push_back(follow_failure(tree, index, slowest));
+    if (slowest.empty()) slowest = slowest_below(tree, expected);
+    out.push_back(follow_failure(tree, index, expected, slowest));
   }
-  if (!tree.root().has_failed()) add_delays(tree, usual_own, out);
+  return out;
+}
+
+std::vector<origin> delays_of(const trace_tree& tree, const expectations& expected) {
+  std::vector<origin> out;
+  for (std::size_t index = 0; index < tree.spans.size(); ++index) {
+    const tree_span& each = tree.spans[index];
+    const duration delay = each.critical - expected[index].usual;
+    if (delay < min_delay || delay < tree.root().elapsed() * slow_request_ratio ||
+        each.own / unusual_factor < expected[index].usual)
+      continue;
+    out.push_back({index, symptom_of_delay(each, symptom::slow), consequence::none, delay});
+  }
+  const auto worst = std::ranges::max_element(out, {}, &origin::delay);
+  if (worst != out.end()) worst->effect = consequence::slow_request;
   return out;
 }
 

@@ -2,16 +2,31 @@
 
 #include <troupe/tracing.hpp>
 
+#include <span>
+
 #include "actors/tracing/trace_tree.hpp"
 
 namespace troupe::tracing {
 
+/// What a node knows of its cluster beside the traces.
+struct cluster_event {
+  enum class kind : std::uint8_t { member_lost, process_restart, rollout };
+
+  kind type = kind::rollout;
+  std::string node = {};  // empty for a rollout
+  std::vector<std::string> services =
+      {};                 // of the member, or the one that has crashed or is rolled out
+  std::string text = {};  // of a member, what has become of its services: "was lost ..."
+  duration time{0};       // since 1970
+};
+
 /// Ranks the services by the failures and delays that begin there. `traces` are in the order of their start.
 ///
-/// Every system has some errors, so a service is a cause only if its trouble stands out: it is far more
-/// frequent in one part of the time than in the rest (Kulldorff's scan statistic), or it hits a large part of
-/// its requests. A queue, a rejection or an open breaker counts for the cause that its service calls, if any.
-[[nodiscard]] root_cause find_root_cause(const trace_sequence& traces);
+/// Every system has some errors and stalls, so a service is a cause only if it has changed (changes.hpp), or if it fails a
+/// large part of its requests. A queue, a rejection or an open breaker counts for the cause that its service calls, if
+/// any. A member that was lost or has crashed is a cause in any case, and a rollout is named with its service.
+[[nodiscard]] root_cause find_root_cause(const trace_sequence& traces,
+                                         std::span<const cluster_event> events = {});
 
 /// The same for one of them. The others tell what is usual.
 [[nodiscard]] root_cause find_root_cause(const trace_tree& trace, const trace_sequence& all);

@@ -3,6 +3,21 @@
 #include <algorithm>
 
 namespace troupe::tracing {
+namespace {
+
+/// Null unless that is plain without a tree.
+const span* only_root(std::span<const span> spans) {
+  const auto may_be_root = [](const span& each) {
+    return each.parent == 0 || each.parent_at == parent_place::foreign;
+  };
+  const auto root = std::ranges::find_if(spans, may_be_root);
+  const bool is_plain = root != spans.end() && root->parent == 0 &&
+                        std::ranges::count_if(spans, may_be_root) == 1 &&
+                        std::ranges::count(spans, root->id(), &span::id) == 1;
+  return is_plain ? &*root : nullptr;
+}
+
+}  // namespace
 
 trace_index::trace_index(std::vector<shared_trace> kept, std::vector<span> others,
                          std::string_view service)
@@ -16,9 +31,16 @@ trace_index::trace_index(std::vector<shared_trace> kept, std::vector<span> other
   };
   order_.reserve(kept_.size());
   for (const shared_trace& trace : kept_) add(trace.id());
-  for (auto first = others_.begin(); first != others_.end();
-       first = std::ranges::upper_bound(others_, first->trace, {}, &span::trace)) {
-    if (!std::ranges::binary_search(kept_, first->trace, {}, &shared_trace::id)) add(first->trace);
+  for (auto first = others_.begin(); first != others_.end();) {
+    const std::span<const span> spans(
+        first, std::ranges::upper_bound(others_, first->trace, {}, &span::trace));
+    first += std::ssize(spans);
+    if (std::ranges::binary_search(kept_, spans.front().trace, {}, &shared_trace::id)) continue;
+    if (const span* root = service.empty() ? only_root(spans) : nullptr) {
+      order_.push_back({root->start, &root->trace});
+    } else {
+      add(spans.front().trace);
+    }
   }
   std::ranges::sort(order_, {},
                     [](const entry& trace) { return std::pair(trace.start, trace.id->low); });

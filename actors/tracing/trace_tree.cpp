@@ -67,19 +67,22 @@ std::vector<tree_span> in_preorder(std::span<span> spans) {
   return out;
 }
 
-bool share_process(const span& a, const span& b) {
-  const resource& first = *a.source->process;
-  const resource& second = *b.source->process;
-  return &first == &second || (first.node == second.node && first.program == second.program);
+bool is_awaited(const span& parent, const span& child) {
+  return parent.source->kind == span_kind::client && child.source->kind == span_kind::server;
+}
+
+/// Whether the parent has gone on without it. A span is often closed just after its response was sent.
+bool was_left(const span& parent, const span& child) {
+  if (parent.code != errc::none) return false;
+  return child.code == errc::cancelled ||
+         (child.end - parent.end > child.elapsed() / 10 && !is_awaited(parent, child));
 }
 
 /// How far a span of another process must move to have been possible.
 duration shift_into(const span& parent, const span& child) {
-  const bool is_awaited =
-      parent.source->kind == span_kind::client && child.source->kind == span_kind::server;
   const bool is_late =
       child.start > parent.end || (child.end > parent.end && parent.code == errc::none);
-  if (child.start >= parent.start && !(is_awaited && is_late)) return duration{0};
+  if (child.start >= parent.start && !(is_awaited(parent, child) && is_late)) return duration{0};
   return parent.start - child.start + std::max(duration{0}, parent.elapsed() - child.elapsed()) / 2;
 }
 
@@ -170,11 +173,8 @@ duration own_time(const trace_tree& tree, const span& parent, std::vector<std::s
 duration follow_critical_path(const trace_tree& tree, std::size_t parent,
                               std::vector<std::size_t>& children, std::vector<interval>& on_path) {
   const span& outer = tree.spans[parent].data;
-  std::erase_if(children, [&](std::size_t index) {
-    const span& child = tree.spans[index].data;
-    const bool was_left = child.code == errc::cancelled || child.end > outer.end;
-    return was_left && outer.code == errc::none;
-  });
+  std::erase_if(children,
+                [&](std::size_t child) { return was_left(outer, tree.spans[child].data); });
   std::ranges::sort(children, std::greater{}, [&](std::size_t child) {
     return std::pair(tree.spans[child].data.end, child);
   });
@@ -216,6 +216,12 @@ trace_tree tree_of(std::span<span> spans) {
 }
 
 }  // namespace
+
+bool share_process(const span& a, const span& b) {
+  const resource& first = *a.source->process;
+  const resource& second = *b.source->process;
+  return &first == &second || (first.node == second.node && first.program == second.program);
+}
 
 std::size_t trace_tree::orphans() const {
   return static_cast<std::size_t>(std::ranges::count(spans, true, &tree_span::is_orphan));

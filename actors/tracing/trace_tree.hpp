@@ -47,6 +47,8 @@ struct trace_tree {
   }
 };
 
+[[nodiscard]] bool share_process(const span& a, const span& b);
+
 /// Sorts spans into traces, in the order of their start. It takes any input: repeated spans count once, those
 /// without their parent or in a circle become further roots, and spans of another process that cannot have
 /// had their times are moved into their parent.

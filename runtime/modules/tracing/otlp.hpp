@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/tracing/root_cause.hpp"
 #include "actors/tracing/trace_store.hpp"
 #include "messages/tracing/otlp.pb.h"
 
@@ -22,6 +23,7 @@ struct span_set {
   std::unique_ptr<std::deque<operation>> operations = std::make_unique<std::deque<operation>>();
   std::vector<std::string> missing_members = {};  // that have not responded
   std::vector<shared_trace> kept = {};            // further spans, of this node
+  std::vector<cluster_event> events = {};
 };
 
 [[nodiscard]] otlp::Traces to_otlp(std::span<const span> spans);

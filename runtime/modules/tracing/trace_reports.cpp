@@ -202,8 +202,8 @@ result<json> make_report(report_kind kind, const trace_query& query, span_set sp
     case report_kind::latency: out = latency_json(traces.all()); break;
     case report_kind::map: out = map_json(traces.all()); break;
     case report_kind::cause:
-      out =
-          cause_json(named ? find_root_cause(*named, traces.all()) : find_root_cause(traces.all()));
+      out = cause_json(named ? find_root_cause(*named, traces.all())
+                             : find_root_cause(traces.all(), spans.events));
   }
   out["trace_count"] = traces.size();
   out["missing_members"] = spans.missing_members;

@@ -25,6 +25,7 @@ struct trace_query {
   duration slower_than{0};
   std::size_t limit = 20;  // of a list
   bool is_local = false;   // Other members of a cluster are not asked.
+  bool wants_events = false;
 };
 
 [[nodiscard]] result<trace_query> parse_query(const http_fields& parameters);

@@ -11,6 +11,7 @@ result<std::string> answer(const span_search& search, std::optional<report_kind>
   if (!query) return query.error();
   trace_query wanted = *query;
   if (kind == report_kind::cause) wanted.trace = {};  // The other traces tell what is usual.
+  wanted.wants_events = kind == report_kind::cause;
   span_set spans = search(wanted);
   if (!kind) return to_json(spans);
   if (wanted.trace != query->trace &&

@@ -9,6 +9,7 @@
 #include "actors/tracing/root_cause.hpp"
 #include "actors/tracing/trace_index.hpp"
 #include "actors/tracing/waterfall.hpp"
+#include "runtime/modules/tracing/cluster_events.hpp"
 #include "runtime/modules/tracing/trace_keepers.hpp"
 #include "runtime/modules/tracing/trace_routes.hpp"
 
@@ -21,8 +22,8 @@ namespace {
 
 using namespace std::chrono_literals;
 using member_service = service<otlp::TraceQuery, encoded_traces>;
+using response_map = std::map<std::string, std::shared_ptr<awaited_value<result<encoded_traces>>>>;
 
-constexpr const char* service_name = "traces";
 constexpr duration default_last = 15min;
 constexpr duration member_time = 3s;
 constexpr std::size_t max_spans_of_members = 200'000;  // in one answer, all together
@@ -94,7 +95,7 @@ class tracing_module final : public node_module,
     }
     if (!node_.cluster()) return;
     const auto answer = [this](const otlp::TraceQuery& query) { return answer_member(query); };
-    services.add_function(service_name, answer,
+    services.add_function(traces_service, answer,
                           {.blocking = true, .waiting_limit = 16, .breaker = {.enabled = false}});
   }
 
@@ -127,8 +128,9 @@ class tracing_module final : public node_module,
   }
 
   [[nodiscard]] root_cause find_cause(duration last) override {
-    span_set found = search({.last = last});
-    return find_root_cause(trace_index(std::move(found.kept), std::move(found.spans)).all());
+    span_set found = search({.last = last, .wants_events = true});
+    return find_root_cause(trace_index(std::move(found.kept), std::move(found.spans)).all(),
+                           found.events);
   }
 
   [[nodiscard]] result<std::string> show(const trace_id& trace) override {
@@ -176,8 +178,12 @@ class tracing_module final : public node_module,
     const duration last =
         std::min<duration>(query.last.value_or(default_last), std::chrono::years(1));
     span_set out{.kept = collector_->find(query.trace, last)};
-    if (const auto view = node_.cluster(); view && !query.is_local && !parts_.is_simulated)
-      ask_members(*view, query.trace, last, out);
+    const std::optional<cluster_view> view = node_.cluster();
+    changes_by_member changes{{node_.name(), changes_of(node_, started_)}};
+    if (view && !query.is_local && !parts_.is_simulated)
+      ask_members(*view, query, last, out, changes);
+    if (query.wants_events)
+      out.events = cluster_events_of(node_, last, changes, out.missing_members);
     return out;
   }
 
@@ -187,6 +193,7 @@ class tracing_module final : public node_module,
 
   /// The latest traces that fit into a message.
   [[nodiscard]] encoded_traces answer_member(const otlp::TraceQuery& query) const {
+    if (query.wants_changes()) return {changes_of(node_, started_).SerializeAsString()};
     const duration last =
         std::clamp<duration>(duration(query.last_ns()), 0s, std::chrono::years(1));
     encoded_traces answer = encode_traces(
@@ -196,40 +203,56 @@ class tracing_module final : public node_module,
     return answer;
   }
 
-  void ask_members(const cluster_view& view, const trace_id& trace, duration last,
-                   span_set& out) const {
-    otlp::TraceQuery query;
-    query.set_last_ns(last.count());
-    query.set_trace_high(trace.high);
-    query.set_trace_low(trace.low);
-    query.set_max_spans(static_cast<std::uint32_t>(
-        max_spans_of_members / std::max<std::size_t>(1, view.members.size() - 1)));
+  /// The responses by member. Those that cannot be asked have an error.
+  [[nodiscard]] response_map ask_each(const cluster_view& view, const otlp::TraceQuery& query,
+                                      time_point deadline) const {
     trace_id untraced = parts_.traces->new_trace_id();
     untraced.position = trace_position::untraced();
-    const time_point deadline = parts_.traces->now() + member_time;
-    std::map<std::string, std::shared_ptr<awaited_value<result<encoded_traces>>>> responses;
+    response_map responses;
     for (const cluster_member& member : view.members) {
       if (member.name == view.self || member.state == member_state::left) continue;
       const auto response = responses[member.name] =
           std::make_shared<awaited_value<result<encoded_traces>>>();
       if (member.state == member_state::down ||
-          std::ranges::count(member.services, service_name) == 0) {
+          std::ranges::count(member.services, traces_service) == 0) {
         response->set(error{errc::unavailable, {}});
         continue;
       }
-      node_.service_on<member_service>(member.name, service_name)
+      node_.service_on<member_service>(member.name, traces_service)
           .call(query, deadline, {{}, untraced},
                 [response](result<encoded_traces> traces) { response->set(std::move(traces)); });
     }
-    for (const auto& [name, response] : responses) {
+    return responses;
+  }
+
+  void ask_members(const cluster_view& view, const trace_query& wanted, duration last,
+                   span_set& out, changes_by_member& changes) const {
+    const time_point deadline = parts_.traces->now() + member_time;
+    otlp::TraceQuery for_changes;
+    for_changes.set_wants_changes(true);
+    const response_map reports =
+        wanted.wants_events ? ask_each(view, for_changes, deadline) : response_map();
+    otlp::TraceQuery query;
+    query.set_last_ns(last.count());
+    query.set_trace_high(wanted.trace.high);
+    query.set_trace_low(wanted.trace.low);
+    query.set_max_spans(static_cast<std::uint32_t>(
+        max_spans_of_members / std::max<std::size_t>(1, view.members.size() - 1)));
+    for (const auto& [name, response] : ask_each(view, query, deadline)) {
       const auto traces = response->wait_until(deadline);
       if (!traces || !*traces || read_otlp(**traces, out)) out.missing_members.push_back(name);
       if (traces && *traces) note_answer((*traces)->bytes.size());
+    }
+    for (const auto& [name, response] : reports) {
+      const auto report = response->wait_until(deadline);
+      if (report && *report && !changes[name].ParseFromString((*report)->bytes))
+        changes.erase(name);
     }
   }
 
   const module_context node_;
   const module_parts& parts_;
+  const time_point started_ = node_.now();
   const tracing_setup setup_;
   const std::shared_ptr<trace_collector> collector_;
   keeper<large_answer> collection_;

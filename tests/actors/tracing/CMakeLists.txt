@@ -1,1 +1,2 @@
-troupe_test(tracing_core_test SOURCES analysis_test.cpp sampling_test.cpp LIBRARIES troupe_core_tracing troupe_tracer)
+troupe_test(tracing_core_test SOURCES analysis_test.cpp causes_test.cpp sampling_test.cpp
+  LIBRARIES troupe_core_tracing troupe_tracer)

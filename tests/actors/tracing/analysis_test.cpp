@@ -38,6 +38,13 @@ TEST_F(trace_analysis, the_critical_path_leaves_out_the_faster_of_parallel_calls
   EXPECT_EQ(tree().spans[0].own, 20ms);
 }
 
+TEST_F(trace_analysis, a_child_that_ends_just_after_its_parent_stays_on_the_critical_path) {
+  add(1, {{1, 0, "shop", 0, 100}, {2, 1, "stock", 10, 110}});
+  add(2, {{1, 0, "shop", 0, 100}, {2, 1, "stock", 10, 111}});
+  EXPECT_EQ(assemble(spans).at(0).spans[1].critical, 90ms);
+  EXPECT_EQ(assemble(spans).at(1).spans[1].critical, 0ms);
+}
+
 TEST_F(trace_analysis,
        any_parents_and_times_give_a_tree_whose_critical_path_is_as_long_as_its_root) {
   for (std::uint64_t seed = 1; seed <= 500; ++seed) {
@@ -136,6 +143,15 @@ TEST_F(trace_analysis, a_failure_is_followed_through_unmarked_spans_and_a_status
   spans.front().status = 422;
   EXPECT_EQ(cause().summary,
             "stock on n1 failed first (poisoned); 1 failure of shop follows from it");
+}
+
+TEST_F(trace_analysis, a_server_without_a_span_for_its_call_keeps_its_own_failures) {
+  for (std::uint64_t trace = 1; trace <= 100; ++trace) {
+    const errc code = trace > 80 ? errc::internal : errc::none;
+    add(trace, {{1, 0, "shop", 0, 9, code, "n1", span_kind::server},
+                {2, 1, "stock", 1, 8, errc::none, "n2", span_kind::server}});
+  }
+  EXPECT_TRUE(cause().summary.starts_with("shop on n1 failed first")) << cause().summary;
 }
 
 TEST_F(trace_analysis, failures_count_if_the_file_lacks_the_first_caller) {

@@ -1,11 +1,12 @@
 // A program for three nodes: POST /v1/services/checkout calls "stock", which calls "ledger". `shop.service` says which
 // of them a node runs. The request is an item, and the names of some items are faults. The response has the headers
-// that the ledger would send to another system.
+// that the ledger would send to another system. With the variable SHOP_CANARY, "stock" also has a bad version 3.0.
 
 #include <troupe/cluster.hpp>
 #include <troupe/module.hpp>
 #include <troupe/program.hpp>
 #include <troupe/protobuf.hpp>
+#include <troupe/rollouts.hpp>
 #include <troupe/task.hpp>
 #include <troupe/tracing.hpp>
 
@@ -15,6 +16,8 @@ namespace troupe::traced_shop {
 namespace {
 
 using item = google::protobuf::StringValue;
+
+bool has_canary() { return secure_getenv("SHOP_CANARY") != nullptr; }
 
 struct role_settings {
   std::string service = "checkout";
@@ -35,12 +38,16 @@ struct checkout {
 
 struct stock {
   service<item, item> ledger;
+  double errors = 0;
   std::shared_ptr<request_id> last = std::make_shared<request_id>();
 
   task<item> operator()(const item& request, call_context& context) const {
     const bool is_retry = std::exchange(*last, context.id()) == context.id();
     if (request.value() == "poison" || (request.value() == "fragile" && !is_retry))
       throw std::runtime_error("the secret shelf broke");
+    if (request.value() == "lost" || context.random().chance(errors))
+      co_return error{errc::internal, "the shelf is empty"};
+    if (request.value() == "heavy") co_await context.sleep(std::chrono::milliseconds(150));
     co_return co_await ledger.call(request);
   }
 };
@@ -75,6 +82,9 @@ class shop final : public node_module {
     if (role_ == "stock") {
       services.add_function(role_, stock{cluster_.service<item, item>("ledger")},
                             {.version = "2.0"});
+      const stock canary{cluster_.service<item, item>("ledger"), 0.5};
+      if (has_canary())
+        services.add_version_workers(role_, "3.0", [canary](worker_context&) { return canary; });
     } else if (role_ == "ledger") {
       services.add_function(role_, ledger{cluster_.store()}, {.blocking = true});
     } else {
@@ -102,9 +112,10 @@ int main(int count, char** arguments) {
   const module_definition module =
       define_module<traced_shop::shop>("shop").needs("cluster").settings({keys::text(
           "shop.service", &traced_shop::role_settings::service, "what this node runs")});
-  return run_program(
-      {.name = "shop",
-       .description = "Sells on three nodes.",
-       .modules = {module, {tracing_module(), tracing_commands}, cluster_module(), store_module()}},
-      count, arguments);
+  program shop{
+      .name = "shop",
+      .description = "Sells on three nodes.",
+      .modules = {module, {tracing_module(), tracing_commands}, cluster_module(), store_module()}};
+  if (traced_shop::has_canary()) shop.modules.emplace_back(rollouts_module(), rollouts_commands);
+  return run_program(shop, count, arguments);
 }

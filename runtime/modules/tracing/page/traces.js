@@ -10,7 +10,7 @@ const took = milliseconds => duration(milliseconds / 1000);
 const causeParts = ({ summary, suspects }) => [
   element('p', {}, element('strong', {}, summary)),
   element('ol', {}, suspects.map(({ evidence, path, cause }) => element('li', {},
-    evidence, ' ', badge(cause ? 'cause' : 'steady', cause ? 'bad' : 'warn'), ' ', muted(path.join(' → ')))))];
+    evidence, ' ', badge(cause ? 'cause' : 'minor', cause ? 'bad' : 'warn'), ' ', muted(path.join(' → ')))))];
 
 /** Each service stands to the right of its callers, as far as circles allow. */
 function layOut(links) {

@@ -1,0 +1,72 @@
+#include "actors/tracing/visits.hpp"
+
+#include <algorithm>
+#include <cmath>
+
+namespace troupe::tracing {
+namespace {
+
+// It is added to both sides of each comparison of times. A busy host lets any thread wait for a few time slices.
+constexpr double noise_ms = 10;
+
+/// The spans of one trace at one site.
+struct site_sums {
+  duration own{0};
+  duration critical{0};
+  duration fast{0};
+  std::size_t longest = tree_span::none;  // of those that have succeeded
+  const noted_origin* failure = nullptr;
+
+  void add(const trace_tree& tree, std::size_t index, duration fast_time) {
+    const tree_span& each = tree.spans[index];
+    if (each.data.code != errc::none) return;
+    own = std::min(max_span_time, own + each.own);
+    critical += each.critical;
+    fast = std::min(max_span_time, fast + std::min(max_span_time, fast_time));
+    if (longest == tree_span::none || each.own > tree.spans[longest].own) longest = index;
+  }
+
+  [[nodiscard]] visit result(const trace_tree& tree, std::size_t trace, const site& where,
+                             origin_notes& notes) const {
+    visit out{
+        .trace = static_cast<std::uint32_t>(trace), .slowdown = not_timed, .failure = failure};
+    if (longest == tree_span::none) return out;
+    const double own_ms = in_milliseconds(own);
+    out.spent_ms = static_cast<float>(own_ms);
+    out.slowdown =
+        static_cast<float>(std::log2((own_ms + noise_ms) / (in_milliseconds(fast) + noise_ms)));
+    out.waited = static_cast<float>(in_milliseconds(critical) /
+                                    std::max(in_milliseconds(tree.root().elapsed()), 1e-6));
+    if (out.slowdown < min_slowdown) return out;
+    const symptom kind = where.kind == site_kind::queue ? symptom::queue : symptom::slow;
+    out.delay = &notes.add(tree, trace, {longest, kind, consequence::none, own - fast}, where);
+    return out;
+  }
+};
+
+}  // namespace
+
+visit_log::visit_log(const trace_sequence& traces, const usual_calls& usual) {
+  traces.for_each([&](const trace_tree& tree) { add(tree, usual.of(tree)); });
+}
+
+void visit_log::add(const trace_tree& tree, const expectations& expected) {
+  const std::size_t trace = requests_.size();
+  requests_.push_back({tree.root().start, tree.weight});
+  std::map<site, site_sums> sums;
+  for (std::size_t index = 0; index < tree.spans.size(); ++index) {
+    const usual_calls::expectation& each = expected[index];
+    sums[each.where].add(tree, index, each.fast);
+    if (each.failing_at.kind != each.where.kind) sums.try_emplace(each.failing_at);
+  }
+  for (const origin& found : failures_of(tree, expected)) {
+    const site& where = expected[found.index].failing_at;
+    failures_.push_back(&notes_.add(tree, trace, found, where));
+    // The failure of the root comes first.
+    if (site_sums& sum = sums[where]; sum.failure == nullptr) sum.failure = failures_.back();
+  }
+  for (const auto& [where, sum] : sums)
+    sites_[where].push_back(sum.result(tree, trace, where, notes_));
+}
+
+}  // namespace troupe::tracing

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <deque>
+#include <map>
+#include <vector>
+
+#include "actors/tracing/origins.hpp"
+
+namespace troupe::tracing {
+
+/// What one request has met at one site.
+struct visit {
+  std::uint32_t trace = 0;  // its position among the traces
+  float spent_ms = 0;
+  float slowdown =
+      0;  // how often the time of a fast request has doubled; `not_timed` if no span has succeeded
+  float waited = 0;  // the part of the request's time in which it waited for nothing else
+  const noted_origin* delay = nullptr;  // set from `min_slowdown` on
+  const noted_origin* failure = nullptr;
+};
+using visit_list = std::deque<visit>;
+
+inline constexpr float not_timed = -64;
+inline constexpr float min_slowdown = 1;
+
+struct traced_request {
+  duration start{0};
+  double weight = 1;
+};
+
+/// The visits of all requests, by site and in the order of the traces. It must not outlive the `usual_calls`.
+class visit_log {
+ public:
+  visit_log(const trace_sequence& traces, const usual_calls& usual);
+  visit_log(const visit_log&) = delete;
+  visit_log& operator=(const visit_log&) = delete;
+
+  [[nodiscard]] const std::vector<traced_request>& requests() const { return requests_; }
+  [[nodiscard]] const std::map<site, visit_list>& sites() const { return sites_; }
+  [[nodiscard]] const origin_list& failures() const { return failures_; }
+
+ private:
+  void add(const trace_tree& tree, const expectations& expected);
+
+  origin_notes notes_;
+  std::vector<traced_request> requests_;
+  std::map<site, visit_list> sites_;
+  origin_list failures_;
+};
+
+}  // namespace troupe::tracing
