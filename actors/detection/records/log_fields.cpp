@@ -6,6 +6,7 @@
 #include <troupe/support/text.hpp>
 #include <troupe/tables/written_time.hpp>
 
+#include <algorithm>
 #include <cmath>
 #include <unordered_map>
 
@@ -80,6 +81,63 @@ class json_field_collector {
   std::vector<std::size_t> parents_;  // the sizes of their paths
 };
 
+/// Reads the usual line faster than the parser: one object of plain texts, unsigned numbers and words.
+/// It decides nothing about any other line.
+class flat_json_reader {
+ public:
+  explicit flat_json_reader(std::string_view line) : rest_(line) {}
+
+  /// After false, `values` may have a part of the line.
+  bool read(std::span<std::string> values) {
+    if (!take('{')) return false;
+    std::string name;
+    do {
+      const auto key = take('"') ? take_text() : std::nullopt;
+      const auto value = key && take(':') ? take_value() : std::nullopt;
+      if (!key || !value) return false;
+      if (const auto index = log_fields::index_of(name.assign(*key))) {
+        if (!values[*index].empty()) return false;
+        values[*index] = *value;
+      }
+    } while (take(','));
+    return take('}') && rest_.empty();
+  }
+
+ private:
+  bool take(char expected) {
+    take_while([](char c) { return c == ' '; });
+    if (!rest_.starts_with(expected)) return false;
+    rest_.remove_prefix(1);
+    return true;
+  }
+  template <class Predicate>
+  std::string_view take_while(Predicate fits) {
+    const std::string_view part(rest_.begin(), std::ranges::find_if_not(rest_, fits));
+    rest_.remove_prefix(part.size());
+    return part;
+  }
+  std::optional<std::string_view> take_text() {
+    const std::string_view text =
+        take_while([](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; });
+    return take('"') ? std::optional(text) : std::nullopt;
+  }
+  std::optional<std::string_view> take_value() {
+    if (take('"')) return take_text();
+    const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
+    const std::string_view start = rest_;
+    const std::string_view whole = take_while(is_digit);
+    if (whole.empty()) {
+      const std::string_view word = take_while([](char c) { return c >= 'a' && c <= 'z'; });
+      return word == "true" || word == "false" ? std::optional(word) : std::nullopt;
+    }
+    if (whole.size() > 19 || (whole.size() > 1 && whole.front() == '0')) return std::nullopt;
+    if (rest_.starts_with('.') && take('.') && take_while(is_digit).empty()) return std::nullopt;
+    return start.substr(0, start.size() - rest_.size());
+  }
+
+  std::string_view rest_;
+};
+
 }  // namespace
 
 // Zeek can be set to write id_orig_h, and its plugin for Kafka to wrap a record in the name of its log.
@@ -107,6 +165,8 @@ void log_fields::clear() {
 }
 
 error log_fields::read_json(std::string_view line) {
+  if (flat_json_reader(line).read(values_)) return {};
+  for (std::string& value : values_) value.clear();
   json_field_collector collector(values_);
   if (nlohmann::json::sax_parse(line, &collector)) return {};
   return {errc::bad_input,

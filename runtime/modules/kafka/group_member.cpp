@@ -159,28 +159,38 @@ void group_member::count_expired() {
 // before 2.10 then gives up all partitions. It does not tell when it joins, but the coordinator answers in
 // order: after the answer to a question, no earlier request is open.
 void group_member::commit_between_rebalances() {
-  if (state_.partitions.empty() || read_replay_ends({*state_.partitions.begin()}))
-    return commit(state_.partitions);
-  note_commit(RD_KAFKA_RESP_ERR__WAIT_COORD);
+  if (state_.partitions.empty()) return commit(state_.partitions);
+  const partition_list question = new_list();
+  rd_kafka_topic_partition_list_add(question.get(), topic_.c_str(),
+                                    state_.partitions.begin()->first);
+  const auto code = rd_kafka_committed(consumer_->get(), question.get(), probe_timeout_ms);
+  // A rejection is an answer too. Only the codes before this one arise in the library.
+  if (code > RD_KAFKA_RESP_ERR__END) return commit(state_.partitions);
+  note_failed_commit(consumer_->failure("the coordinator does not answer", code).text,
+                     /*may_be_rebalance=*/true);
 }
 
 // The next commit replaces one that has failed.
 void group_member::note_commit(rd_kafka_resp_err_t code) {
-  const std::lock_guard hold(state_.lock);
-  if (!code) {
-    uncommitted_since_.reset();
-    return state_.commit_problem.clear();
-  }
-  const time_point now = std::chrono::steady_clock::now();
-  const time_point since = uncommitted_since_.value_or(now);
-  uncommitted_since_ = since;
   constexpr std::array of_a_rebalance{
       RD_KAFKA_RESP_ERR__WAIT_COORD, RD_KAFKA_RESP_ERR_REBALANCE_IN_PROGRESS,
       RD_KAFKA_RESP_ERR_ILLEGAL_GENERATION, RD_KAFKA_RESP_ERR_UNKNOWN_MEMBER_ID};
-  if (std::ranges::count(of_a_rebalance, code) > 0 && now - since < max_rebalance_time) return;
+  if (code)
+    return note_failed_commit(rd_kafka_err2str(code), std::ranges::count(of_a_rebalance, code) > 0);
+  const std::lock_guard hold(state_.lock);
+  uncommitted_since_.reset();
+  state_.commit_problem.clear();
+}
+
+void group_member::note_failed_commit(std::string_view reason, bool may_be_rebalance) {
+  const std::lock_guard hold(state_.lock);
+  const time_point now = std::chrono::steady_clock::now();
+  const time_point since = uncommitted_since_.value_or(now);
+  uncommitted_since_ = since;
+  if (may_be_rebalance && now - since < max_rebalance_time) return;
   ++state_.totals.failed_commits;
-  const std::string problem = fmt::format("commits fail, so the next owner will repeat records: {}",
-                                          rd_kafka_err2str(code));
+  const std::string problem =
+      fmt::format("commits fail, so the next owner will repeat records: {}", reason);
   if (std::exchange(state_.commit_problem, problem).empty())
     log_.warn("kafka_commit_failed", {{"topic", topic_}, {"reason", problem}});
 }

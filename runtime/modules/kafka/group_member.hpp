@@ -27,6 +27,7 @@ class group_member {
   void commit_between_rebalances();
   void commit(const partition_map& partitions);
   void note_commit(rd_kafka_resp_err_t code);
+  void note_failed_commit(std::string_view reason, bool may_be_rebalance);
   void count_expired();
   void probe();
   void rebalance(rd_kafka_resp_err_t change, rd_kafka_topic_partition_list_t* list);

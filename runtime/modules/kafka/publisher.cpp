@@ -6,6 +6,7 @@
 #include <troupe/trace_span.hpp>
 
 #include <algorithm>
+#include <limits>
 #include <set>
 
 namespace troupe::kafka {
@@ -26,6 +27,25 @@ bool is_too_large(rd_kafka_resp_err_t code) {
 bool is_about_content(rd_kafka_resp_err_t code) {
   return is_too_large(code) || code == RD_KAFKA_RESP_ERR_INVALID_RECORD ||
          code == RD_KAFKA_RESP_ERR_INVALID_MSG;
+}
+
+// An id is topic/partition/offset/timestamp, or topic/partition/kind/host for an alert.
+std::string_view part_of(std::string_view id, int index) {
+  for (; index > 0; --index) {
+    const std::size_t end = id.find('/');
+    if (end == std::string_view::npos) return {};
+    id.remove_prefix(end + 1);
+  }
+  return id.substr(0, id.find('/'));
+}
+
+// The last response with a key is its state, so their order matters. Alerts are events, and have no position.
+std::optional<std::tuple<std::size_t, std::int32_t, std::int64_t>> position_of(
+    std::string_view key, std::string_view id) {
+  const auto partition = parse_number<std::int32_t>(part_of(id, 1));
+  const auto offset = parse_number<std::int64_t>(part_of(id, 2));
+  if (key.empty() || !partition || !offset) return std::nullopt;
+  return std::tuple(std::hash<std::string_view>()(key), *partition, *offset);
 }
 
 }  // namespace
@@ -56,6 +76,7 @@ void publisher::connect() {
 error publisher::recall(const std::stop_token& stop) {
   if (options_.recall == 0) return {};
   recalled_.clear();
+  recalled_responses_.clear();
   // The user's values for these are meant for the input.
   const properties fixed{{"enable.partition.eof", "true"},
                          {"auto.offset.reset", "earliest"},
@@ -81,13 +102,13 @@ error publisher::recall_topic(const client& reader, const std::string& name,
   for (const auto& [partition, end] : ends)
     rd_kafka_consume_start_queue(topic.get(), partition,
                                  std::max<std::int64_t>(0, end - options_.recall), queue.get());
-  const rd_kafka_resp_err_t code = read_until(*queue, ends, stop);
+  const rd_kafka_resp_err_t code = read_until(*queue, ends, name == options_.output_topic, stop);
   for (const auto& [partition, end] : ends) rd_kafka_consume_stop(topic.get(), partition);
   return code ? reader.failure(name, code) : error{};
 }
 
 rd_kafka_resp_err_t publisher::read_until(rd_kafka_queue_t& queue, std::map<int, std::int64_t> ends,
-                                          const std::stop_token& stop) {
+                                          bool are_outputs, const std::stop_token& stop) {
   while (!ends.empty()) {
     const message_ptr message(rd_kafka_consume_queue(&queue, recall_timeout_ms));
     if (!message || stop.stop_requested()) return RD_KAFKA_RESP_ERR__TIMED_OUT;
@@ -95,21 +116,35 @@ rd_kafka_resp_err_t publisher::read_until(rd_kafka_queue_t& queue, std::map<int,
     if (message->err && !is_end) return message->err;
     const auto end = ends.find(message->partition);
     if (end == ends.end()) continue;
-    if (!is_end) remember(record_of(*message));
+    if (!is_end) remember(record_of(*message), are_outputs);
     if (is_end || message->offset + 1 >= end->second) ends.erase(end);
   }
   return {};
 }
 
-void publisher::remember(kafka_record record) {
+void publisher::remember(kafka_record record, bool is_output) {
   if (record.headers["troupe-version"] != header_version ||
       record.headers["troupe-group"] != options_.group)
     return;
   const auto number = [&](const char* name) {
     return parse_number<std::int64_t>(record.headers[name]).value_or(0);
   };
-  recalled_.emplace(record.headers["troupe-id"].substr(0, 1000),
-                    std::pair(number("troupe-from"), number("troupe-to")));
+  const std::string id = record.headers["troupe-id"].substr(0, 1000);
+  recalled_.emplace(id, std::pair(number("troupe-from"), number("troupe-to")));
+  const auto position = position_of(record.key, id);
+  if (!is_output || !position) return;
+  forget_overtaken(record.key, id);
+  recalled_responses_[*position] = id;
+}
+
+void publisher::forget_overtaken(std::string_view key, std::string_view id) {
+  const auto position = position_of(key, id);
+  if (!position) return;
+  const auto first = recalled_responses_.upper_bound(*position);
+  const auto last = recalled_responses_.upper_bound(
+      {std::get<0>(*position), std::get<1>(*position), std::numeric_limits<std::int64_t>::max()});
+  for (auto each = first; each != last; ++each) recalled_.erase(each->second);
+  recalled_responses_.erase(first, last);
 }
 
 void publisher::add(output record) { enqueue({options_.output_topic, std::move(record)}); }
@@ -149,6 +184,8 @@ void publisher::enqueue(pending_record record) {
     ++totals_.repetitions;
     return;
   }
+  if (record.topic == options_.output_topic)
+    forget_overtaken(record.content.key, record.content.id);
   record.content.headers.insert({{"troupe-version", header_version},
                                  {"troupe-group", options_.group},
                                  {"troupe-id", record.content.id}});
@@ -220,7 +257,7 @@ bool publisher::adapt(pending_record& record) {
   return true;
 }
 
-// A batch may be accepted after an earlier one was rejected. Its outputs are then written again behind the
+// A batch may be accepted after an earlier one was rejected. Its responses are then written again behind the
 // earlier ones with their key, so that the last one stays the last.
 void publisher::keep_order() {
   std::set<std::string_view> keys;  // of this round, as far as it is confirmed
@@ -229,7 +266,7 @@ void publisher::keep_order() {
     const bool is_of_round = next != round_.end() && *next == record.get();
     if (is_of_round) ++next;
     if (record->phase != pending_record::confirmed || record->topic != options_.output_topic ||
-        record->content.key.empty())
+        !position_of(record->content.key, record->content.id))
       continue;
     if (is_of_round) {
       keys.insert(record->content.key);
@@ -253,8 +290,12 @@ error publisher::end_round() {
   return round.size() > 1 || adapt(record) ? error{} : failure_of(record, record.rejection);
 }
 
+// This text reaches the log and /health, so it lacks the last part of the id, which may be a host.
 error publisher::failure_of(const pending_record& record, rd_kafka_resp_err_t code) const {
-  return producer_->failure(fmt::format("writing {} to {}", record.content.id, record.topic), code);
+  const std::string& id = record.content.id;
+  return producer_->failure(fmt::format("writing {}/{}/{} to {}", part_of(id, 0), part_of(id, 1),
+                                        part_of(id, 2), record.topic),
+                            code);
 }
 
 error publisher::run_round() {

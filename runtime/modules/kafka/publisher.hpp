@@ -54,14 +54,19 @@ class publisher {
   [[nodiscard]] error recall_topic(const client& reader, const std::string& name,
                                    const std::stop_token& stop);
   [[nodiscard]] rd_kafka_resp_err_t read_until(rd_kafka_queue_t& queue,
-                                               std::map<int, std::int64_t> ends,
+                                               std::map<int, std::int64_t> ends, bool are_outputs,
                                                const std::stop_token& stop);
-  void remember(kafka_record record);
+  void remember(kafka_record record, bool is_output);
+  /// Call it for each output that reaches the end of its topic. Recalled responses to later records with its
+  /// key now stand before it, so they are forgotten, and will be written again.
+  void forget_overtaken(std::string_view key, std::string_view id);
 
   properties connection_;
   kafka_feed_options options_;
   logger log_;
   std::multimap<std::string, std::pair<std::int64_t, std::int64_t>> recalled_;  // spans by id
+  // The ids of the recalled responses, by the hash of their key and the partition and offset of their record.
+  std::map<std::tuple<std::size_t, std::int32_t, std::int64_t>, std::string> recalled_responses_;
   std::vector<std::unique_ptr<pending_record>> pending_;
   // Brokers reject a whole batch for one of its records, so rounds shrink until that one is alone.
   std::vector<pending_record*> round_;

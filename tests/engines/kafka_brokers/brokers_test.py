@@ -137,6 +137,7 @@ def test_nodes_keep_their_partitions_when_others_join(cluster):
             eventually(lambda: all(node.metric('troupe_kafka_partitions') == 6 / count and processed(node)
                                    for node in nodes))
         history = [re.findall(r'kafka_rebalanced.*partitions\W+(\d)', node.log()) for node in nodes]
+        assert all(counts[-1:] == ['2'] for counts in history), history
         assert all('0' not in ''.join(counts).lstrip('0') for counts in history), history
         assert eventually(lambda: sum(map(processed, nodes)) >= 440) and sum(map(processed, nodes)) == 440
 
@@ -209,6 +210,8 @@ class Group:
         eventually(lambda: len({each.headers['troupe-id'] for each in self.cluster.records(dead)}) == 2 * steps)
         alerts = alerted(self.cluster, self.name)
         assert set(alerts) == expected
+        # Only an alert that was in flight at a kill may come twice. Without the recall, most kills would repeat some.
+        assert len(alerts) - len(expected) <= 2 + len(expected) // 50, alerts
         print(f'{self.name}: all {len(expected)} alerts came, and {len(alerts) - len(expected)} repetitions', flush=True)
 
 

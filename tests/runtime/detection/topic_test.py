@@ -8,10 +8,11 @@ import struct
 import time
 
 from made_up_traffic import START, connection, scan, scan_capture
-from mock_cluster import MockCluster
+from mock_cluster import PRODUCE, MockCluster
 from running_node import Node, Process, eventually, main
 
 TOPICS = {'flows': 2, 'troupe-alerts': 2}
+TOPIC_AUTHORIZATION_FAILED = 29
 
 
 def alerted(cluster):
@@ -92,6 +93,18 @@ def test_the_next_owner_finishes_a_begun_scan_and_does_not_report_one_that_began
             eventually(lambda: node.metric('troupe_kafka_records_total') == 120)
             assert node.metric('troupe_kafka_repetitions_total') == 1
         assert alerted(cluster) == ['10.1.0.1', '10.1.0.2']
+
+
+def test_a_rejected_alert_is_reported_without_its_host_and_repeats_no_later_one(folder):
+    with MockCluster(TOPICS) as cluster:
+        cluster.produce('flows', [b'\n'.join([*scan(0, '10.1.0.1'), *scan(20_000, '10.1.0.1')])])
+        cluster.reject(PRODUCE, TOPIC_AUTHORIZATION_FAILED, times=1)
+        settings = {'detection.topic': 'flows', 'kafka.properties.batch.num.messages': 1}
+        with Node(folder, {**cluster.settings(), **settings}) as node:
+            eventually(lambda: node.metric('troupe_kafka_outputs_total') == 2)
+            line = node.wait_for('kafka_publishing_waits.*')[0]
+            assert 'writing flows/0/' in line and '10.1.0.1' not in line, line
+        assert alerted(cluster) == 2 * ['10.1.0.1']
 
 
 def test_repeated_records_count_once_and_unreadable_ones_say_why(folder):

@@ -1,11 +1,12 @@
 """The services of shop.cpp, fed from librdkafka's mock cluster over real sockets."""
 
-from mock_cluster import OFFSET_COMMIT, PRODUCE, MockCluster, call
+from mock_cluster import OFFSET_COMMIT, OFFSET_FETCH, PRODUCE, MockCluster, call
 from running_node import Node, arguments_of, eventually, main, run
 from secure_front import secure_front
 
 TOPICS = {'orders': 2, 'confirmations': 1}
 MESSAGE_TOO_LARGE, OFFSET_METADATA_TOO_LARGE, TOPIC_AUTHORIZATION_FAILED, INVALID_RECORD = 10, 12, 29, 87
+GROUP_AUTHORIZATION_FAILED = 30
 
 
 def orders(start, end):
@@ -146,6 +147,51 @@ def test_what_was_published_and_not_committed_is_not_published_again_whatever_th
                     eventually(lambda: 'commits fail' not in node.health())
         assert [value for value in confirmed(cluster) if len(value) == 5] == orders(0, 10)
         assert len(cluster.records('troupe-dead-letters')) == 1
+
+
+def test_the_last_response_for_a_key_stays_the_last_whatever_a_killed_owner_has_left(folder):
+    # By key: the responses that the topic has, and those that must follow.
+    cases = {b'lacks the first': ([1], [0, 1]), b'ends with the first': ([1, 0], [1]), b'is mended': ([1, 0, 1], []),
+             b'is in order': ([0, 1], [])}
+    with MockCluster(TOPICS) as cluster:
+        for index, (key, (left, _)) in enumerate(cases.items()):
+            cluster.produce('orders', [b'0', b'1'], key=key, time_ms=5)
+            for number in left:
+                cluster.produce('confirmations', [b'%d confirmed' % number], key=key, headers={
+                    'troupe-version': '1', 'troupe-group': 'troupe', 'troupe-id': f'orders/0/{2 * index + number}/5'})
+        with Node(folder, cluster.settings()) as node:
+            eventually(lambda: node.metric('troupe_kafka_records_total') == 8)
+        for key, (left, added) in cases.items():
+            assert [int(each.value[:1]) for each in cluster.records('confirmations') if each.key == key] == left + added, key
+
+
+def test_the_last_response_for_a_key_stays_the_last_after_an_earlier_one_was_rejected(folder):
+    with MockCluster(TOPICS) as cluster:
+        cluster.produce('orders', orders(0, 2), key=b'ada')
+        cluster.reject(PRODUCE, TOPIC_AUTHORIZATION_FAILED, times=1)
+        with Node(folder, {**cluster.settings(), 'kafka.properties.batch.num.messages': 1}) as node:
+            eventually(lambda: node.metric('troupe_kafka_records_total') == 2)
+        assert confirmed(cluster)[-2:] == orders(0, 2)
+
+
+def test_a_rejected_query_of_the_offsets_holds_up_no_commit(folder):
+    with MockCluster(TOPICS) as cluster, Node(folder, cluster.settings()) as node:
+        cluster.produce('orders', orders(0, 1))
+        eventually(lambda: cluster.committed('orders') == 1)
+        cluster.reject(OFFSET_FETCH, GROUP_AUTHORIZATION_FAILED)
+        cluster.reject(OFFSET_COMMIT, OFFSET_METADATA_TOO_LARGE)
+        eventually(lambda: 'metadata string too large' in node.health())
+        cluster.reject(OFFSET_COMMIT, None)
+        eventually(lambda: 'commits fail' not in node.health())
+
+
+def test_a_record_for_which_the_service_is_never_available_is_named_and_stops_only_its_partition(folder):
+    with MockCluster(TOPICS) as cluster, Node(folder, cluster.settings()) as node:
+        cluster.produce('orders', [b'before', b'stuck', b'behind'])
+        eventually(lambda: 'partition 0 waits: offset 1: unavailable: not now' in node.health())
+        cluster.produce('orders', [b'beside'], 1)
+        eventually(lambda: cluster.committed('orders', 0) == cluster.committed('orders', 1) == 1)
+        assert confirmed(cluster) == [b'before', b'beside'] and not cluster.records('troupe-dead-letters')
 
 
 def test_two_nodes_share_a_group_and_one_takes_over_though_the_brokers_go_away_meanwhile(folder):

@@ -7,8 +7,8 @@ from ctypes import POINTER, byref, c_char_p, c_int, c_int32, c_int64, c_size_t, 
 
 LIBRARY = ctypes.CDLL('librdkafka.so.1')
 PRODUCER, CONSUMER = 0, 1
-PRODUCE, OFFSET_COMMIT = 0, 8  # keys of requests
-TOPIC, PARTITION, VALUE, KEY, FLAGS, HEADERS = 1, 3, 4, 5, 7, 10  # kinds of `Part`
+PRODUCE, OFFSET_COMMIT, OFFSET_FETCH = 0, 8, 9  # keys of requests
+TOPIC, PARTITION, VALUE, KEY, FLAGS, TIME, HEADERS = 1, 3, 4, 5, 7, 8, 10  # kinds of `Part`
 COPY, OLDEST = 2, -2
 Record = collections.namedtuple('Record', 'key value headers')
 
@@ -94,11 +94,11 @@ class Clients:
         properties = {'session.timeout.ms': 4000, 'heartbeat.interval.ms': 200, 'reconnect.backoff.max.ms': 200}
         return {'kafka.brokers': self.address, **{f'kafka.properties.{name}': value for name, value in properties.items()}}
 
-    def produce(self, name, values, partition=0, key=b'', headers=None):
-        """A value or a key may be None."""
+    def produce(self, name, values, partition=0, key=b'', headers=None, time_ms=0):
+        """A value or a key may be None. The time 0 is now."""
         for value in values:
             parts = [Part(TOPIC, name.encode()), Part(PARTITION, number=partition), Part(FLAGS, number=COPY),
-                     Part(KEY, key), Part(VALUE, value)]
+                     Part(KEY, key), Part(VALUE, value), Part(TIME, number=time_ms)]
             if headers:
                 added = call('headers_new', c_size_t(len(headers)), returns=Handle)
                 for header, text in headers.items():

@@ -11,6 +11,7 @@ namespace {
 
 troupe::result<std::string> confirm_order(const std::string& order) {
   if (std::filesystem::exists("closed")) return troupe::error{troupe::errc::unavailable, "closed"};
+  if (order == "stuck") return troupe::error{troupe::errc::unavailable, "not now"};
   if (order == "crash") throw std::runtime_error("dropped it");
   if (order.starts_with("bad")) return troupe::error{troupe::errc::bad_input, "no such item"};
   return order + " confirmed";

@@ -5,6 +5,8 @@
 
 #include <cmath>
 
+#include "actors/detection/records/log_fields.hpp"
+
 namespace troupe::detection {
 namespace {
 
@@ -80,6 +82,35 @@ TEST(record_file, questions_of_both_logs_have_their_name_and_type) {
   EXPECT_EQ(std::tie(first.name, first.type, first.answers), std::tuple("a\x01.example", 16, 2.0F));
   EXPECT_EQ(std::tie(second.name, second.type), std::tuple("b.example", 15));
   EXPECT_EQ(content.unused, "1 events that are neither flows nor DNS questions");
+}
+
+// All values, or none if the line is rejected.
+std::vector<std::string> json_values_of(const std::string& line) {
+  log_fields fields;
+  if (fields.read_json(line)) return {};
+  std::vector<std::string> values;
+  for (log_field_id field("ts"); field.index < log_field_names.size(); ++field.index)
+    values.emplace_back(fields.text(field));
+  return values;
+}
+
+TEST(log_fields, the_reader_of_flat_json_agrees_with_the_parser_after_any_change_of_one_byte) {
+  const std::string flat =
+      R"({"ts": 10.5,"proto":"", "proto":"tcp","query":"a b","rtt":0,"ttt":true,"service":false,)"
+      R"("orig_bytes":9999999999999999999})";
+  ASSERT_EQ(json_values_of(flat).at(0), "10.5");
+  // Only the parser takes a line that ends in a tab.
+  const auto compare = [](const std::string& line) {
+    EXPECT_EQ(json_values_of(line), json_values_of(line + '\t')) << line;
+  };
+  for (std::size_t index = 0; index <= flat.size(); ++index) {
+    compare(flat.substr(0, index));
+    compare(std::string(flat).erase(index, 1));
+    for (const char byte : std::string_view("{}[]\",:\\ .09-+ert\t\x7f\xff")) {
+      compare(std::string(flat).insert(index, 1, byte));
+      compare(std::string(flat).replace(index, 1, 1, byte));
+    }
+  }
 }
 
 TEST(record_file, a_bad_line_is_named_and_the_next_is_read) {
