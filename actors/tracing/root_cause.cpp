@@ -54,27 +54,38 @@ void file_changes(const std::vector<change>& changes, const visit_log& log, doss
   }
 }
 
+using member_use =
+    std::map<std::string_view, std::pair<double, std::size_t>>;  // failures and visits by service
+
+// Calls that find no member have no node.
+bool follows_from(const cluster_event& loss, const member_use& use, const noted_origin& failure) {
+  const instance& at = failure.place->where.at;
+  if (!at.node.empty()) return at.node == loss.node && failure.kind == symptom::no_reply;
+  return use.contains(at.service) || std::ranges::count(loss.services, at.service) > 0;
+}
+
 /// A lost member goes by the name of its service with most failed calls, or else with most calls.
+std::string_view name_of_loss(const cluster_event& loss, const member_use& use) {
+  const bool names_service =
+      loss.type == cluster_event::kind::process_restart && !loss.services.empty();
+  if (!use.empty() && !names_service)
+    return std::ranges::max_element(use, {}, &member_use::value_type::second)->first;
+  return loss.services.empty() ? loss.node : loss.services.front();
+}
+
 void file_loss(const cluster_event& loss, const visit_log& log, dossiers& services) {
-  std::map<std::string_view, std::pair<double, std::size_t>> use;
+  member_use use;
   duration last_use{0};
   for (const auto& [where, visits] : log.sites()) {
     if (where.at.node != loss.node) continue;
     use[where.at.service].second += visits.size();
     last_use = std::max(last_use, log.requests()[visits.back().trace].start);
   }
-  // Calls that find no member have no node.
   origin_list failures = log.failures();
-  std::erase_if(failures, [&](const noted_origin* each) {
-    const instance& at = each->place->where.at;
-    if (!at.node.empty()) return at.node != loss.node || each->kind != symptom::no_reply;
-    return !use.contains(at.service) && std::ranges::count(loss.services, at.service) == 0;
-  });
+  std::erase_if(failures,
+                [&](const noted_origin* each) { return !follows_from(loss, use, *each); });
   for (const noted_origin* each : failures)
     use[each->place->where.at.service].first += each->weight;
-  std::string_view name = loss.services.empty() ? loss.node : loss.services.front();
-  if (!use.empty() && (loss.type == cluster_event::kind::member_lost || loss.services.empty()))
-    name = std::ranges::max_element(use, {}, [](const auto& entry) { return entry.second; })->first;
   const std::set<const noted_origin*> explained(failures.begin(), failures.end());
   for (auto& [other, service] : services) {
     std::erase_if(service.clues,
@@ -82,7 +93,7 @@ void file_loss(const cluster_event& loss, const visit_log& log, dossiers& servic
     std::erase_if(service.followers,
                   [&](const noted_origin* each) { return explained.contains(each); });
   }
-  dossier& service = services[name];
+  dossier& service = services[name_of_loss(loss, use)];
   for (const noted_origin* each : failures) service.clues.push_back({each});
   service.is_cause = true;
   service.was_in_use =
