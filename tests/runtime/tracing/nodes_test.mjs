@@ -158,6 +158,12 @@ test('three nodes', async context => {
       assert.match(first.trace('show', series.exemplars[0].labels.trace_id), /reserve/);
     }
     assert.doesNotMatch((await first.call('/metrics')).text, /trace_id/);
+    const open = 'application/openmetrics-text';
+    for (const [accept, expected] of [[`application/vnd.google.protobuf,${open};version=1.0.0;q=0.8,text/plain;q=0.5,*/*;q=0.1`, open],
+      [`text/plain,${open}`, open], [`${open};q=0.4,text/plain;q=0.5`, 'text/plain'], [`${open};q=0`, 'text/plain']]) {
+      const response = await fetch(`http://127.0.0.1:${first.port}/metrics`, { headers: { accept } });
+      assert.equal(response.headers.get('Content-Type').split(';')[0], expected, accept);
+    }
   });
 
   const executablePath = process.env.PATH.split(':').map(folder => path.join(folder, 'chromium')).find(fs.existsSync);
