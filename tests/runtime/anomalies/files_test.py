@@ -155,6 +155,10 @@ class Series(unittest.TestCase):
         content = 'latency,queue\n' + ''.join(f'{a},{b}\n' for _, a, b in ROWS)
         self.assertIn('--time rows', run(content, status=3)[1])
         self.assertIn(f'since row {SPIKE + 1},', run(content, '--time', 'rows')[0])
+        page = run(content, '--time', 'rows', '--format', 'html')[0]
+        for part in (f'>row {SPIKE + 1}<td>', f'>row {len(ROWS)}</text>', 'Value (--value): &quot;latency&quot;'):
+            self.assertIn(part, page)
+        self.assertNotRegex(page, '1970-|UTC')
 
     def test_times_that_run_on_across_midnight_tell_the_month_from_the_day(self):
         for spelling in ('%m/%d/%Y %R', '%d/%m/%Y %R'):

@@ -68,11 +68,11 @@ void print_notes(std::vector<std::string>& notes, const remote_command& command,
 
 std::string clean_string(const json& value) { return clean_text(value.get<std::string>()); }
 
-void print_incident(const json& found, bool counts_rows, console& io) {
+void print_incident(const json& found, const saved_recording& source, console& io) {
   const auto second_text = [&](const json& time) {
     const double second =
         std::floor(std::clamp(time.get<double>(), -recording::max_seconds, recording::max_seconds));
-    return counts_rows ? fmt::format("row {}", second) : utc_text(second);
+    return time_text(second, source);
   };
   const cli::style look = cli::style_for(io, "auto");
   const std::string level = clean_string(found.at("severity"));
@@ -108,7 +108,7 @@ void print_incidents(const json& report, const saved_recording& source,
                         report.at("series").get<std::size_t>(),
                         count == 0 || source.counts_rows() ? "" : " Times are in UTC.");
   if (const std::string shape = source.shape_text(); !shape.empty()) io.out << shape << '\n';
-  for (const json& found : report.at("incidents")) print_incident(found, source.counts_rows(), io);
+  for (const json& found : report.at("incidents")) print_incident(found, source, io);
 }
 
 void note_limits(const replay_result& found, std::vector<std::string>& notes) {
@@ -148,8 +148,6 @@ error report_series(std::string_view text, const series_layout& layout,
   if (output_format(command) == "scores") {
     write_scores(io.out, *input, found);
   } else if (output_format(command) == "html") {
-    if (std::string shape = input->shape_text(); !shape.empty())
-      input->notes.push_back(shape.substr(0, shape.size() - 1));
     io.out << replay_page(
         clean_text(std::filesystem::path(command.value("file")).filename().string()), *input,
         found);

@@ -21,6 +21,13 @@ constexpr std::size_t max_charts = 200;
 constexpr int plot_width = 900;
 constexpr int plot_height = 160;
 
+std::string utc_text(double seconds_since_1970) {
+  const std::chrono::milliseconds time(std::llround(seconds_since_1970 * 1000));
+  const auto whole = std::chrono::floor<std::chrono::seconds>(time);
+  const std::string text = fmt::format("{:%F %T}", fmt::gmtime(whole.count()));
+  return time == whole ? text : fmt::format("{}.{:03}", text, (time - whole).count());
+}
+
 struct extent {
   double min = std::numeric_limits<double>::max();
   double max = std::numeric_limits<double>::lowest();
@@ -41,7 +48,7 @@ class band_chart {
       if (point.range || !track.is_counter) add(point);
   }
 
-  [[nodiscard]] std::string svg(const std::string& name) const {
+  [[nodiscard]] std::string svg(const std::string& name, const saved_recording& input) const {
     if (slices_.empty()) return "<p>It has too few points.</p>\n";
     std::string shades;
     std::string line;
@@ -58,7 +65,7 @@ class band_chart {
         "<polygon fill='#3b82f6' fill-opacity='.3' points='{}'/>\n"
         "<polyline fill='none' stroke='currentColor' stroke-width='.7' stroke-linejoin='round' "
         "points='{}'/></svg>\n",
-        html_escaped(name), axes(), shades, outline, line);
+        html_escaped(name), axes(input), shades, outline, line);
   }
 
  private:
@@ -84,7 +91,7 @@ class band_chart {
     return fmt::format("{},{:.1f} ", x, plot_height * (1 - values_.fraction_of(value)));
   }
 
-  [[nodiscard]] std::string axes() const {
+  [[nodiscard]] std::string axes(const saved_recording& input) const {
     std::string out;
     for (const double fraction : {0.0, 0.25, 0.5, 0.75, 1.0}) {
       out += fmt::format(
@@ -94,7 +101,7 @@ class band_chart {
           plot_height * (1 - fraction), plot_width, plot_width * fraction, plot_height,
           value_text(std::lerp(values_.min, values_.max, fraction)),
           fraction < 1 ? "middle" : "end",
-          utc_text(std::round(std::lerp(times_.min, times_.max, fraction))));
+          time_text(std::round(std::lerp(times_.min, times_.max, fraction)), input));
     }
     return out;
   }
@@ -104,13 +111,13 @@ class band_chart {
   std::map<long, slice> slices_;
 };
 
-std::string incident_table(const std::vector<incident>& incidents) {
+std::string incident_table(const std::vector<incident>& incidents, const saved_recording& input) {
   if (incidents.empty()) return "<p>There is no incident.</p>\n";
   std::string out = "<table><tr><th>incident<th>since<th>severity<th>confidence<th>anomaly\n";
   for (const incident& group : incidents) {
     for (const anomaly& each : group.anomalies) {
       out += fmt::format("<tr><td>{}<td style='white-space:nowrap'>{}<td>{}<td>{:.2f}<td>{}\n",
-                         group.id, utc_text(each.since.time_since_epoch().count()),
+                         group.id, time_text(each.since.time_since_epoch().count(), input),
                          to_string(each.level), each.confidence, html_escaped(describe(each)));
     }
   }
@@ -119,11 +126,8 @@ std::string incident_table(const std::vector<incident>& incidents) {
 
 }  // namespace
 
-std::string utc_text(double seconds_since_1970) {
-  const std::chrono::milliseconds time(std::llround(seconds_since_1970 * 1000));
-  const auto whole = std::chrono::floor<std::chrono::seconds>(time);
-  const std::string text = fmt::format("{:%F %T}", fmt::gmtime(whole.count()));
-  return time == whole ? text : fmt::format("{}.{:03}", text, (time - whole).count());
+std::string time_text(double time, const saved_recording& input) {
+  return input.counts_rows() ? fmt::format("row {:.0f}", time) : utc_text(time);
 }
 
 std::string score_text(double score) {
@@ -144,15 +148,17 @@ void write_scores(std::ostream& out, const recording& input, const replay_result
   }
 }
 
-std::string replay_page(std::string_view title, const recording& input,
+std::string replay_page(std::string_view title, const saved_recording& input,
                         const replay_result& found) {
   std::string body = fmt::format(
       "<h1>Anomalies in {}</h1>\n<p>Blue is the range that was expected from the points before. "
-      "Red marks an anomaly. Times are in UTC.</p>\n",
-      html_escaped(title));
+      "Red marks an anomaly.{}</p>\n",
+      html_escaped(title), input.counts_rows() ? "" : " Times are in UTC.");
+  if (const std::string shape = input.shape_text(); !shape.empty())
+    body += fmt::format("<p>{}</p>\n", html_escaped(shape));
   for (const std::string& note : input.notes)
     body += fmt::format("<p>Note: {}.</p>\n", html_escaped(note));
-  body += incident_table(found.incidents);
+  body += incident_table(found.incidents, input);
   std::vector<const watched_track*> tracks;
   tracks.reserve(found.tracks.size());
   for (const watched_track& track : found.tracks) tracks.push_back(&track);
@@ -171,7 +177,7 @@ std::string replay_page(std::string_view title, const recording& input,
                         track->is_counter ? ", growth per second" : "");
     if (track->period)
       body += fmt::format("<p>It repeats every {} s.</p>\n", value_text(track->period->count()));
-    body += band_chart(*track, times).svg(track->name);
+    body += band_chart(*track, times).svg(track->name, input);
   }
   return report::html_page(title, body);
 }

@@ -2,12 +2,12 @@
 
 #include <iosfwd>
 
-#include "actors/anomalies/replay.hpp"
+#include "runtime/modules/anomalies/files/saved_series.hpp"
 
 namespace troupe::anomalies {
 
-/// "2026-01-31 12:00:00" in UTC, with milliseconds if there are any.
-[[nodiscard]] std::string utc_text(double seconds_since_1970);
+/// "2026-01-31 12:00:00" in UTC, with milliseconds if there are any, or "row 7" if rows are counted.
+[[nodiscard]] std::string time_text(double time, const saved_recording& input);
 
 /// With nine decimals, and never rounded up to an alarm.
 [[nodiscard]] std::string score_text(double score);
@@ -16,7 +16,7 @@ namespace troupe::anomalies {
 void write_scores(std::ostream& out, const recording& input, const replay_result& found);
 
 /// A page without scripts that lists the incidents, and draws each series with its expected band.
-[[nodiscard]] std::string replay_page(std::string_view title, const recording& input,
+[[nodiscard]] std::string replay_page(std::string_view title, const saved_recording& input,
                                       const replay_result& found);
 
 }  // namespace troupe::anomalies
