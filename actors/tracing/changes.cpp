@@ -145,6 +145,7 @@ class slowdown_search {
     change out{.where = compared_.where,
                .is_passive = compared_.where.kind == site_kind::queue,
                .is_brief = is_brief,
+               .is_over = found.last + 1 < compared_.visits.size(),
                .first_trace = slow.front()->trace,
                .last_trace = slow.back()->trace,
                .strength = found.ratio * doublings * weight_of_time(lasted),
@@ -206,8 +207,8 @@ class failure_search {
           !best.is_beaten_by(found.surprise, false))
         continue;
       change out = failures_in(compared, found.first, found.last);
-      const bool is_over = found.last + 1 < compared.visits.size();
-      out.is_brief = compared.fixed_part == 0 && is_over &&
+      out.is_over = found.last + 1 < compared.visits.size();
+      out.is_brief = compared.fixed_part == 0 && out.is_over &&
                      out.origins.back()->end - out.origins.front()->start < stall_time_of(log_);
       out.strength = found.ratio * doublings_of_failure;
       if (best.is_beaten_by(found.surprise, out.is_brief)) best = {std::move(out), found.surprise};

@@ -18,6 +18,7 @@ struct change {
   bool is_passive = false;  // a queue, rejections or an open breaker
   bool is_steady = false;   // There is no better time to compare it with.
   bool is_brief = false;    // It is no longer than the stalls that every system has.
+  bool is_over = false;     // Later visits were good.
   std::size_t first_trace = 0;
   std::size_t last_trace = 0;
   double strength =

@@ -11,7 +11,6 @@
 namespace troupe::tracing {
 
 using visit_series = std::vector<const visit*>;
-using site_entries = std::vector<const std::pair<const site, visit_list>*>;
 
 /// One visit for each request, in their order. A part of the time is compared with the rest.
 struct comparison {

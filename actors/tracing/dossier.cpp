@@ -46,7 +46,9 @@ std::string slowness_text(const change& largest) {
   const site& where = largest.where;
   const std::string times = concat(
       {milliseconds_text(largest.during_ms), " instead of ", milliseconds_text(largest.before_ms)});
-  const std::string_view verb = largest.is_brief ? "stalled briefly, with " : "was slow, with ";
+  const std::string_view brief =
+      largest.is_over ? "stalled briefly, with " : "was slow in its latest requests, with ";
+  const std::string_view verb = largest.is_brief ? brief : "was slow, with ";
   if (where.kind != site_kind::link) return concat({verb, times});
   return concat({verb, times, " between ", where.caller.service, " and ", where.at.service});
 }
@@ -83,10 +85,13 @@ std::string effects_of(const suspect& found, const clue_list& clues) {
   const std::string failed = counted(found.failed_requests, "failure");
   const std::string slow = counted(found.slow_requests, "slow request");
   if (failed.empty() && slow.empty()) return "no request has failed of it";
-  const std::string_view root = most_common(clues, [](const dossier::clue& each) {
-                                  return std::string_view(each.origin->place->root);
-                                }).first;
-  return concat({failed, failed.empty() || slow.empty() ? "" : " and ", slow, " of ", root,
+  const auto root_of = [](const dossier::clue& each) {
+    return std::string_view(each.origin->place->root);
+  };
+  // A second lost member may have taken all clues, and left the followers.
+  const std::string_view root = clues.empty() ? "" : most_common(clues, root_of).first;
+  return concat({failed, failed.empty() || slow.empty() ? "" : " and ", slow,
+                 root.empty() ? "" : " of ", root,
                  found.failed_requests + found.slow_requests < 1.5 ? " follows" : " follow",
                  " from it"});
 }

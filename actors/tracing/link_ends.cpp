@@ -7,6 +7,11 @@
 namespace troupe::tracing {
 namespace {
 
+// Each changed link has a vote of its own, so the time would grow with the square of a service's links.
+constexpr std::size_t max_voting_sites = 1024;
+// As a step through the sites, it meets none twice, and not always the same few instances of the other end.
+constexpr std::size_t large_prime = 2'654'435'761;
+
 /// How much worse the visits of some sites were during a change than at other times.
 class contrast {
  public:
@@ -43,7 +48,10 @@ using contrast_map = std::map<std::tuple<side, instance, std::string_view>, cont
 
 contrast_map contrasts_around(const instance& end, const change& link, const visit_log& log) {
   contrast_map groups;
-  for (const auto& [where, visits] : log.sites()) {
+  const site_entries& entries = log.sites_around(end);
+  const std::size_t count = std::min(entries.size(), max_voting_sites);
+  for (std::size_t index = 0; index < count; ++index) {
+    const auto& [where, visits] = *entries[index * large_prime % entries.size()];
     const bool is_at = includes(end, where.at);
     const bool is_from = where.is_link() && includes(end, where.caller);
     if (is_at && !where.is_link())
@@ -90,7 +98,10 @@ double best_support(instance site::*end, const change& link, double size, const 
 bool belongs_to_caller(const change& link, const visit_log& log) {
   if (!link.where.is_link() || link.is_passive) return false;
   contrast own;
-  for (const auto& [where, visits] : log.sites()) {
+  const site_entries& of_callee = log.sites_around(link.where.at);
+  const site_entries& of_caller = log.sites_around(link.where.caller);
+  for (const auto* entry : of_callee.size() < of_caller.size() ? of_callee : of_caller) {
+    const auto& [where, visits] = *entry;
     if (where.kind == link.where.kind && includes(link.where.at, where.at) &&
         includes(link.where.caller, where.caller))
       own.add(visits, link, log);

@@ -9,6 +9,7 @@ namespace {
 
 constexpr double usual_rank = 0.2;
 constexpr double fast_rank = 0.05;
+constexpr std::size_t edge_samples = 5;
 constexpr std::size_t min_names_with_ids = 20;
 
 std::string attribute_text(const span& each, std::initializer_list<std::string_view> keys) {
@@ -23,20 +24,27 @@ std::string attribute_text(const span& each, std::initializer_list<std::string_v
   return {};
 }
 
+/// Without a scheme, a password, a path and a query, since some programs write a whole URL where a host belongs.
+std::string host_in(std::string_view url) {
+  if (const std::size_t scheme = url.find("://"); scheme != std::string_view::npos)
+    url.remove_prefix(scheme + 3);
+  if (url.starts_with('/')) return std::string(url.substr(0, url.find('?')));  // a Unix socket
+  url = url.substr(0, url.find_first_of("/?#"));
+  url.remove_prefix(url.rfind('@') + 1);
+  return std::string(url.substr(0, url.find(';')));
+}
+
 /// The host and port that a client's span has called, by the present and the former semantic conventions.
 std::string address_of(const span& each) {
   if (!each.details || each.source->kind != span_kind::client) return {};
-  const std::string host = attribute_text(
-      each, {"server.address", "net.peer.name", "peer.hostname", "http.host", "peer.address"});
+  const std::string host = host_in(attribute_text(
+      each, {"server.address", "net.peer.name", "peer.hostname", "http.host", "peer.address"}));
   if (!host.empty()) {
     const std::string port = attribute_text(each, {"server.port", "net.peer.port"});
     return port.empty() ? host : concat({host, ":", port});
   }
-  std::string url = attribute_text(each, {"url.full", "http.url"});
-  if (const std::size_t scheme = url.find("://"); scheme != std::string::npos) {
-    url = url.substr(scheme + 3, url.find_first_of("/?#", scheme + 3) - scheme - 3);
-    return url.substr(url.rfind('@') + 1);  // without a password
-  }
+  const std::string url = attribute_text(each, {"url.full", "http.url"});
+  if (url.find("://") != std::string::npos) return host_in(url);
   return attribute_text(each, {"service.peer.name", "upstream_cluster", "rpc.service",
                                "network.peer.address", "net.sock.peer.addr", "net.peer.ip"});
 }
@@ -67,6 +75,14 @@ void usual_calls::low_times::add(duration time, double weight) {
 }
 
 void usual_calls::low_times::finish() {
+  // A fault may cover all but the first or the last calls. By chance, they are hardly ever all among the fast ones.
+  duration at_edge = duration::max();
+  if (samples_.size() >= edge_samples) {
+    const std::span all(samples_);
+    at_edge = duration(
+        static_cast<duration::rep>(std::min(std::ranges::max(all.first(edge_samples)).first,
+                                            std::ranges::max(all.last(edge_samples)).first)));
+  }
   std::ranges::sort(samples_, {}, &std::pair<float, float>::first);
   double total = 0;
   for (const auto& [time, weight] : samples_) total += weight;
@@ -74,7 +90,7 @@ void usual_calls::low_times::finish() {
   for (const auto& [time, weight] : samples_) {
     if (below >= usual_rank * total) break;
     usual = duration(static_cast<duration::rep>(time));
-    if (below < fast_rank * total) fast = usual;
+    if (below < fast_rank * total) fast = std::min(usual, at_edge);
     below += weight;
   }
   samples_.clear();

@@ -48,6 +48,19 @@ struct site_sums {
 
 visit_log::visit_log(const trace_sequence& traces, const usual_calls& usual) {
   traces.for_each([&](const trace_tree& tree) { add(tree, usual.of(tree)); });
+  for (const auto& entry : sites_) {
+    const auto& [kind, at, caller, version] = entry.first;
+    std::set<instance> ends{at,     {at.service},     {{}, at.node},
+                            caller, {caller.service}, {{}, caller.node}};
+    ends.erase(instance{});
+    for (const instance& end : ends) sites_around_[end].push_back(&entry);
+  }
+}
+
+const site_entries& visit_log::sites_around(const instance& end) const {
+  static const site_entries none;
+  const auto found = sites_around_.find(end);
+  return found == sites_around_.end() ? none : found->second;
 }
 
 void visit_log::add(const trace_tree& tree, const expectations& expected) {

@@ -19,6 +19,7 @@ struct visit {
   const noted_origin* failure = nullptr;
 };
 using visit_list = std::deque<visit>;
+using site_entries = std::vector<const std::pair<const site, visit_list>*>;
 
 inline constexpr float not_timed = -64;
 inline constexpr float min_slowdown = 1;
@@ -37,6 +38,8 @@ class visit_log {
 
   [[nodiscard]] const std::vector<traced_request>& requests() const { return requests_; }
   [[nodiscard]] const std::map<site, visit_list>& sites() const { return sites_; }
+  /// The sites at it and the links from it. It may also be only a service, or only a node.
+  [[nodiscard]] const site_entries& sites_around(const instance& end) const;
   [[nodiscard]] const origin_list& failures() const { return failures_; }
 
  private:
@@ -45,6 +48,7 @@ class visit_log {
   origin_notes notes_;
   std::vector<traced_request> requests_;
   std::map<site, visit_list> sites_;
+  std::map<instance, site_entries> sites_around_;
   origin_list failures_;
 };
 

@@ -41,7 +41,7 @@ class a_traced_shop : public testing::Test {
   using fault = std::function<void(planned_call&)>;
 
   /// 300 requests, one in each `period`.
-  root_cause why(const fault& harm, const std::vector<cluster_event>& events = {}) {
+  root_cause analyse(const fault& harm, const std::vector<cluster_event>& events = {}) {
     spans_.clear();
     for (int request = 0; request < count_; ++request) {
       duration now = 1h + request * period_;
@@ -51,7 +51,7 @@ class a_traced_shop : public testing::Test {
   }
 
   std::string first(const fault& harm) {
-    const root_cause found = why(harm);
+    const root_cause found = analyse(harm);
     return found.is_known() ? found.suspects[0].service : "";
   }
 
@@ -113,8 +113,9 @@ class a_traced_shop : public testing::Test {
 
 TEST_F(a_traced_shop, a_slowdown_is_found_at_any_place_of_the_time) {
   EXPECT_EQ(first(slow("cart", 0, 0)), "");
-  for (const auto& [from, to] : {std::pair(0, 30), {140, 170}, {270, 300}, {20, 300}}) {
-    const suspect found = why(slow("cart", from, to)).suspects.at(0);
+  for (const auto& [from, to] :
+       {std::pair(0, 30), {140, 170}, {270, 300}, {20, 300}, {5, 300}, {0, 295}}) {
+    const suspect found = analyse(slow("cart", from, to)).suspects.at(0);
     EXPECT_TRUE(found.is_cause &&
                 found.evidence.starts_with("cart was slow, with 200 ms instead of 4 ms;"))
         << found.evidence;
@@ -130,10 +131,12 @@ TEST_F(a_traced_shop, a_time_must_double_with_ten_milliseconds_added_to_both_sid
 }
 
 TEST_F(a_traced_shop, a_stall_of_less_than_ten_seconds_is_shown_but_is_no_cause) {
-  const root_cause brief = why(slow("cart", 100, 110));
+  const root_cause brief = analyse(slow("cart", 100, 110));
   EXPECT_FALSE(brief.is_known());
   EXPECT_TRUE(contains(brief.summary, "cart stalled briefly")) << brief.summary;
   EXPECT_EQ(first(slow("cart", 100, 111)), "cart");
+  EXPECT_TRUE(
+      contains(analyse(slow("cart", 295, 300)).summary, "cart was slow in its latest requests"));
 }
 
 TEST_F(a_traced_shop, three_very_slow_visits_of_a_rare_service_are_enough) {
@@ -164,7 +167,7 @@ TEST_F(a_traced_shop, more_calls_of_a_slow_operation_are_no_slowdown_but_names_w
 
 TEST_F(a_traced_shop, what_all_links_of_a_service_share_belongs_to_it) {
   for (const std::string service : {"shop", "ads", "cart", "stock", "bank"}) {
-    const root_cause found = why([&](planned_call& each) {
+    const root_cause found = analyse([&](planned_call& each) {
       if (each.touches(service) && each.request >= 150) each.way_ms = 100;
     });
     ASSERT_EQ(found.suspects.size(), 1U) << service;
@@ -181,7 +184,7 @@ TEST_F(a_traced_shop, calls_that_wait_in_front_of_a_service_belong_to_it) {
 }
 
 TEST_F(a_traced_shop, one_of_many_instances_is_named_with_its_node) {
-  const root_cause found = why([](planned_call& each) {
+  const root_cause found = analyse([](planned_call& each) {
     if (each.callee == "cart") each.node = std::to_string(each.request % 10);
     if (each.touches("cart") && each.request % 10 == 3 && each.request >= 150) each.way_ms = 60;
   });
@@ -190,7 +193,7 @@ TEST_F(a_traced_shop, one_of_many_instances_is_named_with_its_node) {
 }
 
 TEST_F(a_traced_shop, what_all_links_to_a_node_share_belongs_to_its_services) {
-  const root_cause found = why([](planned_call& each) {
+  const root_cause found = analyse([](planned_call& each) {
     const auto node_of = [](const std::string& name) {
       return name == "shop" || name == "ads" ? "n1" : "n2";
     };
@@ -210,7 +213,7 @@ TEST_F(a_traced_shop, a_version_is_compared_with_the_others_and_named_with_its_r
       each.fails = fails && each.version == "2.0";
       each.work_ms = !fails && each.version == "2.0" ? 100 : 4;
     };
-    const root_cause found = why(canary, {{.services = {"cart"}, .text = "rollout of cart"}});
+    const root_cause found = analyse(canary, {{.services = {"cart"}, .text = "rollout of cart"}});
     EXPECT_TRUE(found.is_known() && found.summary.starts_with("cart, version 2.0, ") &&
                 found.summary.ends_with("; rollout of cart"))
         << found.summary;
@@ -242,7 +245,7 @@ TEST_F(a_traced_shop, a_callee_without_spans_is_named_from_other_traces_or_by_it
       each.fails = !each.is_reached;
     };
   };
-  EXPECT_EQ(why(gone_from(200, {})).suspects.at(0).path,
+  EXPECT_EQ(analyse(gone_from(200, {})).suspects.at(0).path,
             (std::vector<std::string>{"bank", "cart", "shop"}));
   EXPECT_EQ(first(gone_from(200, {{"server.address", "10.0.0.7"}})), "bank");
   EXPECT_EQ(
@@ -250,12 +253,16 @@ TEST_F(a_traced_shop, a_callee_without_spans_is_named_from_other_traces_or_by_it
       "10.0.0.7:80");
   EXPECT_EQ(first(gone_from(0, {{"url.full", "https://me:secret@pay.example/a@b"}})),
             "pay.example");
+  for (const char* address :
+       {"pg://me:secret@db:5432/x", "me:secret@db:5432", "jdbc:sql://db:5432;password=secret"})
+    EXPECT_EQ(first(gone_from(0, {{"peer.address", address}})), "db:5432");
+  EXPECT_EQ(first(gone_from(0, {{"server.address", "/run/db.sock"}})), "/run/db.sock");
   EXPECT_EQ(first(gone_from(0, {{"server.address", "ads.shop.svc"}})), "ads");
   EXPECT_EQ(first(gone_from(0, {})), "cart");
 }
 
 TEST_F(a_traced_shop, a_status_of_429_belongs_to_the_callee_although_its_span_has_not_failed) {
-  const root_cause found = why([](planned_call& each) {
+  const root_cause found = analyse([](planned_call& each) {
     if (each.callee != "bank" || each.request < 200) return;
     each.status = 429;
     each.code_of_client = errc::internal;
@@ -287,11 +294,28 @@ TEST_F(a_traced_shop, a_lost_member_comes_before_slowness_only_if_the_traces_hav
       each.node = each.callee + "-node";
       slow("ads", 100, 300)(each);
     };
-    const root_cause found = why(harm, {loss});
+    const root_cause found = analyse(harm, {loss});
     return found.suspects.at(0).node + " " + found.suspects.at(1).node;
   };
   EXPECT_EQ(order_with("bank-node"), "bank-node ads-node");
   EXPECT_EQ(order_with("spare-node"), "ads-node spare-node");
+}
+
+TEST_F(a_traced_shop, a_lost_member_is_named_although_a_second_one_explains_its_failures) {
+  const auto harm = [](planned_call& each) {
+    if (each.callee == "shop" || each.callee == "cart") each.node = "n0";
+    each.fails = (each.callee == "ads" && each.request >= 100 && each.request < 200) ||
+                 (each.callee == "bank" && each.request >= 200 && each.request < 250);
+    if (each.callee != "cart" || each.request < 250) return;
+    each.status = 429;
+    each.code_of_client = errc::internal;
+  };
+  const auto lost = cluster_event::kind::member_lost;
+  const root_cause found = analyse(harm, {{lost, "n1", {"bank"}, "was lost", 1h},
+                                          {lost, "n2", {"ads", "bank"}, "was lost", 1h}});
+  ASSERT_EQ(found.suspects.size(), 2U);
+  EXPECT_EQ(found.suspects[0].node, "n2");
+  EXPECT_EQ(found.suspects[1].evidence, "bank on n1 was lost; 50 failures follow from it");
 }
 
 TEST(a_surge, has_its_exact_ends_and_the_odds_of_the_weights) {

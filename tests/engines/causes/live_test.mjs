@@ -49,7 +49,8 @@ async function startCluster(context) {
   const nodes = {};
   const start = async service => {
     const cluster = service === 'checkout' ? {} : { join: nodes.checkout.address };
-    nodes[service] = await startMember(context, `${service}-node`, cluster, { store, shop: { service } }, starter);
+    const member = await startMember(context, `${service}-node`, cluster, { store, shop: { service } }, starter);
+    Object.assign(nodes, { [service]: member });
   };
   for (const service of ['checkout', 'stock', 'ledger']) await start(service);
   const { checkout } = nodes;
@@ -104,13 +105,13 @@ for (const [name, { target = '/', harm, cause }] of Object.entries({
   play(`SDK, ${name}`, async context => {
     const file = path.join(temporaryFolder(), 'spans');
     const services = {};
-    let url;
+    const urls = [];
     for (const service of ['ledger', 'stock', 'checkout']) {
       const child = services[service] = startProcess(context, process.env.PYTHON,
-        ['-B', source('tests/engines/causes/service.py'), service, file, ...url ? [url] : []], { env: {} });
-      url = `http://127.0.0.1:${(await eventually(() => child.output.match(/port (\d+)\./)))[1]}`;
+        ['-B', source('tests/engines/causes/service.py'), service, file, ...urls.slice(-1)], { env: {} });
+      urls.push(`http://127.0.0.1:${(await eventually(() => child.output.match(/port (\d+)\./)))[1]}`);
     }
-    const get = suffix => fetch(url + suffix).then(response => response.text());
+    const get = suffix => fetch(urls.at(-1) + suffix).then(response => response.text());
     await load(() => get('/'));
     const mend = harm?.(services[cause]);
     await load(() => get(target));
