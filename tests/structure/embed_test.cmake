@@ -40,6 +40,8 @@ expect("PASSED  . 1 test" ${work}/build/pricing_test)
 expect("succeeded: the first report" ${work}/build/jobs ${work}/jobs.sqlite)
 expect("vase goes to alice\nsold out\nsold out" ${work}/build/orders ${work}/orders.sqlite)
 expect("PASSED  . 2 tests" ${work}/build/orders_test)
+expect("PASSED  . 2 tests" ${work}/build/teashop_test)
+expect("Sells tea and coffee" ${work}/build/teashop --help)
 expect("Modbus, [1-9]" ${work}/build/discovery ${SOURCE_DIR}/tests/captures/modbus_poll.pcap)
 # The server reads the output of the caller, and so ends after it.
 expect("asks 5, and alice owes 5" sh -c "cd ${work} && mkfifo ended && build/cluster serve 127.0.0.1:0 <>ended |

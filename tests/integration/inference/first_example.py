@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Checks that the first report in README.md is what its command prints, that it agrees with the specification
-of its protocol, and that the hint beside it does what it says."""
+of its protocol, and that the hint in the tutorial does what it says."""
 import argparse
 import pathlib
 import re
@@ -39,7 +39,8 @@ assert {name: fields_in(report, name) for name in re.findall(r"^type_\w+", repor
 assert fields_in(report, "Every message") == [("0", "u8"), ("1", "u8"), ("2", "bytes"), ("end-2", "u16 le")], report
 assert "CRC-16/MODBUS of all bytes but the last 2" in report, report
 
-hint = shlex.split(re.search(r"`(--hint .*?)`", readme).group(1))
+tutorial = (root / "docs/tutorials/analyst.md").read_text(encoding="utf-8")
+hint = shlex.split(re.search(r"`(--hint .*?)`", tutorial).group(1))
 report = report_of(["discover", "tests/captures/modbus_poll.pcap", *hint])
 # Modbus Messaging on TCP/IP Implementation Guide V1.0b, section 3.1.3.
 assert re.search(r"^ +2 +2 +protocol .*\n +4 +2 +length ", report, re.M), report

@@ -1,0 +1,32 @@
+add_test(NAME docs.links_and_snippets COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/pages_test.py)
+set_tests_properties(docs.links_and_snippets PROPERTIES LABELS integration TIMEOUT 60)
+
+if(TROUPE_SANITIZE)
+  return()
+endif()
+
+# The program of docs/tutorials/service.md. embed_test.cmake builds it against an installed copy as well.
+set(examples ${PROJECT_SOURCE_DIR}/docs/examples)
+add_custom_command(OUTPUT shop.pb.cc shop.pb.h DEPENDS ${examples}/shop.proto
+  COMMAND protobuf::protoc -I ${examples} --cpp_out=${CMAKE_CURRENT_BINARY_DIR} shop.proto)
+add_library(teashop_messages STATIC ${CMAKE_CURRENT_BINARY_DIR}/shop.pb.cc)
+target_include_directories(teashop_messages SYSTEM PUBLIC ${CMAKE_CURRENT_BINARY_DIR})
+target_compile_options(teashop_messages PRIVATE -w)
+set_target_properties(teashop_messages PROPERTIES CXX_CLANG_TIDY "")
+target_link_libraries(teashop_messages PUBLIC troupe_protobuf)
+
+troupe_executable(teashop SOURCES ${examples}/teashop/main.cpp ${examples}/teashop/services.hpp
+  LIBRARIES teashop_messages troupe_cluster_commands troupe_tracing_commands troupe_alerts_commands troupe_rollouts_commands)
+troupe_executable(teashop_test SOURCES ${examples}/teashop/teashop_test.cpp ${examples}/teashop/services.hpp
+  LIBRARIES teashop_messages troupe_simulation GTest::gtest_main)
+
+add_test(NAME docs.the_code_of_the_guides_compiles COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/snippets.py
+  ${CMAKE_CXX_COMPILER} -I${PROJECT_SOURCE_DIR}/runtime/include -I${CMAKE_CURRENT_BINARY_DIR})
+set_tests_properties(docs.the_code_of_the_guides_compiles PROPERTIES LABELS integration TIMEOUT 300)
+
+foreach(tutorial service analyst)
+  add_test(NAME docs.tutorial_${tutorial}
+    COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/tutorial.py ${PROJECT_SOURCE_DIR}/docs/tutorials/${tutorial}.md
+            $<TARGET_FILE:troupe> $<TARGET_FILE:teashop> $<TARGET_FILE:teashop_test>)
+  set_tests_properties(docs.tutorial_${tutorial} PROPERTIES LABELS integration TIMEOUT 300)
+endforeach()

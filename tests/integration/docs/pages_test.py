@@ -1,0 +1,56 @@
+"""Checks the links of all pages, and that the code in the tutorials is that of the examples."""
+import re
+import unittest
+import urllib.parse
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[3]
+FOLDERS = "actors bench chaos cmake config docs messages runtime tests".split()
+PAGES = [*ROOT.glob("*.md"), *(page for folder in FOLDERS for page in (ROOT / folder).rglob("*.md")
+                               if "node_modules" not in page.parts and ROOT / "tests/released" not in page.parents)]
+
+
+def prose_of(page):
+    return re.sub(r"^ *```.*?^ *```", "", page.read_text("utf-8"), flags=re.M | re.S)
+
+
+def anchors_of(page):
+    headings = re.findall(r"^#+ (.*)", prose_of(page), re.M)
+    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+
+def links_of(page):
+    """Yields the file and the anchor of each link that stays in the repository."""
+    for link in re.findall(r'''(?:\]\(|<img src=")([^)"\s]+)''', re.sub(r"`[^`\n]*`", "", prose_of(page))):
+        parts = urllib.parse.urlsplit(link)
+        if not parts.scheme:
+            yield (page.parent / parts.path).resolve() if parts.path else page, parts.fragment
+
+
+def lines_of(code):
+    return "".join(f"\n{line.strip()}" for line in code.splitlines() if line.strip()) + "\n"
+
+
+class Pages(unittest.TestCase):
+    maxDiff = None
+
+    def test_each_link_leads_to_a_file_and_to_a_heading_of_it(self):
+        dead = [f"{page.relative_to(ROOT)}: {target}#{anchor}" for page in PAGES for target, anchor in links_of(page)
+                if not target.exists() or (anchor and target.suffix == ".md" and anchor not in anchors_of(target))]
+        self.assertEqual(dead, [])
+
+    def test_the_index_lists_each_page(self):
+        index = ROOT / "docs/README.md"
+        pages = {*ROOT.glob("docs/*.md"), *ROOT.glob("docs/tutorials/*.md")}
+        self.assertEqual(pages - {target for target, _ in links_of(index)}, {index})
+
+    def test_each_snippet_of_the_tutorial_stands_in_its_example(self):
+        files = [*ROOT.glob("docs/examples/teashop/*"), ROOT / "docs/examples/shop.proto"]
+        example = lines_of("".join(file.read_text() for file in files))
+        page = (ROOT / "docs/tutorials/service.md").read_text("utf-8")
+        snippets = re.findall(r"^```(?:cpp|yaml|proto)\n(.*?)^```", page, re.M | re.S)
+        self.assertTrue(snippets)
+        self.assertEqual([snippet for snippet in snippets if lines_of(snippet) not in example], [])
+
+
+unittest.main()

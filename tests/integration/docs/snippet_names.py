@@ -1,0 +1,90 @@
+"""What the C++ blocks of the guides take for granted: the reader's own types, and variables of earlier blocks."""
+
+COMMON = """
+#include <caf/all.hpp>
+#include <caf/io/all.hpp>
+#include <gtest/gtest.h>
+#include <troupe/alerts.hpp>
+#include <troupe/caf.hpp>
+#include <troupe/cluster.hpp>
+#include <troupe/cluster_simulation.hpp>
+#include <troupe/discovery.hpp>
+#include <troupe/http_client.hpp>
+#include <troupe/load_options.hpp>
+#include <troupe/models.hpp>
+#include <troupe/protobuf.hpp>
+#include <troupe/simulated_server.hpp>
+#include <troupe/task.hpp>
+#include <troupe/validate.hpp>
+#include <troupe/validators.hpp>
+#include "shop.pb.h"
+
+using namespace std::chrono_literals;
+struct order { std::string item; int count = 1; };
+template <class Inspector> auto inspect(Inspector& inspector, order& value) { return inspector(value.item, value.count); }
+struct receipt { double total; };
+struct pricing { double operator()(const order&); };
+struct cart_worker {
+  shop::Price operator()(const shop::Price&); shop::Price save() const; void restore(const shop::Price&);
+};
+struct any_module : troupe::node_module { explicit any_module(const troupe::module_context&); };
+extern troupe::options settings;
+extern troupe::cluster_node node;
+extern troupe::simulation world;
+extern troupe::service<order, double> prices;
+extern troupe::rollouts_handle& rollouts;
+extern troupe::group& services;
+extern std::string user, tenant, customer, item, url, shelf;
+"""
+
+OF_PAGE = {
+    "alerts": "using payments = any_module; extern troupe::module_context node;",
+    "anomalies-in-a-node": "extern troupe::duration elapsed;",
+    "caf-bridge": "extern caf::actor_system& system; extern caf::actor tax_actor; extern caf::event_based_actor* self;",
+    "cluster": "extern shop::Order order;",
+    "coroutines": """
+        struct fetcher { void get(std::string, troupe::reply<std::string>); } client;
+        struct counting : std::suspend_always { int await_resume(); };
+        struct counter { counting count(std::string); } database;
+        extern std::map<int, int> known; void on_price(troupe::result<double>);""",
+    "explanations": "extern troupe::discovery_node node; extern troupe::discovery_request request;",
+    "gates": """
+        extern decltype(rollouts.gate("")) checkout; extern troupe::http_route route; extern int cart;
+        troupe::error new_checkout(int), old_checkout(int);""",
+    "http": "extern troupe::cluster_service<shop::Price, shop::Price> prices, carts;",
+    "interceptors": "using list_prices = pricing;",
+    "jobs": "void send_report();",
+    "kafka": "order parse_order(std::string_view);",
+    "migrating-from-caf": """
+        struct session_table {}; struct booking { int number; }; struct balance {};
+        template <class Inspector> auto inspect(Inspector& inspector, booking& value) { return inspector(value.number); }
+        template <class Inspector> auto inspect(Inspector& inspector, balance&) { return inspector(); }
+        struct session_actor : caf::event_based_actor { session_actor(caf::actor_config&, std::shared_ptr<session_table>); };
+        caf::actor spawn_ledger(troupe::actor_context&);""",
+    "models": "struct scorer : pricing { explicit scorer(int weights = 0); }; int parse_weights(const auto&) { return 0; }",
+    "modules": """
+        struct stock_settings { int max_order; }; struct counts {}; struct delivery { std::string item; int count; };
+        struct order_rules : troupe::interceptor {}; extern std::string_view tab_content, tab_script;
+        extern decltype(troupe::command::run) sell_command; counts read_counts(troupe::durable_store);
+        extern troupe::module_context node_; extern troupe::durable_store store_;""",
+    "privacy": "using shop = any_module; extern std::vector<troupe::migration> steps;",
+    "retraining": """
+        struct sale { std::string id; } order; std::string encode(sale);
+        extern troupe::learning_handle& learning;""",
+    "rollouts": """
+        using pricing_v2 = pricing; using cart = cart_worker; using cart_v2 = cart_worker;
+        extern std::shared_ptr<troupe::call_receipt> receipt;""",
+    "services": """
+        using invoice_printer = pricing; using payment = pricing; void remove_old_files();
+        struct order_worker { troupe::service<order, double> payments; double operator()(const order&); };
+        struct inventory : any_module { troupe::service<order, double> orders; };
+        troupe::module_definition inventory_module(); order random_order(troupe::rng&);
+        extern troupe::options new_settings;""",
+    "store": """
+        extern troupe::durable_store store; void import_prices(troupe::store::sql_connection&);
+        struct context : troupe::module_context { troupe::durable_store store(); }; extern context node;""",
+    "tracing": "struct order { std::string currency; }; using price = double; extern troupe::service<order, double> rates;",
+    "validators": """
+        using namespace troupe::validate; struct checkout { receipt operator()(const order&); };
+        extern rules<order, receipt> order_rules; extern troupe::simulation_options options;""",
+}
