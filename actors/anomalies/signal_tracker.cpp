@@ -39,8 +39,13 @@ constexpr double negligible_count = 8;  // One error after none is no incident, 
 constexpr double clip_margin = 0.1;     // of the width of the fences
 constexpr std::uint64_t min_points_to_clip = 100;
 constexpr double block_points = 128;
-// A faster feed has blocks as long as those of one point a minute, so that it knows a daily job.
-constexpr double min_block_seconds = block_points * 60;
+
+// The 48 blocks of a feed by the minute are four days, which does best on labelled metrics. Those have no long
+// faster feed, such as a node's own. That gets three weeks, so that a weekend or a weekly job wakes nobody.
+double points_in_block(double step) {
+  const double seconds = block_points * (step < 30 ? 300 : 60);
+  return std::max(block_points, seconds / std::max(step, 1e-3));
+}
 
 }  // namespace
 
@@ -71,8 +76,7 @@ observation signal_tracker::push(const sample& point, bool has_all_signals) {
   if (!has_negatives_)
     seen.range = {std::max(seen.range.low, 0.0), std::max(expected, 0.0),
                   std::max(seen.range.high, 0.0)};
-  fences_.learn(point.time, values_,
-                std::max(block_points, min_block_seconds / std::max(point.step, 1e-3)));
+  fences_.learn(point.time, values_, points_in_block(point.step));
   return seen;
 }
 

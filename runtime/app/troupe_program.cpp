@@ -20,7 +20,8 @@ std::map<std::string_view, std::string_view> topic_files();
 
 program troupe_program() {
   return {.name = "troupe",
-          .description = "Finds unknown protocols and threats in traffic, and runs a node.",
+          .description =
+              "Runs supervised services, and finds unknown protocols and threats in traffic.",
           .modules = {{discovery_module(), discovery_commands},
                       {detection_module(), detection_commands},
                       kafka_module(),

@@ -1,5 +1,6 @@
 #include "runtime/cli/command_line.hpp"
 
+#include <troupe/tables/saved_text.hpp>
 #include <troupe/version.hpp>
 
 #include <CLI/CLI.hpp>
@@ -40,6 +41,24 @@ void rename_program(CLI::App& command, const std::string& name) {
     rename_program(*below, name);
 }
 
+// A program's own commands stay under "Subcommands".
+void group_by_task(CLI::App& program) {
+  const std::map<std::string, std::string_view> tasks{
+      {"Understand a protocol", "discover checksum locate compare diff classify messages"},
+      {"Find threats and weaknesses", "detect features assess"},
+      {"Judge findings", "findings feedback insights"},
+      {"Train and apply models", "train predict models"},
+      {"Change a running service", "rollout gate cache"},
+      {"Watch a service", "open trace anomalies alerts sla"},
+      {"Run nodes", "node cluster config token jobs store"},
+      {"Answer for personal data", "privacy compliance audit"},
+      {"Get help", "help completion"}};
+  for (auto* command : program.get_subcommands(std::function<bool(CLI::App*)>())) {
+    for (const auto& [task, names] : tasks)
+      if (tables::is_among(command->get_name(), names)) command->group(task);
+  }
+}
+
 // Throws std::runtime_error if the modules contradict each other.
 void add_commands(command_table& commands, const std::vector<module_definition>& modules) {
   if (const auto plan = detail::plan_modules(declarations_of(modules)); !plan)
@@ -54,6 +73,7 @@ void add_commands(command_table& commands, const std::vector<module_definition>&
   }
   add_help_command(commands);
   rename_program(commands.program, commands.definition.name);
+  group_by_task(commands.program);
   for (const auto* module : declarations_of(modules)) {
     for (const auto& declared : module->commands)
       add_declared_command(commands, module->name, declared);

@@ -73,7 +73,7 @@ job_record::job_record(store::sql_connection& connection, const job_definition& 
       node_(node),
       max_history_(max_history),
       candidate_(std::move(candidate)),
-      step_{.now_ms = database_time_ms(connection)} {
+      step_{.now_ms = store_now_ms(connection)} {
   auto rows = connection.select<state_row>(concat({select_jobs, "WHERE name = $1"}), {job.name});
   if (rows.empty()) {
     rows = connection.select<state_row>(
@@ -194,7 +194,7 @@ job_step job_record::save() {
   return step_;
 }
 
-std::int64_t database_time_ms(store::sql_connection& connection) {
+std::int64_t store_now_ms(store::sql_connection& connection) {
   return connection.select<std::int64_t>("SELECT troupe_now()").at(0);
 }
 

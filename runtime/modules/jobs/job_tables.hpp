@@ -71,7 +71,7 @@ class job_record {
   job_step step_;
 };
 
-[[nodiscard]] std::int64_t database_time_ms(store::sql_connection& connection);
+[[nodiscard]] std::int64_t store_now_ms(store::sql_connection& connection);
 [[nodiscard]] std::vector<job_status> read_jobs(store::sql_connection& connection);
 [[nodiscard]] std::vector<job_attempt> read_attempts(store::sql_connection& connection,
                                                      const std::string& name, std::int64_t count);

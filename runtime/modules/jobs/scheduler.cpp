@@ -65,7 +65,7 @@ result<std::vector<job_status>> scheduler::list() const {
   std::int64_t now_ms = 0;  // Without a store, no job is planned yet.
   const auto read = [&](store::sql_connection& connection) {
     out = read_jobs(connection);
-    now_ms = database_time_ms(connection);
+    now_ms = store_now_ms(connection);
   };
   if (auto problem = node_->store.exists() ? node_->store.read(read) : error{}) return problem;
   const auto all = jobs();

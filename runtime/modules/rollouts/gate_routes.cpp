@@ -164,9 +164,9 @@ http_route flag_route(const gate_table& gates, const char* path, const char* des
           .description = description,
           .access = http_access::local,
           .request_body = {http_content{}},
-          .handler = [&gates, answer](const http_request& request, const http_responder& respond) {
-            respond(answer(gates, request));
-          },
+          .handler = [&gates, answer](
+                         const http_request& request,
+                         const http_responder& respond) { respond(answer(gates, request)); },
           .admits_readers = true};
 }
 

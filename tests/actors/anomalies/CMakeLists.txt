@@ -1,1 +1,1 @@
-troupe_test(anomalies_core_test SOURCES monitor_test.cpp incidents_test.cpp LIBRARIES troupe_core_anomalies)
+troupe_test(anomalies_core_test SOURCES monitor_test.cpp incidents_test.cpp recent_past_test.cpp LIBRARIES troupe_core_anomalies)

@@ -199,6 +199,17 @@ TEST_F(a_series_monitor, sees_a_slow_leak_and_an_outage_in_a_fast_feed) {
   EXPECT_EQ(push(0).alarm.value().resolution, seconds(0));
 }
 
+TEST_F(a_series_monitor, remembers_the_last_weekend_in_a_fast_feed) {
+  step_ = 25;
+  constexpr int day = 86'400 / 25;
+  const auto load = [&] {
+    return wave(86'400) * (std::fmod(time_, 7 * 86'400) < 5 * 86'400 ? 1 : 1.6);
+  };
+  feed(21 * day, load);
+  for (const anomaly& found : feed(7 * day, load))
+    EXPECT_EQ(found.level, severity::low) << describe(found);
+}
+
 TEST_F(a_series_monitor, does_not_let_a_harmless_departure_hide_a_harmful_one) {
   monitor_ = series_monitor("latency", {.relevant = {relevance::direction::up, 0, 1.5}});
   feed_level(3000, 100);

@@ -16,6 +16,12 @@ std::size_t lines_in(const std::string& text) {
   return static_cast<std::size_t>(std::count(text.begin(), text.end(), '\n'));
 }
 
+TEST(command_line, the_help_lists_every_command_under_a_task) {
+  const auto outcome = run_cli({"--help"});
+  EXPECT_TRUE(contains(outcome.out, "Understand a protocol:\n  discover "));
+  EXPECT_FALSE(contains(outcome.out, "Subcommands:")) << outcome.out;
+}
+
 TEST(command_line, every_command_has_help_with_an_example) {
   const std::vector<std::vector<std::string>> commands{{},
                                                        {"discover"},
