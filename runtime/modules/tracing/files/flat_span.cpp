@@ -237,9 +237,9 @@ const otlp::Span& flat_span::finish() {
   std::erase_if(references_, [&](const reference& each) {
     return !each.trace.empty() && each.trace != span_.trace_id();
   });
-  const auto awaiting = std::ranges::find(references_, "CHILD_OF", &reference::type);
-  if (!references_.empty())
-    span_.set_parent_span_id(awaiting == references_.end() ? references_[0].span : awaiting->span);
+  auto parent = std::ranges::find(references_, "CHILD_OF", &reference::type);
+  if (parent == references_.end()) parent = references_.begin();
+  if (parent != references_.end()) span_.set_parent_span_id(parent->span);
   set_times();
   return span_;
 }
