@@ -64,18 +64,23 @@ contrast_map contrasts_around(const instance& end, const change& link, const vis
 }
 
 /// The links of `end` that have changed by half as much as `size` or more, minus those that have not. Calls may wait in
-/// front of a callee whose own calls are fast, so those do not speak against it. Nor does unchanged work.
+/// front of a callee whose own calls are fast, so those do not speak against it. Nor does unchanged work. The
+/// instances of a service at the other end share one vote.
 double support_of(const instance& end, bool is_callee, const change& link, double size,
                   const visit_log& log) {
-  double support = 0;
+  std::map<std::tuple<side, std::string_view, std::string_view>, std::pair<double, double>> votes;
   for (const auto& [key, group] : contrasts_around(end, link, log)) {
     const std::optional<double> value = group.value();
     if (!value) continue;
     const double agreement = std::clamp(2 * *value / size, 0.0, 1.0);
-    const side direction = std::get<side>(key);
+    const auto& [direction, other, service] = key;
     const bool may_stay = direction == side::inside || (direction == side::outbound && is_callee);
-    support += may_stay ? agreement : 2 * agreement - 1;
+    auto& [sum, count] = votes[{direction, other.service, service}];
+    sum += may_stay ? agreement : 2 * agreement - 1;
+    ++count;
   }
+  double support = 0;
+  for (const auto& [key, vote] : votes) support += vote.first / vote.second;
   return support;
 }
 

@@ -73,6 +73,19 @@ std::string_view name_of_loss(const cluster_event& loss, const member_use& use) 
   return loss.services.empty() ? loss.node : loss.services.front();
 }
 
+/// Whether more failures of the service begin on other members than follow from the loss.
+bool fails_elsewhere(const dossier& service, const cluster_event& loss,
+                     const origin_list& explained) {
+  double lead = 0;
+  for (const dossier::clue& each : service.clues) {
+    const std::string_view node = each.origin->place->where.at.node;
+    if (each.origin->delay == duration{0} && !node.empty() && node != loss.node)
+      lead += each.origin->weight;
+  }
+  for (const noted_origin* each : explained) lead -= each->weight;
+  return lead > 0;
+}
+
 void file_loss(const cluster_event& loss, const visit_log& log, dossiers& services) {
   member_use use;
   duration last_use{0};
@@ -94,12 +107,12 @@ void file_loss(const cluster_event& loss, const visit_log& log, dossiers& servic
                   [&](const noted_origin* each) { return explained.contains(each); });
   }
   dossier& service = services[name_of_loss(loss, use)];
+  const bool is_minor = !service.loss.empty() || fails_elsewhere(service, loss, failures);
   for (const noted_origin* each : failures) service.clues.push_back({each});
   service.is_cause = true;
   service.was_in_use =
       service.was_in_use || !use.empty() || loss.type != cluster_event::kind::member_lost;
-  if (!service.loss.empty())
-    return service.remarks.push_back(concat({"on ", loss.node, " it ", loss.text}));
+  if (is_minor) return service.remarks.push_back(concat({"on ", loss.node, " it ", loss.text}));
   service.lost_node = loss.node;
   service.loss = loss.text;
   service.loss_time = last_use > duration{0} ? std::min(loss.time, last_use) : loss.time;

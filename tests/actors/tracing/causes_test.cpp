@@ -176,8 +176,19 @@ TEST_F(a_traced_shop, what_all_links_of_a_service_share_belongs_to_it) {
   }
 }
 
+TEST_F(a_traced_shop, a_service_with_more_links_than_may_vote_still_gets_what_they_share) {
+  count_ = 600;
+  const root_cause found = analyse([](planned_call& each) {
+    if (each.callee == "cart") each.node = std::to_string(each.request % 300);
+    if (each.touches("cart") && each.request >= 300) each.way_ms = 100;
+  });
+  ASSERT_EQ(found.suspects.size(), 1U);
+  EXPECT_EQ(found.suspects[0].service, "cart");
+}
+
 TEST_F(a_traced_shop, calls_that_wait_in_front_of_a_service_belong_to_it) {
   EXPECT_EQ(first([](planned_call& each) {
+              if (each.callee == "cart") each.node = std::to_string(each.request % 10);
               if (each.callee == "cart" && each.request >= 150) each.way_ms = 100;
             }),
             "cart");
@@ -316,6 +327,19 @@ TEST_F(a_traced_shop, a_lost_member_is_named_although_a_second_one_explains_its_
   ASSERT_EQ(found.suspects.size(), 2U);
   EXPECT_EQ(found.suspects[0].node, "n2");
   EXPECT_EQ(found.suspects[1].evidence, "bank on n1 was lost; 50 failures follow from it");
+}
+
+TEST_F(a_traced_shop, a_lost_member_does_not_explain_failures_on_another) {
+  const auto harm = [](planned_call& each) {
+    if (each.callee != "bank") return;
+    each.node = each.request < 200 && each.request % 2 == 0 ? "n2" : "n1";
+    each.fails = each.request >= 250;
+  };
+  const root_cause found =
+      analyse(harm, {{cluster_event::kind::member_lost, "n2", {"bank"}, "was lost", 2h}});
+  EXPECT_TRUE(found.summary.starts_with("bank on n1 failed") &&
+              found.summary.ends_with("; on n2 it was lost"))
+      << found.summary;
 }
 
 TEST(a_surge, has_its_exact_ends_and_the_odds_of_the_weights) {
