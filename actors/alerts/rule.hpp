@@ -40,9 +40,9 @@ struct rule {
   std::string group = {};
   std::vector<std::string> inhibited_by = {};
   bool is_default = false;  // A module has brought it, so its metric may be missing for good.
+  bool is_resolved_by_person = false;  // The end of the condition is not that of the problem.
   std::string explained_by =
       {};  // the events that give the alerts of a metric their labels and details
-  bool is_resolved_by_person = false;  // The end of the condition is not that of the problem.
 
   friend bool operator==(const rule&, const rule&) = default;
 };

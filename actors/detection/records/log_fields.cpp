@@ -95,10 +95,8 @@ class flat_json_reader {
       const auto key = take('"') ? take_text() : std::nullopt;
       const auto value = key && take(':') ? take_value() : std::nullopt;
       if (!key || !value) return false;
-      if (const auto index = log_fields::index_of(name.assign(*key))) {
-        if (!values[*index].empty()) return false;
-        values[*index] = *value;
-      }
+      const auto index = log_fields::index_of(name.assign(*key));
+      if (index && !std::exchange(values[*index], *value).empty()) return false;
     } while (take(','));
     return take('}') && rest_.empty();
   }

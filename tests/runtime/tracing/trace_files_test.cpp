@@ -150,7 +150,7 @@ TEST(trace_files, know_failures_and_kinds_in_each_spelling) {
 TEST(trace_files, that_are_cut_anywhere_give_what_is_whole_and_say_so) {
   for (const std::string& whole :
        {otlp_document, jaeger_trace, protobuf_request(), in_frame(protobuf_request())}) {
-    const std::size_t between_processes = whole.find("\n", 100);  // There, Protobuf is whole.
+    const std::size_t between_processes = whole.find('\n', 100);  // There, Protobuf is whole.
     for (std::size_t size = 1; size < whole.size(); ++size) {
       const std::string text = outline_of(concat({whole, whole.substr(0, size)}));
       EXPECT_TRUE(text.starts_with(the_request)) << text;

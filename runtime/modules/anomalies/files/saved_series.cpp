@@ -32,6 +32,14 @@ bool is_keyword(const std::string& value, std::string_view word, const tables::t
   return value == word && !column_named(cells, value, {});
 }
 
+result<std::optional<std::size_t>> time_column_of(const tables::table& cells,
+                                                  const std::string& name) {
+  if (name.empty()) return column_of_counted_times(cells);
+  const result<std::size_t> named = column_named(cells, name, "--time");
+  if (!named) return named.error();
+  return std::optional(*named);
+}
+
 result<tables::timed_table> take_times(tables::table cells, const series_layout& layout,
                                        saved_recording& out) {
   if (is_keyword(layout.time, "rows", cells)) {
@@ -45,20 +53,12 @@ result<tables::timed_table> take_times(tables::table cells, const series_layout&
   if (cells.columns.size() < 2)
     return error{errc::bad_input,
                  "it has one column; expected times and values, or else --time rows or --table"};
-  std::optional<std::size_t> column;
-  if (!layout.time.empty()) {
-    const result<std::size_t> named = column_named(cells, layout.time, "--time");
-    if (!named) return named.error();
-    column = *named;
-  } else {
-    const auto guessed = column_of_counted_times(cells);
-    if (!guessed) return guessed.error();
-    column = *guessed;
-  }
+  const auto column = time_column_of(cells, layout.time);
+  if (!column) return column.error();
   std::vector<std::string> headings(cells.columns.size());
   for (std::size_t index = 0; index < headings.size(); ++index)
     headings[index] = heading_at(cells, index);
-  auto timed = tables::with_times(std::move(cells), {.options = layout.notation}, column);
+  auto timed = tables::with_times(std::move(cells), {.options = layout.notation}, *column);
   for (std::size_t index = 0; timed && index < headings.size(); ++index) {
     if (timed->rest.columns[index].cells.empty())
       out.time_column += concat({out.time_column.empty() ? "" : " and ", headings[index]});

@@ -55,6 +55,14 @@ bool is_epoch(double count) {
   return count > 1e9 && count < 4e9;
 }
 
+int score_as_time(const table_column& column, const std::vector<double>& numbers, bool is_first) {
+  const bool runs = run_one_way(numbers) || numbers.size() == 1;
+  const bool is_since_1970 = std::ranges::all_of(numbers, is_epoch);
+  const bool is_named = tables::names_time(column.heading) || has_heading(column, "clock");
+  return (is_named ? 2 : 0) + (is_since_1970 && (runs || is_named) ? 4 : 0) +
+         (is_first && runs ? 1 : 0);
+}
+
 bool has_repeats(std::vector<std::string_view> cells) {
   std::ranges::sort(cells);
   return 4 * (cells.end() - std::unique(cells.begin(), cells.end())) > std::ssize(cells);
@@ -159,11 +167,7 @@ result<std::optional<std::size_t>> column_of_counted_times(const tables::table& 
     const table_column& column = cells.columns[index];
     const std::vector<double> numbers = first_numbers(column);
     if (numbers.empty()) continue;
-    const bool runs = run_one_way(numbers) || numbers.size() == 1;
-    const bool is_since_1970 = std::ranges::all_of(numbers, is_epoch);
-    const bool is_named = tables::names_time(column.heading) || has_heading(column, "clock");
-    const int score = (is_named ? 2 : 0) + (is_since_1970 && (runs || is_named) ? 4 : 0) +
-                      (std::exchange(is_first, false) && runs ? 1 : 0);
+    const int score = score_as_time(column, numbers, std::exchange(is_first, false));
     if (score > best_score) best = index;
     best_score = std::max(best_score, score);
   }
