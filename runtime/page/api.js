@@ -7,13 +7,13 @@ export function useToken(token) {
 }
 
 /** Returns the response if it is a success. Otherwise throws an error with the node's explanation and its `status`. */
-export async function request(path, { timeoutMs = 5000, headers = {}, ...options } = {}) {
+export async function request(path, { timeoutMs = 5000, asksForToken = true, headers = {}, ...options } = {}) {
   const token = sessionStorage.getItem('token');
   if (token) headers = { ...headers, Authorization: `Bearer ${token}` };
   const response = await fetch(path, { ...options, headers, signal: AbortSignal.timeout(timeoutMs) })
     .catch(cause => { throw new Error('the node does not answer', { cause }); });
   if (response.ok) return response;
-  if (response.status === 401 || response.status === 403) byId('sign-in').hidden = false;
+  if (asksForToken && (response.status === 401 || response.status === 403)) byId('sign-in').hidden = false;
   // A proxy in front of the node may answer in another format.
   const isJson = response.headers.get('Content-Type') === 'application/json';
   const reason = isJson && (await response.json()).error?.what;
@@ -21,3 +21,11 @@ export async function request(path, { timeoutMs = 5000, headers = {}, ...options
 }
 
 export const requestJson = async (path, options) => (await request(path, options)).json();
+
+/** Asks the user for a reason and sends the order with it. Its failure goes to the element `notice`. */
+export async function sendOrder(question, path, parameters, notice) {
+  const reason = prompt(`${question} Your reason, for the history:`);
+  if (reason === null) return;
+  notice.textContent = await request(`${path}?${new URLSearchParams([...parameters, ['reason', reason]])}`, { method: 'POST', timeoutMs: 30000 })
+    .then(() => '', error => `The order ${error.status ? 'failed' : 'may not have arrived'}: ${error.message}.`);
+}

@@ -6,6 +6,7 @@ import { badge, byId, element, muted, table, update } from './dom.js';
 import { increase, labelValues, parseMetrics, quantile, sum } from './metrics.js';
 import { duration, percent, rounded } from './numbers.js';
 import { supervisionTree } from './tree.js';
+import { requestAlertProblems, showWorstState } from './worst_state.js';
 
 const maxReadings = 90;
 const tones = { healthy: 'good', ok: 'good', closed: 'good', unhealthy: 'bad', violated: 'bad', open: 'bad', forced_open: 'bad' };
@@ -79,14 +80,6 @@ const queuesTable = samples => table(['Router', 'Waiting', 'At workers', 'Worker
   labelValues(samples, 'troupe_router_waiting', 'router').map(router =>
     [router, ...['waiting', 'in_flight', 'workers', 'crashes_total'].map(name => sum(samples, `troupe_router_${name}`, { router }))]));
 
-function showHealth({ node, status, components }, isReady) {
-  document.title = `${node}: ${status}`;
-  update(byId('node-name'), node);
-  update(byId('node-state'), stateBadge(status), ' ', isReady ? '' : badge('not ready', 'bad'));
-  update(byId('problems'), ...components.filter(component => component.status !== 'healthy')
-    .map(component => element('li', {}, element('strong', {}, component.name), `: ${component.why}`)));
-}
-
 // A node that cannot join a cluster does not have the path, and is asked only once.
 let hasCluster = true;
 const requestCluster = () => !hasCluster ? undefined : requestJson('v1/cluster').catch(error => {
@@ -96,13 +89,13 @@ const requestCluster = () => !hasCluster ? undefined : requestJson('v1/cluster')
 
 export async function refreshStatus() {
   try {
-    const [metrics, health, tree, sla, breakers, cluster] = await Promise.all([
+    const [metrics, health, tree, sla, breakers, cluster, alertProblems] = await Promise.all([
       request('metrics').then(response => response.text()),
       ...['health', 'v1/tree', 'v1/sla', 'v1/breakers'].map(path => requestJson(path)),
-      requestCluster()]);
+      requestCluster(), requestAlertProblems()]);
     const samples = parseMetrics(metrics);
     if (cluster) showCluster(cluster);
-    showHealth({ ...health, node: cluster?.self ?? health.node }, sum(samples, 'troupe_ready') === 1);
+    showWorstState({ node: cluster?.self ?? health.node, health, isReady: sum(samples, 'troupe_ready') === 1, members: cluster?.members, alertProblems });
     showTraffic(samples);
     showBreakers(breakers);
     update(byId('objectives'), objectivesTable(sla.objectives));
@@ -112,7 +105,7 @@ export async function refreshStatus() {
     byId('status-view').classList.remove('stale');
   } catch (error) {
     document.title = 'Troupe: unknown';
-    update(byId('node-state'), badge('unknown', 'bad'));
+    update(byId('node-state'), badge('unknown', 'bad'), ' ', error.message);
     update(byId('status-error'), `The status is not up to date: ${error.message}.`);
     byId('status-view').classList.add('stale');
   }

@@ -13,9 +13,14 @@
 
 #include "runtime/modules/anomalies/incident_forms.hpp"
 #include "runtime/modules/anomalies/incident_route.hpp"
+#include "runtime/modules/anomalies/past_keeper.hpp"
 #include "runtime/modules/anomalies/series_feed.hpp"
 
 namespace troupe::anomalies {
+
+/// The files of the folder page/ by name. CMakeLists.txt generates it.
+std::map<std::string_view, std::string_view> page_files();
+
 namespace {
 
 constexpr std::size_t max_watched_metrics = 256;
@@ -70,13 +75,15 @@ class anomalies_module final : public node_module, public anomalies_handle {
   void reload(const options& settings) override { configure(settings.of<anomalies_settings>()); }
 
   [[nodiscard]] std::vector<http_route> routes() override {
-    return {incident_route([this] {
+    past_ = std::make_shared<past_keeper>();
+    http_route open_incidents = incident_route([this] {
       const auto missing = missing_.get();
       return watch_status{.series = counters_->series,
                           .unwatched_series = counters_->unwatched,
                           .missing_metrics = {missing->begin(), missing->end()},
                           .incidents = incidents()};
-    })};
+    });
+    return {std::move(open_incidents), past_route(past_)};
   }
 
   void add_services(group& services) override {
@@ -185,6 +192,8 @@ class anomalies_module final : public node_module, public anomalies_handle {
     const std::vector<prometheus::MetricFamily> metrics = node_.parts.node_metrics->collect();
     const time_point clock = node_.now();
     const moment time = node_.wall_time();
+    if (past_)
+      past_->add(clock, time, read_totals(metrics), node_.changes_since(time_point::min()));
     load_sample load =
         state.feed.step(clock, time, [&](const reading_visitor& visit) { read(metrics, visit); });
     book_->advance(std::move(load), node_.changes_since(time_point::min()), clock);
@@ -229,6 +238,7 @@ class anomalies_module final : public node_module, public anomalies_handle {
 
   published<watched_names> names_;
   published<std::set<std::string>> missing_;
+  std::shared_ptr<past_keeper> past_;  // null without HTTP, where nobody could read it
   learning_handle* learning_ = nullptr;
   keeper<hand_over_feed, std::shared_ptr<reading_state>> reader_;
   std::atomic<bool> is_stopping_ = false;
@@ -265,6 +275,7 @@ troupe::module_definition troupe::anomalies_module() {
   auto module =
       define_module<anomalies::anomalies_module>("anomalies")
           .settings(anomalies::anomalies_keys())
+          .tab({"past", "Services", anomalies::page_files()})
           .alert({"anomaly_critical",
                   "A metric is far from what is expected",
                   {{"anomaly", "*"}, {"threshold", "critical"}, {"severity", "critical"}}})

@@ -115,7 +115,42 @@ void read_routers(const std::vector<MetricFamily>& metrics, const reading_visito
   }
 }
 
+void add_totals(const std::vector<MetricFamily>& metrics, const request_metrics& source,
+                std::map<std::string, service_totals>& services) {
+  for (const ClientMetric& sample : samples_of(metrics, source.counter)) {
+    service_totals& sums = services[source.service_of(sample)];
+    sums.requests += sample.counter.value;
+    if (label_of(sample, source.outcome_label) == source.failure)
+      sums.failures += sample.counter.value;
+  }
+  for (const ClientMetric& sample : samples_of(metrics, source.histogram)) {
+    service_totals& sums = services[source.service_of(sample)];
+    sums.total_seconds += sample.histogram.sample_sum;
+    for (const ClientMetric::Bucket& bucket : sample.histogram.bucket)
+      sums.buckets[bucket.upper_bound] += static_cast<double>(bucket.cumulative_count);
+  }
+}
+
 }  // namespace
+
+node_totals read_totals(const std::vector<MetricFamily>& metrics) {
+  node_totals out;
+  for (const ClientMetric& sample : samples_of(metrics, "process_resident_memory_bytes"))
+    out.memory_bytes = sample.gauge.value;
+  for (const ClientMetric& sample : samples_of(metrics, "process_cpu_seconds_total"))
+    out.cpu_seconds = sample.counter.value;
+  for (const request_metrics& source : request_sources) add_totals(metrics, source, out.services);
+  for (const ClientMetric& sample : samples_of(metrics, "troupe_router_waiting")) {
+    const std::string_view router = label_of(sample, "router");
+    const auto found = out.services.find(short_name(router.substr(0, router.find('@'))));
+    if (found == out.services.end()) continue;
+    found->second.waiting = found->second.waiting.value_or(0) + sample.gauge.value;
+  }
+  std::erase_if(out.services, [](const auto& each) {
+    return each.second.requests <= 0 && each.second.waiting.value_or(0) <= 0;
+  });
+  return out;
+}
 
 const signal_rules& rules_of(signal kind) noexcept {
   return all_rules[static_cast<std::size_t>(kind)];

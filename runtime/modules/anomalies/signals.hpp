@@ -12,6 +12,7 @@
 
 #include "actors/anomalies/anomaly.hpp"
 #include "actors/anomalies/detector_options.hpp"
+#include "actors/anomalies/recent_past.hpp"
 
 // Which series a node watches, how they follow from its metrics, and which of their departures matter.
 
@@ -71,6 +72,9 @@ void read_own_signals(const std::vector<prometheus::MetricFamily>& metrics,
 void read_cluster_signals(const cluster_view& view, const reading_visitor& visit);
 /// Visits each series of a metric of the program.
 void read_watched(const prometheus::MetricFamily& metric, const reading_visitor& visit);
+
+/// The totals of the process, and of the services and recorded routes that have had a request.
+[[nodiscard]] node_totals read_totals(const std::vector<prometheus::MetricFamily>& metrics);
 
 /// The series of a signal for a service, or for the node if `service` is empty.
 [[nodiscard]] series_identity identity_of(signal kind, const std::string& service = {});

@@ -3,44 +3,9 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import http from 'node:http';
-import path from 'node:path';
 import test from 'node:test';
-import { capture, eventually, importPackage, program, readText, run, source, startMember, startNode } from './running_node.mjs';
-
-const { default: { chromium } } = await importPackage('playwright-core');
-const { default: axe } = await importPackage('axe-core');
-
-const executablePath = process.env.PATH.split(':').map(folder => path.join(folder, 'chromium')).find(fs.existsSync);
-if (!executablePath) {
-  console.log('skipped: there is no chromium in PATH');
-  process.exit(77);
-}
-
-async function newPage(context, options = {}, hostRules = '') {
-  const browser = await chromium.launch(
-    { executablePath, args: ['--no-proxy-server', `--host-resolver-rules=${hostRules} MAP * ~NOTFOUND, EXCLUDE 127.0.0.1`] });
-  const page = await browser.newPage({ viewport: { width: 1200, height: 800 }, ...options });
-  const errors = [];
-  page.on('pageerror', error => errors.push(error.message));
-  page.on('console', message => /Content Security Policy/.test(message.text()) && errors.push(message.text()));
-  page.on('dialog', dialog => dialog.accept());
-  context.after(async () => {
-    await browser.close();
-    assert.deepEqual(errors, []);
-  });
-  return page;
-}
-
-/** Checks the rules of axe for screen readers, keyboards and contrast in both themes, and that the page fits its window. */
-async function assertAccessible(page) {
-  await page.evaluate(axe.source);
-  for (const colorScheme of ['light', 'dark']) {
-    await page.emulateMedia({ colorScheme });
-    const { violations } = await page.evaluate(() => window.axe.run());
-    assert.deepEqual(violations.map(({ id, nodes }) => `${id}: ${nodes[0].html}`), []);
-  }
-  assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
-}
+import { assertAccessible, newPage } from './browser_page.mjs';
+import { capture, eventually, program, readText, run, source, startMember, startNode } from './running_node.mjs';
 
 test('`troupe open` leads to the live status, where a keyboard can switch a breaker', async context => {
   const node = await startNode(context);
@@ -77,14 +42,14 @@ test('the tab of alerts shows what fires, and texts as texts', async context => 
     JSON.stringify({ alerts: { interval: '200ms', group_wait: '0s', rules, channels: { journal: { type: 'log' } } } }));
   const page = await newPage(context);
   await page.goto(`${node.url}/#alerts`);
-  await page.getByText('<b>too large</b>').waitFor();
+  await page.locator('#alerts-view').getByText('<b>too large</b>').waitFor();
   await page.getByText('channel=journal').waitFor();
   await page.screenshot({ path: 'alerts.png' });
   await assertAccessible(page);
 });
 
-test('the tab of threats shows a scan in a log, and the entry that silences it', async context => {
-  const node = await startNode(context, '{}');
+test('the tab of threats shows a scan in a log, the entry that silences it, and its evidence where it is judged', async context => {
+  const node = await startNode(context, 'learning: {enabled: true}');
   const page = await newPage(context);
   const lines = Array.from({ length: 40 }, (_, port) => JSON.stringify({
     ts: port, 'id.orig_h': '10.0.0.1', 'id.orig_p': 40000, 'id.resp_h': '10.0.0.2', 'id.resp_p': port, proto: 'tcp', conn_state: 'REJ',
@@ -96,7 +61,12 @@ test('the tab of threats shows a scan in a log, and the entry that silences it',
   await page.getByText('40 records of <b>conn.log: 1.').waitFor();
   await page.getByText('from 10.0.0.1 to 10.0.0.2').click();
   await page.getByText('kind=scan source=10.0.0.1').waitFor();
+  await page.screenshot({ path: 'threats.png' });
   await assertAccessible(page);
+  await eventually(async () => JSON.parse((await node.call('/v1/findings')).text).total > 0);
+  await page.getByRole('link', { name: 'Findings' }).click();
+  await page.locator('#finding-details').getByText(/found by port_scan \(\w+ [\d.]+, threshold \d/).waitFor();
+  await page.screenshot({ path: 'evidence.png' });
 });
 
 test('the tab of rollouts shows shares, the course of the verdict, and texts as texts', async context => {
@@ -114,7 +84,7 @@ test('the tab of rollouts shows shares, the course of the verdict, and texts as 
   await page.getByRole('img', { name: '2.0: 50 %, configured: 50 %' }).waitFor();
   await page.getByRole('img', { name: 'The evidence for a pass is at 100.00 %' }).waitFor();
   await page.getByText('<b>first</b> customers').waitFor();
-  await page.screenshot({ path: 'rollouts.png', clip: { x: 0, y: 0, width: 1200, height: 628 } });
+  await page.screenshot({ path: 'rollouts.png', clip: { x: 0, y: 0, width: 1200, height: 664 } });
   await assertAccessible(page);
   await page.setViewportSize({ width: 375, height: 760 });
   await assertAccessible(page);
@@ -129,6 +99,7 @@ test('the status shows the members of a cluster with their links and services', 
   const page = await newPage(context);
   await page.goto(alpha.url);
   await page.locator('#members').getByText('down').waitFor();
+  assert.match(await page.locator('#node-state').innerText(), /^unhealthy gamma is down/);
   assert.match(await page.locator('#members').innerText(), /alpha\s+up.*this node.*beta\s+up draining.*KiB sent.*discovery.*gamma\s+down/s);
   await page.locator('#cluster').screenshot({ path: 'cluster.png' });
   await assertAccessible(page);

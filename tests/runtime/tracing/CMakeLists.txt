@@ -2,7 +2,7 @@ troupe_test(tracing_test SOURCES simulated_spans_test.cpp trace_files_test.cpp r
   LIBRARIES troupe_tracing_files troupe_simulation troupe_cluster troupe_protobuf LABELS chaos TIMEOUT 600)
 
 troupe_executable(tracing_test_shop SOURCES shop.cpp
-  LIBRARIES troupe_tracing_commands troupe_rollouts_commands troupe_cluster troupe_protobuf)
+  LIBRARIES troupe_tracing_commands troupe_rollouts_commands troupe_alerts troupe_anomalies troupe_cluster troupe_protobuf)
 
 # It runs where the npm packages of tests/integration/operations are.
 add_test(NAME tracing.nodes COMMAND node ${CMAKE_CURRENT_SOURCE_DIR}/nodes_test.mjs

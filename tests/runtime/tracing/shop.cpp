@@ -1,7 +1,10 @@
 // A program for three nodes: POST /v1/services/checkout calls "stock", which calls "ledger". `shop.service` says which
 // of them a node runs. The request is an item, and the names of some items are faults. The response has the headers
 // that the ledger would send to another system. With the variable SHOP_CANARY, "stock" also has a bad version 3.0.
+// With SHOP_ON_CALL, the nodes look for anomalies and raise alerts.
 
+#include <troupe/alerts.hpp>
+#include <troupe/anomalies.hpp>
 #include <troupe/cluster.hpp>
 #include <troupe/module.hpp>
 #include <troupe/program.hpp>
@@ -82,7 +85,7 @@ class shop final : public node_module {
     if (role_ == "stock") {
       services.add_function(role_, stock{cluster_.service<item, item>("ledger")},
                             {.version = "2.0"});
-      const stock canary{cluster_.service<item, item>("ledger"), 0.5};
+      stock canary{cluster_.service<item, item>("ledger"), 0.5};
       if (has_canary())
         services.add_version_workers(role_, "3.0", [canary](worker_context&) { return canary; });
     } else if (role_ == "ledger") {
@@ -117,5 +120,7 @@ int main(int count, char** arguments) {
       .description = "Sells on three nodes.",
       .modules = {module, {tracing_module(), tracing_commands}, cluster_module(), store_module()}};
   if (traced_shop::has_canary()) shop.modules.emplace_back(rollouts_module(), rollouts_commands);
+  if (secure_getenv("SHOP_ON_CALL") != nullptr)
+    shop.modules.insert(shop.modules.end(), {anomalies_module(), alerts_module()});
   return run_program(shop, count, arguments);
 }

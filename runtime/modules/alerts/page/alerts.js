@@ -1,6 +1,7 @@
 // The tab "Alerts": what is pending and firing in the cluster, the silences, the channels, the history and the rules.
-import { requestJson } from './api.js';
+import { requestJson, sendOrder } from './api.js';
 import { badge, byId, element, muted, table, update } from './dom.js';
+import { followView, linkTo, queryOf, serviceOfAlert, withTraceLinks } from './page_address.js';
 
 const tones = { firing: 'bad', critical: 'bad', error: 'bad', failed: 'bad', rejected: 'bad', dropped: 'bad', resolved: 'good', sent: 'good' };
 const marked = word => word && badge(word, tones[word] ?? 'warn');
@@ -12,37 +13,54 @@ const section = (title, whenEmpty, headings, rows) => element('section', {},
   element('div', { class: 'card scrolls', tabindex: 0, role: 'group', 'aria-label': title },
     rows.length > 0 ? table(headings, rows) : muted(whenEmpty)));
 
+async function order(question, name, parameters) {
+  await sendOrder(question, `v1/alerts/${name}`, parameters, byId('alerts-order-problem'));
+  refresh();
+}
+
+function silenceButton(alert) {
+  const title = `Silence ${alert.rule} ${labelsOf(alert)}`.trim();
+  const labels = Object.entries(alert.labels).map(label => ['label', label.join('=')]);
+  const silence = (time = byId('alerts-silence-time').value) => order(`${title} for ${time}?`, 'silence', [['rule', alert.rule], ['for', time], ...labels]);
+  return element('button', { 'aria-label': title, onclick: () => silence() }, 'Silence');
+}
+
+async function endSilence(id) {
+  byId('alerts-order-problem').textContent = await requestJson(`v1/alerts/unsilence?${queryOf({ id })}`, { method: 'POST' })
+    .then(() => '', error => `The order failed: ${error.message}.`);
+  refresh();
+}
+
+function leads(alert) {
+  const service = serviceOfAlert(alert);
+  const isAboutFailures = ['service_errors', 'discovery_errors', 'rollback'].includes(alert.rule);
+  return element('div', { class: 'links' }, Boolean(service) && linkTo('past', { service }, 'Service'),
+    linkTo('traces', { service, failed: isAboutFailures, last: '1h' }, 'Cause and traces'),
+    Boolean(service && alert.labels.version) && linkTo('rollouts', { service }, 'Rollout'));
+}
+
 const sections = ({ alerts, silences, channels, rules }, events) => [
-  section('Alerts', 'No alert is pending or firing.', ['State', 'Severity', 'Rule', 'Labels', 'Reason', 'Since', 'Nodes'], alerts.map(each => [
-    [marked(each.state), ' ', each.muted_by && muted(`muted by ${each.muted_by}`)], marked(each.severity), each.rule, labelsOf(each),
-    [each.summary, ' ', muted(each.detail)], clock(each.since_ms), each.nodes.join(', ')])),
-  section('Silences', 'Nothing is silenced.', ['Id', 'Rule', 'Labels', 'Until', 'User', 'Reason'], silences.map(each => [
-    each.id, each.rule, labelsOf(each), clock(each.until_ms), each.user, each.reason])),
+  section('Alerts', 'No alert is pending or firing.', ['State', 'Severity', 'Rule', 'Labels', 'Reason', 'Since', 'Nodes', 'See', 'Order'], alerts.map(each => [
+    [marked(each.state), each.muted_by && element('div', { class: 'muted' }, `muted by ${each.muted_by}`)], marked(each.severity), each.rule, labelsOf(each),
+    element('div', { class: 'reason' }, each.summary, element('div', { class: 'muted' }, withTraceLinks(each.detail))),
+    clock(each.since_ms), each.nodes.join(', '), leads(each),
+    !each.muted_by && silenceButton(each)])),
+  section('Silences', 'Nothing is silenced.', ['Id', 'Rule', 'Labels', 'Until', 'User', 'Reason', 'Order'], silences.map(each => [
+    each.id, each.rule, labelsOf(each), clock(each.until_ms), each.user, each.reason,
+    element('button', { 'aria-label': `End the silence of ${each.rule}`, onclick: () => endSilence(each.id) }, 'End')])),
   section('Channels', 'No channel is configured, so nobody is notified.', ['Channel', 'Type', 'Severities', 'Waiting', 'Problem'],
     channels.map(each => [each.name, each.type, each.severities.join(', '), each.waiting, each.problem])),
   section('History', 'Nothing has happened.', ['Time', 'Event', 'Rule', 'Labels', 'Detail'], events.reverse().map(each => [
-    clock(each.time_ms), marked(each.event), each.rule, labelsOf(each), each.detail])),
+    clock(each.time_ms), marked(each.event), each.rule, labelsOf(each), withTraceLinks(each.detail)])),
   section('Rules', 'No rule is evaluated.', ['Rule', 'Severity', 'Condition', 'Note'], rules.map(each => [
     each.name, each.severity, each.condition, muted(each.problem)])),
 ];
 
-async function refresh() {
-  try {
-    const overview = await requestJson('v1/alerts');
-    const { events } = overview.problem ? { events: [] } : await requestJson('v1/alerts/history?limit=30');
-    byId('alerts-problem').textContent = overview.problem;
-    update(byId('alerts-sections'), ...sections(overview, events));
-  } catch (error) {
-    byId('alerts-problem').textContent = error.message;
-  }
-}
-
-const isShown = () => location.hash === '#alerts' && !document.hidden;
-
-async function keepRefreshing() {
-  if (isShown() && byId('live').checked) await refresh();
-  setTimeout(keepRefreshing, 2000);
-}
-
-window.addEventListener('hashchange', () => isShown() && refresh());
-keepRefreshing();
+const refresh = followView('alerts', 2000, async ({ rule }) => {
+  const overview = await requestJson('v1/alerts');
+  const { events } = overview.problem ? { events: [] } : await requestJson(`v1/alerts/history?${queryOf({ limit: 30, rule })}`);
+  const chosen = { alerts: overview.alerts.filter(each => each.rule === rule), rules: overview.rules.filter(each => each.name === rule) };
+  update(byId('alerts-choice'), ...rule ? [`Only the rule ${rule}. `, linkTo('alerts', {}, 'Show all')] : []);
+  update(byId('alerts-sections'), ...sections({ ...overview, ...rule && chosen }, events));
+  return overview.problem;
+});

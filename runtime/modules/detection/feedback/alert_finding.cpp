@@ -31,6 +31,21 @@ std::string summary_without_payload(const evidence& reason) {
   return reason.summary.substr(0, reason.summary.find(": \""));
 }
 
+// Only names and numbers, because the texts of evidence may quote the payload.
+std::string measured_evidence(const evidence& reason) {
+  const auto describe = [](const measurement& each) {
+    std::string text = fmt::format("{} {:g}", each.name, each.value);
+    if (!std::isnan(each.threshold)) text += fmt::format(", threshold {:g}", each.threshold);
+    if (!std::isnan(each.usual)) text += fmt::format(", usual {:g}", each.usual);
+    return text;
+  };
+  std::vector<std::string> figures;
+  for (const measurement& each : reason.measurements)
+    if (!std::isnan(each.value)) figures.push_back(describe(each));
+  return figures.empty() ? reason.detector
+                         : fmt::format("{} ({})", reason.detector, join(figures, "; "));
+}
+
 bool read_example_row(std::string_view line, feature_row& row) {
   while (!line.empty()) {
     const std::size_t sign = line.find('=');
@@ -67,7 +82,7 @@ finding finding_of(const incident& alert, std::string_view input) {
       .port = has_one_port && !scans_ports ? port : std::uint16_t{0},
       .help = "troupe help detection",
       .details = fmt::format("Incident {} in {}, found by {}", alert.id, input,
-                             join(alert.reasons, ", ", &evidence::detector)),
+                             join(alert.reasons, ", ", measured_evidence)),
       .time_ms = std::max<std::int64_t>(0, alert.first_seen / std::chrono::milliseconds(1)),
       .example = example_in(alert)};
 }

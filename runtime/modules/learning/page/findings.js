@@ -55,7 +55,7 @@ function detailsView(finding) {
     ['Kind', [finding.origin, finding.category].filter(Boolean).join(', ')], ['Project', finding.project],
     ['First seen', utc(finding.first_seen_ms)], ['Last seen', utc(finding.last_seen_ms)], ['Its place', finding.reason],
     ['Confidence', `${Math.round(100 * finding.calibrated)} %${finding.confidence === null ? '' : `, stated as ${Math.round(100 * finding.confidence)} %`}`],
-    ['Details', finding.details], ['Read', finding.help], ['Not saved', finding.problem]];
+    ['Evidence', finding.details], ['Read', finding.help], ['Not saved', finding.problem]];
   const feedback = (finding.feedback ?? []).map(({ user, verdict, name, field, comment, time_ms: time }) =>
     element('p', {}, toned(verdict), ` ${user}, ${utc(time)}`,
       element('br'), [name && `name: ${name}`, field && `field: ${field}`, comment].filter(Boolean).join('; ')));

@@ -1,6 +1,7 @@
 // The tab "Rollouts": the versions of each service, the course of its latest verdict, and the gates.
-import { requestJson } from './api.js';
+import { requestJson, sendOrder } from './api.js';
 import { badge, byId, element, muted, shape, table, update } from './dom.js';
+import { followView, linkTo } from './page_address.js';
 
 const tones = {
   pass: 'good', ready: 'good', promoted: 'good', fail: 'bad', failed: 'bad', missing: 'bad', rolled_back: 'bad', held: 'bad',
@@ -57,35 +58,36 @@ function rolloutParts(rollout) {
   ];
 }
 
+function orderButtons(service, rollout) {
+  if (!['loading', 'running', 'waiting', 'held'].includes(rollout?.phase)) return false;
+  const button = (text, question, order, parameters = []) => element('button', {
+    onclick: () => sendOrder(question, `v1/rollouts/${order}`, [['service', service], ...parameters], byId('rollouts-order-problem')).then(refresh),
+  }, text);
+  return element('p', { class: 'buttons wraps' },
+    rollout.versions.map(version => button(`Promote ${version}`, `Give all calls of ${service} to ${version}?`, 'promote', [['version', version]])),
+    button('Abort', `End the ${rollout.kind} of ${service}?`, 'abort'));
+}
+
 const serviceSection = ({ name, versions, rollout, problem }) => element('section', {},
-  element('h2', {}, name),
+  element('div', { class: 'title-row wraps' }, element('h2', {}, name), element('div', { class: 'links' },
+    linkTo('past', { service: name }, 'Figures'), linkTo('traces', { service: name, failed: true, last: '1h' }, 'Cause and failed traces'))),
   element('div', { class: 'card' },
     element('p', { class: 'notice' }, problem || undefined),
     shareBar(versions),
     scrolling(`Versions of ${name}`, table(['Version', 'Role', 'Share', 'Requests', 'Errors', 'State', 'Nodes'], versions.map(each => [
       each.version, each.role, `${each.share} %`, each.requests, each.errors,
       [marked(each.state), ' ', each.problem], each.nodes.join(', ')]))),
+    orderButtons(name, rollout),
     rolloutParts(rollout)));
 
-async function refresh() {
-  try {
-    const [{ services, problem }, { gates }] = await Promise.all([requestJson('v1/rollouts'), requestJson('v1/gates')]);
-    byId('rollouts-problem').textContent = problem;
-    update(byId('rollouts-services'), ...services.length > 0 ? services.map(serviceSection) : [muted('No service has versions.')]);
-    update(byId('rollouts-gates'), table(['Gate', 'State', 'Reason'], gates.map(gate => [
-      gate.name, badge(gate.state, gate.off || gate.opening?.verdict === 'fail' ? 'bad' : 'good'),
-      [gate.reason, gate.opening?.reason].filter(Boolean).join('; ')])));
-  } catch (error) {
-    byId('rollouts-problem').textContent = error.message;
-  }
-}
-
-const isShown = () => location.hash === '#rollouts' && !document.hidden;
-
-async function keepRefreshing() {
-  if (isShown() && byId('live').checked) await refresh();
-  setTimeout(keepRefreshing, 2000);
-}
-
-window.addEventListener('hashchange', () => isShown() && refresh());
-keepRefreshing();
+const refresh = followView('rollouts', 2000, async ({ service }) => {
+  const [{ services, problem }, { gates }] = await Promise.all([requestJson('v1/rollouts'), requestJson('v1/gates')]);
+  const shown = services.filter(({ name }) => !service || name === service);
+  update(byId('rollouts-services'), ...shown.map(serviceSection), element('p', {},
+    shown.length === 0 && muted(service ? `${service} has no versions. ` : 'No service has versions.'),
+    Boolean(service) && linkTo('rollouts', {}, 'Show all services')));
+  update(byId('rollouts-gates'), table(['Gate', 'State', 'Reason'], gates.map(gate => [
+    gate.name, badge(gate.state, gate.off || gate.opening?.verdict === 'fail' ? 'bad' : 'good'),
+    [gate.reason, gate.opening?.reason].filter(Boolean).join('; ')])));
+  return problem;
+});

@@ -1,10 +1,11 @@
-// The tab "Traces": the root cause, a map of the services, the latest traces, and the waterfall of one.
+// The tab "Traces": the root cause, a map of the services, a search for traces, and the waterfall of one.
 import { requestJson } from './api.js';
 import { badge, byId, element, muted, shape, table, update } from './dom.js';
 import { counted, duration } from './numbers.js';
+import { addressOf, followView, queryOf, viewParameters } from './page_address.js';
 
 const box = { width: 170, height: 40, stepX: 220, stepY: 54 };
-const ask = path => requestJson(`v1/traces${path}`, { timeoutMs: 15000 });
+const ask = (path, parameters) => requestJson(`v1/traces${path}?${queryOf(parameters)}`, { timeoutMs: 15000 });
 const took = milliseconds => duration(milliseconds / 1000);
 
 const causeParts = ({ summary, suspects }) => [
@@ -68,47 +69,59 @@ function waterfall(spans) {
     took(span.duration_ms), bar(span), span.notes]));
 }
 
-async function reporting(work) {
-  try {
-    const missing = await work();
-    byId('traces-problem').textContent = missing.length > 0 ? `The spans of ${missing.join(', ')} are missing.` : '';
-  } catch (error) {
-    byId('traces-problem').textContent = error.message;
-  }
-}
-
-const showTrace = id => reporting(async () => {
-  const trace = await ask(`/show?id=${id}`);
-  byId('traces-chosen').hidden = false;
-  update(byId('traces-title'), `Trace ${id} `, muted(counted(trace.span_count, 'span')));
-  update(byId('traces-waterfall'), waterfall(trace.spans));
-  byId('traces-title').focus();
-  return trace.missing_members;
-});
-
 const outcome = ({ error, failed_spans: failed }) =>
   error ? badge(error, 'bad') : failed > 0 ? badge('inner error', 'warn') : badge('ok', 'good');
 
-// The requests follow each other, since each takes one of the node's two threads for its status.
-const refresh = () => reporting(async () => {
-  const { traces } = await ask(`?failed=${byId('traces-failed').checked}`);
-  update(byId('traces-list'), table(['Request', 'Start', 'Took', 'Spans', 'Outcome'], traces.map(trace => [
-    element('button', { type: 'button', onclick: () => showTrace(trace.id) }, trace.name),
-    new Date(trace.start_ms).toLocaleTimeString(), took(trace.duration_ms), trace.spans, outcome(trace)])));
-  const cause = await ask('/why');
-  update(byId('traces-cause'), ...causeParts(cause));
-  const { links } = await ask('/map');
-  update(byId('traces-map'), serviceMap(links, cause.suspects.filter(suspect => suspect.cause).map(suspect => suspect.service)));
-  return cause.missing_members;
-});
+const form = byId('traces-search');
+let shownId;
 
-const isShown = () => location.hash === '#traces' && !document.hidden;
-
-async function keepRefreshing() {
-  if (isShown() && byId('live').checked) await refresh();
-  setTimeout(keepRefreshing, 10000);
+/** Returns why the trace is not shown, if it is not: an old link must still lead to the others. */
+async function showTrace(id) {
+  if (id !== shownId) byId('traces-chosen').hidden = true;
+  const isNew = byId('traces-chosen').hidden;
+  shownId = id;
+  if (!id) return '';
+  try {
+    const trace = await ask('/show', { id });
+    byId('traces-chosen').hidden = false;
+    update(byId('traces-title'), `Trace ${id} `, muted(counted(trace.span_count, 'span')));
+    update(byId('traces-waterfall'), waterfall(trace.spans));
+    if (isNew) byId('traces-title').focus();
+    return '';
+  } catch (error) {
+    if (error.status !== 400) throw error;
+    return `The trace cannot be shown: ${error.message}.`;
+  }
 }
 
-byId('traces-failed').onchange = refresh;
-window.addEventListener('hashchange', () => isShown() && refresh());
-keepRefreshing();
+// The requests follow each other, since each takes one of the node's two threads for its status.
+const refresh = followView('traces', 10000, async ({ id, service, last, failed, slower_than: slowerThan }) => {
+  const traceProblem = await showTrace(id);
+  const { traces, matches } = await ask('', { service, last, failed, slower_than: slowerThan });
+  const choose = trace => location.assign(addressOf('traces', { ...viewParameters(), id: trace.id }));
+  update(byId('traces-matches'), `${traces.length} of ${matches}`);
+  update(byId('traces-list'), table(['Request', 'Start', 'Took', 'Spans', 'Outcome'], traces.map(trace => [
+    element('button', { type: 'button', onclick: () => choose(trace) }, trace.name),
+    new Date(trace.start_ms).toLocaleTimeString(), took(trace.duration_ms), trace.spans, outcome(trace)])));
+  const cause = await ask('/why', { service, last });
+  update(byId('traces-cause'), ...causeParts(cause));
+  const { links } = await ask('/map', { service, last });
+  update(byId('traces-map'), serviceMap(links, cause.suspects.filter(suspect => suspect.cause).map(suspect => suspect.service)));
+  const missing = cause.missing_members;
+  return [traceProblem, missing.length > 0 && `The spans of ${missing.join(', ')} are missing.`].filter(Boolean).join(' ');
+});
+
+function fillForm() {
+  const parameters = viewParameters();
+  for (const name of ['service', 'last', 'slower_than', 'id']) form.elements[name].value = parameters[name] ?? '';
+  form.elements.failed.checked = parameters.failed === 'true';
+}
+
+form.onsubmit = event => {
+  event.preventDefault();
+  const address = addressOf('traces', Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, value.trim()])));
+  if (address === location.hash) refresh();
+  else location.assign(address);
+};
+window.addEventListener('hashchange', fillForm);
+fillForm();

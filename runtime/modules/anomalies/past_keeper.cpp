@@ -1,0 +1,130 @@
+#include "runtime/modules/anomalies/past_keeper.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <utility>
+
+namespace troupe::anomalies {
+namespace {
+
+using nlohmann::json;
+using service_point = recent_past::service_point;
+
+constexpr const char* past_schema = R"({
+  "type": "object",
+  "required": ["times", "cores", "memory_bytes", "services", "omitted_services", "marks"],
+  "properties": {
+    "times": {"type": "array", "items": {"type": "number"}, "description": "Seconds since 1970."},
+    "cores": {"type": "array", "items": {"type": ["number", "null"]}},
+    "memory_bytes": {"type": "array", "items": {"type": ["number", "null"]}},
+    "omitted_services": {"type": "integer"},
+    "services": {"type": "array", "items": {
+      "type": "object", "required": ["name", "latest", "highest"],
+      "description": "Each object has rate, errors, mean_seconds, p99_seconds and queue.",
+      "properties": {
+        "name": {"type": "string"}, "latest": {"type": "object"}, "highest": {"type": "object"},
+        "points": {"type": "object", "description": "A value for each time, or null."}}}},
+    "marks": {"type": "array", "items": {
+      "type": "object", "required": ["time", "kind", "subject", "text"],
+      "properties": {
+        "time": {"type": "number"}, "kind": {"enum": ["restart", "reload", "rollout"]},
+        "subject": {"type": "string"}, "text": {"type": "string"}}}}}})";
+
+constexpr std::array<std::pair<const char*, float service_point::*>, 5> service_figures{
+    {{"rate", &service_point::rate},
+     {"errors", &service_point::errors},
+     {"mean_seconds", &service_point::mean_seconds},
+     {"p99_seconds", &service_point::p99_seconds},
+     {"queue", &service_point::queue}}};
+
+const char* mark_kind(node_change::kind type) {
+  if (type == node_change::kind::restart) return "restart";
+  return type == node_change::kind::reload ? "reload" : "rollout";
+}
+
+// The library writes NaN as null.
+json past_service_json(const std::string& name, const std::deque<service_point>& points,
+                       std::optional<std::size_t> point_count) {
+  json out{{"name", name}};
+  for (const auto& [key, figure] : service_figures) {
+    float highest = recent_past::unknown;
+    for (const service_point& point : points) highest = std::fmax(highest, point.*figure);
+    out["latest"][key] = points.back().*figure;
+    out["highest"][key] = highest;
+    if (!point_count) continue;
+    std::vector<float> values(*point_count - points.size(), recent_past::unknown);
+    for (const service_point& point : points) values.push_back(point.*figure);
+    out["points"][key] = values;
+  }
+  return out;
+}
+
+}  // namespace
+
+void past_keeper::add(time_point clock, moment time, node_totals totals,
+                      std::vector<node_change> changes) {
+  const std::lock_guard hold(lock_);
+  // A rollout may be noted with an earlier time, so the time does not tell what is new.
+  for (const node_change& change : changes) {
+    const auto is_same = [&](const node_change& known) {
+      return known.time == change.time && known.text == change.text;
+    };
+    if (std::ranges::any_of(known_changes_, is_same)) continue;
+    past_.add({.time = time - seconds(clock - change.time),
+               .kind = mark_kind(change.type),
+               .subject = change.subject,
+               .text = change.text});
+  }
+  known_changes_ = std::move(changes);
+  past_.add(time, clock - read_time_.value_or(clock), std::move(totals));
+  read_time_ = clock;
+}
+
+std::string past_keeper::text(const std::string& service) const {
+  json out;
+  for (const char* list : {"times", "cores", "memory_bytes", "services", "marks"})
+    out[list] = json::array();
+  const std::lock_guard hold(lock_);
+  for (const recent_past::node_point& point : past_.points()) {
+    out["times"].push_back(point.time.time_since_epoch().count());
+    out["cores"].push_back(point.cores);
+    out["memory_bytes"].push_back(point.memory_bytes);
+  }
+  for (const auto& [name, record] : past_.services()) {
+    out["services"].push_back(
+        past_service_json(name, record.points,
+                          name == service ? std::optional(past_.points().size()) : std::nullopt));
+  }
+  for (const recent_past::mark& change : past_.marks()) {
+    out["marks"].push_back({{"time", change.time.time_since_epoch().count()},
+                            {"kind", change.kind},
+                            {"subject", change.subject},
+                            {"text", change.text}});
+  }
+  out["omitted_services"] = past_.omitted_services();
+  return out.dump(-1, ' ', false, json::error_handler_t::replace) + '\n';
+}
+
+http_route past_route(std::shared_ptr<const past_keeper> past) {
+  return {
+      .path = "/v1/past",
+      .name = "past",
+      .description =
+          "Returns the last hour of this node and its services, with restarts and rollouts.",
+      .access = http_access::local,
+      .executor = http_executor::status,
+      .parameters = {{.name = "service",
+                      .description = "Adds all points of this service, if the node has it."}},
+      .response_body = {{.schema = "RecentPast"}},
+      .schemas = {{"RecentPast", past_schema}},
+      .handler =
+          [past = std::move(past)](const http_request& request, const http_responder& respond) {
+            respond({.body = past->text(std::string(request.parameter("service").value_or("")))});
+          },
+      .is_traced = false};
+}
+
+}  // namespace troupe::anomalies

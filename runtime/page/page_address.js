@@ -1,0 +1,45 @@
+// The address says what the page shows: #VIEW, or #VIEW?NAME=VALUE&... So each view can be bookmarked and sent.
+import { byId, element } from './dom.js';
+
+export const currentView = () => location.hash.slice(1).split('?')[0];
+export const viewParameters = () => Object.fromEntries(new URLSearchParams(location.hash.slice(currentView().length + 1)));
+export const hasView = view => byId(`${view}-view`) !== null;
+
+/** Leaves out what is empty. */
+export const queryOf = parameters => String(new URLSearchParams(Object.entries(parameters).filter(([, value]) => value)));
+export const addressOf = (view, parameters = {}) => [`#${view}`, queryOf(parameters)].filter(Boolean).join('?');
+
+/** Returns false, which `element` leaves out, if the program lacks the module of this view. */
+export const linkTo = (view, parameters, text) => hasView(view) && element('a', { href: addressOf(view, parameters) }, text);
+
+/** The parts of a text, in which each "trace ID" is a link. */
+export const withTraceLinks = text => text.split(/(trace [0-9a-f]{32})\b/)
+  .map((part, index) => index % 2 === 1 && linkTo('traces', { id: part.slice(-32) }, part) || part);
+
+/** Metrics call a service "services/pricing", and all views call it "pricing". */
+export const serviceOfAlert = ({ labels }) => labels.service?.replace(/^services\//, '');
+
+/**
+ * Calls `refresh` with the parameters of the address while the view is shown: at once, after a token was entered, and
+ * periodically. The calls follow each other, so a slow response never replaces a newer one. If one throws, the element
+ * `VIEW-problem` gets the reason and the view turns grey. Returns a function that asks for one more call.
+ */
+export function followView(view, periodMs, refresh) {
+  let latest = Promise.resolve();
+  const refreshIfShown = async () => {
+    if (currentView() !== view || document.hidden) return;
+    const { problem, isStale } = await refresh(viewParameters())
+      .then(text => ({ problem: text, isStale: false }), error => ({ problem: `This view is not up to date: ${error.message}.`, isStale: true }));
+    byId(`${view}-problem`).textContent = problem ?? '';
+    byId(`${view}-view`).classList.toggle('stale', isStale);
+  };
+  const again = () => (latest = latest.then(refreshIfShown));
+  const keepRefreshing = async () => {
+    if (byId('live').checked) await again();
+    setTimeout(keepRefreshing, periodMs);
+  };
+  window.addEventListener('hashchange', again);
+  byId('sign-in').addEventListener('submit', again);
+  keepRefreshing();
+  return again;
+}

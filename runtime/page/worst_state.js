@@ -1,0 +1,47 @@
+// The header and the list of problems: the worst of this node's health, the members and the alerts of the cluster.
+import { requestJson } from './api.js';
+import { badge, byId, element, update } from './dom.js';
+import { hasView, linkTo, serviceOfAlert, withTraceLinks } from './page_address.js';
+
+const maxListed = 12;
+const problem = (isGrave, title, ...details) => ({ isGrave, title, details });
+
+const healthProblems = ({ components }) => components.filter(({ status }) => status !== 'healthy')
+  .map(({ name, status, why }) => problem(status === 'unhealthy', name, why));
+
+const memberProblems = members => members.filter(({ state }) => ['suspect', 'down'].includes(state))
+  .map(({ name, state, services }) => problem(state === 'down', `${name} is ${state}`, services.length > 0 && `it had ${services.join(', ')}`));
+
+function alertProblem(alert) {
+  const { rule, severity, labels, summary, detail } = alert;
+  const subject = serviceOfAlert(alert) ?? Object.values(labels)[0];
+  const title = subject ? `${rule} of ${subject}` : rule;
+  return { ...problem(severity !== 'warning', title, ...withTraceLinks(detail || summary)), link: linkTo('alerts', { rule }, title) };
+}
+
+/** Never fails: the status is of use without the alerts, but must not look healthy then. */
+export async function requestAlertProblems() {
+  if (!hasView('alerts')) return [];
+  try {
+    const { alerts } = await requestJson('v1/alerts', { asksForToken: false });
+    return alerts.filter(each => each.state === 'firing' && each.severity !== 'info' && !each.muted_by).map(alertProblem);
+  } catch (error) {
+    return error.status === 404 ? [] : [problem(false, 'the alerts are not known', error.message)];
+  }
+}
+
+export function showWorstState({ node, health, isReady, members = [], alertProblems }) {
+  const problems = [...isReady ? [] : [problem(true, `${node} is not ready`)], ...memberProblems(members), ...alertProblems, ...healthProblems(health)]
+    .sort((first, second) => second.isGrave - first.isGrave);
+  const [worst] = problems;
+  const [state, tone] = !worst ? ['healthy', 'good'] : worst.isGrave ? ['unhealthy', 'bad'] : ['degraded', 'warn'];
+  document.title = `${node}: ${state}`;
+  update(byId('node-name'), node);
+  update(byId('node-state'), badge(state, tone), ' ',
+    worst ? linkTo('status', {}, problems.length > 1 ? `${worst.title}, and ${problems.length - 1} more` : worst.title) : '');
+  const item = ({ title, link, details }) => element('li', {}, element('strong', {}, link || title), details.some(Boolean) && ': ', details);
+  // Hundreds of problems must not push the rest of the status out of sight.
+  const others = problems.slice(maxListed);
+  update(byId('problems'), ...problems.slice(0, maxListed).map(item), ...others.length === 0 ? [] : [
+    element('li', {}, element('details', {}, element('summary', {}, `${others.length} more`), element('ul', {}, others.map(item))))]);
+}

@@ -1,0 +1,153 @@
+// An incident on three real nodes, as the person on call sees it in Chromium. docs/images/services.png is a screenshot
+// that this test leaves in its working directory.
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import test from 'node:test';
+import { assertAccessible, newPage } from './browser_page.mjs';
+import { eventually, startMember, startNode, temporaryFolder } from './running_node.mjs';
+
+async function startShops(context) {
+  const folder = temporaryFolder();
+  const shop = path.join(folder, 'shop');
+  fs.writeFileSync(shop, `#!/bin/sh\nSHOP_CANARY=1 SHOP_ON_CALL=1 exec '${process.env.TROUPE_TRACED_SHOP}' "$@"\n`, { mode: 0o700 });
+  const settings = { store: { file: path.join(folder, 'store.sqlite'), timeout: '30s' }, anomalies: { step: '250ms' }, alerts: { interval: '200ms' } };
+  const start = (name, service, join) => startMember(context, name, { join }, { ...settings, shop: { service } }, shop);
+  const first = await start('node-1', 'checkout');
+  const nodes = [first, await start('node-2', 'stock', first.address), await start('node-3', 'ledger', first.address)];
+  for (const node of nodes) await node.sees('up up up');
+  return nodes;
+}
+
+const fetched = async (node, target) => JSON.parse((await node.call(target)).text);
+
+test('a bad canary on three nodes', async context => {
+  const [front, stock, ledger] = await startShops(context);
+  const buy = item => front.call('/v1/services/checkout',
+    { method: 'POST', body: `"${item}"`, token: front.token(), headers: { 'Content-Type': 'application/json' } });
+  const load = () => Promise.all(Array.from({ length: 8 }, () => buy('tea')));
+  const phase = async () => (await fetched(stock, '/v1/rollouts?service=stock')).services[0].rollout.phase;
+  const startCanary = (...options) => stock.troupe('rollout', 'start', 'stock', '3.0', ...options, '--node', stock.url);
+  await eventually(async () => (await buy('tea')).status === 200);
+  const page = await newPage(context);
+  const shows = text => page.getByText(text).locator('visible=true').first().waitFor();
+  await page.goto(`${stock.url}/#token=${stock.token()}`);
+  await eventually(async () => await load() && (await fetched(stock, '/v1/past?service=stock')).services
+    .some(({ points }) => points?.rate.filter(Boolean).length >= 4));
+  await buy('fragile');
+  startCanary('--steps', '50,100');
+  await eventually(async () => await load() && await phase() === 'rolled_back');
+  await page.locator('#problems').getByRole('link', { name: /^trace / }).waitFor();
+  await page.screenshot({ path: 'on-call-status.png' });
+
+  await context.test('the first view leads to a trace of it in three clicks, and the address shows it again', async () => {
+    await page.locator('#problems').getByRole('link', { name: 'rollback of stock' }).click();
+    await page.getByRole('link', { name: 'Cause and traces' }).click();
+    await page.locator('#traces-list button').first().click();
+    const failedVersion = page.locator('#traces-waterfall tr:has(.failed)').getByText('version 3.0');
+    await failedVersion.waitFor();
+    await page.reload();
+    await failedVersion.waitFor();
+    await page.locator('#traces-cause').getByText(/stock.*3\.0/).first().waitFor();
+    await page.screenshot({ path: 'on-call-traces.png', fullPage: true });
+    await assertAccessible(page);
+  });
+
+  await context.test('traces are searched, and a wrong search or a lost trace says why', async () => {
+    const search = async (label, value, expected) => {
+      await page.getByRole('search').getByLabel(label).fill(value);
+      await page.keyboard.press('Enter');
+      await shows(expected);
+    };
+    await search('Trace id', 'f'.repeat(32), 'there is no trace');
+    await search('Slower than', 'soon', 'slower_than: expected a time');
+    await search('Slower than', '1h', '0 of 0');
+  });
+
+  await context.test('the alert leads to the past of its service, and is silenced', async () => {
+    await page.goto(`${stock.url}/#alerts?rule=rollback`);
+    await page.getByRole('link', { name: 'Service', exact: true }).click();
+    await page.getByRole('img', { name: /^Errors: at most [1-9]/ }).waitFor();
+    await page.getByRole('img', { name: /^Resident memory: at most [1-9]/ }).waitFor();
+    assert.match(await page.locator('#past-marks').innerText(), /rollout of stock to 3.0: rolled_back[^]*restart of services\/stock/);
+    await page.screenshot({ path: 'services.png', fullPage: true });
+    await page.goBack();
+    await page.getByRole('button', { name: 'Silence rollback' }).click();
+    await shows('muted by');
+    await page.screenshot({ path: 'on-call-alerts.png', fullPage: true });
+    await assertAccessible(page);
+    assert.deepEqual((await fetched(front, '/v1/alerts')).silences.map(({ labels }) => labels), [{ event: 'rollback', service: 'stock', version: '3.0' }]);
+    await page.getByRole('button', { name: 'End the silence of rollback' }).click();
+    await shows('Nothing is silenced.');
+  });
+
+  await context.test('an operator aborts and promotes, and a viewer may not', async () => {
+    const viewer = stock.troupe('token', 'viewer', 'anna');
+    await stock.reload();
+    startCanary('--share', '1', '--hold');
+    await page.goto(`${stock.url}/#token=${viewer}`);
+    await page.getByRole('link', { name: 'Rollouts' }).click();
+    await page.getByRole('button', { name: 'Abort' }).click();
+    await shows('needs the role operator');
+    await page.screenshot({ path: 'on-call-rollouts.png' });
+    await page.getByLabel('Token').fill(stock.token());
+    await page.keyboard.press('Enter');
+    await page.getByRole('button', { name: 'Abort' }).click();
+    await page.getByRole('button', { name: 'Abort' }).waitFor({ state: 'detached' });
+    assert.equal(await phase(), 'rolled_back');
+    startCanary('--share', '1', '--hold');
+    await eventually(async () => await phase() === 'running');
+    await page.getByRole('button', { name: 'Promote 3.0' }).click();
+    await eventually(async () => await phase() === 'promoted');
+  });
+
+  await context.test('the header names a lost member, and a node that hangs leaves no view looking fresh', async () => {
+    ledger.child.kill('SIGKILL');
+    await page.getByRole('link', { name: 'Services', exact: true }).click();
+    await page.locator('#node-state').getByText('node-3 is').waitFor();
+    stock.child.kill('SIGSTOP');
+    await page.locator('#node-state').getByText('unknown').waitFor();
+    await page.locator('#past-view.stale').getByText('the node does not answer').waitFor();
+  });
+});
+
+// The node's responses are replaced, since no service of a test program can have such a name.
+test('200 services with markup in their names fit a narrow window', async context => {
+  const node = await startNode(context);
+  const page = await newPage(context, { viewport: { width: 375, height: 760 } });
+  const nameOf = index => `<img src="page/icon.svg"> & ?#=${'x'.repeat(60)} ${index}`;
+  const times = Array.from({ length: 360 }, (_, index) => 1e9 + 10 * index);
+  await page.route('**/v1/past?*', route => {
+    const chosen = new URL(route.request().url()).searchParams.get('service');
+    const services = Array.from({ length: 200 }, (_, index) => {
+      const latest = { rate: index, errors: index === 77 ? 0.5 : 0, mean_seconds: 0.01, p99_seconds: null, queue: 0 };
+      const points = Object.fromEntries(Object.entries(latest).map(([key, value]) => [key, times.map(() => value)]));
+      return { name: nameOf(index), latest, highest: latest, points: nameOf(index) === chosen ? points : undefined };
+    });
+    const marks = [{ time: times[99], kind: 'rollout', subject: nameOf(77), text: nameOf(77) }];
+    return route.fulfill({ json: { times, cores: times.map(() => 1), memory_bytes: times.map(() => null), services, marks, omitted_services: 0 } });
+  });
+  await page.route('**/v1/anomalies', route => route.fulfill({ json: { incidents: [
+    { open: false, until: times[200], anomalies: [{ service: nameOf(77), since: times[100], summary: nameOf(77) }] }] } }));
+  await page.route('**/v1/cluster/keys', route => route.fulfill({ json: { keys: [
+    { service: nameOf(1), key: '<img src="page/icon.svg">', failures: 9, last_error: 'crashed', waiting: 0, busy_ms: 1500 }] } }));
+  const alerts = Array.from({ length: 200 }, (_, index) => ({ state: 'firing', severity: index === 77 ? 'error' : 'warning', rule: 'slow',
+    labels: { service: `services/${nameOf(index)}` }, summary: nameOf(index), detail: '', muted_by: '' }));
+  await page.route('**/v1/alerts', route => route.fulfill({ json: { alerts } }));
+  await page.goto(`${node.url}/#token=${node.token()}`);
+  await page.locator('#node-state').getByText(`slow of ${nameOf(77)}, and 199 more`).waitFor();
+  assert.equal(await page.locator('#problems a:visible').count(), 12);
+  assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
+
+  await page.goto(`${node.url}/#past`);
+  await page.locator('#past-keys').getByText('1.5 s').waitFor();
+  await page.getByRole('heading', { name: nameOf(77) }).waitFor();
+  assert.equal(await page.locator('#past-charts .anomaly, #past-charts .rollout').count(), 8);
+  await page.screenshot({ path: 'on-call-narrow.png', fullPage: true });
+  await page.getByLabel('Name', { exact: true }).fill('x 199');
+  await page.locator('#past-services').getByRole('link', { name: nameOf(77) }).waitFor({ state: 'detached' });
+  await page.locator('#past-services').getByRole('link', { name: nameOf(199) }).click();
+  await page.getByRole('img', { name: 'Requests: at most 199/s' }).waitFor();
+  assert.equal(await page.locator('main img').count() + await page.locator('#node-state img').count(), 0);
+  await assertAccessible(page);
+});
