@@ -41,7 +41,20 @@ void rename_program(CLI::App& command, const std::string& name) {
     rename_program(*below, name);
 }
 
-// A program's own commands stay under "Subcommands".
+// Scripts read the commands from one indented block below "Subcommands:", so the tasks stand inside of it.
+class task_formatter final : public CLI::Formatter {
+ public:
+  std::string make_subcommands(const CLI::App* app, CLI::AppFormatMode mode) const override {
+    const std::string groups = CLI::Formatter::make_subcommands(app, mode);
+    std::string out = "\nSubcommands:\n";
+    for (std::string_view rest = groups; !rest.empty();) {
+      const std::string_view line = tables::take_line(rest);
+      out.append(line.starts_with(' ') ? "" : " ").append(line).append("\n");
+    }
+    return out;
+  }
+};
+
 void group_by_task(CLI::App& program) {
   const std::map<std::string, std::string_view> tasks{
       {"Understand a protocol", "discover checksum locate compare diff classify messages"},
@@ -54,9 +67,11 @@ void group_by_task(CLI::App& program) {
       {"Answer for personal data", "privacy compliance audit"},
       {"Get help", "help completion"}};
   for (auto* command : program.get_subcommands(std::function<bool(CLI::App*)>())) {
+    command->group("Other tasks");
     for (const auto& [task, names] : tasks)
       if (tables::is_among(command->get_name(), names)) command->group(task);
   }
+  program.formatter(std::make_shared<task_formatter>());
 }
 
 // Throws std::runtime_error if the modules contradict each other.
@@ -73,11 +88,11 @@ void add_commands(command_table& commands, const std::vector<module_definition>&
   }
   add_help_command(commands);
   rename_program(commands.program, commands.definition.name);
-  group_by_task(commands.program);
   for (const auto* module : declarations_of(modules)) {
     for (const auto& declared : module->commands)
       add_declared_command(commands, module->name, declared);
   }
+  group_by_task(commands.program);
 }
 
 }  // namespace

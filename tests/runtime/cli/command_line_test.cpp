@@ -19,7 +19,7 @@ std::size_t lines_in(const std::string& text) {
 TEST(command_line, the_help_lists_every_command_under_a_task) {
   const auto outcome = run_cli({"--help"});
   EXPECT_TRUE(contains(outcome.out, "Understand a protocol:\n  discover "));
-  EXPECT_FALSE(contains(outcome.out, "Subcommands:")) << outcome.out;
+  EXPECT_FALSE(contains(outcome.out, "Other tasks:")) << outcome.out;
 }
 
 TEST(command_line, every_command_has_help_with_an_example) {
