@@ -5,23 +5,23 @@
 #include <algorithm>
 #include <set>
 
-#include "actors/tracing/dossier.hpp"
 #include "actors/tracing/link_ends.hpp"
+#include "actors/tracing/service_evidence.hpp"
 
 namespace troupe::tracing {
 namespace {
 
-using dossiers = std::map<std::string_view, dossier>;
+using evidence_by_service = std::map<std::string_view, service_evidence>;
 
 constexpr std::size_t max_suspects = 10;
 
 /// The cause with the most trouble among those that `service` calls during a change. Null if there is none.
-dossier* cause_behind(const change& passive, dossiers& services) {
+service_evidence* cause_behind(const change& passive, evidence_by_service& services) {
   const std::string_view service = passive.where.at.service;
-  std::pair<double, dossier*> best{0, nullptr};
+  std::pair<double, service_evidence*> best{0, nullptr};
   for (auto& [name, candidate] : services) {
     double weight = 0;
-    for (const dossier::clue& each : candidate.clues) {
+    for (const service_evidence::attribution& each : candidate.attributions) {
       const noted_origin& found = *each.origin;
       if (found.trace <= passive.last_trace && found.kind < symptom::queue &&
           std::ranges::count(found.place->path, service) > 0)
@@ -34,19 +34,21 @@ dossier* cause_behind(const change& passive, dossiers& services) {
 
 bool is_stall(const change& found) { return found.is_brief && !found.is_failure; }
 
-void file_change(const change& found, const visit_log& log, dossiers& services) {
+void file_change(const change& found, const visit_log& log, evidence_by_service& services) {
   const bool is_of_caller = belongs_to_caller(found, log);
-  dossier& service = services[is_of_caller ? found.where.caller.service : found.where.at.service];
+  service_evidence& service =
+      services[is_of_caller ? found.where.caller.service : found.where.at.service];
   if (!service.is_cause || !is_stall(found)) service.add(found, is_of_caller);
 }
 
-void file_changes(const std::vector<change>& changes, const visit_log& log, dossiers& services) {
+void file_changes(const std::vector<change>& changes, const visit_log& log,
+                  evidence_by_service& services) {
   for (const change& each : changes) {
     if (!each.is_passive && !is_stall(each)) file_change(each, log, services);
   }
   for (const change& each : changes) {
     if (!each.is_passive || is_stall(each)) continue;
-    if (dossier* behind = cause_behind(each, services)) {
+    if (service_evidence* behind = cause_behind(each, services)) {
       behind->add_follower(each);
     } else {
       file_change(each, log, services);
@@ -74,10 +76,10 @@ std::string_view name_of_loss(const cluster_event& loss, const member_use& use) 
 }
 
 /// Whether more failures of the service begin on other members than follow from the loss.
-bool fails_elsewhere(const dossier& service, const cluster_event& loss,
+bool fails_elsewhere(const service_evidence& service, const cluster_event& loss,
                      const origin_list& explained) {
   double lead = 0;
-  for (const dossier::clue& each : service.clues) {
+  for (const service_evidence::attribution& each : service.attributions) {
     const std::string_view node = each.origin->place->where.at.node;
     if (each.origin->delay == duration{0} && !node.empty() && node != loss.node)
       lead += each.origin->weight;
@@ -86,7 +88,7 @@ bool fails_elsewhere(const dossier& service, const cluster_event& loss,
   return lead > 0;
 }
 
-void file_loss(const cluster_event& loss, const visit_log& log, dossiers& services) {
+void file_loss(const cluster_event& loss, const visit_log& log, evidence_by_service& services) {
   member_use use;
   duration last_use{0};
   for (const auto& [where, visits] : log.sites()) {
@@ -101,14 +103,15 @@ void file_loss(const cluster_event& loss, const visit_log& log, dossiers& servic
     use[each->place->where.at.service].first += each->weight;
   const std::set<const noted_origin*> explained(failures.begin(), failures.end());
   for (auto& [other, service] : services) {
-    std::erase_if(service.clues,
-                  [&](const dossier::clue& each) { return explained.contains(each.origin); });
+    std::erase_if(service.attributions, [&](const service_evidence::attribution& each) {
+      return explained.contains(each.origin);
+    });
     std::erase_if(service.followers,
                   [&](const noted_origin* each) { return explained.contains(each); });
   }
-  dossier& service = services[name_of_loss(loss, use)];
+  service_evidence& service = services[name_of_loss(loss, use)];
   const bool is_minor = !service.loss.empty() || fails_elsewhere(service, loss, failures);
-  for (const noted_origin* each : failures) service.clues.push_back({each});
+  for (const noted_origin* each : failures) service.attributions.push_back({each});
   service.is_cause = true;
   service.was_in_use =
       service.was_in_use || !use.empty() || loss.type != cluster_event::kind::member_lost;
@@ -119,21 +122,23 @@ void file_loss(const cluster_event& loss, const visit_log& log, dossiers& servic
 }
 
 /// Every system has slow requests, so without a change only failures are suspicious.
-void file_other_failures(const visit_log& log, dossiers& services) {
+void file_other_failures(const visit_log& log, evidence_by_service& services) {
   std::set<const noted_origin*> filed;
   for (const auto& [name, service] : services) {
-    for (const dossier::clue& each : service.clues) filed.insert(each.origin);
+    for (const service_evidence::attribution& each : service.attributions)
+      filed.insert(each.origin);
     filed.insert(service.followers.begin(), service.followers.end());
   }
   for (const noted_origin* each : log.failures()) {
     if (filed.contains(each)) continue;
-    dossier& service = services[each->place->where.at.service];
-    if (!service.is_cause) service.clues.push_back({each});
+    service_evidence& service = services[each->place->where.at.service];
+    if (!service.is_cause) service.attributions.push_back({each});
   }
 }
 
 /// A new version may also harm only the service that calls it.
-void note_rollout(const cluster_event& rollout, const visit_log& log, dossiers& services) {
+void note_rollout(const cluster_event& rollout, const visit_log& log,
+                  evidence_by_service& services) {
   std::set<std::string_view> concerned(rollout.services.begin(), rollout.services.end());
   for (const auto& [where, visits] : log.sites()) {
     if (where.is_link() && std::ranges::count(rollout.services, where.at.service) > 0)
@@ -144,12 +149,13 @@ void note_rollout(const cluster_event& rollout, const visit_log& log, dossiers& 
   }
 }
 
-std::vector<suspect> rank(const dossiers& services) {
+std::vector<suspect> rank(const evidence_by_service& services) {
   duration first_start = duration::max();
-  std::vector<std::pair<std::pair<gravity, double>, const dossiers::value_type*>> order;
+  std::vector<std::pair<std::pair<suspect_rank, double>, const evidence_by_service::value_type*>>
+      order;
   for (const auto& entry : services) {
-    const dossier& service = entry.second;
-    if (service.clues.empty() && service.loss.empty()) continue;
+    const service_evidence& service = entry.second;
+    if (service.attributions.empty() && service.loss.empty()) continue;
     if (service.is_cause) first_start = std::min(first_start, service.since());
     order.push_back({{service.weigh(), service.score()}, &entry});
   }
@@ -184,17 +190,17 @@ void note_shared_nodes(std::vector<suspect>& suspects, const visit_log& log) {
   }
 }
 
-std::string summary_of(const std::vector<suspect>& suspects, const dossiers& services) {
+std::string summary_of(const std::vector<suspect>& suspects, const evidence_by_service& services) {
   if (suspects.empty())
     return "No cause stands out: no traced request has failed, and no service has become clearly "
            "slower.";
   const suspect& first = suspects.front();
   if (first.is_cause) return first.evidence;
   if (first.failed_requests == 0) return concat({"No lasting cause stands out: ", first.evidence});
-  const auto is_unseen = [](const dossier::clue& each) {
+  const auto is_unseen = [](const service_evidence::attribution& each) {
     return each.origin->kind == symptom::unseen;
   };
-  if (std::ranges::any_of(services.at(first.service).clues, is_unseen))
+  if (std::ranges::any_of(services.at(first.service).attributions, is_unseen))
     return concat({"The cause is not known: ", first.evidence});
   return concat(
       {"No cause stands out: failures are few and steady. Most begin at ", first.service, "."});
@@ -207,7 +213,7 @@ root_cause find_root_cause(const trace_sequence& traces, std::span<const cluster
   const visit_log log(traces, usual);
   std::vector<change> changes = find_failures(log);
   std::ranges::move(find_slowdowns(log), std::back_inserter(changes));
-  dossiers services;
+  evidence_by_service services;
   file_changes(changes, log, services);
   for (const cluster_event& each : events) {
     if (each.type != cluster_event::kind::rollout) file_loss(each, log, services);
@@ -236,11 +242,11 @@ root_cause find_root_cause(const trace_tree& trace, const trace_sequence& all) {
   if (!alone.root().has_failed())
     std::ranges::copy(delays_of(alone, expected), std::back_inserter(origins));
   origin_notes notes;
-  dossiers services;
+  evidence_by_service services;
   for (const origin& found : origins) {
     const site& where = expected[found.index].failing_at;
-    dossier& service = services[where.at.service];
-    service.clues.push_back({&notes.add(alone, 0, found, where)});
+    service_evidence& service = services[where.at.service];
+    service.attributions.push_back({&notes.add(alone, 0, found, where)});
     service.is_cause = service.is_cause || found.kind != symptom::unseen;
   }
   root_cause out{

@@ -96,8 +96,8 @@ class Series(unittest.TestCase):
             'binary units': table(number=lambda x: f'{x} MiB' if x < 1000 else f'{x / 1024:.12f} GiB'),
             'Kibana': table(time=lambda t: f'"{t:%b %-d, %Y @ %T}.000"'),
             'psql': table(' | ').replace('queue\n', 'queue\n---+---+---\n') + '(1200 rows)\n\nTime: 1.2 ms\n',
-            'with a status': long_table('time,what,value,note', lambda t, n, x: f'{t},{n},{x},{"bad" if x > 2e3 else "ok"}'),
-            'own units': long_table('t,what,value', lambda t, n, x: f'{t},{n},{x} {"%" if n == "queue" else "s"}'),
+            'status': long_table('time,quantity,value,note', lambda t, n, x: f'{t},{n},{x},{"bad" if x > 2e3 else "ok"}'),
+            'own units': long_table('t,quantity,value', lambda t, n, x: f'{t},{n},{x} {"%" if n == "queue" else "s"}'),
             'a column of units': long_table('t,name,value,unit',
                                             lambda t, n, x: f'{t},{n},' + (f'{x},ms' if x < 1e3 else f'{x / 1e3:.5f},s')),
             'an id first': long_table('probe_id,at,x', lambda t, n, x: f'{len(n)},{t.timestamp():.0f},{x}'),
@@ -118,10 +118,10 @@ class Series(unittest.TestCase):
         self.assertEqual(incidents(content, '--by', 'shop'), incidents(table()))
 
     def test_series_with_times_of_their_own_are_told_apart_and_the_report_names_the_columns(self):
-        content = long_table('what,x,at', lambda t, name, x: f'{name},{x},{t + timedelta(seconds=len(name))}')
+        content = long_table('quantity,x,at', lambda t, name, x: f'{name},{x},{t + timedelta(seconds=len(name))}')
         report = json.loads(run(content, '--json')[0])
-        self.assertEqual((report['series'], report['columns']), (2, {'time': 'at', 'by': ['what'], 'value': ['x']}))
-        self.assertRegex(run(content)[0], 'Time .--time.: .at.. Name .--by.: .what.. Value .--value.: .x.')
+        self.assertEqual((report['series'], report['columns']), (2, {'time': 'at', 'by': ['quantity'], 'value': ['x']}))
+        self.assertRegex(run(content)[0], 'Time .--time.: .at.. Name .--by.: .quantity.. Value .--value.: .x.')
         self.assertIn(' in 1 series', run(content, '--by', 'none')[0])
 
     def test_headings_in_a_comment_count_and_a_second_table_is_rejected(self):

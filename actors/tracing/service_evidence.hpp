@@ -9,7 +9,7 @@
 namespace troupe::tracing {
 
 /// The order among suspects, from the last to the first.
-enum class gravity : std::uint8_t {
+enum class suspect_rank : std::uint8_t {
   no_cause,
   harmless_slowness,
   hidden_failures,  // Retries or fallbacks have kept them from the requests.
@@ -20,25 +20,25 @@ enum class gravity : std::uint8_t {
 };
 
 /// All that belongs to one service, and the sentence that says so.
-struct dossier {
+struct service_evidence {
   /// With `is_of_caller`, this is the caller of the link that has changed. A brief slowdown makes it no cause.
   void add(const change& found, bool is_of_caller);
   /// Counts its harm, but says nothing about this service.
   void add_follower(const change& found);
 
   [[nodiscard]] duration since() const;
-  [[nodiscard]] gravity weigh() const;
-  /// The order within one `gravity`.
+  [[nodiscard]] suspect_rank weigh() const;
+  /// The order within one `suspect_rank`.
   [[nodiscard]] double score() const;
   [[nodiscard]] suspect describe(std::string_view service, bool is_first) const;
 
-  struct clue {
+  struct attribution {
     const noted_origin* origin = nullptr;
     bool is_of_caller = false;
   };
 
   bool is_cause = false;
-  std::vector<clue> clues = {};
+  std::vector<attribution> attributions = {};
   origin_list followers = {};  // failures at its callers
   /// By trace: its weight, and the part of its time that this service has added.
   std::map<std::size_t, std::pair<double, double>> delays = {};

@@ -1,4 +1,4 @@
-#include "actors/tracing/dossier.hpp"
+#include "actors/tracing/service_evidence.hpp"
 
 #include <troupe/support/text.hpp>
 
@@ -10,14 +10,14 @@
 namespace troupe::tracing {
 namespace {
 
-using clue_list = std::vector<dossier::clue>;
+using attribution_list = std::vector<service_evidence::attribution>;
 
 /// The value with the most weight, and its part of all.
 template <class Project>
-auto most_common(const clue_list& clues, const Project& project) {
-  std::map<decltype(project(clues.front())), double> weights;
+auto most_common(const attribution_list& attributions, const Project& project) {
+  std::map<decltype(project(attributions.front())), double> weights;
   double total = 0;
-  for (const dossier::clue& each : clues) {
+  for (const service_evidence::attribution& each : attributions) {
     weights[project(each)] += each.origin->weight;
     total += each.origin->weight;
   }
@@ -27,12 +27,12 @@ auto most_common(const clue_list& clues, const Project& project) {
 }
 
 template <class Project>
-std::string common_text(const clue_list& clues, const Project& project) {
-  const auto [text, ratio] = most_common(clues, project);
+std::string common_text(const attribution_list& attributions, const Project& project) {
+  const auto [text, ratio] = most_common(attributions, project);
   return std::string(ratio >= 0.8 ? text : "");
 }
 
-std::string_view node_of(const dossier::clue& each) {
+std::string_view node_of(const service_evidence::attribution& each) {
   const site& where = each.origin->place->where;
   return each.is_of_caller ? where.caller.node : where.at.node;
 }
@@ -53,10 +53,10 @@ std::string slowness_text(const change& largest) {
   return concat({verb, times, " between ", where.caller.service, " and ", where.at.service});
 }
 
-std::string verb_of(const clue_list& clues, const change* slowdown, bool is_first) {
-  const auto kind_of = [](const dossier::clue& each) { return each.origin->kind; };
-  const symptom kind = most_common(clues, kind_of).first;
-  const dossier::clue& example = *std::ranges::find(clues, kind, kind_of);
+std::string verb_of(const attribution_list& attributions, const change* slowdown, bool is_first) {
+  const auto kind_of = [](const service_evidence::attribution& each) { return each.origin->kind; };
+  const symptom kind = most_common(attributions, kind_of).first;
+  const service_evidence::attribution& example = *std::ranges::find(attributions, kind, kind_of);
   const std::string_view error = example.origin->place->error;
   const std::string_view first = is_first ? " first" : "";
   if (example.is_of_caller && kind != symptom::slow)
@@ -78,27 +78,28 @@ std::string verb_of(const clue_list& clues, const change* slowdown, bool is_firs
   return "or something that it calls was at fault, and its spans are missing";
 }
 
-std::string effects_of(const suspect& found, const clue_list& clues) {
+std::string effects_of(const suspect& found, const attribution_list& attributions) {
   const auto counted = [](double count, std::string_view noun) {
     return count == 0 ? "" : concat({count_text(count), " ", noun, count < 1.5 ? "" : "s"});
   };
   const std::string failed = counted(found.failed_requests, "failure");
   const std::string slow = counted(found.slow_requests, "slow request");
   if (failed.empty() && slow.empty()) return "no request has failed of it";
-  const auto root_of = [](const dossier::clue& each) {
+  const auto root_of = [](const service_evidence::attribution& each) {
     return std::string_view(each.origin->place->root);
   };
-  // A second lost member may have taken all clues, and left the followers.
-  const std::string_view root = clues.empty() ? "" : most_common(clues, root_of).first;
+  // A second lost member may have taken all attributions, and left the followers.
+  const std::string_view root =
+      attributions.empty() ? "" : most_common(attributions, root_of).first;
   return concat({failed, failed.empty() || slow.empty() ? "" : " and ", slow,
                  root.empty() ? "" : " of ", root,
                  found.failed_requests + found.slow_requests < 1.5 ? " follows" : " follow",
                  " from it"});
 }
 
-double requests_with(consequence effect, const dossier& service) {
+double requests_with(consequence effect, const service_evidence& service) {
   double count = 0;
-  for (const dossier::clue& each : service.clues)
+  for (const service_evidence::attribution& each : service.attributions)
     count += each.origin->effect == effect ? each.origin->weight : 0;
   // What came before the cause does not follow from it.
   const duration since = service.since();
@@ -107,33 +108,37 @@ double requests_with(consequence effect, const dossier& service) {
   return count;
 }
 
-double slow_requests_of(const dossier& service, double min_added) {
+double slow_requests_of(const service_evidence& service, double min_added) {
   double count = 0;
   for (const auto& [trace, delay] : service.delays)
     count += delay.second >= min_added ? delay.first : 0;
   return count;
 }
 
-bool is_failure(const dossier::clue& each) { return each.origin->delay == duration{0}; }
+bool is_failure(const service_evidence::attribution& each) {
+  return each.origin->delay == duration{0};
+}
 
 double lost_time(const change& slowdown) {
   return (slowdown.during_ms - slowdown.before_ms) * static_cast<double>(slowdown.origins.size());
 }
 
 /// Those that the sentence is about: the failures, if they have reached requests.
-clue_list main_clues(const dossier& service, double failed_requests) {
-  clue_list out = service.clues;
+attribution_list main_attributions(const service_evidence& service, double failed_requests) {
+  attribution_list out = service.attributions;
   const bool wants_failures = failed_requests > 0 || service.delays.empty();
-  std::erase_if(out, [&](const dossier::clue& each) { return is_failure(each) != wants_failures; });
-  return out.empty() ? service.clues : out;
+  std::erase_if(out, [&](const service_evidence::attribution& each) {
+    return is_failure(each) != wants_failures;
+  });
+  return out.empty() ? service.attributions : out;
 }
 
 }  // namespace
 
-void dossier::add(const change& found, bool is_of_caller) {
+void service_evidence::add(const change& found, bool is_of_caller) {
   is_cause = is_cause || found.is_failure || !found.is_brief;
   strength += found.strength;
-  for (const noted_origin* each : found.origins) clues.push_back({each, is_of_caller});
+  for (const noted_origin* each : found.origins) attributions.push_back({each, is_of_caller});
   if (found.is_failure) {
     has_new_failures = has_new_failures || !(found.is_steady || found.is_brief);
     return;
@@ -143,7 +148,7 @@ void dossier::add(const change& found, bool is_of_caller) {
   add_follower(found);
 }
 
-void dossier::add_follower(const change& found) {
+void service_evidence::add_follower(const change& found) {
   if (found.is_failure)
     followers.insert(followers.end(), found.origins.begin(), found.origins.end());
   for (std::size_t index = 0; index < found.added.size(); ++index) {
@@ -153,40 +158,41 @@ void dossier::add_follower(const change& found) {
   }
 }
 
-duration dossier::since() const {
-  duration first = clues.empty() ? loss_time : duration::max();
-  for (const clue& each : clues) first = std::min(first, each.origin->start);
+duration service_evidence::since() const {
+  duration first = attributions.empty() ? loss_time : duration::max();
+  for (const attribution& each : attributions) first = std::min(first, each.origin->start);
   return first;
 }
 
-gravity dossier::weigh() const {
-  if (!is_cause) return gravity::no_cause;
+suspect_rank service_evidence::weigh() const {
+  if (!is_cause) return suspect_rank::no_cause;
   const bool has_failed = requests_with(consequence::failed_request, *this) > 0;
-  if (has_failed && (has_new_failures || !loss.empty())) return gravity::new_failures;
-  if (was_in_use) return gravity::lost_member;
+  if (has_failed && (has_new_failures || !loss.empty())) return suspect_rank::new_failures;
+  if (was_in_use) return suspect_rank::lost_member;
   if (slow_requests_of(*this, slow_request_ratio) > 0 || (has_failed && strength > 0))
-    return gravity::slow_requests;
-  if (has_failed) return gravity::steady_failures;
-  return std::ranges::any_of(clues, is_failure) ? gravity::hidden_failures
-                                                : gravity::harmless_slowness;
+    return suspect_rank::slow_requests;
+  if (has_failed) return suspect_rank::steady_failures;
+  return std::ranges::any_of(attributions, is_failure) ? suspect_rank::hidden_failures
+                                                       : suspect_rank::harmless_slowness;
 }
 
 // A busy service that drifts a little delays more requests than a rare one that is broken. So between slow services the
 // size of the change counts most.
-double dossier::score() const {
+double service_evidence::score() const {
   double harm = requests_with(consequence::failed_request, *this) +
                 requests_with(consequence::slow_request, *this) / doublings_of_failure;
-  const gravity grade = weigh();
-  if (grade == gravity::no_cause) return harm;
+  const suspect_rank grade = weigh();
+  if (grade == suspect_rank::no_cause) return harm;
   for (const auto& [trace, delay] : delays) {
     const double rest = std::max(1 - delay.second, std::exp2(-doublings_of_failure));
     harm -= delay.first * std::log2(rest) / doublings_of_failure;
   }
-  const bool is_slow = grade == gravity::slow_requests || grade == gravity::harmless_slowness;
+  const bool is_slow =
+      grade == suspect_rank::slow_requests || grade == suspect_rank::harmless_slowness;
   return is_slow && strength > 0 ? strength * std::log2(2 + harm) : harm;
 }
 
-suspect dossier::describe(std::string_view service, bool is_first) const {
+suspect service_evidence::describe(std::string_view service, bool is_first) const {
   suspect out{.service = std::string(service),
               .node = lost_node,
               .is_cause = is_cause,
@@ -195,9 +201,9 @@ suspect dossier::describe(std::string_view service, bool is_first) const {
               .slow_requests = requests_with(consequence::slow_request, *this) +
                                slow_requests_of(*this, slow_request_ratio),
               .since = std::chrono::system_clock::time_point(since())};
-  const clue_list main = main_clues(*this, out.failed_requests);
+  const attribution_list main = main_attributions(*this, out.failed_requests);
   if (!main.empty()) {
-    auto path = most_common(main, [](const clue& each) {
+    auto path = most_common(main, [](const attribution& each) {
                   return std::pair(each.origin->place, each.is_of_caller);
                 }).first.first->path;
     path.erase(path.begin(), std::ranges::find(path, service));
@@ -205,11 +211,11 @@ suspect dossier::describe(std::string_view service, bool is_first) const {
   }
   if (loss.empty()) {
     out.node = common_text(main, node_of);
-    clue_list own = main;
-    std::erase_if(own, [](const clue& each) { return each.is_of_caller; });
+    attribution_list own = main;
+    std::erase_if(own, [](const attribution& each) { return each.is_of_caller; });
     if (!own.empty())
-      out.version =
-          common_text(own, [](const clue& each) { return each.origin->place->where.version; });
+      out.version = common_text(
+          own, [](const attribution& each) { return each.origin->place->where.version; });
   }
   out.evidence = concat({service, out.node.empty() ? "" : " on ", out.node,
                          out.version.empty() ? " " : ", version ", out.version,
