@@ -60,6 +60,9 @@ struct kafka_feed_options {
   // Reads this many of the latest records from each partition of the output and dead-letter topics
   // whenever the node gets partitions, and publishes none of them again.
   std::uint32_t recall = 0;
+  // A record that has made its partition wait for so many failed calls is a dead letter, whatever the error.
+  // With 0 the partition waits without an end.
+  std::uint32_t attempts = 0;
 };
 
 namespace detail {
@@ -118,7 +121,7 @@ class kafka_handle : public interface {
   /// Without `decode`, the request is the `kafka_record`, its value as a std::string, or a `serializable`
   /// type. Without `encode`, so is the value of the response; `nullopt` publishes nothing. Both run on a
   /// thread of the feed. If one throws, or the call gets an error that no further attempt would mend, the
-  /// record is a dead letter. After other errors the call is repeated, and the partition waits.
+  /// record is a dead letter. After other errors the call is repeated, and the partition waits: see `attempts`.
   ///
   /// A request that is a std::optional<std::string> is `nullopt` for a deletion. A plain string or a
   /// `serializable` type cannot express one, so the service is not called: the deletion passes on to the

@@ -35,7 +35,7 @@ class service_handler final : public partition_handler {
       begin_calls(batch.subspan(out.done), stop);
       while (out.done < batch.size() && out.problem.empty() &&
              calls_.contains(batch[out.done].offset))
-        finish_call(batch[out.done], out);
+        finish_call(batch[out.done], stop, out);
       if (target_->client->now() >= until) break;
     }
     return out;
@@ -101,7 +101,7 @@ class service_handler final : public partition_handler {
         [promise](detail::any_result response) { promise->set_value(std::move(response)); });
   }
 
-  void finish_call(const kafka_record& record, outcome& out) {
+  void finish_call(const kafka_record& record, const std::stop_token& stop, outcome& out) {
     open_call call = std::move(calls_.extract(record.offset).mapped());
     const detail::any_result& response = call.response.get();
     const error problem =
@@ -110,13 +110,23 @@ class service_handler final : public partition_handler {
       call.span.fail(problem.code);
       std::string reason = fmt::format("{}: {}", to_string(problem.code), problem.text);
       if (is_of_the_moment(problem.code)) {
-        out.problem = fmt::format("offset {}: {}", record.offset, reason);
-        out.retry_after = problem.retry_after;
-        return repeat_failed_calls();
+        if (problem.code != errc::stopping && !stop.stop_requested()) ++failures_;
+        if (options_.attempts == 0 || failures_ < options_.attempts) {
+          out.problem = fmt::format("offset {}: {} ({})", record.offset, reason, outlook());
+          out.retry_after = problem.retry_after;
+          return repeat_failed_calls();
+        }
+        reason += fmt::format(" (attempt {0} of {0})", failures_);
       }
       out.rejected.push_back({out.done, std::move(reason)});
     }
+    failures_ = 0;
     ++out.done;
+  }
+
+  [[nodiscard]] std::string outlook() const {
+    if (options_.attempts == 0) return "repeated without an end, unless the feed sets `attempts`";
+    return fmt::format("attempt {} of {}", failures_, options_.attempts);
   }
 
   void add_output(const kafka_record& record, const open_call& call, outcome& out) const {
@@ -151,6 +161,7 @@ class service_handler final : public partition_handler {
   kafka_feed_options options_;
   std::shared_ptr<detail::tracer> traces_;
   std::map<std::int64_t, open_call> calls_;  // by offset
+  std::uint64_t failures_ = 0;               // of the record that the partition waits for
 };
 
 }  // namespace

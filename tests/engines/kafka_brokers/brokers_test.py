@@ -63,7 +63,7 @@ def test_tls_and_each_login_work_or_the_node_names_the_library(cluster):
             assert node.stop() == 0 and 'too_old' not in node.log() and PASSWORD not in node.log()
 
 
-def test_no_record_stops_its_partition_whatever_the_topics_reject(cluster):
+def test_no_record_stops_its_partition_whatever_the_service_or_the_topics_reject(cluster):
     strict = {'cleanup_policy': 'compact', 'max_message_bytes': 20_000}
     cluster.create('orders', max_message_bytes=3_000_000)
     cluster.create('confirmations', **strict)
@@ -73,14 +73,16 @@ def test_no_record_stops_its_partition_whatever_the_topics_reject(cluster):
         cluster.produce('orders', [value], key=b'k' * 30_000 if index else b'large')
         cluster.produce('orders', [b'keyless', b'bad'], key=None)
         cluster.produce('orders', ordinary[100 * index:100 * index + 100], key=b'ada')
+    cluster.produce('orders', [b'stuck', b'slow', b'crash'], key=b'ada')
     cluster.produce('orders', [None], key=b'gone')
+    (cluster.folder / 'impatient').touch()
     with Shop(cluster.folder, {'kafka.brokers': cluster.address}) as node:
-        eventually(lambda: processed(node) == 310, 120)
+        eventually(lambda: processed(node) == 313, 120)
         *responses, deletion = cluster.records('confirmations')
         assert sorted({record.value for record in responses}) == [each + b' confirmed' for each in ordinary]
         assert responses[-1].value.startswith(b'299') and (deletion.key, deletion.value) == (b'gone', None)
         offsets = sorted(int(record.headers['troupe-id'].split('/')[2]) for record in cluster.records('troupe-dead-letters'))
-        assert offsets == [103 * index + offset for index in range(3) for offset in range(3)], offsets
+        assert offsets == [103 * index + offset for index in range(4) for offset in range(3)], offsets
         assert node.stop() == 0
 
 

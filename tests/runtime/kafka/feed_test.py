@@ -36,6 +36,18 @@ def test_each_record_gets_its_response_or_is_a_dead_letter_with_the_reason(folde
         assert node.stop() == 0
 
 
+def test_a_record_that_uses_up_its_attempts_is_a_dead_letter_and_the_next_one_gets_all_of_its_own(folder):
+    (folder / 'impatient').touch()
+    with MockCluster(TOPICS) as cluster, Node(folder, cluster.settings()) as node:
+        cluster.produce('orders', [b'first', b'stuck', b'stuck', b'slow', b'last'], key=b'ada')
+        eventually(lambda: cluster.committed('orders') == 5)
+        assert confirmed(cluster) == [b'first', b'last']
+        *stuck, slow = [record.headers['troupe-error'] for record in cluster.records('troupe-dead-letters')]
+        assert stuck == ['unavailable: not now (attempt 2 of 2)'] * 2
+        assert slow.startswith('deadline_exceeded') and slow.endswith('(attempt 2 of 2)')
+        assert node.stop() == 0
+
+
 def test_an_output_that_can_never_be_written_is_a_dead_letter_which_is_shortened_or_gets_a_key(folder):
     with MockCluster(TOPICS) as cluster:
         cluster.produce('orders', [b'first', b'x' * 1_000_000, b'last'], key=b'ada')

@@ -6,12 +6,14 @@
 #include <troupe/tracing.hpp>
 
 #include <filesystem>
+#include <thread>
 
 namespace {
 
 troupe::result<std::string> confirm_order(const std::string& order) {
   if (std::filesystem::exists("closed")) return troupe::error{troupe::errc::unavailable, "closed"};
   if (order == "stuck") return troupe::error{troupe::errc::unavailable, "not now"};
+  if (order == "slow") std::this_thread::sleep_for(std::chrono::milliseconds(1100));
   if (order == "crash") throw std::runtime_error("dropped it");
   if (order.starts_with("bad")) return troupe::error{troupe::errc::bad_input, "no such item"};
   return order + " confirmed";
@@ -26,7 +28,13 @@ class fed_shop : public troupe::node_module {
     const auto orders = services.add_function(
         "orders", [](const std::string& order) { return confirm_order(order); },
         {.workers = 3, .blocking = true});
-    kafka_.feed(orders, {.topic = "orders", .output_topic = "confirmations", .recall = 10'000});
+    troupe::kafka_feed_options options{
+        .topic = "orders", .output_topic = "confirmations", .recall = 10'000};
+    if (std::filesystem::exists("impatient")) {
+      options.deadline = std::chrono::seconds(1);
+      options.attempts = 2;
+    }
+    kafka_.feed(orders, options);
     if (std::filesystem::exists("stock")) add_stock(services);
     if (!std::filesystem::exists("squares")) return;
     kafka_.feed(
