@@ -3,7 +3,8 @@ troupe_library(troupe_alert_channels SOURCES fields.cpp rule_settings.cpp event_
   LIBRARIES troupe_core_alerts troupe_config troupe_http_get OpenSSL::Crypto nlohmann_json::nlohmann_json)
 
 troupe_actor_library(troupe_alerts
-  SOURCES node_rules.cpp evaluator.cpp alert_tables.cpp channel_sender.cpp ledger_keeper.cpp alerts_module.cpp alert_routes.cpp
+  SOURCES known_names.cpp
+    node_rules.cpp evaluator.cpp alert_tables.cpp channel_sender.cpp ledger_keeper.cpp alerts_module.cpp alert_routes.cpp
   LIBRARIES troupe_alert_channels troupe_store troupe_pseudonyms troupe_runtime)
 troupe_embed(troupe_alerts troupe::alerts::page_files page/alerts.html page/alerts.css page/alerts.js)
 add_subdirectory(cli)

@@ -9,6 +9,7 @@
 #include <cmath>
 #include <utility>
 
+#include "runtime/modules/alerts/known_names.hpp"
 #include "runtime/modules/alerts/rule_settings.hpp"
 
 namespace troupe::alerts {
@@ -225,10 +226,15 @@ rule_result read_objectives(const rule& definition, const std::vector<objective_
   return out;
 }
 
-// Objectives are components too, but have rules of their own. Some components are listed only while they
-// have a problem, so a pattern that matches none is no mistake.
+rule_result read_events(const rule& definition, const event_table& events) {
+  rule_result out{events.findings(definition)};
+  if (out.findings.empty()) out.problem = problem_of_event(definition.pattern);
+  return out;
+}
+
+// Objectives are components too, but have rules of their own.
 rule_result read_health(const rule& definition, const std::vector<component_health>& all) {
-  rule_result out;
+  rule_result out{.problem = problem_of_component(definition.pattern, all)};
   for (const component_health& each : all) {
     if (each.name.starts_with("objective ") || !reaches(each.state, definition) ||
         !matches_pattern(definition.pattern, each.name)) {
@@ -338,7 +344,7 @@ evaluation evaluator::evaluate(time_point now) {
       case rule_source::objective: return read_objectives(each.definition, sources_.objectives());
       case rule_source::anomaly: return read_anomalies(each.definition, sources_.anomalies);
       case rule_source::health: return read_health(each.definition, snapshot.health());
-      case rule_source::event: return rule_result{events_.findings(each.definition)};
+      case rule_source::event: return read_events(each.definition, events_);
       case rule_source::metric: break;
     }
     return read_metric(each.definition, each.window, snapshot, now);
@@ -352,6 +358,8 @@ evaluation evaluator::evaluate(time_point now) {
       if (!definition.explained_by.empty()) explain(each, latest.findings);
       each.state.update(definition, now, latest.findings);
       status.problem = std::move(latest.problem);
+      if (status.problem.empty() && each.explanation.empty())
+        status.problem = problem_of_event(definition.explained_by);
     } catch (const std::exception& defect) {  // of the program, which no new worker would mend
       status.problem = bounded_text(concat({"its source has thrown: ", defect.what()}));
       status.has_thrown = true;

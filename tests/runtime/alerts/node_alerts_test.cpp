@@ -55,6 +55,26 @@ TEST_F(alert_evaluator, names_a_missing_metric_and_nan_and_compares_infinity) {
   EXPECT_EQ(firing_rules(after(1s)), "b");
 }
 
+TEST_F(alert_evaluator, names_a_component_or_event_that_is_nearly_a_known_one) {
+  health_ = {{"pricing", health::healthy, ""}};
+  const auto problem_of = [this](const std::string& field, const std::string& name) {
+    use({{field, name}});
+    return after(1s).rules.at(0).problem;
+  };
+  for (const char* name : {"kafak", "kafka", "kafk/*"})
+    EXPECT_PRED2(contains, problem_of("a.health", name), "did you mean kafka/*?");
+  EXPECT_PRED2(contains, problem_of("a.health", "prising"), "did you mean pricing?");
+  EXPECT_PRED2(contains, problem_of("a.event", "thraet"), "did you mean threat?");
+  EXPECT_PRED2(contains, problem_of("a.event", "disk-full"), "only a-z");
+  for (const char* name : {"*", "kafka*", "kafka/shop/orders", "privacy", "pricing", "disk"})
+    EXPECT_EQ(problem_of("a.health", name), "") << name;
+  for (const char* name : {"*", "threat", "thr*", "disk_full"})
+    EXPECT_EQ(problem_of("a.event", name), "") << name;
+  use({{"a.metric", "depth"}, {"a.threshold", "1"}, {"a.explained_by", "rolback"}});
+  metrics_->gauge("depth", "").Set(0);
+  EXPECT_PRED2(contains, after(1s).rules.at(0).problem, "did you mean rollback?");
+}
+
 TEST_F(alert_evaluator, a_source_that_throws_resolves_nothing_and_stops_no_other_rule) {
   use({{"a.metric", "depth_total"},
        {"a.threshold", "1"},
