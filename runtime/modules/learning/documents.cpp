@@ -201,6 +201,14 @@ std::string json_text(const learning_health& report) {
                    {"jobs", json_array(report.jobs, job_object)}}));
 }
 
+std::string states_json_text(const learning_health& report) {
+  return dump_document(
+      json_object({{"status", report.state},
+                   {"problems", report.problems},
+                   {"enabled", report.is_enabled},
+                   {"components", json_array(report.components, component_object)}}));
+}
+
 std::string json_text(const knowledge& learned,
                       const std::map<std::string, threshold_table>& thresholds) {
   json_value levels = json_value::array();

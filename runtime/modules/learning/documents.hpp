@@ -16,6 +16,8 @@ namespace troupe::learning {
                                     const learning_settings& settings);
 [[nodiscard]] std::string json_text(const insights& figures);
 [[nodiscard]] std::string json_text(const learning_health& report);
+/// Leaves out the figures and jobs, which are those of all projects.
+[[nodiscard]] std::string states_json_text(const learning_health& report);
 /// The maps are by project.
 [[nodiscard]] std::string json_text(const knowledge& learned,
                                     const std::map<std::string, threshold_table>& thresholds);

@@ -155,7 +155,11 @@ std::vector<http_route> learning_module::routes() {
   const auto list_projects = [this](const http_request& request) -> result<std::string> {
     const result<std::vector<project_row>> projects = team_.projects({}, request.projects);
     if (!projects) return projects.error();
-    return json_text(*projects, team_.settings);
+    learning_settings shown = team_.settings;
+    // The default of a limited token is its project. With several it has none.
+    if (!request.projects.empty())
+      shown.project = request.projects.size() == 1 ? request.projects.front() : "";
+    return json_text(*projects, shown);
   };
   const auto show_reports = [this](const http_request& request) {
     return views_.latest_reports(query_value(request, "project"), request.projects);
@@ -192,10 +196,12 @@ std::vector<http_route> learning_module::routes() {
        .access = http_access::local,
        .executor = http_executor::status,
        .handler =
-           [this](const http_request&, const http_responder& respond) {
+           [this](const http_request& request, const http_responder& respond) {
              const learning_health found = check_health();
+             std::string text =
+                 request.projects.empty() ? json_text(found) : states_json_text(found);
              respond({.status = found.state == "unhealthy" ? 503 : 200,
-                      .body = json_text(found).append("\n")});
+                      .body = std::move(text.append("\n"))});
            },
        .admits_limited_tokens = true}};
 }

@@ -328,6 +328,9 @@ def test_a_token_that_is_limited_to_projects_finds_no_other_on_any_route(team):
         for query in '', '&project=hush':
             assert 'hush' not in team.ask(two, 'GET', f'{path}?id=1&limit=99{query}')[1], path
     assert json.loads(team.ask(two, 'GET', '/v1/findings')[1])['total'] == 24
+    assert set(json.loads(team.ask(two, 'GET', '/health/learning')[1])) == {'status', 'problems', 'enabled', 'components'}
+    defaults = [json.loads(team.ask(token, 'GET', '/v1/findings/projects')[1])['default'] for token in (admin, one, two)]
+    assert defaults == ['default', 'own', '']
     assert [team.ask(two, 'GET', f'/v1/findings?project={name}')[0] for name in ('mine', 'hush')] == [200, 403]
     assert [team.ask(two, 'POST', f'/v1/feedback?id={number}&verdict=right')[0] for number in (12, 13)] == [404, 200]
     assert [team.send_input(two, '/v1/detect', query) for query in ('', 'project=hush', 'project=mine')] == [400, 403, 200]
