@@ -129,6 +129,7 @@ threats_module::threats_module(const module_context& node)
                                         {"source", alert.source.text()},
                                         {"target", alert.target.text()},
                                         {"incident", alert.id},
+                                        {"detector", alert.reasons.front().detector},
                                         {"summary", clean_text(alert.reasons.front().summary)}});
     raise(alert, input);
     // The module counts what it drops.

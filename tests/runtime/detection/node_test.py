@@ -82,6 +82,13 @@ def test_without_a_model_the_node_is_degraded_and_goes_on_until_the_registry_has
         assert node.stop() == 0
 
 
+def test_the_log_names_the_rule_that_has_found_a_threat(folder):
+    (folder / 'rules.yaml').write_text('version: 1\nrules:\n  - name: odd_port\n    when: target_port in 7777\n')
+    with Node(folder, {'detection.netflow': 0, 'detection.rules': 'rules.yaml'}) as node:
+        send_netflow(node, [('10.1.0.1', '10.2.0.1', 7777)], True)
+        node.wait_for(r'threat_detected.*detector\W+odd_port')
+
+
 def test_an_erased_host_loses_its_incident_and_its_past_and_another_keeps_them(folder):
     def probe(ports):
         send_netflow(node, [(f'10.1.0.{host}', f'10.2.0.{host}', port) for host in (1, 2) for port in ports], True)
