@@ -1,5 +1,5 @@
 # The controls that the points of `troupe assess` touch. This file is compiled into the program. Add your own in a file of
-# the same form, with --controls or assessment.controls: docs/assessment.md.
+# the same form, with --controls or assessment.controls: docs/guides/assessment.md.
 # `verified` says whether the number was compared with the text of the standard. The topics are in our words.
 version: 1
 controls:

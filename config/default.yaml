@@ -313,7 +313,7 @@ store:
   # values that are kept in memory, to be read while the database is down
   snapshot_bytes: 16MiB
 
-# Objectives that the node watches; docs/sla.md explains the fields.
+# Objectives that the node watches; docs/guides/sla.md explains the fields.
 objectives:
   # fraction of answers before the caller's deadline
   answered_in_time:

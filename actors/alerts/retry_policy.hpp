@@ -1,6 +1,6 @@
 #pragma once
 
-// What the answer of a channel means. docs/alerts.md has the rules as a table.
+// What the answer of a channel means. docs/guides/alerts.md has the rules as a table.
 
 #include <troupe/ids.hpp>
 

@@ -23,7 +23,7 @@ struct metric_query {
   friend bool operator==(const metric_query&, const metric_query&) = default;
 };
 
-/// A rule as docs/alerts.md describes it.
+/// A rule as docs/guides/alerts.md describes it.
 struct rule {
   std::string name = {};
   rule_source source = rule_source::metric;

@@ -14,7 +14,7 @@ enum class signal_unit : std::uint8_t { series, ratio, points };
 
 struct signal_rule {
   signal_unit unit;
-  bool is_default;  // docs/anomalies.md says how these were chosen.
+  bool is_default;  // docs/guides/anomalies.md says how these were chosen.
 };
 
 constexpr std::array<signal_rule, signals::count> tracking_rules{{

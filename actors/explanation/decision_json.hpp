@@ -4,7 +4,7 @@
 
 namespace troupe::explanation {
 
-/// These return one line of JSON; docs/explanations.md describes its members.
+/// These return one line of JSON; docs/guides/explanations.md describes its members.
 [[nodiscard]] std::string to_json(const decision& explained);
 [[nodiscard]] std::string to_json(const group_explanation& explained);
 

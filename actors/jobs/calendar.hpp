@@ -12,7 +12,7 @@
 
 namespace troupe::jobs {
 
-/// The times of a cron expression in a time zone, in milliseconds since 1970. docs/jobs.md has the syntax.
+/// The times of a cron expression in a time zone, in milliseconds since 1970. docs/guides/jobs.md has the syntax.
 ///
 /// If it names every hour, it keeps its pace when the clocks change. Otherwise times that the clocks skip
 /// become one, at the change, and a time that they repeat counts the first time.

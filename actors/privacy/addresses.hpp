@@ -14,7 +14,7 @@ struct mention {
   std::string address = {};  // 4 or 16 bytes. An IPv4 address that is mapped to IPv6 has 4.
 };
 
-/// Finds the IP addresses of a text in their order, in linear time. docs/privacy.md lists the spellings.
+/// Finds the IP addresses of a text in their order, in linear time. docs/guides/privacy.md lists the spellings.
 [[nodiscard]] std::vector<mention> find_addresses(std::string_view text);
 
 /// The usual spelling of 4 or 16 bytes.

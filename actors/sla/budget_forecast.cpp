@@ -12,7 +12,7 @@ namespace {
 constexpr std::size_t horizon_count = 160;
 // The error rate can stay as it is, continue its trend, or return to the long-term rate. The first
 // two constants are the probabilities of trend and return. All four were tuned on seeds 1 to 40 of
-// six families of simulated processes in bench/forecast. docs/sla.md has the results on other
+// six families of simulated processes in bench/forecast. docs/guides/sla.md has the results on other
 // processes.
 constexpr double trend_weight = 0.3;
 constexpr double recovery_weight = 0.3;

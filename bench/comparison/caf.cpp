@@ -1,4 +1,4 @@
-// The service `pricing` in plain CAF 0.17. docs/comparison.md compares it with the other versions.
+// The service `pricing` in plain CAF 0.17. docs/design/comparison.md compares it with the other versions.
 
 // Part: service
 #include <caf/all.hpp>

@@ -1,4 +1,4 @@
-%% The service `pricing` in Erlang/OTP. docs/comparison.md compares it with the other versions.
+%% The service `pricing` in Erlang/OTP. docs/design/comparison.md compares it with the other versions.
 
 %% Part: service
 -module(pricing).

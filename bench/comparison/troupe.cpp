@@ -1,4 +1,4 @@
-// The service `pricing` with Troupe. docs/comparison.md compares it with the other versions.
+// The service `pricing` with Troupe. docs/design/comparison.md compares it with the other versions.
 
 // Part: service
 #include <troupe/node.hpp>

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Draws the inferred fields of messages beside the true ones, as one HTML page.
 
-    make_gallery.py --troupe build/release/bin/troupe --captures tests/captures --output docs/gallery.html
+    make_gallery.py --troupe build/release/bin/troupe --captures tests/captures --output docs/design/gallery.html
     make_gallery.py --troupe build/release/bin/troupe --labelled FOLDER --output build/gallery.html dns tls
 
 --captures: the true fields are those that tshark's dissectors show. Only messages within one packet are used.

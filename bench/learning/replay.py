@@ -1,7 +1,7 @@
 """Replays findings with simulated feedback beside an order by severity, and prints a table of Markdown.
 
 Without FOLDER, only drawn streams are replayed. FOLDER has recordings and labels.tsv, as for bench/detection.
-The variables TROUPE and BENCH_RANKING name the programs. docs/ranking.md describes the method.
+The variables TROUPE and BENCH_RANKING name the programs. docs/guides/ranking.md describes the method.
 """
 import argparse
 import csv

@@ -1,5 +1,5 @@
 """Measures latency, throughput, accuracy, answers in time, processor time and memory of each module,
-saves the run with a page of HTML, and compares it with a saved one. docs/benchmark-suite.md has the method."""
+saves the run with a page of HTML, and compares it with a saved one. docs/guides/benchmark-suite.md has the method."""
 import argparse
 import os
 import platform

@@ -57,7 +57,7 @@ struct planned_discovery {
   std::vector<scripted_group> remote_groups;
 };
 
-/// Predicts a request whose handler begins at `now`, from docs/http.md and docs/cluster.md.
+/// Predicts a request whose handler begins at `now`, from docs/reference/http.md and docs/guides/cluster.md.
 [[nodiscard]] request_events predict_discovery(const planned_discovery& plan, time_point now);
 
 }  // namespace troupe::chaos

@@ -103,7 +103,7 @@ class operator_files {
 
 using values_by_key = std::map<std::string_view, std::vector<std::string>>;
 
-/// The keys that docs/configuration.md marks with "reload", except for those of TLS.
+/// The keys that docs/reference/configuration.md marks with "reload", except for those of TLS.
 [[nodiscard]] inline values_by_key reloadable_values(const operator_files& files) {
   return {{"log.level", {"trace", "debug", "info", "warn", "error", "off"}},
           {"log.file", {files.path("a.log"), files.path("b.log"), files.path("c.log")}},

@@ -1,4 +1,4 @@
-// What docs/cluster.md promises about discovery in a cluster. The routes and the services of the members
+// What docs/guides/cluster.md promises about discovery in a cluster. The routes and the services of the members
 // are real. The history plays the links between them, their HTTP servers and their discovery.
 
 #include <map>

@@ -1,4 +1,4 @@
-// What runtime/include/troupe/module.hpp and docs/operations.md promise about a node and its modules.
+// What runtime/include/troupe/module.hpp and docs/guides/operations.md promise about a node and its modules.
 
 #include <troupe/module/actor_base.hpp>
 

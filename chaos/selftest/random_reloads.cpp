@@ -1,4 +1,4 @@
-// What docs/operations.md promises about reloads: after any history of them, a node behaves as one that was
+// What docs/guides/operations.md promises about reloads: after any history of them, a node behaves as one that was
 // started with the last settings and files that it has accepted.
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-# Alerts about a node itself. docs/troubleshooting.md says what to do about each of them.
+# Alerts about a node itself. docs/guides/troubleshooting.md says what to do about each of them.
 groups:
   - name: troupe_node
     rules:

@@ -1,4 +1,4 @@
-# Burn rates of Troupe's objectives and their alerts. Made by `troupe sla rules`; docs/sla.md says more.
+# Burn rates of Troupe's objectives and their alerts. Made by `troupe sla rules`; docs/guides/sla.md says more.
 groups:
   - name: troupe_objective_answered_in_time
     interval: 10s

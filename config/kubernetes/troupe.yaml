@@ -1,4 +1,4 @@
-# A cluster of three to nine nodes in the namespace "troupe". docs/cluster.md says which image and secrets it needs.
+# A cluster of three to nine nodes in the namespace "troupe". docs/guides/cluster.md says which image and secrets it needs.
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: troupe, namespace: troupe}

@@ -15,9 +15,11 @@ foreach(library IN LISTS merged)
   target_link_libraries(troupe_cli PUBLIC ${linked})
 endforeach()
 
-set(topics alerts anomalies assessment cluster configuration detection detection_node detection_rules explanations formats
-           gates http inputs jobs kafka learning metrics models operations privacy ranking retraining rollouts store
+set(topics alerts anomalies assessment cluster detection detection_node detection_rules explanations formats
+           gates inputs jobs kafka learning models operations privacy ranking retraining rollouts store
            tracing trees troubleshooting)
+list(TRANSFORM topics REPLACE ".+" "guides/\\0")
+list(APPEND topics reference/configuration reference/http reference/metrics)
 list(TRANSFORM topics REPLACE ".+" "../../docs/\\0.md")
 troupe_embed(troupe_cli troupe::app::topic_files ${topics})
 

@@ -306,7 +306,7 @@ const std::vector<objective>& built_in_objectives() {
 
 std::string objectives_yaml() {
   std::string text =
-      concat({"\n# Objectives that the node watches; docs/sla.md explains the fields.\n",
+      concat({"\n# Objectives that the node watches; docs/guides/sla.md explains the fields.\n",
               objectives_section, ":\n"});
   for (const auto& built_in : built_ins()) {
     text += concat({"  # ", built_in.meaning, "\n  ", built_in.name, ":\n"});
@@ -321,7 +321,7 @@ std::string objectives_yaml() {
 std::string objectives_page() {
   std::string text = concat(
       {"\n## ", objectives_section,
-       "\n\nEach `objectives.<name>` is an objective that the node watches. [sla.md](sla.md)\n"
+       "\n\nEach `objectives.<name>` is an objective that the node watches. [sla.md](../guides/sla.md)\n"
        "explains the fields. `enabled: false` disables a built-in objective.\n\n| field | allowed "
        "| meaning |\n|---|---|---|\n"});
   for (const auto& one : fields) {

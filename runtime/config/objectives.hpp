@@ -74,7 +74,7 @@ struct loaded_objectives {
   std::vector<std::string> names;
 };
 
-/// The text about objectives for default.yaml and for docs/configuration.md.
+/// The text about objectives for default.yaml and for docs/reference/configuration.md.
 [[nodiscard]] std::string objectives_yaml();
 [[nodiscard]] std::string objectives_page();
 

@@ -29,12 +29,12 @@ constexpr std::string_view page_head = R"(# Configuration
 
 This page lists the configuration keys with their defaults, as in `config/default.yaml`. It is
 generated from the tables of keys; a test compares the two. The keys of your own modules follow the
-same rules, and may be lists and maps ([modules.md](modules.md#settings)).
+same rules, and may be lists and maps ([modules.md](../guides/modules.md#settings)).
 
-Further sections have their own pages: [alerts](alerts.md#settings),
-[anomalies](anomalies-in-a-node.md#settings), [assessment](assessment.md#controls),
-[detection](detection_node.md#settings), [jobs](jobs.md#settings), [kafka](kafka.md#settings),
-[llm](assessment.md#a-summary-in-words) and [tracing](tracing.md#samplers).
+Further sections have their own pages: [alerts](../guides/alerts.md#settings),
+[anomalies](../guides/anomalies-in-a-node.md#settings), [assessment](../guides/assessment.md#controls),
+[detection](../guides/detection_node.md#settings), [jobs](../guides/jobs.md#settings), [kafka](../guides/kafka.md#settings),
+[llm](../guides/assessment.md#a-summary-in-words) and [tracing](../guides/tracing.md#samplers).
 
 A value can come from several sources. Each source overrides those before it:
 
@@ -56,7 +56,7 @@ source tree. If there is none, the built-in values are used.
 Durations have the unit ns, us, ms, s, m or h (`100ms`), sizes B, KiB, MiB or GiB (`64MiB`).
 
 A running node takes over the objectives and the keys that are marked "reload" when it gets SIGHUP
-([operations.md](operations.md#signals)). All others need a restart.
+([operations.md](../guides/operations.md#signals)). All others need a restart.
 )";
 
 }  // namespace

@@ -10,7 +10,7 @@ namespace troupe {
 /// The text of config/default.yaml: every key with its default and meaning.
 [[nodiscard]] std::string default_yaml();
 
-/// The text of docs/configuration.md: every key with its default, allowed values and meaning.
+/// The text of docs/reference/configuration.md: every key with its default, allowed values and meaning.
 [[nodiscard]] std::string configuration_page();
 
 }  // namespace troupe

@@ -186,7 +186,7 @@ std::optional<std::string> apply_setting(const service_setting& setting, service
 std::string services_page() {
   std::string text =
       "\n## services\n\nOptions of the services that an embedding program adds "
-      "([services.md](services.md)). `<name>` is the name of\nthe service. The program's own value "
+      "([services.md](../guides/services.md)). `<name>` is the name of\nthe service. The program's own value "
       "is the default.\n\n| key | allowed | meaning |\n|---|---|---|\n";
   service_options scratch;
   std::string any_text;

@@ -31,7 +31,7 @@ struct service_key {
 [[nodiscard]] std::optional<std::string> apply_setting(const service_setting& setting,
                                                        service_options& into);
 
-/// The part of docs/configuration.md about the section `services`.
+/// The part of docs/reference/configuration.md about the section `services`.
 [[nodiscard]] std::string services_page();
 
 }  // namespace troupe

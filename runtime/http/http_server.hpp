@@ -15,7 +15,7 @@
 namespace troupe::http {
 
 /// Serves a table of routes on one port. One thread, the event loop, serves all connections and never
-/// waits for any of them. `server_state` makes its decisions, and docs/http.md describes them.
+/// waits for any of them. `server_state` makes its decisions, and docs/reference/http.md describes them.
 ///
 /// `configure`, `drain` and `stop` must not be called at the same time, nor by a handler.
 class http_server : public interface {

@@ -12,7 +12,7 @@ namespace troupe::http {
 using route_ptr = std::shared_ptr<const http_route>;
 
 /// All routes of a node. The server, its text for an unknown path, the OpenAPI document and the list
-/// in docs/http.md are made from it. Routes may be added while the server runs. Thread-safe.
+/// in docs/reference/http.md are made from it. Routes may be added while the server runs. Thread-safe.
 class route_table {
  public:
   /// Returns `bad_config` if the route is invalid, or if its method and path are taken.

@@ -146,7 +146,7 @@ void add_alert(const objective& objective, std::string_view severity,
 std::string prometheus_rules(const std::vector<objective>& objectives) {
   std::string out =
       "# Burn rates of Troupe's objectives and their alerts. Made by `troupe sla rules`; "
-      "docs/sla.md "
+      "docs/guides/sla.md "
       "says more.\ngroups:\n";
   for (const auto& objective : objectives) {
     const auto page = sla::page_windows(objective);

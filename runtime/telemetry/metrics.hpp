@@ -27,7 +27,7 @@ class exemplar_table;
 /// Metrics are defined once, at the start. Looking up a metric by its labels costs 67 ns, and a
 /// shared histogram has a mutex, so neither is used while a request is processed. Actors count in
 /// plain numbers (`latency_histogram`) and hand them over every 100 ms and when they end. Each
-/// metric is listed in docs/metrics.md with the question that it answers.
+/// metric is listed in docs/reference/metrics.md with the question that it answers.
 ///
 /// Thread-safe. Throws if Prometheus does not allow a name or label, which is a defect of the
 /// caller.

@@ -174,7 +174,7 @@ class Runs(InFolder):
     def test_each_module_has_an_entry_with_a_rate_or_a_reason(self):
         names = set(re.search(r"set\(troupe_components ([^)]+)", (ROOT / "cmake/components.cmake").read_text())[1].split())
         self.assertIn("runtime", names)
-        self.assertEqual(names - set(main.ENTRIES), set(), "see 'Adding a module' in docs/benchmark-suite.md")
+        self.assertEqual(names - set(main.ENTRIES), set(), "see 'Adding a module' in docs/guides/benchmark-suite.md")
         for name, entry in main.ENTRIES.items():
             self.assertNotEqual(bool(entry.rate), bool(entry.no_patterns), name)
 

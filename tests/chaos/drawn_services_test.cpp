@@ -1,5 +1,5 @@
 // Draws the form of a handler, its placement, its interceptors and a fault. Each combination keeps the table of
-// docs/services.md, or `add` rejects it.
+// docs/guides/services.md, or `add` rejects it.
 
 #include <troupe/cluster_simulation.hpp>
 #include <troupe/rollouts.hpp>

@@ -34,11 +34,11 @@ class Headers(unittest.TestCase):
     def test_each_public_header_is_listed_once(self):
         folder = ROOT / "runtime/include/troupe"
         present = {str(file.relative_to(folder)) for file in folder.rglob("*") if file.is_file()}
-        listed = re.findall(r"`(\S+\.hpp)`", (ROOT / "docs/headers.md").read_text().split("## Headers")[1])
+        listed = re.findall(r"`(\S+\.hpp)`", (ROOT / "docs/reference/headers.md").read_text().split("## Headers")[1])
         problems = [f'add `{name}` below "Headers"' for name in sorted(present - set(listed))]
         problems += [f"`{name}` is listed, but missing; a released header must stay" for name in set(listed) - present]
         problems += [f"`{name}` is listed twice" for name in set(listed) if listed.count(name) > 1]
-        self.assertFalse(problems, "docs/headers.md:\n" + "\n".join(problems))
+        self.assertFalse(problems, "docs/reference/headers.md:\n" + "\n".join(problems))
 
 
 class Project(unittest.TestCase):

@@ -1,4 +1,4 @@
-"""stock_example.py SHOP: uses the program of docs/examples/stock as docs/modules.md describes it."""
+"""stock_example.py SHOP: uses the program of docs/examples/stock as docs/guides/modules.md describes it."""
 import contextlib
 import os
 import subprocess

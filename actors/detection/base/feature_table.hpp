@@ -1,5 +1,5 @@
 // The one table of features. It defines their enumerators, the columns of `troupe features`, the names
-// in rules and models, and docs/detection_features.md.
+// in rules and models, and docs/reference/detection_features.md.
 #pragma once
 
 // clang-format off

@@ -11,7 +11,7 @@ struct flow_rule {
   condition test = {};
 };
 
-/// The rules of docs/detection_rules.md. They do not change, so threads can share them.
+/// The rules of docs/guides/detection_rules.md. They do not change, so threads can share them.
 struct rule_set {
   std::vector<flow_rule> rules = {};
   std::uint64_t fingerprint = 0;           // of their texts

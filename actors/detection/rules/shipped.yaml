@@ -1,4 +1,4 @@
-# The rules that apply unless a file of rules replaces or disables them: docs/detection_rules.md.
+# The rules that apply unless a file of rules replaces or disables them: docs/guides/detection_rules.md.
 version: 1
 rules:
   - name: stealth_scan

@@ -1,4 +1,4 @@
-// What docs/resilience.md promises about who is admitted, who waits, and who is rejected.
+// What docs/design/resilience.md promises about who is admitted, who waits, and who is rejected.
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-// What docs/resilience.md promises about the calls that a breaker counts, and the states that follow.
+// What docs/design/resilience.md promises about the calls that a breaker counts, and the states that follow.
 
 #include <algorithm>
 #include <cmath>

@@ -1,4 +1,4 @@
-// What docs/sla.md promises about error budgets, sample by sample: states, violations and forecasts, also
+// What docs/guides/sla.md promises about error budgets, sample by sample: states, violations and forecasts, also
 // when a metric is no number or the node stands still.
 
 #include "chaos/discovery/drills/drills.hpp"

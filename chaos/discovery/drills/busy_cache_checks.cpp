@@ -1,4 +1,4 @@
-// What docs/resilience.md and docs/cache.md promise about old answers and background work while all slots of
+// What docs/design/resilience.md and docs/design/cache.md promise about old answers and background work while all slots of
 // admission are taken.
 
 #include "chaos/discovery/drills/drills.hpp"

@@ -1,4 +1,4 @@
-// What docs/cache.md promises about each layer of the cache, its size, and its warming.
+// What docs/design/cache.md promises about each layer of the cache, its size, and its warming.
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-// What docs/cache.md promises.
+// What docs/design/cache.md promises.
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-// What docs/cache.md promises for any history of a few entries.
+// What docs/design/cache.md promises for any history of a few entries.
 
 #include <array>
 

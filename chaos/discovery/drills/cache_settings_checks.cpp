@@ -1,4 +1,4 @@
-// What docs/cache.md promises for any times of the cache and any limits of its store.
+// What docs/design/cache.md promises for any times of the cache and any limits of its store.
 
 #include <algorithm>
 #include <array>

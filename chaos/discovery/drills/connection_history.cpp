@@ -1,4 +1,4 @@
-// Random clients, handlers and reloads, compared with a model of the connections in docs/http.md.
+// Random clients, handlers and reloads, compared with a model of the connections in docs/reference/http.md.
 
 #include <algorithm>
 #include <list>

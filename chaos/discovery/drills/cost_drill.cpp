@@ -1,4 +1,4 @@
-// What docs/resilience.md promises about predicted costs, and about jobs that take much longer.
+// What docs/design/resilience.md promises about predicted costs, and about jobs that take much longer.
 
 #include <bit>
 #include <cmath>

@@ -1,4 +1,4 @@
-// What docs/cache.md promises about equal requests that are open at once, and about work in the background.
+// What docs/design/cache.md promises about equal requests that are open at once, and about work in the background.
 
 #include <algorithm>
 #include <array>

@@ -24,7 +24,7 @@ struct slice_events {
   return sum;
 }
 
-/// The forecast of docs/sla.md, with its tuned constants. Whoever tunes them again changes them here too.
+/// The forecast of docs/guides/sla.md, with its tuned constants. Whoever tunes them again changes them here too.
 class forecast_model {
  public:
   struct prediction {

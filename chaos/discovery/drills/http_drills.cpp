@@ -1,4 +1,4 @@
-// What docs/http.md promises.
+// What docs/reference/http.md promises.
 
 #include "chaos/discovery/drills/drills.hpp"
 #include "chaos/discovery/drills/visitors.hpp"

@@ -31,7 +31,7 @@ struct http_reply {
 [[nodiscard]] std::string discovery_text(rng& random, const std::string& query = "",
                                          const std::string& headers = "");
 
-/// What a client sends on one connection, and what docs/http.md says that it gets.
+/// What a client sends on one connection, and what docs/reference/http.md says that it gets.
 struct http_case {
   std::string name;
   std::string bytes;

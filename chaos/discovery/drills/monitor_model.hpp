@@ -10,7 +10,7 @@
 
 namespace troupe::chaos {
 
-/// What the monitor of an objective reports after each sample, as docs/sla.md describes it.
+/// What the monitor of an objective reports after each sample, as docs/guides/sla.md describes it.
 class monitor_model {
  public:
   explicit monitor_model(const objective& definition)

@@ -1,4 +1,4 @@
-// What docs/operations.md and docs/resilience.md promise about a node as a whole.
+// What docs/guides/operations.md and docs/design/resilience.md promise about a node as a whole.
 
 #include <troupe/support/number_text.hpp>
 

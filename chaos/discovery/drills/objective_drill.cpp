@@ -1,4 +1,4 @@
-// What docs/sla.md promises. Objectives of each aggregation watch metrics that the drill sets slice by
+// What docs/guides/sla.md promises. Objectives of each aggregation watch metrics that the drill sets slice by
 // slice, and their reports are compared with a model.
 
 #include <algorithm>

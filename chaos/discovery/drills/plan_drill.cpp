@@ -1,4 +1,4 @@
-// What docs/resilience.md promises about the plan of one request: which stages run when, what is reported
+// What docs/design/resilience.md promises about the plan of one request: which stages run when, what is reported
 // about each, and which answer follows from that.
 
 #include <algorithm>

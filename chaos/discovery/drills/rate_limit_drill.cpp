@@ -1,4 +1,4 @@
-// What docs/resilience.md promises about rate limits, and about when a node counts as overloaded.
+// What docs/design/resilience.md promises about rate limits, and about when a node counts as overloaded.
 
 #include <algorithm>
 #include <array>

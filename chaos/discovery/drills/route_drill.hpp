@@ -9,7 +9,7 @@
 
 namespace troupe::chaos {
 
-/// Checks what runtime/include/troupe/http.hpp and docs/http.md promise to a program that adds routes.
+/// Checks what runtime/include/troupe/http.hpp and docs/reference/http.md promise to a program that adds routes.
 /// The checks of requests are in route_request_checks.cpp, those of departures, time limits and stops in
 /// route_connection_checks.cpp, and the others in route_drill.cpp.
 class route_drill {

@@ -1,4 +1,4 @@
-// What docs/http.md and docs/operations.md promise about the settings of the server, and their reload.
+// What docs/reference/http.md and docs/guides/operations.md promise about the settings of the server, and their reload.
 
 #include <algorithm>
 #include <set>

@@ -16,7 +16,7 @@ namespace troupe::chaos {
   return rules.op == comparison::at_most || rules.op == comparison::below ? above : -above;
 }
 
-/// What the samples of one slice have shown, and the events that follow from it by docs/sla.md.
+/// What the samples of one slice have shown, and the events that follow from it by docs/guides/sla.md.
 struct slice_model {
   std::int64_t number = 0;
   std::optional<double> worst = {};

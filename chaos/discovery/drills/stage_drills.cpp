@@ -1,4 +1,4 @@
-// What docs/resilience.md promises about stages.
+// What docs/design/resilience.md promises about stages.
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-// What docs/cache.md promises about the shared store.
+// What docs/design/cache.md promises about the shared store.
 
 #include "chaos/discovery/drills/cache_restart.hpp"
 #include "chaos/discovery/drills/drills.hpp"

@@ -1,4 +1,4 @@
-// What docs/resilience.md and resilience/circuit_breaker.hpp promise about trial calls that do not come, do
+// What docs/design/resilience.md and resilience/circuit_breaker.hpp promise about trial calls that do not come, do
 // not end, or lose their caller.
 
 #include "chaos/discovery/drills/drills.hpp"

@@ -1,4 +1,4 @@
-// What docs/cache.md promises about warming from any source, and about saved answers.
+// What docs/design/cache.md promises about warming from any source, and about saved answers.
 
 #include <algorithm>
 #include <cstdlib>

@@ -1,7 +1,7 @@
 #pragma once
 
 // Rules that notify people, once for a whole cluster. A program that lists `alerts_module()` links the target
-// troupe::alerts. docs/alerts.md is the guide.
+// troupe::alerts. docs/guides/alerts.md is the guide.
 //
 //   auto& alerts = settings.of<troupe::alerts_settings>();
 //   alerts.rules = {{"backlog.metric", "orders_waiting"}, {"backlog.threshold", "100"}};

@@ -1,7 +1,7 @@
 #pragma once
 
 // Anomalies in the metrics of a running node. A program that lists `anomalies_module()` links the target
-// troupe::anomalies. docs/anomalies.md is the guide.
+// troupe::anomalies. docs/guides/anomalies.md is the guide.
 
 #include <troupe/ids.hpp>
 #include <troupe/interface.hpp>

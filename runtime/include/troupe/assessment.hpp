@@ -1,7 +1,7 @@
 #pragma once
 
 // What captured traffic shows about its security, and the result of discovery in words. A program that lists
-// `assessment_module()` links the target troupe::assessment. docs/assessment.md is the guide.
+// `assessment_module()` links the target troupe::assessment. docs/guides/assessment.md is the guide.
 
 #include <troupe/ids.hpp>
 #include <troupe/module_definition.hpp>

@@ -1,7 +1,7 @@
 #pragma once
 
 // The audit log within a transaction of a module, so that a change and its record are stored together or not at
-// all. docs/store.md is the guide. The functions throw like the connection.
+// all. docs/guides/store.md is the guide. The functions throw like the connection.
 
 #include <troupe/store.hpp>
 

@@ -1,7 +1,7 @@
 #pragma once
 
 // Connects services with plain CAF nodes, over CAF's protocol BASP. A program that includes this
-// header links the target troupe::bridge. docs/caf-bridge.md names the risks.
+// header links the target troupe::bridge. docs/guides/caf-bridge.md names the risks.
 
 #include <troupe/caf.hpp>
 

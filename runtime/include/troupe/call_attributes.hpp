@@ -38,7 +38,7 @@ struct call_attributes {
   call_priority priority = call_priority::normal;
   // A stop request ends the call with `cancelled`, and reaches its worker and the calls of that.
   std::stop_token cancel = {};
-  // The next two are for this call alone, and do not pass on. See docs/rollouts.md.
+  // The next two are for this call alone, and do not pass on. See docs/guides/rollouts.md.
   // The version that must get the call, or "best". If it is empty, the rollout of the service decides.
   std::string version = {};
   std::shared_ptr<call_receipt> receipt = {};  // for one call at a time

@@ -6,7 +6,7 @@
 #include <troupe/store.hpp>
 
 // Services on several hosts. A program that includes this header links the target troupe::cluster.
-// docs/cluster.md leads from two terminals to production.
+// docs/guides/cluster.md leads from two terminals to production.
 
 namespace troupe {
 

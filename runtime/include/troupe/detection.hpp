@@ -1,7 +1,7 @@
 #pragma once
 
 // Threat detection as a module of a node. A program that lists `detection_module()` links the target
-// troupe::detection. docs/detection_node.md is the guide.
+// troupe::detection. docs/guides/detection_node.md is the guide.
 //
 //   settings.of<troupe::detection_settings>().netflow = "127.0.0.1:2055";
 //   troupe::node node(settings, {troupe::detection_module()});

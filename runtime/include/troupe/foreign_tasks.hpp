@@ -1,6 +1,6 @@
 #pragma once
 
-// Lets a handler await the callbacks and the coroutines of other libraries. See docs/coroutines.md.
+// Lets a handler await the callbacks and the coroutines of other libraries. See docs/guides/coroutines.md.
 
 #include <troupe/service.hpp>
 

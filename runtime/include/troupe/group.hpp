@@ -123,7 +123,7 @@ class group {
   }
 
   /// Adds a version to a service of this group: a branch with workers of the class `Worker`, which has the
-  /// same types of request and response. It gets calls once a rollout says so, see docs/rollouts.md.
+  /// same types of request and response. It gets calls once a rollout says so, see docs/guides/rollouts.md.
   /// Without `options` it has those of the service. Throws std::logic_error if the node lacks
   /// `rollouts_module()`.
   template <detail::service_worker Worker>

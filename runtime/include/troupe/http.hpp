@@ -17,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-// The types with which a program adds paths to the HTTP server of its node. docs/http.md explains
+// The types with which a program adds paths to the HTTP server of its node. docs/reference/http.md explains
 // what the server does before and after a handler.
 //
 //   node.add_route({.path = "/v1/stock",

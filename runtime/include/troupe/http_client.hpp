@@ -1,6 +1,6 @@
 #pragma once
 
-// Another HTTP server as a service of the node. Link the target troupe::http_client. docs/http-client.md is the guide.
+// Another HTTP server as a service of the node. Link the target troupe::http_client. docs/guides/http-client.md is the guide.
 //
 //   troupe::http_client rates = troupe::add_http_client(node, "rates", {.url = "https://rates.example/v1"});
 //

@@ -39,7 +39,7 @@ using client_id = strong_id<struct client_id_tag>;
 /// running".
 using incarnation_id = strong_id<struct incarnation_tag>;
 
-/// Where a request is within its trace, and what a sampler has decided. See docs/tracing.md.
+/// Where a request is within its trace, and what a sampler has decided. See docs/guides/tracing.md.
 struct trace_position {
   /// Who has begun the span: this node, a member of its cluster, or another system.
   enum class source : std::uint8_t { node, member, foreign };

@@ -17,7 +17,7 @@
 #include <typeinfo>
 #include <utility>
 
-// Code that runs before and after each call of a service or of a stage. docs/interceptors.md is the
+// Code that runs before and after each call of a service or of a stage. docs/guides/interceptors.md is the
 // guide.
 //
 //   struct members_only : troupe::interceptor {

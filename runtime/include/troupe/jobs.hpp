@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-// Jobs on a calendar. Of all nodes that share a store, one executes each run. See docs/jobs.md.
+// Jobs on a calendar. Of all nodes that share a store, one executes each run. See docs/guides/jobs.md.
 //
 //   troupe::node node(settings, {troupe::store_module(), troupe::jobs_module()});
 //   node.schedule("0 0 * * 1", "report", [] { send_report(); }, {.time_zone = "Europe/Berlin"});

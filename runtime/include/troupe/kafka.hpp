@@ -1,7 +1,7 @@
 #pragma once
 
 // Feeds services from topics of Kafka, at least once. A program that includes this header links the target
-// troupe::kafka. docs/kafka.md is the guide.
+// troupe::kafka. docs/guides/kafka.md is the guide.
 //
 //   settings.of<troupe::kafka_settings>().brokers = "localhost:9092";
 //   troupe::node node(settings, {troupe::kafka_module()});

@@ -1,6 +1,6 @@
 #pragma once
 
-// The state of a module in one supervised worker, which may block. docs/modules.md is the guide.
+// The state of a module in one supervised worker, which may block. docs/guides/modules.md is the guide.
 //
 //   struct stock_keeper {
 //     void tick();                            // once in each period; it may be left out

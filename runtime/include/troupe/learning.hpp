@@ -1,7 +1,7 @@
 #pragma once
 
 // Findings that are kept, judged by people, and ranked by what these have said. A program that lists
-// `learning_module()` links the target troupe::learning. docs/learning.md is the guide.
+// `learning_module()` links the target troupe::learning. docs/guides/learning.md is the guide.
 //
 //   settings.of<troupe::learning_settings>().enabled = true;
 //   troupe::node node(settings, {troupe::learning_module(), troupe::jobs_module(), troupe::store_module()});
@@ -60,7 +60,7 @@ struct training_example {
 };
 
 /// Something that a person should look at. Names are cut at 256 bytes and other texts at 2,048. A repeat
-/// adds its `count` to the stored finding; docs/ranking.md says what a repeat is.
+/// adds its `count` to the stored finding; docs/guides/ranking.md says what a repeat is.
 struct finding {
   std::string project = {};  // Empty is `learning.project`.
   std::string origin = {};   // the module or tool that has found it, such as "detection"

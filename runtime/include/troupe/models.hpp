@@ -1,7 +1,7 @@
 #pragma once
 
 // The registry of signed models. A program that includes this header links the target troupe::models.
-// docs/models.md is the guide.
+// docs/guides/models.md is the guide.
 //
 //   auto scores = node.add<scorer>("scorer");
 //   node.find_module<troupe::model_registry>().serve("scorer", [](const troupe::model_files& files) {

@@ -2,7 +2,7 @@
 
 // A module is a capability that declares in one place what it brings to a node: settings, tables, routes,
 // commands, a tab of the page, objectives, interceptors, services, and actors of its own. The store, the
-// cluster and protocol discovery are such modules. docs/modules.md is the guide.
+// cluster and protocol discovery are such modules. docs/guides/modules.md is the guide.
 //
 // The headers in <troupe/module/...> show the types of CAF.
 

@@ -1,7 +1,7 @@
 #pragma once
 
 // What a module declares in one place. `define_module` of <troupe/module.hpp> begins a declaration, and
-// docs/modules.md is the guide.
+// docs/guides/modules.md is the guide.
 
 #include <troupe/command.hpp>
 #include <troupe/interceptor.hpp>
@@ -47,7 +47,7 @@ struct page_tab {
   std::map<std::string_view, std::string_view> files;
 };
 
-/// A rule for alerts with the fields that it has in a configuration file (docs/alerts.md), where users
+/// A rule for alerts with the fields that it has in a configuration file (docs/guides/alerts.md), where users
 /// can change or disable it. Its texts must be literals.
 struct alert_declaration {
   std::string_view name;

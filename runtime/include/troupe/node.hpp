@@ -123,11 +123,11 @@ class node : public group {
                                                             const std::vector<double>& quantiles,
                                                             const labels& metric_labels = {});
 
-  /// Looks for anomalies in each series of this metric, see docs/anomalies.md. Throws std::logic_error
+  /// Looks for anomalies in each series of this metric, see docs/guides/anomalies.md. Throws std::logic_error
   /// if the node has no `anomalies_module`.
   void watch(const std::string& metric);
   /// Runs `task` at the times of a calendar such as "0 0 * * 1", once in a cluster. Needs <troupe/jobs.hpp>,
-  /// see docs/jobs.md. Throws std::invalid_argument for an invalid calendar, name or option, and
+  /// see docs/guides/jobs.md. Throws std::invalid_argument for an invalid calendar, name or option, and
   /// std::logic_error if the node has no `jobs_module`.
   void schedule(const std::string& calendar, const std::string& name, const job_task& task);
   void schedule(const std::string& calendar, const std::string& name, const job_task& task,
@@ -160,7 +160,7 @@ class node : public group {
     return detail::find_module<Module>(modules());
   }
 
-  /// Takes over the settings that may change while a node runs (docs/configuration.md marks them), reads
+  /// Takes over the settings that may change while a node runs (docs/reference/configuration.md marks them), reads
   /// tokens and the certificate again, and reopens the log. After `bad_config`, nothing has changed.
   [[nodiscard]] result<reload_report> reload(options settings);
 

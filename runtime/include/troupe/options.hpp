@@ -23,7 +23,7 @@ namespace troupe {
 //   troupe::node node(settings);
 //
 // `load_options` (troupe/load_options.hpp) reads the values from files, variables and the command
-// line, and checks them against the ranges in docs/configuration.md. In YAML, durations and sizes
+// line, and checks them against the ranges in docs/reference/configuration.md. In YAML, durations and sizes
 // carry their unit (`100ms`, `64MiB`). All structs are plain values, and a node keeps its own copy.
 
 struct node_section {
@@ -217,7 +217,7 @@ struct chaos_section {
   std::string key_file;
 };
 
-/// Makes a `cluster_node` a member of a cluster, see docs/cluster.md.
+/// Makes a `cluster_node` a member of a cluster, see docs/guides/cluster.md.
 struct cluster_section {
   std::string listen = {};  // the address and port for other nodes, such as "127.0.0.1:7000"
   std::string join = {};    // the seeds: hosts and ports of other nodes, with commas between them
@@ -242,7 +242,7 @@ struct cluster_section {
   [[nodiscard]] bool enabled() const noexcept { return !listen.empty() || !join.empty(); }
 };
 
-/// The database of a `durable_store`, see docs/store.md.
+/// The database of a `durable_store`, see docs/guides/store.md.
 struct store_section {
   std::string postgresql = {};  // a connection string without a password; empty: SQLite is used
   std::string password_file = {};

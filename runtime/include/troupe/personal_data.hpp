@@ -1,7 +1,7 @@
 #pragma once
 
 // How a module says where it keeps personal data and for how long. From that, `troupe privacy` exports,
-// erases and expires them. docs/privacy.md is the guide. Nothing here needs a library.
+// erases and expires them. docs/guides/privacy.md is the guide. Nothing here needs a library.
 //
 //   define_module<shop>("shop").tables({"shop_items", "shop_orders"}, steps).keeps({
 //       {.name = "shop_items"},  // no personal data

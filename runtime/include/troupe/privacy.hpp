@@ -1,7 +1,7 @@
 #pragma once
 
 // Export, erasure and retention of the personal data that modules declare with <troupe/personal_data.hpp>,
-// and a report for SOC 2. A program that lists `privacy_module()` links troupe::privacy. See docs/privacy.md.
+// and a report for SOC 2. A program that lists `privacy_module()` links troupe::privacy. See docs/guides/privacy.md.
 
 #include <troupe/ids.hpp>
 #include <troupe/module_definition.hpp>

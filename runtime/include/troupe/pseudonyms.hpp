@@ -1,6 +1,6 @@
 #pragma once
 
-// Addresses as keyed pseudonyms, see docs/privacy.md. Link troupe::pseudonyms, which needs no module.
+// Addresses as keyed pseudonyms, see docs/guides/privacy.md. Link troupe::pseudonyms, which needs no module.
 
 #include <troupe/log.hpp>
 #include <troupe/result.hpp>

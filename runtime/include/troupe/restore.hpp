@@ -1,7 +1,7 @@
 #pragma once
 
 // What a module keeps through `troupe store restore`, which otherwise takes its tables back to the backup.
-// Set `module_declaration::restore`. docs/store.md is the guide.
+// Set `module_declaration::restore`. docs/guides/store.md is the guide.
 
 #include <troupe/module_declaration.hpp>
 #include <troupe/sql.hpp>

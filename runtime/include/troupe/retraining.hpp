@@ -1,7 +1,7 @@
 #pragma once
 
 // Feedback on findings trains new versions of models. A program that lists `retraining_module()` links the
-// target troupe::retraining; a module that only adds a trainer needs no library. docs/retraining.md is the guide.
+// target troupe::retraining; a module that only adds a trainer needs no library. docs/guides/retraining.md is the guide.
 //
 //   node.find_module<troupe::retraining_handle>().add_trainer("scorer", std::make_shared<my_trainer>());
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// How a new version is tried, as plain values. docs/rollouts.md is the guide.
+// How a new version is tried, as plain values. docs/guides/rollouts.md is the guide.
 
 #include <troupe/ids.hpp>
 

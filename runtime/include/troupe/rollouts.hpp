@@ -1,7 +1,7 @@
 #pragma once
 
 // Versions of services, their rollouts, and feature gates. A program that includes this header links the
-// target troupe::rollouts. docs/rollouts.md is the guide.
+// target troupe::rollouts. docs/guides/rollouts.md is the guide.
 //
 //   troupe::node node(settings, {troupe::rollouts_module(), troupe::store_module()});
 //   auto prices = node.add<pricing>("pricing");
@@ -128,7 +128,7 @@ struct gate_order {
   double percent = 0;
   std::vector<std::string> tenants = {};
   // With steps, `share` goes through these in place of `percent`, as a canary does, and back to 0 % if a
-  // criterion fails. The rest is as in `rollout_options`, and needs steps. See docs/gates.md.
+  // criterion fails. The rest is as in `rollout_options`, and needs steps. See docs/guides/gates.md.
   std::vector<rollout_step> steps = {};
   // A criterion that does more than report needs `feature_gate::report`.
   rollout_criteria criteria = {.errors = {0.005, true}, .latency = {0.025, true}};

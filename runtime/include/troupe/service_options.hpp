@@ -14,14 +14,14 @@
 namespace troupe {
 
 /// What a service promises: at least the fraction `target` of its requests gets a response within
-/// `latency`. A node watches it like every other objective (docs/sla.md).
+/// `latency`. A node watches it like every other objective (docs/guides/sla.md).
 struct service_objective {
   duration latency{0};  // 0: the service has no objective
   double target = 0.99;
 };
 
 /// When the circuit breaker of a service rejects requests at once, because the service fails or is
-/// slow. See docs/resilience.md.
+/// slow. See docs/design/resilience.md.
 struct service_breaker {
   bool enabled = true;
   double failure_threshold = 0.5;                // fraction of failed requests that opens it
@@ -149,7 +149,7 @@ struct service_options {
   // A `blocking` worker that still runs this long after the deadline of its request is given up and
   // replaced. After half of this time it is told to stop. 0: never.
   duration hang_time = std::chrono::seconds(4);
-  // The next four are for versions (docs/rollouts.md), and have no keys in the configuration.
+  // The next four are for versions (docs/guides/rollouts.md), and have no keys in the configuration.
   std::optional<std::string> version = {};  // `nullopt` and an empty text stand for "1.0"
   // Calls that ask for the version "best" get the one with the highest quality that is fast enough. They
   // choose among the active version, for which the default is 0, and those that have a quality.

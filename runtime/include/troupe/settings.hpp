@@ -50,7 +50,7 @@ struct setting_collection {
 };
 
 /// One key of the configuration. Reading, `troupe config show`, default.yaml and
-/// docs/configuration.md are all made from the table of keys, so each fact about a key is written
+/// docs/reference/configuration.md are all made from the table of keys, so each fact about a key is written
 /// only once. Its texts are not copied: they must be literals.
 struct config_key {
   enum class measure : std::uint8_t { none, time, bytes };
@@ -77,7 +77,7 @@ struct config_key {
   }
 };
 
-/// An objective with the fields that it has in a configuration file (docs/sla.md), where users can
+/// An objective with the fields that it has in a configuration file (docs/guides/sla.md), where users can
 /// change or disable it. Its texts must be literals.
 struct objective_declaration {
   std::string_view name;

@@ -166,7 +166,7 @@ class simulation {
   void serve(const std::string& url, simulated_server server);
 
   /// Injects a fault while `run` plays. `fault` and `settings` are those of a scenario file
-  /// (docs/chaos.md, `troupe-chaos explain faults`), for example "latency" and
+  /// (docs/guides/chaos.md, `troupe-chaos explain faults`), for example "latency" and
   /// "share: 20%, from: 10s, lasts: 2s, target: '*/pricing/router'". Paths begin with the number of
   /// the node: "n1/services/pricing/router". Two faults of one kind need a `name`. Throws
   /// std::invalid_argument if the settings are not allowed.
@@ -204,7 +204,7 @@ class simulation {
   /// Plays loads and faults for this time, waits for the open requests, and stops all nodes. To be
   /// called once.
   [[nodiscard]] simulation_report run(duration time);
-  /// The same with the times and the faults of a scenario file (docs/chaos.md). Its workload, load,
+  /// The same with the times and the faults of a scenario file (docs/guides/chaos.md). Its workload, load,
   /// drills, settings and expectations are not used. Throws std::runtime_error if the
   /// file is invalid.
   [[nodiscard]] simulation_report play(const std::string& scenario_file);

@@ -1,6 +1,6 @@
 #pragma once
 
-// The rows of a statement as values. docs/store.md is the guide.
+// The rows of a statement as values. docs/guides/store.md is the guide.
 //
 //   struct item {
 //     std::string name;

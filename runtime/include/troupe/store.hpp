@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-// The durable state of a node or a cluster, in SQLite or PostgreSQL. See docs/store.md.
+// The durable state of a node or a cluster, in SQLite or PostgreSQL. See docs/guides/store.md.
 //
 //   troupe::durable_store store({.file = "shop.sqlite"});
 //   auto lease = store.acquire("billing", "host-1", 10s);

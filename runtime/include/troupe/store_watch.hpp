@@ -1,6 +1,6 @@
 #pragma once
 
-// How the modules of several nodes work together through their store. docs/store.md is the guide.
+// How the modules of several nodes work together through their store. docs/guides/store.md is the guide.
 //
 //   troupe::keeper<troupe::store_change> prices_;  // a member of the module, see <troupe/keeper.hpp>
 //   node.find<troupe::store_watcher>().watch("SELECT revision FROM price_head", prices_);

@@ -1,6 +1,6 @@
 #pragma once
 
-// Handlers as coroutines. docs/coroutines.md is the guide.
+// Handlers as coroutines. docs/guides/coroutines.md is the guide.
 //
 //   troupe::task<receipt> operator()(const order& request) {
 //     auto [left, paid] = co_await troupe::when_all(stock.call(request), payments.call(request));

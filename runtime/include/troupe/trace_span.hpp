@@ -1,6 +1,6 @@
 #pragma once
 
-// The spans that a program adds to those of the runtime. docs/tracing.md is the guide.
+// The spans that a program adds to those of the runtime. docs/guides/tracing.md is the guide.
 //
 //   troupe::task<price> operator()(const order& request, troupe::call_context& context) {
 //     auto span = context.span("look up rates");

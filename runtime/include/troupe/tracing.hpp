@@ -1,7 +1,7 @@
 #pragma once
 
 // Traces of all requests, and the root cause of failures. A program that lists `tracing_module()` links
-// the target troupe::tracing. docs/tracing.md is the guide.
+// the target troupe::tracing. docs/guides/tracing.md is the guide.
 
 #include <troupe/interface.hpp>
 #include <troupe/module_definition.hpp>

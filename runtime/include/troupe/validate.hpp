@@ -7,7 +7,7 @@
 #include <functional>
 #include <stdexcept>
 
-// Validators on a service and in a simulation. docs/validators.md is the guide.
+// Validators on a service and in a simulation. docs/guides/validators.md is the guide.
 //
 //   troupe::validate::rules<order> rules;
 //   rules.request(&order::count, troupe::validate::number_bounds("count", 1, 9));

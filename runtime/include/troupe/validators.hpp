@@ -16,7 +16,7 @@
 #include <vector>
 
 // Validators as plain classes, without clock, thread or actor. <troupe/validate.hpp> applies them to
-// services and simulations, and docs/validators.md is the guide.
+// services and simulations, and docs/guides/validators.md is the guide.
 //
 //   const troupe::validate::number_bounds count("count", 1, 9);
 //   if (const auto violated = count.check(order.count)) return violated->to_error();

@@ -76,7 +76,8 @@ std::string login_advice_for(const rd_kafka_conf_t* configuration) {
     return {};
   return fmt::format(
       "librdkafka {} sends its nonce twice in SCRAM, so Kafka 4 rejects even the right password: "
-      "load librdkafka 2.6.1 or later (see docs/kafka.md), or use PLAIN over TLS or a certificate",
+      "load librdkafka 2.6.1 or later (see docs/guides/kafka.md), or use PLAIN over TLS or a "
+      "certificate",
       rd_kafka_version_str());
 }
 

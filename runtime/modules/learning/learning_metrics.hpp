@@ -7,7 +7,7 @@
 #include "runtime/modules/learning/backlog.hpp"
 #include "runtime/modules/learning/upkeep.hpp"
 
-// The metrics of learning; docs/learning.md explains them. Each function defines those that it uses.
+// The metrics of learning; docs/guides/learning.md explains them. Each function defines those that it uses.
 
 namespace troupe::learning {
 

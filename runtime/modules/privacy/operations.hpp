@@ -5,7 +5,7 @@
 
 #include "runtime/modules/privacy/catalog.hpp"
 
-// What `troupe privacy` does, in a node or on the store alone. docs/privacy.md describes the results.
+// What `troupe privacy` does, in a node or on the store alone. docs/guides/privacy.md describes the results.
 
 namespace troupe::privacy {
 

@@ -3,7 +3,7 @@
 #include "runtime/modules/rollouts/rollout_routes.hpp"
 #include "runtime/modules/rollouts/version_table.hpp"
 
-// What operators read of a service. docs/rollouts.md describes the members.
+// What operators read of a service. docs/guides/rollouts.md describes the members.
 
 namespace troupe::rollouts {
 

@@ -1,5 +1,5 @@
 // How often verdicts are wrong, and how long they take. TROUPE_ROLLOUTS=2000 gives the figures of
-// docs/rollouts.md, and TROUPE_SEED plays other rollouts.
+// docs/guides/rollouts.md, and TROUPE_SEED plays other rollouts.
 
 #include <algorithm>
 #include <cmath>

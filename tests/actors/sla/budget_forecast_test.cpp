@@ -194,7 +194,7 @@ TEST(error_level, one_outlier_counts_as_a_dispersion_of_100_at_most) {
   EXPECT_DOUBLE_EQ(error_rate.dispersion(), 1 + 99.0 / 360);
 }
 
-/// The accuracy that docs/sla.md reports was measured with the formulas and constants that give
+/// The accuracy that docs/guides/sla.md reports was measured with the formulas and constants that give
 /// these numbers. Whoever changes them has to run bench_budget_forecast again.
 class calibrated_forecast : public ::testing::Test {
  protected:

@@ -102,7 +102,7 @@ class Commands(unittest.TestCase):
                          ["24", "24", "0", ""])
 
     def test_the_page_of_features_is_current(self):
-        self.assertEqual(troupe("features", "--list").stdout, (ROOT / "docs/detection_features.md").read_text())
+        self.assertEqual(troupe("features", "--list").stdout, (ROOT / "docs/reference/detection_features.md").read_text())
 
 
 if __name__ == "__main__":

@@ -41,7 +41,8 @@ class Pages(unittest.TestCase):
 
     def test_the_index_lists_each_page(self):
         index = ROOT / "docs/README.md"
-        pages = {*ROOT.glob("docs/*.md"), *ROOT.glob("docs/tutorials/*.md")}
+        pages = {page for folder in (".", "tutorials", "guides", "reference", "design")
+                 for page in (ROOT / "docs" / folder).glob("*.md")}
         self.assertEqual(pages - {target for target, _ in links_of(index)}, {index})
 
     def test_each_snippet_of_the_tutorial_stands_in_its_example(self):

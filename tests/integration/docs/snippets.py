@@ -27,7 +27,8 @@ WRAPPERS = [
 
 def unit():
     includes, parts = {}, []
-    for page in [ROOT / "README.md", *sorted(ROOT.glob("docs/*.md"))]:
+    for page in [ROOT / "README.md", *(page for folder in (".", "guides", "reference", "design")
+                                       for page in sorted((ROOT / "docs" / folder).glob("*.md")))]:
         text = page.read_text("utf-8")
         parts.append(f"namespace {re.sub('[^a-z]', '_', page.stem.lower())}_page {{ {OF_PAGE.get(page.stem, '')}")
         for block in re.finditer(r"^```cpp\n(.*?)^```", text, re.M | re.S):

@@ -1,7 +1,7 @@
 """Asks `troupe checksum`, `discover` and `compare` about drawn devices.
 
 The checksums are computed here, without the product's code. TROUPE_DEVICES sets the number of devices of each kind, and
-TROUPE_SEED their seed. The rates in docs/checksums.md are printed.
+TROUPE_SEED their seed. The rates in docs/guides/checksums.md are printed.
 """
 import binascii
 import json

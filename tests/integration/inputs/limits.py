@@ -1,4 +1,4 @@
-"""Past each limit of docs/limits.md, the rejection names it, within 1 GB and 5 s. Also what commands give away."""
+"""Past each limit of docs/reference/limits.md, the rejection names it, within 1 GB and 5 s. Also what commands give away."""
 import gzip
 import http.server
 import json

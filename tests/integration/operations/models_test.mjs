@@ -32,10 +32,10 @@ function withCommands(node) {
   });
 }
 
-test('the commands of docs/models.md lead from training to a rollback', async context => {
+test('the commands of docs/guides/models.md lead from training to a rollback', async context => {
   const node = withCommands(await startNode(context, 'models: {require_signatures: true}'));
   fs.symlinkSync(source('tests'), path.join(node.home, 'tests'));
-  const lines = readText(source('docs/models.md')).split('## ')[1].match(/^(troupe|for|curl) .*/gm)
+  const lines = readText(source('docs/guides/models.md')).split('## ')[1].match(/^(troupe|for|curl) .*/gm)
     .filter(line => line !== 'troupe node &').map(line => line.replace(/ +#.*/, '').replace('http://127.0.0.1:8080', node.url));
   const runUntil = last => lines.splice(0, lines.findIndex(line => line.includes(last)) + 1).map(node.succeeds).at(-1);
 
@@ -55,7 +55,7 @@ test('the commands of docs/models.md lead from training to a rollback', async co
   const metrics = await eventually(async () => (await node.call('/metrics')).text.match(/.*troupe_version_confidence_count{[^}]*2.0.*/s)?.[0]);
   for (const series of [/troupe_version_role{role="primary",service="classifier",version="2.0"} 1/, /troupe_version_seconds_count{mode="balanced"/,
     /troupe_model_protocols{service="classifier",version="configured"} \d{3}/, /troupe_variant_requests_total/]) assert.match(metrics, series);
-  const documented = readText(source('docs/rollouts.md')).matchAll(/^\| `(troupe_\w+)` \| (\w+)/gm);
+  const documented = readText(source('docs/guides/rollouts.md')).matchAll(/^\| `(troupe_\w+)` \| (\w+)/gm);
   assert.deepEqual([...documented].map(([, name, type]) => `${name} ${type}`).sort(),
     metrics.match(/(?<=# TYPE )troupe_(version|variant|model|rollout)_.*/g).sort());
   assert.match(runUntil('history'), /model add.*rollout start.*rollout promoted.*rollout rollback/s);

@@ -87,7 +87,7 @@ for (const trustsLoopback of [true, false]) {
   });
 }
 
-test('docs/http.md lists the paths of the document', async context => {
+test('docs/reference/http.md lists the paths of the document', async context => {
   const { operations } = await describedNode(context);
   const title = ({ method, target }) => `\`${method} ${target}\``;
   const lines = ['| path | access | what it does |', '|---|---|---|',
@@ -95,9 +95,9 @@ test('docs/http.md lists the paths of the document', async context => {
     '', '| path | parameter | values | meaning |', '|---|---|---|---|',
     ...operations.flatMap(operation => operation.parameters.map(({ name, required, schema, description }) =>
       `| \`${operation.target}\` | \`${name}\`${required ? ' (required)' : ''} | ${schema.enum?.join(', ') ?? schema.type} | ${description} |`))];
-  const page = readText(source('docs/http.md'));
+  const page = readText(source('docs/reference/http.md'));
   const [before, , after] = page.split('<!-- routes -->');
   const expected = [before, `\n${lines.join('\n')}\n`, after].join('<!-- routes -->');
   fs.writeFileSync('http.md', expected);
-  assert.ok(page === expected, `docs/http.md differs from the table of routes; the right text is in ${path.resolve('http.md')}`);
+  assert.ok(page === expected, `docs/reference/http.md differs from the table of routes; the right text is in ${path.resolve('http.md')}`);
 });

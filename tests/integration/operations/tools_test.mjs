@@ -67,7 +67,7 @@ test('each manual page has all options of its --help, and man shows it without a
     const help = run(program, [...path.basename(page, '.1').split('-').slice(1), '--help']);
     for (const option of help.match(/--[a-z-]+/g)) assert.ok(shown.stdout.includes(option), `${page} lacks ${option}`);
   }
-  assert.equal(run(program, ['help', 'operations']), readText(source('docs/operations.md')));
+  assert.equal(run(program, ['help', 'operations']), readText(source('docs/guides/operations.md')));
   assert.throws(() => run(program, ['help', 'nothing']), /one of the topics .*cluster, configuration, /);
 });
 

@@ -32,7 +32,7 @@ TEST(config_pages, default_yaml_matches_the_table_of_keys) {
 }
 
 TEST(config_pages, the_manual_page_matches_the_table_of_keys) {
-  expect_page("docs/configuration.md", configuration_page());
+  expect_page("docs/reference/configuration.md", configuration_page());
 }
 
 TEST(config_pages, default_yaml_sets_every_key_to_the_built_in_value) {

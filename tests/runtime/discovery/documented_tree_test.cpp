@@ -14,11 +14,11 @@ namespace {
 
 using paths = std::set<std::string>;
 
-/// Reads the picture of the supervision tree in docs/architecture.md: every line after "node" is
+/// Reads the picture of the supervision tree in docs/design/architecture.md: every line after "node" is
 /// one child, three columns deeper than its parent. Children that exist "only if" something is
 /// configured are left out.
 paths drawn_paths() {
-  std::ifstream page(TROUPE_SOURCE_DIR "/docs/architecture.md");
+  std::ifstream page(TROUPE_SOURCE_DIR "/docs/design/architecture.md");
   paths out;
   std::vector<std::string> parents;
   bool in_picture = false;

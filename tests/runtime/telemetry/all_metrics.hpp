@@ -30,7 +30,7 @@
 namespace troupe::telemetry {
 
 /// Defines every metric of the product, as a running node does. If you add a metrics class, add it
-/// here too: tests compare these metrics with docs/metrics.md and check them with promtool.
+/// here too: tests compare these metrics with docs/reference/metrics.md and check them with promtool.
 /// The series of a cluster's members exist for as long as the result.
 [[nodiscard]] inline std::shared_ptr<void> define_all(metrics& metrics) {
   define_process_metrics(metrics, "0.0.0");

@@ -28,7 +28,7 @@ names_and_types defined() {
 
 /// Reads the table rows of the form "| `name` | type | question |".
 names_and_types documented() {
-  std::ifstream page(TROUPE_SOURCE_DIR "/docs/metrics.md");
+  std::ifstream page(TROUPE_SOURCE_DIR "/docs/reference/metrics.md");
   names_and_types found;
   for (std::string line; std::getline(page, line);) {
     if (!line.starts_with("| `")) continue;

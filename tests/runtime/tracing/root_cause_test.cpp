@@ -1,5 +1,5 @@
 // Scores the root cause against the faults that a simulation has injected. TROUPE_RUNS=100 prints the figures of
-// docs/tracing.md, and TROUPE_SEED is the first seed. The seeds up to 1000 are for choosing rules and thresholds.
+// docs/guides/tracing.md, and TROUPE_SEED is the first seed. The seeds up to 1000 are for choosing rules and thresholds.
 
 #include <gtest/gtest.h>
 #include <troupe/module.hpp>

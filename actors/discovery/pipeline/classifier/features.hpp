@@ -7,7 +7,7 @@
 
 namespace troupe::classifier {
 
-/// The families of features (docs/classifier.md, "Recipe"). They depend on payload and its length only.
+/// The families of features (docs/design/classifier.md, "Recipe"). They depend on payload and its length only.
 enum class feature_group : std::uint8_t {
   anchored,  // 1 to 8 bytes at a fixed offset of the flow's first message
   paired,    // two of the first ten bytes

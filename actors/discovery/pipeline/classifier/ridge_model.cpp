@@ -10,7 +10,7 @@
 namespace troupe::classifier {
 namespace {
 
-constexpr float lambda = 0.5F;  // regularisation (docs/classifier.md, "Recipe")
+constexpr float lambda = 0.5F;  // regularisation (docs/design/classifier.md, "Recipe")
 
 using matrix = Eigen::MatrixXf;
 using vector = Eigen::VectorXf;

@@ -10,7 +10,7 @@ namespace {
 constexpr std::size_t max_groups = 256;
 constexpr std::size_t compared_bytes = 16;
 
-// Points for what two flows share. docs/classifier.md, "Unknown flows", has the measurement.
+// Points for what two flows share. docs/design/classifier.md, "Unknown flows", has the measurement.
 constexpr int byte_points = 7;    // twice as many for the first four bytes
 constexpr int filler_points = 1;  // for 00 and ff
 constexpr int service_points = 35;

@@ -8,7 +8,7 @@
 namespace troupe::classifier {
 namespace {
 
-// Terms of the formula in docs/classifier.md, "Recipe". The first one lowers the votes for labels
+// Terms of the formula in docs/design/classifier.md, "Recipe". The first one lowers the votes for labels
 // with few captures, the second one lowers the votes of rare features.
 constexpr double capture_prior = 0.5;
 constexpr double rate_prior = 0.09;

@@ -21,7 +21,7 @@ struct label_votes {
 
 /// Lets each feature vote for the labels that it is typical of, by the number of the label's
 /// training captures that contain it. Captures are counted instead of flows, because the flows of
-/// one capture are not independent of each other. docs/classifier.md, "Recipe", has the formula.
+/// one capture are not independent of each other. docs/design/classifier.md, "Recipe", has the formula.
 class vote_model {
  public:
   /// A label whose captures contain a pattern.

@@ -12,7 +12,7 @@ namespace troupe::grammar {
 namespace {
 
 // That a tree begins at one of the first 16 offsets and has three elements comes from the prototype
-// study on the 29 labelled protocols (docs/format-inference.md). The other limits
+// study on the 29 labelled protocols (docs/design/format-inference.md). The other limits
 // in this file are chosen by hand; no measurement is recorded.
 constexpr std::uint32_t last_begin = 16;
 constexpr std::uint32_t max_depth = 16;

@@ -251,7 +251,7 @@ bool body_builder::try_opaque_part(body_draft& draft) {
 
 /// Returns how many columns one run may have. Rare layouts get less of what is left of the budget, so
 /// that their long tails do not take the first fields from those that come later. The numbers were
-/// chosen as docs/format-inference.md says.
+/// chosen as docs/design/format-inference.md says.
 std::uint32_t body_builder::granted_columns(std::size_t scope_count) const {
   constexpr double min_columns = 48;
   const auto remaining_columns = context_.max_columns - static_cast<double>(cut_columns_);

@@ -8,7 +8,7 @@
 
 namespace troupe::grammar {
 
-/// Decides which candidates of a search are believed, and keeps the best of them (docs/checksums.md).
+/// Decides which candidates of a search are believed, and keeps the best of them (docs/guides/checksums.md).
 class checksum_ranking {
  public:
   /// Checks a candidate in all examples, and returns the number of bytes that this took. `free_bits` is

@@ -30,7 +30,7 @@ enum class checksum_extent : std::uint8_t {
 /// tries the catalogue at every position and over every likely range, and then solves for unknown
 /// polynomials and initial values. Rare sums, unsent bytes and the middle of the messages come last.
 /// A rule must hold in more than half of the different messages, and
-/// in so many that chance is ruled out (docs/checksums.md). The effort of `work` limits the search.
+/// in so many that chance is ruled out (docs/guides/checksums.md). The effort of `work` limits the search.
 [[nodiscard]] std::optional<found_checksum> find_checksum(
     std::span<const scope> messages, const work_context& work,
     checksum_extent extent = checksum_extent::all_types);

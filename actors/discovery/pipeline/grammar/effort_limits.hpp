@@ -6,7 +6,7 @@
 
 namespace troupe::grammar {
 
-/// How much of the messages each step of inference looks at. docs/format-inference.md has the time, memory
+/// How much of the messages each step of inference looks at. docs/design/format-inference.md has the time, memory
 /// and accuracy that follow from it.
 struct effort_limits {
   std::uint32_t sample_messages = 0;  // for everything that follows

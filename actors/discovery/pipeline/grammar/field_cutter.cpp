@@ -211,7 +211,7 @@ const field* field_cutter::known_field(const column_run& run, std::uint32_t offs
 std::vector<field> field_cutter::describe(const column_run& run,
                                           std::span<const column_prediction> columns,
                                           std::span<const length_field> lengths) {
-  constexpr float min_probability = 0.5F;  // docs/format-inference.md says how it was chosen
+  constexpr float min_probability = 0.5F;  // docs/design/format-inference.md says how it was chosen
   const auto cuts = choose_cuts(columns, min_probability);
   std::vector<field> fields;
   fields.reserve(cuts.size() - 1);

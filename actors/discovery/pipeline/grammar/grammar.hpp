@@ -28,7 +28,7 @@ class predictor;
 /// understood become opaque and `cut_short` is set; the format can be executed all the same. An
 /// empty group gives one opaque type.
 ///
-/// docs/format-inference.md describes the method, how good it is, what each rule gained and what
+/// docs/design/format-inference.md describes the method, how good it is, what each rule gained and what
 /// was tried without success.
 [[nodiscard]] format infer_format(const traffic_group& group, const traffic_statistics& stats,
                                   const work_context& work, const grammar_model& model);

@@ -12,7 +12,7 @@ namespace troupe::grammar {
 namespace {
 
 // `last_begin`, the score and the limits in `score_list` come from the prototype study on the 29
-// labelled protocols (docs/format-inference.md). `min_score` and `min_evidence`
+// labelled protocols (docs/design/format-inference.md). `min_score` and `min_evidence`
 // were 9 and 6 there. Their lower values and the other limits are chosen by hand; no measurement is
 // recorded.
 constexpr std::uint32_t last_begin = 300;

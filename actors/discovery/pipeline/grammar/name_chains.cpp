@@ -31,7 +31,7 @@ chain read_chain(bytes_view bytes) {
   return {};
 }
 
-// Two labels come from the prototype study (docs/format-inference.md). That 98 % of
+// Two labels come from the prototype study (docs/design/format-inference.md). That 98 % of
 // the scopes must have a chain is chosen by hand; no measurement is recorded.
 std::optional<std::uint32_t> find_chain(std::span<const scope> scopes, std::uint32_t last_offset) {
   const auto subset = subsample(scopes, 128);

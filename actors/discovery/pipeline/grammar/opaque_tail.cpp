@@ -17,7 +17,7 @@ namespace troupe::grammar {
 namespace {
 
 // These limits, except `max_columns` and `min_entropy`, come from the prototype study on the 29
-// labelled protocols (docs/format-inference.md). `min_entropy` was lowered for one protocol, rtp. The
+// labelled protocols (docs/design/format-inference.md). `min_entropy` was lowered for one protocol, rtp. The
 // others in this file are chosen by hand; no measurement is recorded.
 constexpr std::uint32_t min_columns = 24;
 constexpr std::uint32_t max_columns = 256;

@@ -16,7 +16,7 @@ namespace troupe::grammar {
 namespace {
 
 // The limits for text (nine of ten bytes) and for lines with many delimiters (one for three words)
-// come from the prototype study on the 29 labelled protocols (docs/format-inference.md). The others
+// come from the prototype study on the 29 labelled protocols (docs/design/format-inference.md). The others
 // in this file are chosen by hand; no measurement is recorded.
 
 using style = text_lines::style;

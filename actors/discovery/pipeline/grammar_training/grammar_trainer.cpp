@@ -13,7 +13,7 @@ namespace troupe::grammar {
 
 namespace {
 
-// The sizes, rates and ratios in this file were chosen as docs/format-inference.md says.
+// The sizes, rates and ratios in this file were chosen as docs/design/format-inference.md says.
 
 void append(std::vector<training_example>& all, std::vector<training_example> added) {
   std::ranges::move(added, std::back_inserter(all));

@@ -28,7 +28,7 @@ struct readings_table {
 [[nodiscard]] tables::time_context context_of_capture(tables::period capture,
                                                       const tables::notation_options& options = {});
 
-/// Reads a saved table with times and a column for each quantity (docs/tables.md).
+/// Reads a saved table with times and a column for each quantity (docs/reference/tables.md).
 [[nodiscard]] result<readings_table> parse_readings(std::string_view table,
                                                     const tables::time_context& context);
 

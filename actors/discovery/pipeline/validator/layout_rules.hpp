@@ -17,7 +17,7 @@ namespace troupe::validator {
 /// have one layout, so their messages count together and all of these types are settled.
 class layout_rules {
  public:
-  /// Chosen by measurement on 29 protocols, see "Messages held back" in docs/format-inference.md.
+  /// Chosen by measurement on 29 protocols, see "Messages held back" in docs/design/format-inference.md.
   static constexpr double max_rejected_ratio = 0.03;
 
   explicit layout_rules(const format& format);

@@ -18,7 +18,7 @@ namespace troupe::validator {
 ///
 /// For each offset, the keywords, values and ranges of all types give a distribution of the byte. A message
 /// is foreign if its bytes are much less likely with these distributions than in a protocol of which nothing
-/// is known. docs/format-inference.md says how the limits were chosen.
+/// is known. docs/design/format-inference.md says how the limits were chosen.
 class start_profile {
  public:
   static constexpr std::size_t max_bytes = 32;

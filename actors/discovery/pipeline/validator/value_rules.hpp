@@ -28,7 +28,7 @@ class value_rules {
   /// Threshold for `chance_of_new`.
   static constexpr double closed_threshold = 0.002;
   /// Threshold for the probability that the format itself gives (`field::unlisted`). Chosen by
-  /// measurement on 29 protocols, see "Messages held back" in docs/format-inference.md.
+  /// measurement on 29 protocols, see "Messages held back" in docs/design/format-inference.md.
   static constexpr double unlisted_threshold = 0.02;
   /// Fewer messages or values than this allow no conclusion.
   static constexpr std::uint64_t min_seen = 16;

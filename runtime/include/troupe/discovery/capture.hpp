@@ -13,7 +13,7 @@
 
 namespace troupe {
 
-/// What the user knows of a log. The texts are the values of the options in docs/inputs.md. What is
+/// What the user knows of a log. The texts are the values of the options in docs/guides/inputs.md. What is
 /// empty is learnt from the log. Captures are not affected.
 struct log_options {
   std::string columns = {};     // "time,id,length,data"
@@ -60,7 +60,7 @@ struct ingest_result {
   ingest_report report;
 };
 
-/// Reads a capture or a log in any form of docs/inputs.md, plain or in gzip, zstd or xz, on
+/// Reads a capture or a log in any form of docs/guides/inputs.md, plain or in gzip, zstd or xz, on
 /// the calling thread. The format is recognised by the content, not by the file name. `path` "-" is
 /// the standard input. Memory stays within the options, whatever the size of the file.
 ///

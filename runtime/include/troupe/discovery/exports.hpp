@@ -9,7 +9,7 @@
 
 namespace troupe {
 
-/// What a format can be exported to. docs/formats.md describes each of them.
+/// What a format can be exported to. docs/guides/formats.md describes each of them.
 enum class export_target : std::uint8_t {
   kaitai,        // Kaitai Struct description (.ksy), for parsers in many languages
   wireshark,     // dissector in Lua for Wireshark and tshark

@@ -60,11 +60,11 @@ struct discovery_request {
   std::string caller = {};
   std::string routing_key = {};
   // In a node with `models_module`: the versions that must answer, such as "classifier=2.0, grammar=best"
-  // or "best", and where those that do are written in the same form. See docs/rollouts.md.
+  // or "best", and where those that do are written in the same form. See docs/guides/rollouts.md.
   std::string version = {};
   std::shared_ptr<call_receipt> receipt = {};
   std::shared_ptr<const detail::chosen_models> models = {};  // The node sets it.
-  // What is added to the result in the time that is left, see docs/explanations.md. The last two need
+  // What is added to the result in the time that is left, see docs/guides/explanations.md. The last two need
   // `assessment_module`, and overwrite the secrets in a copy of the input before it is analysed.
   bool explain = false;
   bool assess = false;

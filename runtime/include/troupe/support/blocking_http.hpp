@@ -1,7 +1,7 @@
 #pragma once
 
 // HTTP requests that block, for commands, for workers with threads of their own, and for what a module sends
-// after the services of its node have ended. Link troupe::http_client. docs/http-client.md is the guide.
+// after the services of its node have ended. Link troupe::http_client. docs/guides/http-client.md is the guide.
 
 #include <troupe/http.hpp>
 #include <troupe/result.hpp>

@@ -1,6 +1,6 @@
 #pragma once
 
-// Mail by SMTP. Link troupe::http_client. docs/http-client.md is the guide.
+// Mail by SMTP. Link troupe::http_client. docs/guides/http-client.md is the guide.
 
 #include <troupe/ids.hpp>
 

@@ -13,7 +13,7 @@ namespace {
 
 void print_feature_page(std::ostream& out) {
   out << "# Features of flows\n\n`troupe features --list` writes this page. "
-         "[Detection](detection.md#features) explains the groups.\n";
+         "[Detection](../guides/detection.md#features) explains the groups.\n";
   std::string_view group;
   for (const feature_info& each : all_features) {
     if (std::exchange(group, each.group) != each.group)

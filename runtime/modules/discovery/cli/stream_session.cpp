@@ -1,4 +1,4 @@
-// The part of `session` that reads pipes and interfaces. docs/inputs.md, "Streams", describes it.
+// The part of `session` that reads pipes and interfaces. docs/guides/inputs.md, "Streams", describes it.
 #include "runtime/modules/discovery/cli/output.hpp"
 #include "runtime/modules/discovery/cli/packet_stream.hpp"
 #include "runtime/modules/discovery/cli/report/formatting.hpp"

@@ -1,4 +1,4 @@
-// What the models looked at. docs/explanations.md describes the member `explanation` of a result.
+// What the models looked at. docs/guides/explanations.md describes the member `explanation` of a result.
 import { element, muted, table } from './dom.js';
 import { senders } from './hex_view.js';
 import { counted } from './numbers.js';

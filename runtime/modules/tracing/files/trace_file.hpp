@@ -7,7 +7,7 @@
 
 #include "runtime/modules/tracing/otlp.hpp"
 
-// Reads saved traces as a stream, and knows their form by their content. docs/tracing.md lists the forms.
+// Reads saved traces as a stream, and knows their form by their content. docs/guides/tracing.md lists the forms.
 
 namespace troupe::tracing {
 
