@@ -45,6 +45,17 @@ class Pages(unittest.TestCase):
                  for page in (ROOT / "docs" / folder).glob("*.md")}
         self.assertEqual(pages - {target for target, _ in links_of(index)}, {index})
 
+    def test_the_reference_has_the_metrics_of_the_modules_and_no_others(self):
+        """Modules define their metrics while they run, so the names are taken from their sources."""
+        sources = "".join(file.read_text("utf-8") for file in (ROOT / "runtime/modules").rglob("*.?pp"))
+        defined = set(re.findall(r'(?:counter|gauge|latency|Name|add|set)\(\s*"(troupe_\w+)"', sources))
+        page = (ROOT / "docs/reference/metrics.md").read_text("utf-8")
+        of_detection = "".join(guide.read_text("utf-8") for guide in ROOT.glob("docs/guides/detection*.md"))
+        self.assertTrue(defined)
+        self.assertEqual([name for name in defined if f"`{name}`" not in page + of_detection], [])
+        listed = re.findall(r"^\| `(\w+)`", page.split("## Other modules")[1], re.M)
+        self.assertEqual([name for name in listed if f'"{name}"' not in sources], [])
+
     def test_each_snippet_of_the_tutorial_stands_in_its_example(self):
         files = [*ROOT.glob("docs/examples/teashop/*"), ROOT / "docs/examples/shop.proto"]
         example = lines_of("".join(file.read_text() for file in files))

@@ -55,7 +55,8 @@ test('the commands of docs/guides/models.md lead from training to a rollback', a
   const metrics = await eventually(async () => (await node.call('/metrics')).text.match(/.*troupe_version_confidence_count{[^}]*2.0.*/s)?.[0]);
   for (const series of [/troupe_version_role{role="primary",service="classifier",version="2.0"} 1/, /troupe_version_seconds_count{mode="balanced"/,
     /troupe_model_protocols{service="classifier",version="configured"} \d{3}/, /troupe_variant_requests_total/]) assert.match(metrics, series);
-  const documented = readText(source('docs/guides/rollouts.md')).matchAll(/^\| `(troupe_\w+)` \| (\w+)/gm);
+  const documented = readText(source('docs/reference/metrics.md'))
+    .matchAll(/^\| `(troupe_(?:version|variant|model|rollout)_\w+)` \| (\w+)/gm);
   assert.deepEqual([...documented].map(([, name, type]) => `${name} ${type}`).sort(),
     metrics.match(/(?<=# TYPE )troupe_(version|variant|model|rollout)_.*/g).sort());
   assert.match(runUntil('history'), /model add.*rollout start.*rollout promoted.*rollout rollback/s);
