@@ -2,7 +2,9 @@
 
 #include <troupe/support/text.hpp>
 
+#include <algorithm>
 #include <string_view>
+#include <vector>
 
 #include "runtime/config/keys.hpp"
 #include "runtime/config/objectives.hpp"
@@ -27,14 +29,9 @@ constexpr std::string_view yaml_head =
 
 constexpr std::string_view page_head = R"(# Configuration
 
-This page lists the configuration keys with their defaults, as in `config/default.yaml`. It is
-generated from the tables of keys; a test compares the two. The keys of your own modules follow the
-same rules, and may be lists and maps ([modules.md](../guides/modules.md#settings)).
-
-Further sections have their own pages: [alerts](../guides/alerts.md#settings),
-[anomalies](../guides/anomalies-in-a-node.md#settings), [assessment](../guides/assessment.md#controls),
-[detection](../guides/detection_node.md#settings), [jobs](../guides/jobs.md#settings), [kafka](../guides/kafka.md#settings),
-[llm](../guides/assessment.md#a-summary-in-words) and [tracing](../guides/tracing.md#samplers).
+This page lists the keys of the node and of all [modules](modules.md) of `troupe`, with their
+defaults. It is generated from the tables of keys; a test compares the two. The keys of your own
+modules follow the same rules ([modules.md](../guides/modules.md#settings)).
 
 A value can come from several sources. Each source overrides those before it:
 
@@ -59,6 +56,62 @@ A running node takes over the objectives and the keys that are marked "reload" w
 ([operations.md](../guides/operations.md#signals)). All others need a restart.
 )";
 
+constexpr std::string_view modules_head = R"(# The modules of `troupe`
+
+This page is generated from the declarations of the modules; a test compares the two. A module that
+another one *needs* must be in the node. One that it *uses* may be missing. The
+[guide to modules](../guides/modules.md#other-modules) says how a program lists them.
+
+| module | needs | uses | keys | tabs |
+|---|---|---|---|---|
+)";
+
+constexpr std::string_view rules_head = R"(
+## Rules of alerts
+
+A node with the module `alerts` has these rules. Its configuration can
+[change or disable them](../guides/alerts.md#rules).
+
+| module | rule | meaning | fields |
+|---|---|---|---|
+)";
+
+/// "a, b, c", without repetitions. `show` gives the text of one item.
+template <class Items, class Show>
+std::string listed(const Items& items, Show show) {
+  std::vector<std::string> seen;
+  std::string text;
+  for (const auto& item : items) {
+    std::string shown = show(item);
+    if (std::ranges::count(seen, shown) > 0) continue;
+    text += concat({text.empty() ? "" : ", ", shown});
+    seen.push_back(std::move(shown));
+  }
+  return text;
+}
+
+std::string module_row(const module_declaration& module) {
+  const auto as_code = [](const std::string& name) { return concat({"`", name, "`"}); };
+  const auto as_link = [](const config_key& key) {
+    return concat({"[", key.section(), "](configuration.md#", key.section(), ")"});
+  };
+  return concat({"| `", module.name, "` | ", listed(module.needs, as_code), " | ",
+                 listed(module.uses, as_code), " | ", listed(module.keys, as_link), " | ",
+                 listed(module.tabs, [](const page_tab& tab) { return tab.title; }), " |\n"});
+}
+
+std::string rule_rows(const module_declaration& module) {
+  const auto as_field = [](const auto& field) {
+    return concat({"`", field.first, ": ", field.second, "`"});
+  };
+  std::string text;
+  for (const alert_declaration& rule : module.alerts) {
+    text += concat({"| `", module.name, "` | `", rule.name, "` | ", rule.meaning, " | ",
+                    listed(rule.values, as_field), " |\n"});
+  }
+  return text;
+}
+
 }  // namespace
 
 std::string default_yaml() {
@@ -76,11 +129,11 @@ std::string default_yaml() {
   return text + objectives_yaml();
 }
 
-std::string configuration_page() {
+std::string configuration_page(std::span<const config_key> all_keys) {
   const options defaults;
   std::string text(page_head);
   std::string_view section;
-  for (const auto& key : config_keys()) {
+  for (const auto& key : all_keys) {
     if (key.section() != section) {
       section = key.section();
       text += concat(
@@ -93,6 +146,14 @@ std::string configuration_page() {
                     key.is_reloadable ? " | reload |\n" : " | restart |\n"});
   }
   return text + objectives_page() + services_page();
+}
+
+std::string modules_page(std::span<const module_declaration* const> modules) {
+  std::string text(modules_head);
+  for (const module_declaration* module : modules) text += module_row(*module);
+  text += rules_head;
+  for (const module_declaration* module : modules) text += rule_rows(*module);
+  return text;
 }
 
 }  // namespace troupe

@@ -10,25 +10,27 @@ namespace {
 
 std::vector<config_key> kafka_keys() {
   using namespace keys;
-  return {
-      text("kafka.brokers", &kafka_settings::brokers, "HOST:PORT of some brokers, with commas"),
-      text("kafka.security", &kafka_settings::security, "whether connections use TLS and SASL",
-           {"plaintext", "ssl", "sasl_plaintext", "sasl_ssl"}),
-      text("kafka.ca_file", &kafka_settings::ca_file,
-           "the authority of the brokers' certificates; empty: those of the system"),
-      text("kafka.certificate_file", &kafka_settings::certificate_file,
-           "the certificate of this client, in PEM"),
-      text("kafka.key_file", &kafka_settings::key_file, "its private key, in PEM"),
-      text("kafka.sasl_mechanism", &kafka_settings::sasl_mechanism, "how the user logs in",
-           {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}),
-      text("kafka.user", &kafka_settings::user, "the name for SASL"),
-      text("kafka.password_file", &kafka_settings::password_file,
-           "a file whose first line is the password"),
-      number("kafka.max_lag", &kafka_settings::max_lag, 0, 1e15,
-             "unprocessed records of a feed above which the node is not ready; 0: no limit"),
-      number("kafka.max_waiting", &kafka_settings::max_waiting, 1, 1e6,
-             "records of a partition that wait in memory before it is paused"),
-      text("kafka.properties", &kafka_settings::properties, "further properties of librdkafka")};
+  return {text("kafka.brokers", &kafka_settings::brokers, "HOST:PORT of some brokers, with commas"),
+          text("kafka.security", &kafka_settings::security, "whether connections use TLS and SASL",
+               {"plaintext", "ssl", "sasl_plaintext", "sasl_ssl"}),
+          text("kafka.ca_file", &kafka_settings::ca_file,
+               "the authority of the brokers' certificates, whose names are checked; empty: those "
+               "of the system"),
+          text("kafka.certificate_file", &kafka_settings::certificate_file,
+               "the certificate of this client, in PEM"),
+          text("kafka.key_file", &kafka_settings::key_file, "its private key, in PEM"),
+          text("kafka.sasl_mechanism", &kafka_settings::sasl_mechanism, "how the user logs in",
+               {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}),
+          text("kafka.user", &kafka_settings::user, "the name for SASL"),
+          text("kafka.password_file", &kafka_settings::password_file,
+               "a file whose first line is the password"),
+          number("kafka.max_lag", &kafka_settings::max_lag, 0, 1e15,
+                 "unprocessed records of a feed above which the node is not ready; 0: no limit"),
+          number("kafka.max_waiting", &kafka_settings::max_waiting, 1, 1e6,
+                 "records of a partition that wait in memory before it is paused"),
+          text("kafka.properties", &kafka_settings::properties,
+               "further properties of librdkafka, such as {auto.offset.reset: latest}; secrets, "
+               "and those that commits rest on, are rejected")};
 }
 
 void add_feed_metrics(metric_registry& metrics, const std::shared_ptr<topic_feed>& feed) {

@@ -3,36 +3,15 @@
 #include <gtest/gtest.h>
 
 #include <filesystem>
-#include <fstream>
-#include <sstream>
 
 #include <troupe/load_options.hpp>
 #include "runtime/config/keys.hpp"
+#include "tests/runtime/config/expect_page.hpp"
 
 namespace troupe {
-namespace {
-
-/// Compares a file of the source tree with the generated text. If they differ, writes the right
-/// text to the build tree.
-void expect_page(const std::string& page, const std::string& expected) {
-  std::ifstream stream(std::filesystem::path(TROUPE_SOURCE_DIR) / page);
-  std::ostringstream found;
-  found << stream.rdbuf();
-  if (found.str() == expected) return;
-  const auto fresh =
-      std::filesystem::path(TROUPE_BINARY_DIR) / std::filesystem::path(page).filename();
-  std::ofstream(fresh) << expected;
-  FAIL() << page << " differs from runtime/config/keys.cpp; the right text is in " << fresh;
-}
-
-}  // namespace
 
 TEST(config_pages, default_yaml_matches_the_table_of_keys) {
   expect_page("config/default.yaml", default_yaml());
-}
-
-TEST(config_pages, the_manual_page_matches_the_table_of_keys) {
-  expect_page("docs/reference/configuration.md", configuration_page());
 }
 
 TEST(config_pages, default_yaml_sets_every_key_to_the_built_in_value) {

@@ -26,11 +26,12 @@ names_and_types defined() {
   return found;
 }
 
-/// Reads the table rows of the form "| `name` | type | question |".
+/// Reads the table rows of the form "| `name` | type | question |". Those of the other modules are
+/// checked by tests/integration/docs/pages_test.py.
 names_and_types documented() {
   std::ifstream page(TROUPE_SOURCE_DIR "/docs/reference/metrics.md");
   names_and_types found;
-  for (std::string line; std::getline(page, line);) {
+  for (std::string line; std::getline(page, line) && line != "## Other modules";) {
     if (!line.starts_with("| `")) continue;
     const auto name_end = line.find('`', 3);
     const auto type_at = line.find("| ", name_end) + 2;
