@@ -34,8 +34,21 @@ FOLDERS = ["runtime/supervision", "runtime/routing", "runtime/node", "runtime/se
            "actors/base", "actors/resilience", "actors/sla", "actors/discovery/cache", "actors/discovery/coordinator",
            "actors/breaker", "actors/discovery/deadlines", "runtime/include/troupe/module",
            "runtime/include/troupe/resilience", "runtime/include/troupe/cache", "runtime/interceptors", "runtime/drivers/redis"]
-CLUSTER_FOLDERS = ["actors/cluster", "runtime/drivers/cluster", "runtime/drivers/store"]
-CHOICES = [*FOLDERS, "runtime/http", *CLUSTER_FOLDERS]
+# The folders of cluster, store, rollouts and alerts, with the programs that test them.
+PROGRAMS = {"actors/cluster": ["cluster_core_test", "cluster_rounds_test", "simulated_cluster_test"],
+            "runtime/drivers/cluster": ["cluster_node_test", "simulated_cluster_test"],
+            "runtime/drivers/store": ["store_test", "simulation_kit_test", "modules_program_test"],
+            "actors/rollouts": ["rollouts_core_test", "rollouts_test"],
+            "runtime/modules/rollouts": ["rollouts_test", "simulated_cluster_test"],
+            "actors/alerts": ["alerts_core_test", "alerts_test"],
+            "runtime/modules/alerts": ["alerts_test"]}
+CHOICES = [*FOLDERS, "runtime/http", *PROGRAMS]
+# The tests of the other folders are in tests/FOLDER, except for these.
+TESTS_OF = {"runtime/modules/discovery": "runtime/discovery", "runtime/drivers/redis": "runtime/discovery/cache",
+            "runtime/include/troupe/module": "runtime/modules", "runtime/include/troupe/resilience": "actors/resilience",
+            "runtime/include/troupe/cache": "actors/discovery/cache", "actors/breaker": "actors/discovery/breaker"}
+# Conversions, and commands, which only tests with real processes run.
+LEFT_OUT = re.compile("/wire/|^(" + "|".join(PROGRAMS) + ")/cli/")
 # The decisions of HTTP.
 FILES = [f"runtime/http/{name}" for name in (
     "access_log.hpp", "access_policy.cpp", "connection.cpp", "connection_table.cpp", "http_rules.cpp", "request_reader.cpp",
@@ -78,9 +91,9 @@ def original(work, file):
 
 def choose(work, seed, count, only, planted, endings):
     """Returns the texts of all files, and by their numbers the planted bugs and `count` mutants that do not overlap."""
-    files = [file for folder in FOLDERS + CLUSTER_FOLDERS
+    files = [file for folder in [*FOLDERS, *PROGRAMS]
              for file in run(["git", "-C", str(work), "ls-files", folder]).stdout.split()
-             if file.endswith((".cpp", ".hpp")) and "/wire/" not in file]  # conversions only
+             if file.endswith((".cpp", ".hpp")) and not LEFT_OUT.search(file)]
     texts = {file: original(work, file) for file in files + FILES if file.startswith(only)}
     chosen = {}
     for number, bug in enumerate(planted, FIRST_PLANTED):
@@ -111,9 +124,14 @@ def write(work, texts, chosen, previous):
 
 
 def test_folders(only):
-    """The folders of the tests that take part. Tests that start whole programs, such as real clusters, are too slow."""
-    folders = [part for part in CHOICES if part.startswith(only)]
-    return tuple(f"tests/{part}/" for part in [*folders, *(["runtime/drivers/cluster", "chaos"] if len(folders) > 1 else [])])
+    """The folders whose tests all take part. Tests that start whole programs, such as real clusters, are too slow."""
+    folders = [TESTS_OF.get(part, part) for part in CHOICES if part.startswith(only) and part not in PROGRAMS]
+    return tuple(f"tests/{part}/" for part in [*folders, *(["runtime/cluster", "chaos"] if len(folders) > 1 else [])])
+
+
+def test_programs(only):
+    """The single programs that take part."""
+    return sorted({program for part in only for program in PROGRAMS.get(part, [])})
 
 
 def library_commands(folder, only):
@@ -141,7 +159,11 @@ def build(work, jobs, texts, chosen, previous, finders, only):
             sys.exit(f"mutants: {process.stdout}{process.stderr}")
     all_targets = run(["ninja", "-C", str(folder), "-t", "targets", "all"]).stdout
     known = re.findall(r"^(\S+/all):", all_targets, re.MULTILINE)
-    targets = [target for target in known if "tests" in finders and target.startswith(test_folders(only))]
+    if missing := [tests for tests in test_folders(only) if not (work / tests).is_dir()]:
+        sys.exit(f"mutants: there is no folder {missing[0]}; say in TESTS_OF where these tests are")
+    targets = []
+    if "tests" in finders:
+        targets += [target for target in known if target.startswith(test_folders(only))] + test_programs(only)
     if finders != ["tests"]:
         targets.append("troupe-chaos")
     # A mutant that is taken back from a header lets nearly everything be built again. So the syntax of the libraries
@@ -189,11 +211,17 @@ class Play:
         self.seconds = 0.0
         self.reached = frozenset()
 
+    def execute(self, seconds, **environment):
+        """A run that crashes leaves its files behind. A PostgreSQL that it has started ends when they are gone."""
+        with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as files:
+            os.chmod(files, 0o755)  # PostgreSQL runs as another user.
+            return execute(self.command, self.folder, seconds, TMPDIR=files, **environment)
+
     def learn(self, seconds=LONGEST_PLAY):
         """Plays without a mutant. Returns whether that succeeded in time."""
         with tempfile.NamedTemporaryFile() as file:
             start = time.monotonic()
-            ended = execute(self.command, self.folder, seconds, TROUPE_MUTANTS_REACHED=file.name)
+            ended = self.execute(seconds, TROUPE_MUTANTS_REACHED=file.name)
             self.seconds = time.monotonic() - start
             self.reached = frozenset(int(line) for line in pathlib.Path(file.name).read_text().split())
         return ended is not None and ended[0] == 0
@@ -208,7 +236,7 @@ class Play:
         return failure
 
     def run_with(self, numbers, seconds):
-        ended = execute(self.command, self.folder, seconds, TROUPE_MUTANT=",".join(map(str, numbers)))
+        ended = self.execute(seconds, TROUPE_MUTANT=",".join(map(str, numbers)))
         if ended is None:
             return self.name + HANGS
         code, output = ended
@@ -226,8 +254,9 @@ def test_plays(folder, only, pool):
         properties = {each["name"]: each["value"] for each in test["properties"]}
         command, directory = test.get("command", []), properties.get("WORKING_DIRECTORY")
         names = [part.removeprefix("--gtest_filter=") for part in command if part.startswith("--gtest_filter=")]
-        if names and f"{directory}/".startswith(built) and (
-                {"unit", "unit-core", "integration"} & set(properties.get("LABELS", [])) or "simulated_cluster" in command[0]):
+        has_label = {"unit", "unit-core", "integration"} & set(properties.get("LABELS", []))
+        if names and (pathlib.Path(command[0]).name in test_programs(only)
+                      or f"{directory}/".startswith(built) and (has_label or "simulated_cluster" in command[0])):
             tests_of[(command[0], directory, names[0].split(".")[0])].append(names[0])
 
     def play_of(program, directory, name):
@@ -316,6 +345,8 @@ def main():
     parser.add_argument("--work", type=pathlib.Path, required=True, help="the folder for the copy and its build")
     parser.add_argument("--seed", type=int, default=1, help="chooses the mutants (1)")
     parser.add_argument("--count", type=int, default=1000, help="how many mutants that compile (1000)")
+    parser.add_argument("--half", type=int, choices=(1, 2),
+                        help="build all, but try only this half: the first to find gaps, the second to measure afterwards")
     parser.add_argument("--swarm-seeds", type=int, default=60, help="how many random scenarios, services and clusters (60)")
     parser.add_argument("--planted", type=pathlib.Path, help="a file of bugs that are tried as well")
     parser.add_argument("--planted-seeds", type=int, default=300, help="how many seeds for each of these (300)")
@@ -323,7 +354,7 @@ def main():
                         help="draw no mutants in headers, which make the build several times as long")
     parser.add_argument("--only", choices=CHOICES, nargs="+", default=[*FOLDERS, "runtime/http"], metavar="FOLDER",
                         help="change only these folders, and build only their own tests; with several, those of chaos too "
-                             f"(all but {', '.join(CLUSTER_FOLDERS)})")
+                             f"(all but {', '.join(PROGRAMS)})")
     parser.add_argument("--finders", type=lambda text: text.split(","), default="tests,scenarios,swarm,services",
                         help="who tries them (%(default)s); there is also cluster")
     parser.add_argument("--jobs", type=int, default=2, help="how many processes at the same time (2)")
@@ -340,8 +371,9 @@ def main():
     say(f"{len(chosen)} mutants built after {time.monotonic() - start:.0f} s")
 
     # Mutants are numbered in random order, so the first ones are a fair sample.
-    surplus = sorted(number for number in chosen if number < FIRST_PLANTED)[arguments.count:]
-    chosen = {number: place for number, place in chosen.items() if number not in surplus}
+    sample = sorted(number for number in chosen if number < FIRST_PLANTED)[:arguments.count]
+    sample = {None: sample, 1: sample[:len(sample) // 2], 2: sample[len(sample) // 2:]}[arguments.half]
+    chosen = {number: place for number, place in chosen.items() if number in sample or number >= FIRST_PLANTED}
     found, reached = try_mutants(work, set(chosen), arguments, start)
     results = {number: {finder: found[finder].get(number) for finder in FINDERS} for number in chosen}
     equivalent = equivalent_mutants(tree)

@@ -4,6 +4,7 @@ import sys
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "cmake" / "mutants"))
+import mutants as tool  # noqa: E402
 import mutation  # noqa: E402
 
 
@@ -63,6 +64,15 @@ class Mutation(unittest.TestCase):
         text = function("g({{a, b}});")
         left_out = [change for change in mutation.changes_of(text) if change.rule == "statement left out"]
         self.assertEqual(mutation.apply(text, [(1, left_out[0])]), function("{ if (!TROUPE_MUTANT(1)) g({{a, b}}); }"))
+
+
+class Choices(unittest.TestCase):
+    def test_each_folder_and_its_tests_exist(self):
+        root = pathlib.Path(__file__).resolve().parents[2]
+        folders = [*tool.CHOICES, *tool.test_folders(tuple(tool.CHOICES))]
+        self.assertEqual([folder for folder in folders if not (root / folder).is_dir()], [])
+        declared = "".join(path.read_text(encoding="utf-8") for path in (root / "tests").rglob("CMakeLists.txt"))
+        self.assertEqual([name for name in tool.test_programs(tool.CHOICES) if f"troupe_test({name}" not in declared], [])
 
 
 if __name__ == "__main__":

@@ -25,8 +25,9 @@ check_mutants() { # a fixed sample of small changes by rule, all in one build
     --count "${TROUPE_MUTANTS:-40}" --seed "${TROUPE_MUTANTS_SEED:-1}" --without-headers --swarm-seeds 20 \
     --minimum 0.9 &&
     python3 -B "$root/tests/mutants/mutants.py" --tree "$root" --work "$root/build/mutants" --jobs "$jobs" \
-      --count "${TROUPE_MUTANTS:-200}" --seed "${TROUPE_MUTANTS_SEED:-122701}" --without-headers --swarm-seeds 16 \
-      --only actors/cluster runtime/drivers/cluster runtime/drivers/store --finders tests,cluster --minimum 0.55
+      --count "${TROUPE_MUTANTS:-160}" --seed "${TROUPE_MUTANTS_SEED:-122701}" --without-headers --swarm-seeds 6 \
+      --only actors/{cluster,rollouts,alerts} runtime/drivers/{cluster,store} runtime/modules/{rollouts,alerts} \
+      --finders tests,cluster --minimum 0.6
 }
 
 check_live() { # every shipped scenario that can be: about half an hour, for it plays in real time

@@ -1,1 +1,1 @@
-troupe_test(cluster_node_test SOURCES cluster_node_test.cpp tls_test.cpp LIBRARIES troupe_cluster)
+troupe_test(cluster_node_test SOURCES cluster_node_test.cpp tls_test.cpp operating_test.cpp LIBRARIES troupe_cluster)
