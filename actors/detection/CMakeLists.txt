@@ -1,5 +1,5 @@
 # Threat detection. base/ has the values that all other folders share.
-troupe_core_library(detection_base SOURCES base/address.cpp base/incident.cpp)
+troupe_core_library(detection_base SOURCES base/address.cpp base/incident.cpp LIBRARIES troupe_core_address)
 
 troupe_core_library(detection
   SOURCES packets/payload_facts.cpp packets/open_flow.cpp packets/flow_table.cpp features/flow_features.cpp

@@ -17,7 +17,7 @@ std::optional<reassembled_datagram> fragment_table::add(const ip_packet& packet,
   // Addresses and id identify an IPv6 datagram (RFC 8200, section 4.5). In IPv4, the protocol is
   // part of the identification too.
   const key datagram_key{packet.source, packet.destination, packet.part->id,
-                         packet.source.size == 4 ? packet.protocol : std::uint8_t{0},
+                         packet.source.is_v4() ? packet.protocol : std::uint8_t{0},
                          packet.tunnels};
   auto found = waiting_.find(datagram_key);
   if (found == waiting_.end()) {

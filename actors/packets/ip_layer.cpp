@@ -1,10 +1,5 @@
 #include "actors/packets/ip_layer.hpp"
 
-#include <troupe/support/hex.hpp>
-#include <troupe/support/text.hpp>
-
-#include <arpa/inet.h>
-
 #include <algorithm>
 
 #include "actors/packets/link_type.hpp"
@@ -107,30 +102,6 @@ bool skip_extensions(ip_packet& packet) {
     drop(packet, size);
   }
   return false;
-}
-
-address make_address(byte_view bytes) noexcept {
-  address result;
-  result.size = static_cast<std::uint8_t>(std::min(bytes.size(), result.bytes.size()));
-  std::copy_n(bytes.begin(), result.size, result.bytes.begin());
-  return result;
-}
-
-address named_address(std::string_view name) noexcept {
-  auto named = make_address(as_bytes(name));
-  named.is_name = true;
-  return named;
-}
-
-std::string to_text(const address& address, std::uint16_t port) {
-  const auto bytes = byte_view(address.bytes).first(address.size);
-  if (address.is_name) return std::string(as_text(bytes));
-  if (address.size != 4 && address.size != 16) return to_hex(bytes, ":");
-  std::array<char, INET6_ADDRSTRLEN> buffer{};
-  ::inet_ntop(address.size == 4 ? AF_INET : AF_INET6, address.bytes.data(), buffer.data(),
-              buffer.size());
-  const bool is_ipv6 = address.size == 16;
-  return concat({is_ipv6 ? "[" : "", buffer.data(), is_ipv6 ? "]:" : ":", std::to_string(port)});
 }
 
 std::variant<ip_packet, rejection> open_ip(const frame& frame) {

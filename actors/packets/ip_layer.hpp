@@ -1,30 +1,14 @@
 #pragma once
 
-#include <array>
-#include <compare>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <variant>
 
+#include "actors/packets/address.hpp"
 #include "actors/packets/link_layer.hpp"
 
 namespace troupe::ingest {
-
-/// An IPv4, IPv6 or link-layer address, or the name of a party that has none, such as "host".
-struct address {
-  std::array<std::uint8_t, 16> bytes{};
-  std::uint8_t size = 0;  // 4 (IPv4), 16 (IPv6) or 6 (MAC); 0 means no address
-  bool is_name = false;
-
-  friend auto operator<=>(const address&, const address&) = default;
-};
-
-[[nodiscard]] address make_address(byte_view bytes) noexcept;
-[[nodiscard]] address named_address(std::string_view name) noexcept;
-
-/// Returns "192.0.2.1:53", "[2001:db8::1]:53" or "00:11:22:33:44:55". IPv6 follows RFC 5952.
-[[nodiscard]] std::string to_text(const address& address, std::uint16_t port);
 
 /// The position of a fragment in its datagram.
 struct fragment {

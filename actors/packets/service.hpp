@@ -12,7 +12,7 @@
 namespace troupe::ingest {
 
 struct endpoint {
-  address host;
+  address host = no_address;
   std::uint16_t port = 0;
 
   friend auto operator<=>(const endpoint&, const endpoint&) = default;

@@ -1,35 +1,15 @@
 #pragma once
 
-#include <array>
-#include <compare>
-#include <cstdint>
 #include <optional>
-#include <span>
-#include <string>
 #include <string_view>
+
+#include "actors/packets/address.hpp"
 
 namespace troupe::detection {
 
-using byte_view = std::span<const std::uint8_t>;
-
-/// An IPv6 address, or an IPv4 address in its mapped form (::ffff:a.b.c.d).
-struct address {
-  std::array<std::uint8_t, 16> bytes{};
-
-  /// `raw` has 4 or 16 bytes in network order.
-  [[nodiscard]] static address from_bytes(byte_view raw) noexcept;
-  [[nodiscard]] static std::optional<address> parse(std::string_view text);
-
-  [[nodiscard]] bool is_v4() const noexcept;
-  /// Whether it is a multicast address or the limited broadcast, from which no response comes.
-  [[nodiscard]] bool is_group() const noexcept;
-  /// Returns its 4 or 16 bytes.
-  [[nodiscard]] byte_view raw() const noexcept;
-  [[nodiscard]] std::string text() const;
-
-  friend bool operator==(const address&, const address&) = default;
-  friend auto operator<=>(const address& a, const address& b) { return a.bytes <=> b.bytes; }
-};
+using ingest::byte_view;
+/// Detection keeps only IP addresses: those of `parse`, `from_bytes` and `ip_host`.
+using ingest::address;
 
 /// A range of addresses: "10.0.0.0/8", "2001:db8::/32", or a single address.
 struct network {

@@ -5,7 +5,6 @@
 
 #include <list>
 
-#include "actors/detection/base/host_address.hpp"
 #include "actors/detection/baseline/learned_protocol.hpp"
 #include "actors/detection/baseline/message_stream.hpp"
 #include "actors/discovery/ingest/group_build.hpp"
@@ -96,7 +95,7 @@ class baseline_monitor::state {
 
   void forget(const host_filter& hosts) {
     flows_.remove_if([&](const watched_flow& flow) {
-      if (!hosts.has_either(host_address(flow.key.client.host), host_address(flow.key.server.host)))
+      if (!hosts.has_either(flow.key.client.host.ip_host(), flow.key.server.host.ip_host()))
         return false;
       if (flow.stream) held_bytes_ -= flow.stream->held_bytes();
       index_.erase(flow.key);
@@ -228,8 +227,8 @@ class baseline_monitor::state {
     const ingest::endpoint& source = item.from_a ? flow.key.client : flow.key.server;
     const ingest::endpoint& target = item.from_a ? flow.key.server : flow.key.client;
     const traffic_time time = std::max(item.origin.time, duration{0});
-    on_evidence_(*reason, {.key = {.source = host_address(source.host),
-                                   .target = host_address(target.host),
+    on_evidence_(*reason, {.key = {.source = source.host.ip_host(),
+                                   .target = target.host.ip_host(),
                                    .source_port = source.port,
                                    .target_port = target.port,
                                    .transport = flow.key.transport},

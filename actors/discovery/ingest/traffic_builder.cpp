@@ -17,8 +17,10 @@ constexpr unsigned flag_push = 8;
 constexpr unsigned flag_ack = 16;
 
 std::uint64_t hash_of(const endpoint& endpoint) noexcept {
-  const auto high = load(endpoint.host.bytes, 8, false);
-  const auto low = load(byte_view(endpoint.host.bytes).subspan(8), 8, false);
+  std::array<std::uint8_t, 16> bytes{};
+  std::ranges::copy(endpoint.host.raw(), bytes.begin());
+  const auto high = load(bytes, 8, false);
+  const auto low = load(byte_view(bytes).subspan(8), 8, false);
   return mix(mix(high) ^ low) + endpoint.port;
 }
 

@@ -159,6 +159,24 @@ TEST(ip_layer, addresses_are_written_as_rfc_5952_says) {
   EXPECT_EQ(ingest::to_text(ingest::make_address(hex("c0000201")), 9), "192.0.2.1:9");
 }
 
+TEST(an_address, keeps_the_form_of_its_header_and_is_one_ip_host_in_both) {
+  const auto plain = ingest::make_address(hex("c0000201"));
+  const auto mapped = ingest::make_address(hex("0000 0000 0000 0000 0000 ffff c000 0201"));
+  EXPECT_EQ(ingest::to_text(mapped, 9), "[::ffff:192.0.2.1]:9");
+  EXPECT_NE(mapped, plain);
+  EXPECT_EQ(mapped.ip_host(), plain);
+  EXPECT_EQ(ingest::address::parse("192.0.2.1"), plain);
+}
+
+TEST(an_address, of_a_link_or_a_name_has_no_port_and_is_no_ip_host) {
+  const auto broadcast = ingest::make_address(hex("ffff ffff ffff"));
+  EXPECT_EQ(ingest::to_text(broadcast, 9), "ff:ff:ff:ff:ff:ff");
+  EXPECT_FALSE(broadcast.is_group());
+  EXPECT_EQ(ingest::to_text(ingest::named_address("host"), 9), "host");
+  EXPECT_EQ(ingest::named_address("host").ip_host().text(), "::");
+  EXPECT_EQ(ingest::to_text(ingest::endpoint().host, 9), "");
+}
+
 TEST(packet_decoder, a_packet_is_opened_without_any_flow_or_group) {
   ingest::tally rejected;
   std::vector<std::string> opened;

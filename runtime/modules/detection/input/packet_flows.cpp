@@ -2,13 +2,14 @@
 
 #include <troupe/support/text.hpp>
 #include "actors/detection/base/direction.hpp"
-#include "actors/detection/base/host_address.hpp"
 #include "actors/packets/link_type.hpp"
 
 namespace troupe::detection {
 namespace {
 
-std::uint32_t ip_header_bytes_of(const ingest::address& host) { return host.size == 4 ? 20 : 40; }
+std::uint32_t ip_header_bytes_of(const ingest::address& host) {
+  return host.raw().size() == 4 ? 20 : 40;
+}
 
 }  // namespace
 
@@ -27,8 +28,8 @@ void packet_flows::add_decoded(const ingest::decoded_packet& packet) {
   last_decoded_ = packet.origin.packet;
   const transport l4 = packet.service.l4;
   if ((!has_ports(l4) && l4 != transport::raw_ip) || !packet.tunnel_protocol.empty()) return;
-  flow_packet plain{.key = {.source = host_address(packet.source.host),
-                            .target = host_address(packet.destination.host),
+  flow_packet plain{.key = {.source = packet.source.host.ip_host(),
+                            .target = packet.destination.host.ip_host(),
                             .source_port = packet.source.port,
                             .target_port = packet.destination.port,
                             .transport = static_cast<std::uint8_t>(packet.service.number)},
@@ -63,8 +64,8 @@ void packet_flows::add_lone_fragment(const ingest::raw_packet& packet) {
   const auto content = ingest::open_ip(*frame);
   const auto* ip = std::get_if<ingest::ip_packet>(&content);
   if (ip == nullptr || !ip->part) return;
-  const flow_key key{.source = host_address(ip->source),
-                     .target = host_address(ip->destination),
+  const flow_key key{.source = ip->source.ip_host(),
+                     .target = ip->destination.ip_host(),
                      .transport = ip->protocol};
   const std::uint64_t datagram = table_key(key.source, key.target, ip->part->id);
   if (ip->part->offset == 0) first_fragments_.touch(datagram);
