@@ -7,6 +7,7 @@
 #include <new>
 #include <shared_mutex>
 #include <stdexcept>
+#include <system_error>
 #include <utility>
 
 #include "runtime/http/responses.hpp"
@@ -19,15 +20,24 @@ class handler_runner::executors {
   executors(std::uint32_t work_threads, loop_poster post_to_loop)
       : post_elsewhere_([post = std::move(post_to_loop)](http_executor, thread_pool::task work) {
           post(std::move(work));
-        }) {
-    pools_.try_emplace(http_executor::metrics, 1);
-    // With two threads, a handler that waits for an unresponsive actor does not hold up the next.
-    pools_.try_emplace(http_executor::status, 2);
-    pools_.try_emplace(http_executor::control, 2);
-    pools_.try_emplace(http_executor::work, work_threads);
-  }
+        }),
+        // With two threads, a handler that waits for an unresponsive actor does not hold up the next.
+        unstarted_{{http_executor::metrics, 1},
+                   {http_executor::status, 2},
+                   {http_executor::control, 2},
+                   {http_executor::work, work_threads}} {}
 
   explicit executors(task_poster post) : post_elsewhere_(std::move(post)) {}
+
+  /// Starts the threads of an executor at its first request. Only the event loop calls it. Throws
+  /// std::system_error if the system has no threads to give.
+  void start(http_executor executor) {
+    const auto threads = unstarted_.find(executor);
+    if (threads == unstarted_.end()) return;
+    const std::unique_lock hold(lock_);
+    if (!has_stopped_) pools_.try_emplace(executor, threads->second);
+    unstarted_.erase(threads);
+  }
 
   /// Does nothing after `stop`.
   void post(http_executor executor, thread_pool::task work,
@@ -52,6 +62,7 @@ class handler_runner::executors {
   std::shared_mutex lock_;
   bool has_stopped_ = false;
   task_poster post_elsewhere_;  // for executors without a pool
+  std::map<http_executor, std::uint32_t> unstarted_;  // the numbers of their threads
   std::map<http_executor, thread_pool> pools_;
 };
 
@@ -88,6 +99,12 @@ class handler_runner::exchange final : public detail::http_exchange,
     if (stop_.stop_requested()) return;
     has_begun_ = true;
     guard([&] { route_->handler(std::move(request), http_responder(shared_from_this())); });
+  }
+
+  void reject_without_thread(const std::system_error& reason) {
+    log_.error("http_no_thread", {{"path", route_->path}, {"reason", reason.what()}}, ids_);
+    if (route_->on_overload) route_->on_overload();
+    deliver(error_response({errc::overloaded, "the node cannot start a thread for this request"}));
   }
 
   void respond(http_response response) override {
@@ -178,6 +195,11 @@ handler_runner::~handler_runner() { executors_->stop(); }
 void handler_runner::run(const route_ptr& route, http_request request, callbacks report) {
   auto call = std::make_shared<exchange>(*this, route, request, std::move(report));
   if (route->executor == http_executor::event_loop) return call->begin(std::move(request));
+  try {
+    executors_->start(route->executor);
+  } catch (const std::system_error& reason) {
+    return call->reject_without_thread(reason);
+  }
   auto stop = request.stop;
   executors_->post(
       route->executor,

@@ -129,6 +129,7 @@ class event_loop final : public server_io {
       if (failure) {
         // Most likely the process has no file descriptor left. The next tick tries again.
         deps_.log.error("http_accept_failed", {{"reason", failure.message()}});
+        if (!is_ticking_) tick_after(tick_period);
         return;
       }
       close_on_exec(socket.native_handle());
@@ -137,6 +138,7 @@ class event_loop final : public server_io {
           std::move(socket), client_socket::dependencies{
                                  .id = id, .state = state_, .metrics = deps_.metrics, .tls = tls_});
       state_.accepted(id, peer.address().to_string(), clock::now());
+      if (!is_ticking_) tick_after(tick_period);
     }
     wait_for_clients();
   }
@@ -145,7 +147,14 @@ class event_loop final : public server_io {
     int expired = 0;
     while (expired < batch_size && state_.expire_next(clock::now())) ++expired;
     if (!is_waiting_for_clients_) accept_clients();
-    ticker_.expires_after(expired == batch_size ? batch_pause : tick_period);
+    // Without connections, nothing can expire.
+    is_ticking_ = state_.connections() > 0 || !is_waiting_for_clients_ || waiter_.ended;
+    if (is_ticking_) tick_after(expired == batch_size ? batch_pause : tick_period);
+  }
+
+  void tick_after(duration pause) {
+    is_ticking_ = true;
+    ticker_.expires_after(pause);
     ticker_.async_wait([this](const auto& cancelled) {
       if (!cancelled) tick();
     });
@@ -159,7 +168,10 @@ class event_loop final : public server_io {
   /// Lets the loop go on until the condition holds or `until` is reached, and waits for that.
   void wait_until(const std::function<bool()>& condition, time_point until) {
     const auto ended = std::make_shared<std::promise<void>>();
-    call([&] { waiter_ = {condition, until, ended}; });
+    call([&] {
+      waiter_ = {condition, until, ended};
+      if (!is_ticking_) tick_after(tick_period);
+    });
     ended->get_future().wait();
   }
 
@@ -208,6 +220,7 @@ class event_loop final : public server_io {
   connection_id last_id_ = 0;
   std::uint16_t port_ = 0;
   bool is_waiting_for_clients_ = false;
+  bool is_ticking_ = false;
   waiter waiter_;
   server_state state_;
   handler_runner handlers_;

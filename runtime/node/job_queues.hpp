@@ -137,7 +137,10 @@ class job_queues {
     auto found = activity::none;
     for (int probes = 0; probes < eager_probes && found != activity::overdue; ++probes)
       found = probe(hold, own);
-    for (int quiet = 0; shared_.empty() && quiet < quiet_checks && found != activity::overdue;) {
+    // While all others sleep, there is nobody to watch. One that begins to add jobs wakes up a sleeper.
+    const bool is_alone = found == activity::none && sleeping_ + 1 == own_.size();
+    for (int quiet = is_alone ? quiet_checks : 0;
+         shared_.empty() && quiet < quiet_checks && found != activity::overdue;) {
       watcher_.wait_for(hold, patience_);
       found = check_queues(own);
       if (found == activity::some) found = std::max(found, probe(hold, own));

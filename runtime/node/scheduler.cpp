@@ -1,10 +1,12 @@
 #include "runtime/node/scheduler.hpp"
 
 #include <troupe/module/external_request.hpp>
+#include <troupe/module/spawn_on.hpp>
 
 #include <caf/policy/unprofiled.hpp>
 #include <caf/scheduler/coordinator.hpp>
 
+#include "runtime/node/borrowed_threads.hpp"
 #include "runtime/node/job_queues.hpp"
 
 namespace troupe::detail {
@@ -90,10 +92,32 @@ class local_first : public caf::policy::unprofiled {
   }
 };
 
+class node_scheduler final : public caf::scheduler::coordinator<local_first> {
+ public:
+  explicit node_scheduler(caf::actor_system& system) : coordinator(system), borrowed_(system) {}
+
+  static caf::actor_system::module* make(caf::actor_system& system, caf::detail::type_list<>) {
+    return new node_scheduler(system);
+  }
+
+  [[nodiscard]] borrowed_threads& borrowed() noexcept { return borrowed_; }
+
+ private:
+  void stop() override {
+    borrowed_.stop();
+    coordinator::stop();
+  }
+
+  borrowed_threads borrowed_;
+};
+
 }  // namespace
 
-void use_own_scheduler(caf::actor_system_config& config) {
-  config.load<caf::scheduler::coordinator<local_first>>();
+void use_own_scheduler(caf::actor_system_config& config) { config.load<node_scheduler>(); }
+
+caf::execution_unit* borrowed_threads_of(caf::actor_system& system) {
+  auto* const own = dynamic_cast<node_scheduler*>(&system.scheduler());
+  return own == nullptr ? nullptr : &own->borrowed();
 }
 
 caf::execution_unit* current_unit(const caf::actor_system& system) noexcept {

@@ -3,6 +3,7 @@
 #include <troupe/module/actor_base.hpp>
 #include <troupe/module/blocking_query.hpp>
 #include <troupe/module/configured_children.hpp>
+#include <troupe/module/spawn_on.hpp>
 
 #include <algorithm>
 #include <array>
@@ -20,8 +21,8 @@ supervised_child sampler_child(const tree_parts& parts) {
   auto child = leaf_child(parts, "sampler", [parts](spawn_context& context) {
     auto read = [reader = std::make_shared<telemetry::metric_reader>(parts.readable_metrics)](
                     const objective& objective) { return reader->read(objective); };
-    return spawn_worker<actor_base<sla::metric_sampler_state>>(context, placement::detached, read,
-                                                               context.environment->time);
+    return spawn_on<actor_base<sla::metric_sampler_state>>(
+        context, placement::detached, worker_thread::borrowed, read, context.environment->time);
   });
   child.publish = [objectives = parts.objectives](const caf::actor& handle) {
     objectives->set_sampler(caf::actor_cast<metric_sampler_actor>(handle));

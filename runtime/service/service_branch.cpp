@@ -3,6 +3,7 @@
 #include <troupe/module/actor_base.hpp>
 #include <troupe/module/configured_children.hpp>
 #include <troupe/module/router.hpp>
+#include <troupe/module/spawn_on.hpp>
 #include <troupe/support/text.hpp>
 #include <troupe/support/thread_priority.hpp>
 
@@ -96,12 +97,13 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
        timer_time = std::min<duration>(definition.options.deadline, std::chrono::years(1)),
        hang_time = definition.options.direct ? duration{0} : definition.options.hang_time,
        on_hang = definition.on_hang, calls = connections.calls, quick_time, site = connections.site,
+       thread = definition.options.thread,
        repeats = definition.options.retries.attempts > 1](spawn_context& context) {
         const bool has_own_thread =
             runs_on == placement::detached && !context.environment->single_threaded;
         factory->check_last_start(has_own_thread);
-        return spawn_worker<actor_base<service_worker_state>>(
-            context, runs_on,
+        return spawn_on<actor_base<service_worker_state>>(
+            context, runs_on, thread,
             service_worker_state::dependencies{
                 .make_worker = [factory](worker_context& worker) { return factory->make(worker); },
                 .context = {.path = context.path,

@@ -129,10 +129,12 @@ void cluster_module::add_services(group& root) {
   const auto hub = hub_;
   const auto metrics = parts_.readable_metrics;
   auto own = root.add_group("cluster");
-  hub->lease_threads = blocking_pool(own, "cluster-leases", 1);
+  constexpr worker_thread borrowed = worker_thread::borrowed;
+  hub->lease_threads = blocking_pool(own, "cluster-leases", 1, {}, borrowed);
   hub->store_threads =
-      blocking_pool(own, "cluster-store", std::max(2U, parts_.settings.store.connections) - 1);
-  if (socket_) hub->dns_threads = blocking_pool(own, "cluster-dns", 2);
+      blocking_pool(own, "cluster-store", std::max(2U, parts_.settings.store.connections) - 1, {},
+                    borrowed);
+  if (socket_) hub->dns_threads = blocking_pool(own, "cluster-dns", 2, {}, borrowed);
 
   auto links = leaf_child(
       parts_, "links", [hub, metrics, socket = socket_](supervision::spawn_context& context) {
@@ -147,16 +149,18 @@ void cluster_module::add_services(group& root) {
   has_started_ = true;
 
   // The store logs and counts its failures itself.
-  own.every(1s, "outbox", [hub] { static_cast<void>(hub->store.recover()); });
+  own.every(1s, "outbox", [hub] { static_cast<void>(hub->store.recover()); },
+            {.thread = borrowed});
   if (hub->desired.get()->credentials.context)
-    own.every(10s, "certificate", [hub, metrics] { throw_if(read_certificate(*hub, *metrics)); });
+    own.every(10s, "certificate", [hub, metrics] { throw_if(read_certificate(*hub, *metrics)); },
+              {.thread = borrowed});
   if (hub->simulated || !hub->addresses.seeds.empty()) {
     const auto look_up = [hub] {
       hub->change_desired(
           [seeds = hub->simulated ? hub->simulated->seeds() : resolve_seeds(hub->addresses)](
               desired_state& desired) { desired.seeds = seeds; });
     };
-    own.every(2s, "seeds", look_up, {.first_after = 1ms});
+    own.every(2s, "seeds", look_up, {.first_after = 1ms, .thread = borrowed});
   }
   // The hub has a copy of these parts.
   *parts_.member_client = [weak = std::weak_ptr(hub)](const auto&... target) {

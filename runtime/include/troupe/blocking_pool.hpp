@@ -28,14 +28,15 @@ class blocking_pool {
   blocking_pool() = default;
   /// With a `hang_time` (see `service_options`), more than `threads` functions may run at once.
   blocking_pool(group& parent, const std::string& name, std::uint32_t threads,
-                time_limit hang_time = {})
+                time_limit hang_time = {}, worker_thread thread = worker_thread::own)
       : client_(parent
                     .add_function(name, [](const job& work) { return work(); },
                                   {.workers = threads,
                                    .blocking = true,
                                    .breaker = {.enabled = false},
                                    .retries = {.attempts = 1},
-                                   .hang_time = hang_time.value})
+                                   .hang_time = hang_time.value,
+                                   .thread = thread})
                     .client()) {}
 
   /// Calls `done` exactly once on any thread, with an error if the work has not ended within `max_time`.

@@ -33,6 +33,7 @@ struct task_options {
   // The first run begins this long after the task has started, also after a restart of its group; 0
   // stands for the period of the task.
   duration first_after{0};
+  worker_thread thread = worker_thread::own;
 };
 
 namespace detail {

@@ -88,7 +88,7 @@ class keeper_worker {
 
 }  // namespace detail
 
-/// Sends messages to a worker that has a thread of its own, and handles them one by one, between its ticks. If it
+/// Sends messages to a worker that borrows a thread to block on, and handles them one by one, between its ticks. If it
 /// throws, `troupe_task_failures_total` counts that, and a new worker takes its place. Messages that waited for the old
 /// one get an error, so a new worker reads what it needs from the store, from its heir or from a `published` value.
 ///
@@ -104,7 +104,10 @@ class keeper {
     const auto make_worker = [node, options, make = std::move(make)](worker_context& context) {
       return detail::keeper_worker<worker, Message, Response>(node, options, make, context);
     };
-    const service_options alone{.blocking = true, .direct = true, .retries = {.attempts = 1}};
+    const service_options alone{.blocking = true,
+                                .direct = true,
+                                .retries = {.attempts = 1},
+                                .thread = worker_thread::borrowed};
     client_.set(parent.add_workers(name, make_worker, alone).client());
   }
 

@@ -120,6 +120,13 @@ struct service_warm_up {
   std::vector<std::shared_ptr<const void>> requests = {};
 };
 
+/// The thread of a `blocking` worker, or of a task. Neither kind ever waits for another worker to free a thread.
+enum class worker_thread : std::uint8_t {
+  own,
+  // It has one only while it has work, and not always the same. So it keeps nothing in `thread_local` variables.
+  borrowed
+};
+
 /// The properties of a service. The configuration keys `services.<name>.<member>` override them,
 /// for example `services.pricing.workers: 8` or `services.pricing.breaker.enabled: false`.
 struct service_options {
@@ -159,6 +166,7 @@ struct service_options {
   // How long `add` waits for the constructors of `blocking` workers. The node is not ready meanwhile.
   // 0: it waits 10 s, and the node stays ready.
   duration start_time{0};
+  worker_thread thread = worker_thread::own;  // if it is `blocking`; it has no key
 };
 
 }  // namespace troupe

@@ -208,7 +208,8 @@ http_fields labels_of(const cluster_access& members) {
 discovery_cluster share_discovery(group& node, const cluster_access& members,
                                   const discovery_backend& local) {
   const auto settings = local.settings();
-  const blocking_pool threads(node, "discovery-threads", settings->http.threads);
+  const blocking_pool threads(node, "discovery-threads", settings->http.threads, {},
+                              worker_thread::borrowed);
   // Discovery has its own admission and breakers.
   node.add_function(
       discovery_service,
@@ -221,7 +222,9 @@ discovery_cluster share_discovery(group& node, const cluster_access& members,
                       if (error problem = invalidate(version)) return problem;
                       return success{};
                     },
-                    {.blocking = true, .breaker = {.enabled = false}});
+                    {.blocking = true,
+                     .breaker = {.enabled = false},
+                     .thread = worker_thread::borrowed});
   return {std::bind_front(forward_discovery, members, settings->cluster.message_limit_bytes),
           std::bind_front(invalidate_on_members, members), std::bind_front(labels_of, members)};
 }

@@ -2,6 +2,7 @@
 
 #include <troupe/module/actor_base.hpp>
 #include <troupe/module/configured_children.hpp>
+#include <troupe/module/spawn_on.hpp>
 #include <troupe/support/thread_priority.hpp>
 
 #include <functional>
@@ -23,11 +24,14 @@ supervised_child worker_child(const discovery_parts& parts, const std::string& i
   if (runs_on == placement::detached) {
     set_up_thread = [priority = parts.settings.compute.priority] { set_thread_priority(priority); };
   }
+  // A lowered priority stays with its thread.
+  const worker_thread thread =
+      parts.settings.compute.priority == "normal" ? worker_thread::borrowed : worker_thread::own;
   return leaf_child(
       parts, id,
-      [parts, metrics, set_up_thread, runs_on](spawn_context& context) {
-        return spawn_worker<actor_base<worker::stage_worker_state>>(
-            context, runs_on,
+      [parts, metrics, set_up_thread, runs_on, thread](spawn_context& context) {
+        return spawn_on<actor_base<worker::stage_worker_state>>(
+            context, runs_on, thread,
             worker::stage_worker_state::dependencies{.stages = parts.stages,
                                                      .metrics = metrics,
                                                      .on_thread_start = set_up_thread,

@@ -1,6 +1,8 @@
 #include <troupe/future.hpp>
+#include <troupe/support/thread_priority.hpp>
 
 #include <gtest/gtest.h>
+#include <sched.h>
 
 #include <cstdlib>
 #include <latch>
@@ -66,6 +68,41 @@ TEST(a_handler_that_holds_the_shared_thread, delays_no_deadline_and_is_named_in_
   EXPECT_TRUE(std::ranges::any_of(log->lines(), [](const std::string& line) {
     return contains(line, "handler_holds_thread worker=services/slow/workers/worker-1");
   }));
+}
+
+// No handler returns before all have begun.
+TEST(workers_that_borrow_threads, block_at_the_same_time_and_may_wait_for_other_services) {
+  constexpr int workers = 12;
+  std::latch begun(workers);
+  node running(quiet());
+  const auto echo = running.add_function("echo", [](const int& value) { return value; });
+  const auto handler = [&](const int& value) {
+    begun.arrive_and_wait();
+    return echo.call(value, long_time);
+  };
+  const auto meeting = running.add_function(
+      "meeting", handler,
+      {.workers = workers, .blocking = true, .thread = worker_thread::borrowed});
+  std::vector<std::future<result<int>>> calls;
+  calls.reserve(workers);
+  for (int value = 0; value < workers; ++value)
+    calls.push_back(call_async(meeting, value, long_time));
+  for (int value = 0; auto& call : calls) EXPECT_EQ(*call.get(), value++);
+}
+
+TEST(workers_that_borrow_threads, get_none_whose_priority_was_lowered) {
+  node running(quiet());
+  const auto lower = [](const int& /*value*/) {
+    const int policy = ::sched_getscheduler(0);
+    set_thread_priority("idle");
+    return policy;
+  };
+  // Two calls to one worker may share a turn, and with it the thread.
+  for (const char* name : {"first", "second", "third", "fourth"}) {
+    const auto next =
+        running.add_function(name, lower, {.blocking = true, .thread = worker_thread::borrowed});
+    EXPECT_EQ(*next.call(0, long_time), ::sched_getscheduler(0));
+  }
 }
 
 TEST(a_blocking_worker_that_hangs, is_told_to_stop_then_replaced_and_counted) {
