@@ -1,5 +1,7 @@
 #include "runtime/drivers/store/store_module.hpp"
 
+#include <troupe/support/hex.hpp>
+
 #include <prometheus/histogram.h>
 
 #include <algorithm>
@@ -86,7 +88,9 @@ void define_store_metrics(metric_registry& metrics, const durable_store& store) 
 }
 
 store_module::store_module(const module_context& node)
-    : durable_store(node.parts.settings.store, node.parts.log), node_(node) {
+    : durable_store(node.parts.settings.store, node.parts.log),
+      node_(node),
+      heartbeat_(std::make_shared<heartbeat_state>(hex_number(node.seed(), 16))) {
   const auto modules = node.declarations();
   implementation()->modules = tables_of(modules);
   if (const auto& simulated = node.runtime->tree.surroundings().store) {
@@ -126,15 +130,17 @@ error store_module::check_tables() const {
 void store_module::add_services(group& services) {
   presence_ = mark_presence(implementation()->settings);
   observe_calls(node_.parts.node_metrics, *this, crash_note_.get());
-  parent_of_watch_ = services;
+  parent_of_watch_ = parent_of_heartbeat_ = services;
   start_watching();
+  start_heartbeat();
   if (!serves_modules_ && !serves_cluster_) return;
   if (const error problem = check_tables(); problem.code == errc::bad_config)
     throw std::runtime_error(problem.text);
   define_store_metrics(*node_.parts.node_metrics, *this);
   if (serves_cluster_) return;
   services.every(std::chrono::seconds(1), "store-outbox",
-                 [store = durable_store(*this)] { static_cast<void>(store.recover()); });
+                 [store = durable_store(*this)] { static_cast<void>(store.recover()); },
+                 {.thread = worker_thread::borrowed});
 }
 
 void store_module::add_listener(std::string query, listener notify) {
@@ -144,7 +150,7 @@ void store_module::add_listener(std::string query, listener notify) {
   start_watching();
 }
 
-// A node without listeners does not get the thread.
+// A node without listeners does not get the worker.
 void store_module::start_watching() {
   if (!parent_of_watch_ || watched_->get()->empty()) return;
   const auto make_worker = [node = node_, store = durable_store(*this),
@@ -152,11 +158,37 @@ void store_module::start_watching() {
     return watch_worker(node, store, queries, context);
   };
   std::exchange(parent_of_watch_, std::nullopt)
-      ->add_workers("store-watch", make_worker, {.blocking = true, .direct = true});
+      ->add_workers("store-watch", make_worker,
+                    {.blocking = true, .direct = true, .thread = worker_thread::borrowed});
+}
+
+void store_module::join(std::function<void(sql_connection&)> write) {
+  heartbeat_->writers.update(
+      [&](std::vector<heartbeat_state::writer>& all) { all.push_back(std::move(write)); });
+  start_heartbeat();
+}
+
+void store_module::start_heartbeat() {
+  if (!parent_of_heartbeat_ || heartbeat_->writers.get()->empty()) return;
+  group parent = *std::exchange(parent_of_heartbeat_, std::nullopt);
+  heartbeat_worker_.start(
+      node_, parent, "store-presence",
+      {.period = store_presence::period, .first_after = std::chrono::milliseconds(20)},
+      [node = node_, store = durable_store(*this), state = heartbeat_](worker_context& context) {
+        return heartbeat_worker(node, store, state, context);
+      });
+}
+
+// A store that hangs must not delay the stop.
+void store_module::prepare_stop(time_point /*until*/) {
+  heartbeat_->is_leaving = true;
+  if (heartbeat_->is_listed && !heartbeat_->is_cut_off && status().problem.empty())
+    static_cast<void>(heartbeat_worker_.call({}, std::chrono::milliseconds(500)));
 }
 
 void store_module::release() {
   parent_of_watch_.reset();
+  parent_of_heartbeat_.reset();
   implementation()->pool.observe({});
   presence_.reset();
   if (crash_note_ && node_.has_started()) crash_note_->confirm_start();

@@ -7,6 +7,9 @@
 //
 //   troupe::store_leader leader_{store, "prices:import", owner, 10s};  // a member of the worker
 //   if (!leader_.hold() && leader_.is_leader()) import_prices();
+//
+//   node.find<troupe::store_presence>().join();
+//   for (const troupe::present_node& other : troupe::present_nodes(connection)) greet(other.name);
 
 #include <troupe/interface.hpp>
 #include <troupe/store.hpp>
@@ -17,6 +20,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace troupe {
 
@@ -55,6 +59,39 @@ class store_watcher : public interface {
                  });
   }
 };
+
+/// Tells the other nodes on the store that this one is alive, by one heartbeat for all of its modules. A module
+/// reaches it by `find<store_presence>()`. It creates no SQLite file. Thread-safe.
+class store_presence : public interface {
+ public:
+  static constexpr std::chrono::milliseconds period{2000};
+  /// A node counts as alive for so long after its last heartbeat.
+  static constexpr std::chrono::milliseconds life{7000};
+  /// After so long it is removed from the store.
+  static constexpr std::chrono::milliseconds max_life{60'000};
+
+  /// Differs between nodes and between their starts. Modules key their rows about this node by it.
+  [[nodiscard]] virtual const std::string& node_id() const noexcept = 0;
+
+  /// For the constructor or `add_services` of a module. The node is present from the time at which all modules
+  /// have started until its stop begins. `write` runs in the transaction of each heartbeat, for rows that must be as fresh
+  /// as the node's own. One that throws is logged as `store_heartbeat_failed`, and holds up no other.
+  virtual void join(std::function<void(store::sql_connection&)> write = {}) = 0;
+
+  /// Whether the store has failed to take the last heartbeat. Does not block.
+  [[nodiscard]] virtual bool is_cut_off() const noexcept = 0;
+};
+
+struct present_node {
+  std::string id;    // its `store_presence::node_id`
+  std::string name;  // its `module_context::name`; several nodes may have the same
+};
+
+/// The nodes whose last heartbeat is younger than `life` by the clock of the database, also this one, in the order of
+/// their ids. Nodes of release 0.3.0 have no heartbeat. For the work of `durable_store::read` or `transaction`.
+/// Throws like the connection, also for a damaged record, and for a `life` above `store_presence::max_life`.
+[[nodiscard]] std::vector<present_node> present_nodes(
+    store::sql_connection& connection, std::chrono::milliseconds life = store_presence::life);
 
 struct lease_holder {
   std::string owner;

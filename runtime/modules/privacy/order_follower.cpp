@@ -1,6 +1,5 @@
 #include "runtime/modules/privacy/order_follower.hpp"
 
-#include <troupe/support/hex.hpp>
 #include <troupe/support/json_limits.hpp>
 #include <troupe/support/sha256.hpp>
 #include <troupe/support/text.hpp>
@@ -51,13 +50,36 @@ void export_memory(const subject_matcher& subject, personal_data_holder& holder,
   reply["problems"].push_back("it threw something that is no std::exception");
 }
 
+std::int64_t finished_order(const order_progress& progress) {
+  return progress.failed.empty() ? progress.seen : 0;
+}
+
+// It takes the place of an earlier start in the same home, for which it has made up.
+void write_progress(sql_connection& connection, const followed_node& node,
+                    const order_progress& progress) {
+  connection.execute(
+      "DELETE FROM privacy_nodes WHERE id = $1 OR (home = $2 AND (stopped = 1 OR time_ms < "
+      "troupe_now() - $3))",
+      {node.id, node.home, node_life.count()});
+  connection.execute(
+      "INSERT INTO privacy_nodes VALUES ($1, $2, $3, $4, $5, 0, troupe_now())",
+      {node.id, node.name, node.home, progress.started_after.value(), finished_order(progress)});
+}
+
 }  // namespace
+
+void followed_node::write_heartbeat(sql_connection& connection) const {
+  const published<order_progress>::version latest = progress.get();
+  if (is_leaving || !latest->started_after || latest->has_missed_erasure) return;
+  write_progress(connection, *this, *latest);
+  remove_abandoned(connection);
+}
 
 followed_node::followed_node(const module_context& node, const catalog& declared)
     : context(node),
       database(node.find<durable_store>()),
       data(declared),
-      id(hex_number(node.seed(), 16)),
+      id(node.find<store_presence>().node_id()),
       home(node.parts.is_simulated ? node.name() : home_of(declared)),
       start(node.now()) {}
 
@@ -84,8 +106,9 @@ void order_follower::follow() {
   if (node_.is_leaving || !node_.context.has_started() || !node_.database.exists()) return;
   error problem = progress_.started_after ? error{} : join_store();
   if (!problem) problem = execute_new_orders();
+  node_.progress.set(
+      progress_);  // before the report, or a heartbeat could write an older one over it
   if (!problem) problem = report();
-  node_.progress.set(progress_);
   retry_.cancel();
   if (problem) retry_ = timers_.after(store_watcher::period, [this](call_context&) { follow(); });
 }
@@ -185,22 +208,20 @@ void order_follower::repeat_failed_steps() {
 }
 
 error order_follower::report() {
+  if (reported_order_ == finished_order(progress_) && progress_.unsent_replies.empty()) return {};
   error problem = node_.database.transaction([&](sql_connection& connection) {
-    connection.execute(
-        "DELETE FROM privacy_nodes WHERE id = $1 OR (home = $2 AND (stopped = 1 OR time_ms < "
-        "troupe_now() - $3))",
-        {node_.id, node_.home, presence_life_ms});
-    connection.execute("INSERT INTO privacy_nodes VALUES ($1, $2, $3, $4, $5, 0, troupe_now())",
-                       {node_.id, node_.name, node_.home, *progress_.started_after,
-                        progress_.failed.empty() ? progress_.seen : 0});
+    write_progress(connection, node_, progress_);
     for (const auto& [order, reply] : progress_.unsent_replies) {
       connection.execute("INSERT INTO privacy_replies VALUES ($1, $2, $3) ON CONFLICT DO NOTHING",
                          {order, node_.id, reply});
     }
     remove_abandoned(connection);
   });
-  if (!problem) progress_.unsent_replies.clear();
-  return problem;
+  if (problem) return problem;
+  reported_order_ = finished_order(progress_);
+  progress_.unsent_replies.clear();
+  node_.progress.set(progress_);
+  return {};
 }
 
 // A node that leaves nothing behind is forgotten. If this fails, its report runs out by itself.

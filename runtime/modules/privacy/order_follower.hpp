@@ -33,6 +33,9 @@ struct order_progress {
 struct followed_node {
   followed_node(const module_context& node, const catalog& declared);
 
+  /// For `store_presence::join`. Nodes of 0.3.0 know by this row alone that the node is alive.
+  void write_heartbeat(sql_connection& connection) const;
+
   const module_context context;
   const durable_store database;
   const catalog& data;
@@ -49,19 +52,21 @@ struct followed_node {
 struct leave_notice {};
 using follower_message = std::variant<store_change, leave_notice>;
 
-/// The worker "services/privacy", a node's side of the orders in the store: it reports that the node runs, exports
+/// The worker "services/privacy", a node's side of the orders in the store: it reports how far the node is, exports
 /// and erases what the node has in memory and in its caches, and makes up for erasures that the node has missed.
 /// It publishes its progress only after the work, so a new worker may repeat a step but skips none. It creates no
 /// database.
 class order_follower {
  public:
+  static constexpr duration period = std::chrono::seconds(5);
+
   order_follower(followed_node& node, worker_timers timers)
       : node_(node), timers_(std::move(timers)), progress_(*node.progress.get()) {}
 
   /// Empties the caches that are older than an erasure, before any module reads them. Blocks like the store.
   static void prepare(followed_node& node);
 
-  /// To be called once in each `presence_period`.
+  /// To be called once in each `period`.
   void tick();
   void operator()(const follower_message& message);
 
@@ -92,6 +97,7 @@ class order_follower {
   worker_timers timers_;
   worker_timer retry_;
   order_progress progress_;
+  std::optional<std::int64_t> reported_order_;
 };
 
 }  // namespace troupe::privacy

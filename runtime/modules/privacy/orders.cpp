@@ -10,12 +10,19 @@ namespace {
 // Returns false while a node that began without a store may not have noticed the new tables.
 bool read_absent_nodes(sql_connection& connection, std::int64_t order, order_outcome& out) {
   out = {};
-  const store::sql_rows rows = connection.execute(R"(
-      SELECT DISTINCT name, CASE WHEN stopped = 0 AND time_ms > troupe_now() - $2 THEN 1 ELSE 0 END
-      FROM privacy_nodes WHERE started_after < $1
+  const std::vector<present_node> present = present_nodes(connection, node_life);
+  // The time of its own row speaks for a node of 0.3.0, which has no heartbeat.
+  const auto rows =
+      connection.select<std::tuple<std::string, std::string, bool, std::int64_t>>(R"(
+      SELECT id, name, stopped, troupe_now() - time_ms FROM privacy_nodes WHERE started_after < $1
         AND id NOT IN (SELECT node FROM privacy_replies WHERE number = $1) ORDER BY name)",
-                                                  {order, presence_life_ms});
-  for (const auto& row : rows) (row.at(1) == "1" ? out.unresponsive : out.down).push_back(row[0]);
+                                                                                  {order});
+  for (const auto& [id, name, has_stopped, age_ms] : rows) {
+    const bool is_alive = std::ranges::binary_search(present, id, {}, &present_node::id) ||
+                          age_ms < node_life.count();
+    std::vector<std::string>& names = is_alive && !has_stopped ? out.unresponsive : out.down;
+    if (names.empty() || names.back() != name) names.push_back(name);
+  }
   return number_in(connection.execute(
              "SELECT abs(troupe_now() - time_ms) FROM privacy_orders WHERE number = 0")) >
          2 * store_watcher::period_without_store.count();

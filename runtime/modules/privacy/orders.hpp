@@ -10,8 +10,8 @@
 
 namespace troupe::privacy {
 
-inline constexpr std::chrono::milliseconds presence_period(5000);
-inline constexpr std::int64_t presence_life_ms = 15'000;
+/// An order waits for a node whose last heartbeat is younger than this.
+inline constexpr std::chrono::milliseconds node_life(15'000);
 inline constexpr int reply_format = 1;
 
 [[nodiscard]] std::vector<migration> privacy_migrations();

@@ -65,9 +65,11 @@ class privacy_node final : public node_module, public personal_data_holder {
     }
     follower_.start(
         node_, services, "privacy",
-        {.period = presence_period, .first_after = std::chrono::milliseconds(20)},
+        {.period = order_follower::period, .first_after = std::chrono::milliseconds(20)},
         [this](worker_context& context) { return order_follower(*followed_, context.timers); });
     node_.find<store_watcher>().watch("SELECT max(number) FROM privacy_orders", follower_);
+    node_.find<store_presence>().join(
+        [this](sql_connection& connection) { followed_->write_heartbeat(connection); });
   }
 
   void reload(const options& settings) override { settings_.set(settings); }
@@ -173,9 +175,11 @@ class privacy_node final : public node_module, public personal_data_holder {
 std::vector<config_key> privacy_keys() {
   using namespace keys;
   return {number("privacy.retention_days", &privacy_settings::retention_days, 0, 36'500,
-                 "by table, the days after which its rows are deleted; 0 is for ever"),
+                 "by table, the days after which its rows are deleted, such as {learning_findings: "
+                 "90}; 0 is for ever; alerts.keep_history still applies"),
           text("privacy.pseudonym_key_file", &pseudonym_settings::key_file,
-               "with this secret, findings and alerts have pseudonyms in place of addresses"),
+               "file with a secret of 16 to 1,024 characters; findings and alerts then have "
+               "pseudonyms in place of addresses"),
           time("privacy.wait", &privacy_settings::wait, 100 * ms, 600 * second,
                "how long an export or erasure waits for a running node"),
           time("privacy.max_backup_age", &privacy_settings::max_backup_age, second, 2400 * hour,

@@ -8,7 +8,6 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr duration lease_period = 1s;
-constexpr duration heartbeat_period = 2s;
 constexpr duration reading_period = 1s;  // The reports of others change no revision.
 // Transactions run one at a time, so each node reports less often the more there are.
 constexpr duration report_time_of_a_node = 30ms;
@@ -100,11 +99,13 @@ error rollout_keeper::report_if_due() {
   const node_report current = deps_.versions.report();
   node_report shape = without_counts(current);
   const bool has_news = !heir_->waiting_rewards.empty() || own_tallies() != heir_->reported_tallies;
-  if (shape == reported_ && now < next_heartbeat_ && !(has_news && now >= next_report_)) return {};
+  // After a failure, also of the node's heartbeat, each tick tries again, so the problem stays known.
+  is_report_due_ = is_report_due_ || follower_.presence_.is_cut_off();
+  if (shape == reported_ && !is_report_due_ && !(has_news && now >= next_report_)) return {};
   error problem = report(current);
-  // After a failure each tick tries again, so the problem stays known.
-  next_heartbeat_ = problem ? now : now + heartbeat_period;
+  is_report_due_ = static_cast<bool>(problem);
   if (problem) return problem;
+  follower_.has_reported_ = true;
   next_report_ = now + report_time_of_a_node * std::ssize(*follower_.state()->others);
   reported_ = std::move(shape);
   return {};

@@ -47,10 +47,10 @@ class rollout_keeper {
   store_leader leader_;
   std::int64_t reward_sequence_ = 0;  // A reward that is read twice counts once.
   node_report reported_;              // without its counts
+  bool is_report_due_ = true;
   time_point end_of_tick_;
   time_point next_reading_;
   time_point next_report_;
-  time_point next_heartbeat_;
   time_point next_lease_call_;
 };
 

@@ -1,6 +1,7 @@
 #include "runtime/modules/rollouts/rollout_tables.hpp"
 
 #include <troupe/audit.hpp>
+#include <troupe/store_watch.hpp>
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/hex.hpp>
 #include <troupe/support/mix.hpp>
@@ -11,8 +12,6 @@
 namespace troupe::rollouts {
 namespace {
 
-// Nodes report every two seconds.
-constexpr std::int64_t node_life_ms = 7'000;
 constexpr std::int64_t reward_life_ms = 60'000;
 
 template <class Record>
@@ -116,16 +115,25 @@ void write_gate(sql_connection& connection, const std::string& name,
   raise_revision(connection);
 }
 
+// The time of its own row speaks for a node of 0.3.0, which has no heartbeat.
 node_reports read_other_nodes(sql_connection& connection, const std::string& own_id) {
-  return decode_rows<node_report>(connection.execute(
-      "SELECT node, record FROM rollout_nodes WHERE node <> $1 AND time_ms > troupe_now() - $2",
-      {own_id, node_life_ms}));
+  const std::vector<present_node> present = present_nodes(connection);
+  node_reports out;
+  for (const auto& [id, record, age] :
+       connection.select<std::tuple<std::string, std::string, std::chrono::milliseconds>>(
+           "SELECT node, record, troupe_now() - time_ms FROM rollout_nodes WHERE node <> $1",
+           {own_id})) {
+    if (std::ranges::binary_search(present, id, {}, &present_node::id) ||
+        age < store_presence::life)
+      out.emplace(id, decode<node_report>(record));
+  }
+  return out;
 }
 
 void write_node(sql_connection& connection, const std::string& id,
                 const std::optional<node_report>& report) {
   connection.execute("DELETE FROM rollout_nodes WHERE node = $1 OR time_ms <= troupe_now() - $2",
-                     {id, node_life_ms});
+                     {id, store_presence::life.count()});
   if (!report) return;
   connection.execute(
       "INSERT INTO rollout_nodes (node, time_ms, record) VALUES ($1, troupe_now(), $2)",

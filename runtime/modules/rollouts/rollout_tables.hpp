@@ -45,7 +45,7 @@ void write_plan(sql_connection& connection, const std::string& service, const pl
 void write_gate(sql_connection& connection, const std::string& name,
                 const std::optional<gate_rule>& rule);
 
-/// The nodes that have reported within the last seconds, without the one with this id.
+/// The reports of the nodes that are alive, without the one with this id.
 [[nodiscard]] node_reports read_other_nodes(sql_connection& connection, const std::string& own_id);
 /// `nullopt` says that the node has stopped. Its tallies stay.
 void write_node(sql_connection& connection, const std::string& id,

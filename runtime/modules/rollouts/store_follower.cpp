@@ -49,6 +49,11 @@ void store_follower::start(group& services) {
   keeper_.start(deps_.node, services, "rollouts", {.period = period},
                 [this](worker_context& context) { return rollout_keeper(*this, context); });
   deps_.node.find<store_watcher>().watch("SELECT revision FROM rollout_head", keeper_);
+  // It brings the counts up to date. Nodes of 0.3.0 know by this row alone that the node is alive.
+  presence_.join([this](sql_connection& connection) {
+    if (has_reported_ && !has_left_)
+      write_node(connection, deps_.versions.node().id, deps_.versions.report());
+  });
 }
 
 bool store_follower::is_awake() const {

@@ -67,9 +67,11 @@ class store_follower {
   void take_over(const known_state& before, const known_state& after) const;
 
   const dependencies deps_;
+  store_presence& presence_ = deps_.node.find<store_presence>();
   const store_leader candidate_;  // It never leads; each keeper has a copy.
   const std::shared_ptr<const void> reward_ticket_ = std::make_shared<char>();
   mutable std::atomic<bool> is_awake_ = false;
+  std::atomic<bool> has_reported_ = false;
   std::atomic<bool> has_left_ = false;
   published<known_state> state_;
   published<std::string> problem_;  // of the keeper's last tick

@@ -88,5 +88,109 @@ TEST_F(a_store_watcher, goes_on_after_crashes_and_an_outage) {
   EXPECT_EQ(module().seen.back(), 2);
 }
 
+/// Its first writer throws while `is_broken`, after it has written.
+struct roll_call final : node_module {
+  explicit roll_call(const module_context& node) : presence(node.find<store_presence>()) {
+    presence.join([this](sql_connection& connection) {
+      connection.execute("INSERT INTO beats VALUES (1)");
+      if (is_broken) throw std::runtime_error("broken");
+    });
+    presence.join();
+    presence.join(
+        [](sql_connection& connection) { connection.execute("INSERT INTO beats VALUES (2)"); });
+  }
+
+  store_presence& presence;
+  bool is_broken = false;
+};
+
+struct the_presence_of_nodes : testing::Test {
+  using names = std::vector<std::string>;
+
+  the_presence_of_nodes() {
+    world.node("shop",
+               {troupe::store_module(), define_module<roll_call>("roll").needs("store").tables(
+                                            {"beats"}, {{"CREATE TABLE beats (writer BIGINT)"}})});
+  }
+
+  durable_store& store() { return world.find_module<durable_store>("shop"); }
+  roll_call& module() { return world.find_module<roll_call>("shop"); }
+  int count(const std::string& rows) {
+    return store().select<int>("SELECT count(*) FROM " + rows)->at(0);
+  }
+  static void plant(sql_connection& connection, const std::string& id, const std::string& value) {
+    connection.execute("INSERT INTO troupe_settings VALUES ($1, $2)", {":node:" + id, blob{value}});
+  }
+  static names names_in(const std::vector<present_node>& nodes) {
+    names out;
+    for (const present_node& node : nodes) out.push_back(node.name);
+    std::ranges::sort(out);
+    return out;
+  }
+  result<std::vector<present_node>> present() {
+    std::vector<present_node> nodes;
+    const error problem =
+        store().read([&](sql_connection& connection) { nodes = present_nodes(connection); });
+    if (problem) return problem;
+    return nodes;
+  }
+
+  simulation world;
+};
+
+TEST_F(the_presence_of_nodes, ends_after_seven_seconds_and_is_removed_after_a_minute) {
+  world.at(1s, [this] {
+    ASSERT_FALSE(store().transaction([](sql_connection& connection) {
+      const std::int64_t now = connection.select<std::int64_t>("SELECT troupe_now()").at(0);
+      plant(connection, "1:a", std::to_string(now - 6999) + " a b");
+      plant(connection, "1:b", std::to_string(now - 7000) + " late");
+      plant(connection, "2:c", "a later form");
+      EXPECT_EQ(names_in(present_nodes(connection)), (names{"a b", "troupe"}));
+      EXPECT_EQ(names_in(present_nodes(connection, 7001ms)), (names{"a b", "late", "troupe"}));
+      EXPECT_THROW(static_cast<void>(present_nodes(connection, 60'001ms)), sql_error);
+    }));
+  });
+  world.at(53s, [this] { EXPECT_EQ(count("troupe_settings"), 4); });
+  world.at(57s, [this] {
+    EXPECT_EQ(count("troupe_settings"), 2);
+    EXPECT_EQ(present()->at(0).id, module().presence.node_id());
+  });
+  EXPECT_TRUE(world.run(58s).passed());
+}
+
+TEST_F(the_presence_of_nodes, names_a_damaged_record_until_the_next_heartbeat) {
+  world.at(1s, [this] {
+    ASSERT_FALSE(store().transaction(
+        [](sql_connection& connection) { plant(connection, "1:a", "soon shop"); }));
+    EXPECT_NE(present().error().text.find(":node:1:a is damaged"), std::string::npos);
+  });
+  world.at(3s, [this] { EXPECT_EQ(present()->size(), 1U); });
+  EXPECT_TRUE(world.run(4s).passed());
+}
+
+TEST_F(the_presence_of_nodes, has_one_heartbeat_for_all_modules_and_outlasts_a_writer_that_throws) {
+  world.at(1s, [this] { module().is_broken = true; });
+  world.at(11s, [this] {
+    EXPECT_EQ(count("beats WHERE writer = 1"), 1);
+    EXPECT_EQ(count("beats WHERE writer = 2"), 6);
+    EXPECT_EQ(present()->size(), 1U);
+    module().is_broken = false;
+  });
+  world.at(15s, [this] { EXPECT_EQ(count("beats WHERE writer = 1"), 3); });
+  EXPECT_TRUE(world.run(16s).passed());
+}
+
+TEST_F(the_presence_of_nodes, goes_on_after_crashes_and_an_outage) {
+  world.inject("crash", "how: kill, target: '*/store-presence', every: 1s, lasts: 9s");
+  world.inject("store_stall", "from: 11s, lasts: 15s");
+  world.at(10s, [this] { EXPECT_EQ(present()->size(), 1U); });
+  world.at(25s, [this] { EXPECT_TRUE(module().presence.is_cut_off()); });
+  world.at(32s, [this] {
+    EXPECT_FALSE(module().presence.is_cut_off());
+    EXPECT_EQ(present()->size(), 1U);
+  });
+  EXPECT_GT(world.run(33s).restarts, 4U);
+}
+
 }  // namespace
 }  // namespace troupe::store::watch_tests
