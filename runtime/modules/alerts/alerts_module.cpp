@@ -43,13 +43,14 @@ std::vector<config_key> alerts_keys() {
       time("alerts.interval", &settings::interval, 100 * ms, 60 * second,
            "time between two evaluations of the rules"),
       time("alerts.node_timeout", &settings::node_timeout, second, hour,
-           "how long the alerts of a lost node stay, and how long the store may fail unreported"),
+           "how long the alerts of a lost node stay, and how long the store may fail unreported; "
+           "at least three intervals"),
       time("alerts.group_wait", &settings::group_wait, duration{0}, hour,
            "how long the first notification of a group waits for further alerts"),
       time("alerts.group_interval", &settings::group_interval, duration{0}, 24 * hour,
            "shortest time between notifications about changes of one group"),
       time("alerts.keep_history", &settings::keep_history, hour, 2400 * hour,
-           "how long the history of alerts is kept"),
+           "how long the history of alerts is kept, up to 100,000 entries"),
       text("alerts.rules", &settings::rules, "rules by name, each with its fields (alerts.md)")
           .reloadable(),
       text("alerts.channels", &settings::channels,

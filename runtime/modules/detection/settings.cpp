@@ -10,15 +10,18 @@ std::vector<troupe::config_key> troupe::detection::detection_keys() {
            "whether the engines start with the node, as with rules, a baseline or an input"),
       text("detection.rules", &own::rules,
            "a file of further rules; changes of its content act within 2 s"),
-      text("detection.silences", &own::silences, "what raises no alert; each alert shows its entry")
+      text("detection.silences", &own::silences,
+           "what raises no alert, also in open incidents; each alert shows its entry")
           .reloadable(),
       text("detection.ddos_model", &own::ddos_model,
-           "a relative path starts at models/ beside default.yaml; empty means none"),
+           "file of the model ddos; a relative path starts at models/ beside default.yaml; empty "
+           "means none"),
       text("detection.malware_model", &own::malware_model, "the same for the model malware"),
-      text("detection.forest_model", &own::forest_model,
-           "the same for the forest; empty means that each input fits its own"),
+      text(
+          "detection.forest_model", &own::forest_model,
+          "the same for a file of `troupe train forest`; empty means that each input fits its own"),
       text("detection.baseline", &own::baseline,
-           "a clean recording, whose formats messages must keep"),
+           "a clean recording, which is learned at the start; messages must keep its formats"),
       number("detection.max_tracked", &own::max_tracked, 100, 1e8,
              "entries in each table of one input or partition"),
       flag("detection.explain", &own::explain,
@@ -27,10 +30,12 @@ std::vector<troupe::config_key> troupe::detection::detection_keys() {
            "ADDRESS:PORT for NetFlow and IPFIX over UDP, or a port on loopback"),
       text("detection.topic", &own::topic, "the topic of Kafka with flow records or messages"),
       text("detection.group", &own::group, "the consumer group; its nodes share the partitions"),
-      text("detection.alerts_topic", &own::alerts_topic, "gets the alerts for that topic"),
-      text("detection.alerts_format", &own::alerts_format, "their form", {"jsonl", "eve"}),
+      text("detection.alerts_topic", &own::alerts_topic,
+           "the topic that gets the alerts, with the host as key"),
+      text("detection.alerts_format", &own::alerts_format, "the format of those alerts",
+           {"jsonl", "eve"}),
       text("detection.dead_letter_topic", &own::dead_letter_topic,
-           "gets the records that cannot be read"),
+           "the topic that gets the records that cannot be read"),
       time("detection.replay", &own::replay, 60 * second, 168 * hour,
            "how much traffic the next owner of a partition reads again")};
 }

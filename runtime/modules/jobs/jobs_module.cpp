@@ -126,14 +126,16 @@ class scheduling_module final : public node_module, public jobs_handle {
 std::vector<config_key> job_keys() {
   using namespace keys;
   return {
-      flag("jobs.enabled", &job_settings::enabled, "whether this node starts jobs that are due"),
-      text("jobs.time_zone", &job_settings::time_zone, "of calendars that name none"),
+      flag("jobs.enabled", &job_settings::enabled,
+           "whether this node starts jobs that are due; if not, it runs only what is ordered"),
+      text("jobs.time_zone", &job_settings::time_zone, "the time zone of calendars that name none"),
       text("jobs.paused", &job_settings::paused, "jobs that this node does not start").reloadable(),
       number("jobs.threads", &job_settings::threads, 1, 32, "jobs that run at a time on this node"),
       time("jobs.lease_time", &job_settings::lease_time, 3 * second, hour,
-           "after this time without a sign of its node, an attempt counts as lost"),
+           "after this time without a sign of its node, an attempt counts as lost; the lease is "
+           "renewed after a quarter"),
       number("jobs.history", &job_settings::history, 10, 1000,
-             "attempts that are kept for each job")};
+             "attempts that are kept for each job; none is deleted during a legal hold")};
 }
 
 std::set<std::string> names_for_jobs(const std::vector<const module_declaration*>& modules) {

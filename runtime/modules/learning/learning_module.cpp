@@ -42,7 +42,7 @@ std::vector<config_key> learning_keys() {
                  "whether the findings of modules are kept"),
       keys::text("learning.project", &settings::project, "the project of findings that name none"),
       number("learning.max_backlog", &settings::max_backlog, 1, 1e6,
-             "findings that may wait for the store"),
+             "findings that may wait for the store, with 64 MiB of training examples"),
       number("learning.max_findings", &settings::max_findings, 1, 5e6, "findings of one project"),
       number("learning.max_guest_projects", &settings::max_guest_projects, 0, 1000,
              "projects with findings of viewers and of callers without a token"),
@@ -58,7 +58,8 @@ std::vector<config_key> learning_keys() {
              "assumed time to act on a finding that is right"),
       number("learning.max_repeats", &settings::max_repeats, 0, 1e6,
              "repeats of a kind in a week that somebody is assumed to read"),
-      keys::text("learning.reading", &settings::reading, "what to read, by rule or category")};
+      keys::text("learning.reading", &settings::reading,
+                 "what to read, by rule or category, such as {port_scan: wiki/scans}")};
 }
 
 std::vector<alert_declaration> learning_alerts() {

@@ -83,7 +83,8 @@ troupe::module_definition troupe::retraining_module() {
                 .holds = "weights and hashes that were learned from judged findings",
                 .kept = "the job retraining offers a version without erased findings; promote it"}})
           .settings(
-              {keys::text("retraining.calendar", &settings::calendar, "when the job runs"),
+              {keys::text("retraining.calendar", &settings::calendar,
+                          "when the job runs, on nodes with learning.enabled"),
                keys::text("retraining.key_file", &settings::key_file,
                           "secret key of minisign, without a password, that signs candidates"),
                keys::number("retraining.min_gain", &settings::min_gain, 0, 10'000,
@@ -92,8 +93,9 @@ troupe::module_definition troupe::retraining_module() {
                             "fraction of the earlier answers that a candidate may lose"),
                keys::number("retraining.shadow_percent", &settings::shadow_percent, 0.01, 100,
                             "share of the calls that are copied to a candidate"),
-               keys::number("retraining.max_examples", &settings::max_examples, 2, 100'000,
-                            "judged findings that are used for one model; the latest count")});
+               keys::number(
+                   "retraining.max_examples", &settings::max_examples, 2, 100'000,
+                   "the latest judged findings that are used for one model, up to 64 MiB")});
   module.declaration().uses_store_on_demand = true;
   return module;
 }
