@@ -1,8 +1,9 @@
 # The command line of any program with modules (<troupe/program.hpp>), and the commands of every node.
 troupe_library(troupe_program
-  SOURCES command_line.cpp config_command.cpp console.cpp declared_commands.cpp help_commands.cpp manual.cpp
+  SOURCES command_line.cpp config_command.cpp console.cpp invocation.cpp help_commands.cpp manual.cpp
           node_access.cpp node_command.cpp process_console.cpp settings.cpp sla_command.cpp style.cpp table.cpp
-          text_width.cpp token_commands.cpp own_node.cpp remote_command.cpp kept_findings.cpp
+          text_width.cpp token_commands.cpp own_node.cpp kept_findings.cpp output.cpp parameters.cpp printing.cpp
+          progress_bar.cpp
   LIBRARIES troupe_runtime troupe_http_get $<BUILD_INTERFACE:CLI11::CLI11>)
 
 # troupe_commands(NAME SOURCES a.cpp ... LIBRARIES x ...): the commands of a built-in module.

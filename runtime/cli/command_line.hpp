@@ -3,13 +3,9 @@
 #include <troupe/load_options.hpp>
 #include <troupe/program.hpp>
 
-#include <functional>
-#include <map>
-#include <optional>
-#include <string>
-#include <vector>
+#include <deque>
 
-#include "runtime/cli/console.hpp"
+#include "runtime/cli/invocation.hpp"
 
 namespace CLI {
 class App;
@@ -22,20 +18,9 @@ struct model_version;
 
 namespace troupe::cli {
 
-/// The command that the arguments selected. It runs after the whole command line has been parsed.
-using chosen_command = std::function<exit_code(console&)>;
-
-/// An option of the command `node` that sets one key.
-struct key_option {
-  std::string name;  // "--join"
-  std::string key;
-  std::string type;  // "HOST:PORT"
-  std::string description;
-};
-
 /// The part of a built-in module in the command `node`. Each function may be empty.
 struct node_extension {
-  std::vector<key_option> options = {};
+  parameter_list options = {};
   std::string examples = {};
   // Changes the defaults of keys that the user has not set.
   std::function<void(loaded_options&, const console&)> adjust = {};
@@ -55,29 +40,48 @@ struct model_evaluation {
 };
 using model_evaluator = std::function<result<exit_code>(const model_evaluation&, console&)>;
 
-/// The commands of a program while they are added. Parsing the command line sets `chosen` to the command
-/// that the user named.
+/// What a built-in command has in common with others. See `command` for the members.
+struct command_traits {
+  std::string notes = {};
+  name_list formats = {"text", "json"};
+  bool asks_node = false;
+  bool reads_settings = false;
+  bool polls_signals = true;
+};
+
+/// Those of most commands that call routes of a node.
+[[nodiscard]] command_traits remote_traits();
+
+/// `command_table::add` for the members of one family.
+using command_adder = std::function<command&(
+    const std::string& name, const std::string& description, const std::string& examples,
+    const parameter_list&, const command_action&)>;
+
+/// The commands of a program while they are added.
 struct command_table {
+  /// Adds a built-in command. The result is valid as long as the table is.
+  command& add(const command_traits& traits, const std::string& name,
+               const std::string& description, const std::string& examples,
+               const parameter_list& parameters, const command_action& action);
+  /// Adds the parent of a family unless the program has it. The function adds its members.
+  command_adder family(const std::string& name, const std::string& description,
+                       const std::string& examples, const std::string& notes,
+                       const command_traits& traits);
+  /// Null if there is none.
+  [[nodiscard]] listed_command* find(std::string_view name);
+
   const troupe::program& definition;
-  CLI::App& program;
-  chosen_command chosen = {};
+  CLI::App& parser;
+  std::deque<listed_command> commands = {};
   std::vector<node_extension> node_extensions = {};
   std::map<std::string, model_evaluator> model_evaluators = {};  // by the name of the model
 };
 
-// Each function adds one command with its options and help.
-void add_node_command(command_table& commands);
-void add_config_command(CLI::App& program, chosen_command& chosen);
-void add_sla_command(CLI::App& program, chosen_command& chosen);
-void add_open_command(CLI::App& program, chosen_command& chosen);
-void add_token_command(CLI::App& program, chosen_command& chosen);
-void add_completion_command(CLI::App& program, chosen_command& chosen);
-void add_help_command(command_table& commands);
-/// Throws std::runtime_error if the command is invalid, or the program has one of its name.
-void add_declared_command(command_table& commands, const std::string& module,
-                          const command& declared);
-
-[[nodiscard]] bool is_command(const CLI::App& program, const std::string& name);
+void add_node_command(command_table& program);
+void add_token_commands(command_table& program);
+void add_config_command(command_table& program);
+void add_sla_command(command_table& program);
+void add_help_commands(command_table& program);
 
 /// Parses `arguments` (without the program's name) and runs the chosen command.
 [[nodiscard]] exit_code run(const program& definition, const std::vector<std::string>& arguments,

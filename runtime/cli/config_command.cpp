@@ -1,35 +1,26 @@
-#include <CLI/CLI.hpp>
-#include <ostream>
-
-#include <troupe/support/clean_text.hpp>
 #include "runtime/cli/command_line.hpp"
-#include "runtime/cli/settings.hpp"
-#include "runtime/cli/table.hpp"
 #include "runtime/config/keys.hpp"
 
 namespace troupe::cli {
 namespace {
 
-exit_code check(const std::string& file, console& io) {
+exit_code check(invocation& call, console& io) {
+  call.fail_with(exit_code::usage);
+  const std::string file = call.value("file");
   config_request request;
   request.user_file = file;
   request.modules = io.modules;
-  if (const auto loaded = load_options(request); !loaded || file.empty()) {
-    print_error(io, loaded ? "the name of the file is empty" : loaded.error().text);
-    return exit_code::usage;
-  }
-  io.out << clean_text(file) << " holds\n";
+  static_cast<void>(value_or_throw(load_options(request)));
+  if (file.empty()) throw std::runtime_error("the name of the file is empty");
+  call.text() << clean_text(file) << " holds\n";
+  call.facts() = {{"file", file}, {"valid", true}};
   return exit_code::done;
 }
 
-exit_code show(const settings_request& request, console& io) {
-  auto loaded = load_settings(request, io);
-  if (!loaded) {
-    print_error(io, loaded.error().text);
-    return exit_code::usage;
-  }
+exit_code show(invocation& call, console& io) {
+  const loaded_options loaded = call.load_settings();
   table rows({{"key"}, {"value"}, {"from"}});
-  for (const auto& source : loaded->sources) {
+  for (const auto& source : loaded.sources) {
     const bool shipped = source.origin == "built in" || source.origin.starts_with("default.yaml");
     const auto* key = find_key(source.key);
     if (shipped && key != nullptr && !key->module.empty() && !has_module(io.modules, key->module))
@@ -37,31 +28,23 @@ exit_code show(const settings_request& request, console& io) {
     rows.add({{source.key, ink::strong},
               {source.value},
               {source.origin, shipped ? ink::dim : ink::good}});
+    call.facts()[source.key] = {{"value", source.value}, {"from", source.origin}};
   }
-  io.out << rows.text(style_for(io, "auto"), 0);
+  call.text() << rows.text(style_for(io, "auto"), 0);
   return exit_code::done;
 }
 
 }  // namespace
 
-void add_config_command(CLI::App& program, chosen_command& chosen) {
-  auto& config = *program.add_subcommand("config", "Check and show the configuration");
-  config.require_subcommand(1);
-  config.footer("Examples:\n  troupe config check my.yaml\n  troupe config show --config my.yaml");
-
-  auto file = std::make_shared<std::string>();
-  auto& checking =
-      *config.add_subcommand("check", "Say what is wrong with a file, or that it holds");
-  checking.footer("Example:\n  troupe config check my.yaml");
-  checking.add_option("file", *file, "YAML")->required()->type_name("FILE");
-  checking.callback([file, &chosen] { chosen = [file](console& io) { return check(*file, io); }; });
-
-  auto request = std::make_shared<settings_request>();
-  auto& showing = *config.add_subcommand("show", "Every value that is in effect, and its origin");
-  showing.footer("Example:\n  TROUPE__HTTP__PORT=9000 troupe config show");
-  add_settings_options(showing, *request);
-  showing.callback(
-      [request, &chosen] { chosen = [request](console& io) { return show(*request, io); }; });
+void add_config_command(command_table& program) {
+  const command_adder add = program.family(
+      "config", "Check and show the configuration",
+      "  troupe config check my.yaml\n  troupe config show --config my.yaml", "", {});
+  add("check", "Say what is wrong with a file, or that it holds", "  troupe config check my.yaml",
+      {argument("file", "FILE", "YAML")}, check);
+  add("show", "Every value that is in effect, and its origin",
+      "  TROUPE__HTTP__PORT=9000 troupe config show", {}, show)
+      .reads_settings = true;
 }
 
 }  // namespace troupe::cli

@@ -15,11 +15,6 @@ namespace troupe::cli {
 
 namespace {
 
-struct help_request {
-  std::vector<std::string> words;
-  std::string manual_folder;
-};
-
 std::string topic_names(const troupe::program& definition) {
   return join(definition.topics, ", ", [](const auto& file) {
     return std::string(file.first.substr(0, file.first.find('.')));
@@ -37,16 +32,20 @@ exit_code write_manual(const CLI::App& program, const std::filesystem::path& fol
   return exit_code::done;
 }
 
-exit_code show_help(const command_table& commands, const help_request& request, console& io) {
-  const auto& program = commands.program;
-  if (!request.manual_folder.empty()) return write_manual(program, request.manual_folder, io);
-  auto words = request.words;
+exit_code show_help(command_table& commands, invocation& call, console& io) {
+  if (!call.value("--man-pages").empty())
+    return write_manual(commands.parser, call.value("--man-pages"), io);
+  if (call.has("--reference")) {
+    io.out << command_reference(commands);
+    return exit_code::done;
+  }
+  auto words = call.values("topic");
   const auto& topics = commands.definition.topics;
   if (const auto topic = topics.find(join(words, " ") + ".md"); topic != topics.end()) {
     io.out << topic->second;
     return exit_code::done;
   }
-  if (!words.empty() && !is_command(program, words.front())) {
+  if (!words.empty() && commands.find(words.front()) == nullptr) {
     print_error(io,
                 words.front() + (topics.empty() ? " is no command"
                                                 : " is neither a command nor one of the topics " +
@@ -57,46 +56,30 @@ exit_code show_help(const command_table& commands, const help_request& request, 
   return run(commands.definition, words, io);
 }
 
-}  // namespace
-
-void add_help_command(command_table& commands) {
-  auto& program = commands.program;
-  auto request = std::make_shared<help_request>();
-  auto& command = *program.add_subcommand("help", "Explain a command or a topic");
-  command.footer("Example:\n  troupe help config show");
-  if (!commands.definition.topics.empty()) {
-    const auto topics = "The topics of `troupe help` are " + topic_names(commands.definition) + ".";
-    program.footer(program.get_footer() + "\n" + topics);
-    command.footer(command.get_footer() + "\n\n" + topics);
-  }
-  command.add_option("topic", request->words, "A command or a topic");
-  command
-      .add_option("--man-pages", request->manual_folder,
-                  "Write the manual pages of all commands there")
-      ->type_name("FOLDER");
-  command.callback([request, &commands] {
-    commands.chosen = [request, &commands](console& io) {
-      return show_help(commands, *request, io);
-    };
-  });
+exit_code print_completion(const command_table& commands, invocation& call, console& io) {
+  if (call.value("shell") == "zsh")
+    io.out << "autoload -U compinit bashcompinit && compinit && bashcompinit\n";
+  io.out << bash_completion(commands.parser, *config_keys(declarations_of(io.modules)));
+  return exit_code::done;
 }
 
-void add_completion_command(CLI::App& program, chosen_command& chosen) {
-  auto shell = std::make_shared<std::string>();
-  auto& command =
-      *program.add_subcommand("completion", "Print the script that completes commands in a shell");
-  command.footer("Example, for ~/.bashrc:\n  source <(troupe completion bash)");
-  command.add_option("shell", *shell, "The shell")
-      ->required()
-      ->check(CLI::IsMember({"bash", "zsh"}));
-  command.callback([shell, &program, &chosen] {
-    chosen = [shell, &program](console& io) {
-      if (*shell == "zsh")
-        io.out << "autoload -U compinit bashcompinit && compinit && bashcompinit\n";
-      io.out << bash_completion(program, *config_keys(declarations_of(io.modules)));
-      return exit_code::done;
-    };
-  });
+}  // namespace
+
+void add_help_commands(command_table& program) {
+  const command_traits traits{.formats = {"text"}};
+  program.add(traits, "completion", "Print the script that completes commands in a shell",
+              "  source <(troupe completion bash)      for ~/.bashrc",
+              {argument("shell", "", "The shell").among({"bash", "zsh"})},
+              std::bind_front(print_completion, std::cref(program)));
+  command& help =
+      program.add(traits, "help", "Explain a command or a topic", "  troupe help config show",
+                  {argument("topic", "", "A command or a topic").repeated(),
+                   option("--man-pages", "FOLDER", "Write the manual pages of all commands there"),
+                   flag("--reference", "List all commands with their options, in Markdown")},
+                  std::bind_front(show_help, std::ref(program)));
+  if (program.definition.topics.empty()) return;
+  help.notes = "The topics of `troupe help` are " + topic_names(program.definition) + ".";
+  program.parser.footer(program.parser.get_footer() + "\n" + help.notes);
 }
 
 }  // namespace troupe::cli

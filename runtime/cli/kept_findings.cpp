@@ -4,7 +4,6 @@
 #include <troupe/module.hpp>
 #include <troupe/support/text.hpp>
 
-#include <CLI/CLI.hpp>
 #include <mutex>
 
 namespace troupe::cli {
@@ -70,15 +69,14 @@ class kept_findings {
 
 }  // namespace
 
-CLI::Option& add_project_option(CLI::App& command, settings_request& request) {
-  const auto set = [&request](const std::string& name) {
-    if (!is_project_name(name))
-      throw CLI::ValidationError("--project", "use 1 to 64 letters, digits and _-./");
-    request.shortcuts.emplace_back("learning.enabled=true");
-    request.shortcuts.push_back(concat({"learning.project=", name}));
-  };
-  return *command.add_option_function<std::string>("--project", set, "Keep the findings there")
-              ->type_name("NAME");
+parameter project_option() {
+  return option("--project", "NAME", "Keep the findings there")
+      .checked_by([](const std::string& name) {
+        return is_project_name(name) ? "" : "use 1 to 64 letters, digits and _-./";
+      })
+      .overriding([](const std::string& name) {
+        return name_list{"learning.enabled=true", concat({"learning.project=", name})};
+      });
 }
 
 exit_code with_findings(const options& settings, console& io,

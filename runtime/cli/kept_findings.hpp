@@ -2,18 +2,15 @@
 
 #include <troupe/learning.hpp>
 
+#include "runtime/cli/parameters.hpp"
 #include "runtime/cli/settings.hpp"
 
 // Lets a command keep its findings. It takes the module "learning" from the program's list, and does not link it.
 
-namespace CLI {
-class Option;
-}  // namespace CLI
-
 namespace troupe::cli {
 
 /// --project sets `learning.enabled` and `learning.project`.
-CLI::Option& add_project_option(CLI::App& command, settings_request& request);
+[[nodiscard]] parameter project_option();
 
 /// Calls `work` with a function that keeps a finding, which is empty without `learning.enabled`. If findings
 /// cannot be kept, the work is still done, and ends with 1 in place of 0.

@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <sstream>
 
+#include "runtime/cli/command_line.hpp"
+
 namespace troupe::cli {
 namespace {
 
@@ -93,7 +95,38 @@ void write_cases(const CLI::App& command, std::span<const config_key> keys, std:
          << "' ;;\n";
 }
 
+std::string reference_line(const command_parameter& declared) {
+  using enum command_parameter::kind;
+  const std::string type = declared.choices.empty() ? declared.type : join(declared.choices, "|");
+  const bool is_required = declared.form == required || declared.min_count > 0;
+  return concat({"- `", declared.name, type.empty() ? "" : " ", type,
+                 declared.form == repeated ? " ..." : "", "`", is_required ? " (required)" : "",
+                 declared.default_value.empty() ? "" : " = `", declared.default_value,
+                 declared.default_value.empty() ? "" : "`", ": ", declared.description, "\n"});
+}
+
+std::string reference_section(const listed_command& entry) {
+  const std::string common = join(entry.common, ", ", [](const command_parameter& each) {
+    return concat({"`", each.name, each.choices.empty() ? "" : " ", join(each.choices, "|"), "`"});
+  });
+  return concat({"\n### ", entry.declared.name, "\n\n", entry.declared.description, ".\n\n",
+                 join(entry.declared.parameters, "", reference_line),
+                 common.empty() ? "" : concat({"- ", common, "\n"})});
+}
+
 }  // namespace
+
+std::string command_reference(const command_table& program) {
+  std::string page;
+  for (const auto* parent : commands_below(program.parser)) {
+    for (const listed_command& entry : program.commands) {
+      const std::string& name = entry.declared.name;
+      if (entry.declared.run && name.substr(0, name.find(' ')) == parent->get_name())
+        page += reference_section(entry);
+    }
+  }
+  return page;
+}
 
 std::map<std::string, std::string> manual_pages(const CLI::App& program,
                                                 const std::string& version) {

@@ -14,6 +14,11 @@ class App;
 
 namespace troupe::cli {
 
+struct command_table;
+
+/// All commands with their parameters, in Markdown.
+[[nodiscard]] std::string command_reference(const command_table& program);
+
 /// A manual page for the program and for each command, by file name: "troupe-cache-save.1".
 [[nodiscard]] std::map<std::string, std::string> manual_pages(const CLI::App& program,
                                                               const std::string& version);

@@ -13,18 +13,6 @@
 namespace troupe::cli {
 namespace {
 
-std::string query_encoded(std::string_view text) {
-  std::string out;
-  for (const std::uint8_t byte : as_bytes(text)) {
-    if (std::isalnum(byte) != 0) {
-      out += static_cast<char>(byte);
-    } else {
-      append_hex(out += '%', byte);
-    }
-  }
-  return out;
-}
-
 // The XDG Base Directory Specification gives the folder. Empty if the process has no home.
 std::string default_token_file(const console& io) {
   for (const auto& [variable, below] :
@@ -65,9 +53,21 @@ void make_server(options& settings, const console& io) {
   if (settings.http.token_file.empty()) settings.http.token_file = default_token_file(io);
 }
 
+std::string percent_encoded(std::string_view text, std::string_view kept) {
+  std::string out;
+  for (const std::uint8_t byte : as_bytes(text)) {
+    if (std::isalnum(byte) != 0 || kept.find(static_cast<char>(byte)) != std::string_view::npos) {
+      out += static_cast<char>(byte);
+    } else {
+      append_hex(out += '%', byte);
+    }
+  }
+  return out;
+}
+
 std::string query_of(const http_fields& parameters) {
   const std::string query = join(parameters, "&", [](const auto& field) {
-    return concat({query_encoded(field.first), "=", query_encoded(field.second)});
+    return concat({percent_encoded(field.first), "=", percent_encoded(field.second)});
   });
   return concat({query.empty() ? "" : "?", query});
 }

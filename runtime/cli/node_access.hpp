@@ -25,6 +25,9 @@ void make_server(options& settings, const console& io);
 /// empty text. If somebody else listens there, it says so on the error stream.
 [[nodiscard]] std::string default_token_file_for(const std::string& url, const console& io);
 
+/// Encodes all but letters, digits and the characters in `kept`.
+[[nodiscard]] std::string percent_encoded(std::string_view text, std::string_view kept = {});
+
 /// "?name=value&..." with percent-encoding, or nothing.
 [[nodiscard]] std::string query_of(const http_fields& parameters);
 

@@ -1,4 +1,3 @@
-#include <CLI/CLI.hpp>
 #include <ostream>
 #include <stdexcept>
 
@@ -65,8 +64,9 @@ std::optional<result<std::string>> reason_to_stop(const node& running,
   return std::nullopt;
 }
 
-exit_code serve(const settings_request& request, const extension_list& extensions,
-                console& io) try {
+exit_code serve(const extension_list& extensions, invocation& call, console& io) {
+  call.fail_with(exit_code::usage);
+  const settings_request request = call.requested_settings();
   io.become_server();
   const auto settings = load_for_node(request, extensions, io);
   if (!settings) throw std::runtime_error(settings.error().text);
@@ -90,38 +90,23 @@ exit_code serve(const settings_request& request, const extension_list& extension
   io.out << "stopping on " << **reason << '\n' << std::flush;
   running.stop();
   return exit_code::done;
-} catch (const std::exception& error) {
-  print_error(io, error.what());
-  return exit_code::usage;
 }
 
 }  // namespace
 
-void add_node_command(command_table& commands) {
-  auto request = std::make_shared<settings_request>();
-  auto& command =
-      *commands.program.add_subcommand("node", "Serve the modules, metrics and health over HTTP");
-  add_settings_options(command, *request);
-  std::string examples =
-      "Examples:\n  troupe node\n  troupe node --set http.port=0 --set log.format=json\n";
-  for (const auto& extension : commands.node_extensions) {
+void add_node_command(command_table& program) {
+  std::string examples = "  troupe node\n  troupe node --set http.port=0 --set log.format=json\n";
+  parameter_list parameters;
+  for (const auto& extension : program.node_extensions) {
     examples += extension.examples;
-    for (const auto& option : extension.options) {
-      const auto set = [request, key = option.key](const std::string& value) {
-        request->shortcuts.push_back(key + "=" + value);
-      };
-      command.add_option_function<std::string>(option.name, set, option.description)
-          ->type_name(option.type);
-    }
+    parameters = joined({parameters, extension.options});
   }
-  if (commands.definition.topics.contains("operations.md"))
+  if (program.definition.topics.contains("operations.md"))
     examples += "  troupe help operations      says how to run it as a service\n";
-  command.footer(examples + "\n" + node_help);
-  command.callback([request, &commands] {
-    commands.chosen = [request, &commands](console& io) {
-      return serve(*request, commands.node_extensions, io);
-    };
-  });
+  examples.pop_back();
+  program.add({.notes = node_help, .formats = {}, .reads_settings = true}, "node",
+              "Serve the modules, metrics and health over HTTP", examples, parameters,
+              std::bind_front(serve, program.node_extensions));
 }
 
 }  // namespace troupe::cli

@@ -1,21 +1,8 @@
 #include "runtime/cli/settings.hpp"
 
-#include <CLI/CLI.hpp>
 #include <algorithm>
 
 namespace troupe::cli {
-
-void add_settings_options(CLI::App& command, settings_request& request) {
-  command.add_option("--config", request.file, "Overlay of the configuration")->type_name("FILE");
-  command.add_option("--set", request.overrides, "One value of it, for example http.port=9000")
-      ->type_name("KEY=VALUE")
-      ->allow_extra_args(false);
-  command.add_option("--config-dir", request.folder, "The folder of default.yaml")
-      ->type_name("FOLDER");
-  command
-      .add_option("--environment", request.environment, "Also read <NAME>.yaml from that folder")
-      ->type_name("NAME");
-}
 
 result<loaded_options> load_settings(const settings_request& request, const console& io) {
   std::optional<std::filesystem::path> named;

@@ -9,10 +9,6 @@
 
 #include "runtime/cli/console.hpp"
 
-namespace CLI {
-class App;
-}  // namespace CLI
-
 namespace troupe::cli {
 
 /// The command-line options that select the configuration.
@@ -23,9 +19,6 @@ struct settings_request {
   std::vector<std::string> overrides;  // --set section.key=value
   std::vector<std::string> shortcuts;  // the same from options such as --names, which count more
 };
-
-/// Adds the options that all commands with a configuration share.
-void add_settings_options(CLI::App& command, settings_request& request);
 
 /// Loads the configuration that `request` selects. The error lists every problem, one per line.
 [[nodiscard]] result<loaded_options> load_settings(const settings_request& request,

@@ -30,6 +30,7 @@ class table {
   /// Adds a line below the last row, indented to the column `column_index`.
   void note(std::string text, std::size_t column_index);
 
+  [[nodiscard]] bool empty() const noexcept { return rows_.empty(); }
   [[nodiscard]] std::string text(const style& style, std::size_t indent) const;
 
  private:

@@ -41,6 +41,7 @@ struct program {
   std::string examples = {};  // lines for --help
   // Pages that `help NAME` prints, by their file names NAME.md. They are not copied.
   std::map<std::string_view, std::string_view> topics = {};
+  std::vector<command> commands = {};  // that belong to no module
 };
 
 /// Runs one command and returns its exit code: `node` serves the modules until a signal comes; `config`,

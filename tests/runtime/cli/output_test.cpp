@@ -1,4 +1,4 @@
-#include "runtime/modules/discovery/cli/output.hpp"
+#include "runtime/cli/output.hpp"
 
 #include <gtest/gtest.h>
 

@@ -27,7 +27,16 @@ struct echo : node_module {
     const auto handler = [](const http_request& request, const http_responder& respond) {
       respond({.body = std::string(request.parameter("text").value_or("nothing"))});
     };
-    return {{.path = "/v1/echo", .name = "echo", .description = "", .handler = handler}};
+    const auto repeat = [](const http_request& request, const http_responder& respond) {
+      respond({.body = request.body});
+    };
+    return {{.path = "/v1/echo", .name = "echo", .description = "", .handler = handler},
+            {.method = "PUT",
+             .path = "/v1/repeat",
+             .name = "repeat",
+             .description = "",
+             .request_body = {{.type = "application/octet-stream"}},
+             .handler = repeat}};
   }
 };
 
@@ -40,7 +49,8 @@ error say(command_call& call) {
 }
 
 error ask(command_call& call) {
-  const auto body = call.get("/v1/echo", {{"text", call.value("text")}});
+  const auto text = call.get("/v1/echo", {{"text", call.value("text")}});
+  const auto body = text ? call.send("PUT", "/v1/repeat", {}, *text) : text;
   if (!body) return body.error();
   call.out() << *body;
   return {};
@@ -111,6 +121,49 @@ TEST_F(a_program, serves_its_modules_and_its_commands_reach_them_with_the_token)
   });
   EXPECT_EQ(response, "0 a&b=c +%ü");
   EXPECT_TRUE(served.starts_with("0 shop node troupe listens on http://127.0.0.1:")) << served;
+}
+
+TEST_F(a_program, gives_its_own_command_typed_options_formats_and_an_exit_code) {
+  const auto count = [](command_call& call) {
+    const std::string twice = std::to_string(2 * call.number<int>("--cups"));
+    call.show(concat({"{\"cups\":", twice, "}"}), concat({twice, " cups"}));
+    call.set_exit_code(7);
+    return error{};
+  };
+  shop.commands = {{.name = "count",
+                    .description = "",
+                    .parameters = {{.name = "-c,--cups",
+                                    .description = "",
+                                    .form = form::optional,
+                                    .default_value = "1",
+                                    .check = number_between(1, 16)}},
+                    .run = count,
+                    .task = "Begin"}};
+  EXPECT_EQ(run_shop({"count"}), "7 2 cups");
+  EXPECT_EQ(run_shop({"count", "-c", "0x10", "--json"}), "7 {\"cups\":32}\n");
+  for (const char* wrong : {"0", "17", "1.5", "many"})
+    EXPECT_TRUE(contains(run_shop({"count", "--cups", wrong}), "is no whole number from 1 to 16"));
+  EXPECT_TRUE(contains(run_shop({"--help"}), "Subcommands:\n \n Begin:\n  count"));
+}
+
+TEST_F(a_program, never_passes_off_the_text_of_a_command_as_json) {
+  EXPECT_EQ(
+      run_shop({"echo", "say", "a", "--json"}),
+      "1 hello a  .0\nshop: the command has run, but has no result in JSON; leave out --json\n");
+  EXPECT_EQ(run_shop({"echo", "say", "a", "-o", folder / "said"}), "0 ");
+  EXPECT_EQ(std::filesystem::file_size(folder / "said"), 11U);
+}
+
+TEST_F(a_program, leaves_a_command_its_own_options_with_the_common_names) {
+  const auto print = [](command_call& call) {
+    call.out() << call.value("--format") << call.value("--output") << call.value("--json");
+    return error{};
+  };
+  shop.commands = {{.name = "print",
+                    .description = "",
+                    .parameters = {{"--format", ""}, {"--output", ""}, {"--json", ""}},
+                    .run = print}};
+  EXPECT_EQ(run_shop({"print", "--format", "a", "--output", "b", "--json", "c"}), "0 abc");
 }
 
 TEST_F(a_program, shows_only_its_own_name_commands_and_keys) {

@@ -1,13 +1,6 @@
 #include <troupe/store.hpp>
-#include <troupe/support/clean_text.hpp>
-
-#include <CLI/CLI.hpp>
-#include <nlohmann/json.hpp>
-#include <ostream>
 
 #include "runtime/cli/command_line.hpp"
-#include "runtime/cli/remote_command.hpp"
-#include "runtime/cli/settings.hpp"
 #include "runtime/drivers/store/audit_log.hpp"
 #include "runtime/drivers/store/maintenance.hpp"
 #include "runtime/drivers/store/shared_state.hpp"
@@ -15,39 +8,19 @@
 namespace troupe::cli {
 namespace {
 
-using store_action = std::function<result<exit_code>(const durable_store&, console&)>;
-using settings_action = std::function<result<exit_code>(const options&, console&)>;
+using store_action = result<exit_code> (*)(const durable_store&, invocation&, console&);
 
-exit_code run_on_store(const settings_request& request, const settings_action& action,
-                       console& io) try {
-  const auto settings = load_settings(request, io);
-  const auto outcome = settings ? action(settings->values, io) : settings.error();
-  if (outcome) return *outcome;
-  print_error(io, outcome.error().text);
-  if (outcome.error().code == errc::cancelled) return exit_code::too_late;
-  return outcome.error().code == errc::unavailable ? exit_code::bad_input : exit_code::usage;
-} catch (const std::runtime_error& failure) {
-  print_error(io, failure.what());
-  return exit_code::usage;
-}
-
-CLI::App& add_settings_action(CLI::App& parent, const char* name, const char* description,
-                              chosen_command& chosen, const settings_action& action) {
-  const auto request = std::make_shared<settings_request>();
-  auto& command = *parent.add_subcommand(name, description);
-  add_settings_options(command, *request);
-  command.callback([request, action, &chosen] {
-    chosen = [request, action](console& io) { return run_on_store(*request, action, io); };
-  });
-  return command;
-}
-
-CLI::App& add_store_action(CLI::App& parent, const char* name, const char* description,
-                           chosen_command& chosen, const store_action& action) {
-  return add_settings_action(parent, name, description, chosen,
-                             [action](const options& settings, console& io) {
-                               return action(durable_store(settings.store), io);
-                             });
+command_action with_store(store_action action) {
+  return [action](invocation& call, console& io) {
+    call.fail_with(exit_code::usage);
+    const result<exit_code> outcome = action(durable_store(call.settings().store), call, io);
+    if (outcome) return *outcome;
+    const errc code = outcome.error().code;
+    call.facts() = nullptr;
+    if (code == errc::cancelled) call.fail_with(exit_code::too_late);
+    if (code == errc::unavailable) call.fail_with(exit_code::bad_input);
+    throw command_failure(outcome.error());
+  };
 }
 
 // A log that was deleted, or is looked for in the wrong place, must not pass as an empty one.
@@ -61,22 +34,26 @@ error check_tables(const durable_store& source) {
                                  "the nodes use another store (see --config)"};
 }
 
-result<exit_code> verify_log(const durable_store& source, const std::string& known_hash,
-                             console& io) {
+result<exit_code> verify_log(const durable_store& source, invocation& call, console& /*io*/) {
   if (auto problem = check_tables(source)) return problem;
-  const auto verdict = source.verify_audit(known_hash);
+  const auto verdict = source.verify_audit(call.value("--known-hash"));
   if (!verdict) return verdict.error();
+  call.facts() = {{"intact", verdict->problem.empty()},
+                  {"problem", verdict->problem},
+                  {"records", verdict->records},
+                  {"last_hash", verdict->last_hash}};
   if (!verdict->problem.empty()) {
-    io.out << "The audit log was tampered with: " << clean_text(verdict->problem) << ".\n";
+    call.text() << "The audit log was tampered with: " << clean_text(verdict->problem) << ".\n";
     return exit_code::differs;
   }
-  io.out << "The audit log is intact. Records: " << verdict->records << '\n';
+  call.text() << "The audit log is intact. Records: " << verdict->records << '\n';
   if (verdict->records > 0)
-    io.out << "Keep this elsewhere, for the next time: --known-hash " << verdict->last_hash << '\n';
+    call.text() << "Keep this elsewhere, for the next time: --known-hash " << verdict->last_hash
+                << '\n';
   return exit_code::done;
 }
 
-result<exit_code> show_log(const durable_store& source, console& io) {
+result<exit_code> show_log(const durable_store& source, invocation& /*call*/, console& io) {
   if (auto problem = check_tables(source)) return problem;
   for (std::uint64_t last = 0;;) {
     const auto page = source.audit_records(last);
@@ -87,31 +64,26 @@ result<exit_code> show_log(const durable_store& source, console& io) {
                                         {"user", record.entry.user},
                                         {"action", record.entry.action},
                                         {"detail", record.entry.detail}};
-      io.out << line.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace) << '\n';
+      io.out << json_line(line);
     }
     if (page->empty() || page->back().sequence <= last) return exit_code::done;
     last = page->back().sequence;
   }
 }
 
-struct migration_request {
-  std::uint32_t version = store::latest_schema;
-  bool may_delete = false;
-};
-
-result<exit_code> migrate_tables(const durable_store& target, const migration_request& request,
-                                 console& io) {
+result<exit_code> migrate_tables(const durable_store& target, invocation& call, console& io) {
+  const auto version = call.number<std::uint32_t>("--to");
   const auto before = target.schema_version();
   if (!before) return before.error();
-  if (request.version < *before && !request.may_delete) {
+  if (version < *before && !call.has("--delete-data")) {
     return error{
         errc::bad_input,
         "a downgrade deletes tables with their content; stop the nodes and add --delete-data"};
   }
-  if (const auto after = target.migrate(request.version); !after) return after.error();
-  io.out << "The tables had version " << *before << ", and have version " << request.version
-         << ".\n";
-  if (request.version < store::latest_schema) return exit_code::done;
+  if (const auto after = target.migrate(version); !after) return after.error();
+  call.text() << "The tables had version " << *before << ", and have version " << version << ".\n";
+  call.facts() = {{"before", *before}, {"after", version}};
+  if (version < store::latest_schema) return exit_code::done;
   const auto modules = store::tables_of(declarations_of(io.modules));
   auto patient = target.implementation()->settings;
   patient.timeout = std::chrono::hours(1);
@@ -120,8 +92,10 @@ result<exit_code> migrate_tables(const durable_store& target, const migration_re
   if (!found) return found.error();
   for (std::size_t index = 0; index < modules.size(); ++index) {
     const auto& [name, migrations, tables] = modules[index];
-    io.out << "Those of the module " << name << " had version " << found->at(index)
-           << ", and have version " << std::max(found->at(index), std::ssize(migrations)) << ".\n";
+    const auto after = std::max(found->at(index), std::ssize(migrations));
+    call.facts()["modules"][name] = {{"before", found->at(index)}, {"after", after}};
+    call.text() << "Those of the module " << name << " had version " << found->at(index)
+                << ", and have version " << after << ".\n";
   }
   return exit_code::done;
 }
@@ -147,7 +121,7 @@ void record_or_warn(const durable_store& source, console& io,
 }
 
 result<exit_code> report_backup(const result<store::backup_summary>& backup,
-                                const std::string& event, console& io) {
+                                const std::string& event, invocation& call) {
   if (!backup) {
     const errc code = backup.error().code;
     return error{code == errc::cancelled || code == errc::bad_config ? code : errc::unavailable,
@@ -160,11 +134,16 @@ result<exit_code> report_backup(const result<store::backup_summary>& backup,
     ++tables;
     rows += count;
   }
-  io.out << clean_text(event) << ": " << tables << " tables with " << rows << " rows, as of "
-         << time_text(backup->time_ms) << " UTC.\n";
-  if (!backup->skipped.empty()) io.out << "Left out, and declared by no module of this program:\n";
+  call.facts() = {{"tables", tables},
+                  {"rows", rows},
+                  {"time_ms", backup->time_ms},
+                  {"skipped", backup->skipped}};
+  call.text() << clean_text(event) << ": " << tables << " tables with " << rows << " rows, as of "
+              << time_text(backup->time_ms) << " UTC.\n";
+  if (!backup->skipped.empty())
+    call.text() << "Left out, and declared by no module of this program:\n";
   for (const auto& [table, reason] : backup->skipped)
-    io.out << "  " << clean_text(table) << ": " << clean_text(reason) << '\n';
+    call.text() << "  " << clean_text(table) << ": " << clean_text(reason) << '\n';
   return exit_code::done;
 }
 
@@ -176,11 +155,10 @@ store::table_set tables_of_program(const console& io) {
   return tables;
 }
 
-result<exit_code> check_store(const durable_store& source, const std::string& backup, console& io) {
-  if (!backup.empty())
-    return report_backup(store::inspect_backup(backup), backup + " is intact", io);
-  auto tables =
-      store::database_to_read(source.implementation()->settings, store::maintenance_time);
+result<exit_code> check_store(const durable_store& source, invocation& call, console& io) {
+  if (const std::string backup = call.value("--backup"); !backup.empty())
+    return report_backup(store::inspect_backup(backup), backup + " is intact", call);
+  auto tables = store::database_to_read(source.implementation()->settings, store::maintenance_time);
   const error missing = store::require_store(source);
   auto problems =
       missing ? missing
@@ -193,28 +171,33 @@ result<exit_code> check_store(const durable_store& source, const std::string& ba
       record_maintenance(connection, "check", database_time_ms(connection), *problems);
     });
   }
+  call.facts() = {{"intact", problems->empty()}, {"problems", *problems}};
   if (problems->empty()) {
-    io.out << "The store is intact: tables, indexes, foreign keys, leases and the audit log.\n";
+    call.text()
+        << "The store is intact: tables, indexes, foreign keys, leases and the audit log.\n";
     return exit_code::done;
   }
-  io.out << "The store is damaged. Mend these, or restore a backup:\n";
-  for (const std::string& problem : *problems) io.out << "  " << clean_text(problem) << '\n';
+  call.text() << "The store is damaged. Mend these, or restore a backup:\n";
+  for (const std::string& problem : *problems) call.text() << "  " << clean_text(problem) << '\n';
   return exit_code::differs;
 }
 
-result<exit_code> back_up_store(const durable_store& source, const std::string& file, console& io) {
+result<exit_code> back_up_store(const durable_store& source, invocation& call, console& io) {
+  const std::string file = call.value("file");
   const auto backup = store::back_up(source, file, tables_of_program(io), progress_on(io));
   if (backup) {
     record_or_warn(source, io, [&](store::sql_connection& connection) {
       record_maintenance(connection, "backup", backup->time_ms);
     });
   }
-  return report_backup(backup, "Wrote " + file, io);
+  return report_backup(backup, "Wrote " + file, call);
 }
 
-void report_history(const durable_store& target, const restore_outcome& carried, console& io) {
-  for (const std::string& note : carried.notes) io.out << clean_text(note) << '\n';
-  io.out << "Repeat the revocations of keys since then.\n";
+void report_history(const durable_store& target, const restore_outcome& carried, invocation& call,
+                    console& io) {
+  call.facts()["notes"] = carried.notes;
+  for (const std::string& note : carried.notes) call.text() << clean_text(note) << '\n';
+  call.text() << "Repeat the revocations of keys since then.\n";
   for (const std::string& warning : carried.warnings) print_error(io, warning);
   auto tables = store::database_as_it_is(target.settings(), store::maintenance_time);
   const result<audit_verdict> verdict = store::verify_audit(tables, {});
@@ -224,102 +207,80 @@ void report_history(const durable_store& target, const restore_outcome& carried,
                       "; a restore into an empty database has only the log of the backup");
 }
 
-result<exit_code> restore_store(const options& settings, const std::string& file,
-                                bool replaces_all_tables, console& io) {
-  const durable_store target(settings.store);
+result<exit_code> restore_store(const durable_store& target, invocation& call, console& io) {
+  const std::string file = call.value("file");
   const std::string user =
       io.environment.contains("USER") ? io.environment["USER"].substr(0, 256) : "command";
   const store::table_set declared = tables_of_program(io);
   const auto backup = store::restore(target, file,
                                      {.modules = store::tables_of(declarations_of(io.modules)),
                                       .declared = declared,
-                                      .replaces_all_tables = replaces_all_tables,
+                                      .replaces_all_tables = call.has("--all-tables"),
                                       .progress = progress_on(io),
-                                      .settings = settings,
+                                      .settings = call.settings(),
                                       .declarations = declarations_of(io.modules),
                                       .user = clean_text(user)});
-  auto outcome = report_backup(backup, "Restored " + file, io);
+  auto outcome = report_backup(backup, "Restored " + file, call);
   if (!backup) return outcome;
   if (!backup->skipped.empty()) {
-    io.out << "They may belong to other programs. --all-tables replaces undeclared tables too, "
-              "and in SQLite drops those that the backup lacks.\n";
+    call.text()
+        << "They may belong to other programs. --all-tables replaces undeclared tables too, "
+           "and in SQLite drops those that the backup lacks.\n";
   }
   for (const auto& [table, rows] : backup->rows_by_table) {
     if (rows > 0 && !declared.contains(table) && !backup->skipped.contains(table) &&
         table != "sqlite_sequence")
-      io.out << "Filled the undeclared table " << clean_text(table) << ".\n";
+      call.text() << "Filled the undeclared table " << clean_text(table) << ".\n";
   }
-  report_history(target, backup->carried, io);
+  report_history(target, backup->carried, call, io);
   return outcome;
 }
 
-void add_maintenance_commands(CLI::App& parent, chosen_command& chosen) {
-  const auto file = std::make_shared<std::string>();
-  const auto add = [&](const char* name, const char* description, decltype(&check_store) action) {
-    return &add_store_action(parent, name, description, chosen,
-                             [file, action](const durable_store& target, console& io) {
-                               return action(target, *file, io);
-                             });
-  };
-  add("check", "Look for damage in all tables, also while nodes run", check_store)
-      ->add_option("--backup", *file, "check this backup instead")
-      ->type_name("FILE");
-  add("backup", "Write all readable tables to a file, also while nodes run", back_up_store)
-      ->add_option("file", *file, "a new file, or an earlier backup")
-      ->required();
-  const auto replaces_all_tables = std::make_shared<bool>(false);
-  auto& restore = add_settings_action(
-      parent, "restore", "Replace this program's tables by a backup; stop the nodes first", chosen,
-      [file, replaces_all_tables](const options& settings, console& io) {
-        return restore_store(settings, *file, *replaces_all_tables, io);
-      });
-  restore.add_option("file", *file, "a backup of either engine")->required();
-  restore.add_flag("--all-tables", *replaces_all_tables,
-                   "also replace undeclared tables that have rows, even those of other programs");
+void add_audit_command(command_table& program) {
+  const std::string notes =
+      "Exit codes: 0 done, 1 the log was tampered with, 2 usage or configuration, 3 no log there.";
+  const command_adder add = program.family("audit", "The log of orders and settings in the store",
+                                           "  troupe audit show\n  troupe audit verify", notes,
+                                           {.notes = notes, .reads_settings = true});
+  add("verify", "Find any edit, deletion or reordering",
+      "  troupe audit verify --set store.postgresql=postgresql://troupe@db/troupe",
+      {option("--known-hash", "HASH", "from an earlier run; it shows a log that was written anew")},
+      with_store(verify_log));
+  add("show", "Print each record as a line of JSON", "  troupe audit show", {},
+      with_store(show_log))
+      .formats = {"jsonl"};
 }
 
-void add_audit_command(CLI::App& program, chosen_command& chosen) {
-  auto& parent = *program.add_subcommand("audit", "The log of orders and settings in the store");
-  parent.require_subcommand(1);
-  parent.footer(
-      "Examples:\n  troupe audit show\n  troupe audit verify --set "
-      "store.postgresql=postgresql://troupe@db/troupe\n\n"
-      "Exit codes: 0 done, 1 the log was tampered with, 2 usage or configuration, 3 no log there.");
-  const auto known_hash = std::make_shared<std::string>();
-  add_store_action(parent, "verify", "Find any edit, deletion or reordering", chosen,
-                   [known_hash](const durable_store& source, console& io) {
-                     return verify_log(source, *known_hash, io);
-                   })
-      .add_option("--known-hash", *known_hash,
-                  "from an earlier run; it shows a log that was written anew")
-      ->type_name("HASH");
-  add_store_action(parent, "show", "Print each record as a line of JSON", chosen, show_log);
-}
-
-void add_store_command(CLI::App& program, chosen_command& chosen) {
-  auto& parent = *program.add_subcommand("store", "The database of a node or a cluster");
-  parent.require_subcommand(1);
-  parent.footer(
-      "Examples:\n  troupe store check\n  troupe store backup monday.backup\n"
-      "  troupe store restore monday.backup\n  troupe store migrate --config troupe.yaml\n\n"
+void add_store_command(command_table& program) {
+  const std::string notes =
       "Nodes upgrade the tables themselves if their user may.\n\n"
       "Exit codes: 0 done, 1 the store is damaged, 2 usage or configuration, 3 the store or the "
-      "file\n"
-      "cannot be used, 4 interrupted.");
-  add_maintenance_commands(parent, chosen);
-  const auto request = std::make_shared<migration_request>();
-  auto& command = add_store_action(parent, "migrate", "Upgrade or downgrade its tables", chosen,
-                                   [request](const durable_store& target, console& io) {
-                                     return migrate_tables(target, *request, io);
-                                   });
-  command.add_option("--to", request->version, "the version")->capture_default_str();
-  command.add_flag("--delete-data", request->may_delete, "allow a downgrade");
+      "file\ncannot be used, 4 interrupted.";
+  const command_adder add =
+      program.family("store", "The database of a node or a cluster",
+                     "  troupe store check\n  troupe store backup monday.backup", notes,
+                     {.notes = notes, .reads_settings = true});
+  add("check", "Look for damage in all tables, also while nodes run", "  troupe store check",
+      {option("--backup", "FILE", "check this backup instead")}, with_store(check_store));
+  add("backup", "Write all readable tables to a file, also while nodes run",
+      "  troupe store backup monday.backup",
+      {argument("file", "FILE", "a new file, or an earlier backup")}, with_store(back_up_store));
+  add("restore", "Replace this program's tables by a backup; stop the nodes first",
+      "  troupe store restore monday.backup",
+      {argument("file", "FILE", "a backup of either engine"),
+       flag("--all-tables",
+            "also replace undeclared tables that have rows, even those of other programs")},
+      with_store(restore_store));
+  add("migrate", "Upgrade or downgrade its tables", "  troupe store migrate --config troupe.yaml",
+      {option("--to", "N", "the version").between(0U).or_else(std::to_string(store::latest_schema)),
+       flag("--delete-data", "allow a downgrade")},
+      with_store(migrate_tables));
 }
 
 }  // namespace
 }  // namespace troupe::cli
 
 void troupe::store_commands(cli::command_table& program) {
-  cli::add_audit_command(program.program, program.chosen);
-  cli::add_store_command(program.program, program.chosen);
+  cli::add_audit_command(program);
+  cli::add_store_command(program);
 }

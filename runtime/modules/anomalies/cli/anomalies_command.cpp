@@ -1,18 +1,13 @@
 #include <fmt/core.h>
 #include <zlib.h>
-#include <troupe/support/clean_text.hpp>
 #include <troupe/support/enum_named.hpp>
 #include <troupe/support/number_text.hpp>
-#include <troupe/support/text.hpp>
 #include <troupe/tables/saved_text.hpp>
-
-#include <CLI/CLI.hpp>
-#include <csignal>
 
 #include "actors/anomalies/relation_monitor.hpp"
 #include "actors/anomalies/table_scores.hpp"
+#include "runtime/cli/command_line.hpp"
 #include "runtime/cli/kept_findings.hpp"
-#include "runtime/cli/remote_command.hpp"
 #include "runtime/modules/anomalies/cli/replay_report.hpp"
 #include "runtime/modules/anomalies/files/number_table.hpp"
 #include "runtime/modules/anomalies/files/saved_series.hpp"
@@ -23,7 +18,8 @@ namespace troupe::anomalies {
 namespace {
 
 using cli::console;
-using cli::remote_command;
+using cli::invocation;
+using cli::text_of;
 using nlohmann::json;
 using incident_keeper = std::function<void(troupe::finding)>;
 
@@ -51,22 +47,14 @@ result<std::string> read_input(const std::string& path) {
                                                   : "its gzip data is damaged or cut off"};
 }
 
-std::string output_format(const remote_command& command) {
-  if (command.as_json()) return "json";
-  return command.value("format").empty() ? "text" : command.value("format");
-}
-
-void print_notes(std::vector<std::string>& notes, const remote_command& command, console& io) {
+void print_notes(std::vector<std::string>& notes, invocation& call) {
   notes.erase(std::unique(notes.begin(), notes.end()), notes.end());
   if (notes.size() > max_notes + 1) {
     notes[max_notes] = fmt::format("there are {} more notes", notes.size() - max_notes);
     notes.resize(max_notes + 1);
   }
-  for (const std::string& note : notes)
-    cli::print_error(io, concat({command.value("file"), ": ", note}));
+  for (const std::string& note : notes) call.warn(concat({call.value("file"), ": ", note}));
 }
-
-std::string clean_string(const json& value) { return clean_text(value.get<std::string>()); }
 
 void print_incident(const json& found, const saved_recording& source, console& io) {
   const auto second_text = [&](const json& time) {
@@ -75,8 +63,8 @@ void print_incident(const json& found, const saved_recording& source, console& i
     return time_text(second, source);
   };
   const cli::style look = cli::style_for(io, "auto");
-  const std::string level = clean_string(found.at("severity"));
-  const std::string service = clean_string(found.at("service"));
+  const std::string level = text_of(found.at("severity"));
+  const std::string service = text_of(found.at("service"));
   io.out << fmt::format(
       "\n{}  {} to {}{}{}\n",
       cli::paint(look, level == "low" || level == "medium" ? cli::ink::doubtful : cli::ink::bad,
@@ -84,25 +72,22 @@ void print_incident(const json& found, const saved_recording& source, console& i
       second_text(found.at("since")), second_text(found.at("until")),
       found.at("open") ? ", still open" : "", service.empty() ? "" : concat({", in ", service}));
   for (const json& each : found.at("anomalies")) {
-    const std::string members = join(each.at("members"), ", ", clean_string);
+    const std::string members = join(each.at("members"), ", ", text_of);
     const std::string details =
         fmt::format("since {}, confidence {:.2f}{}{}", second_text(each.at("since")),
                     each.at("confidence").get<double>(), members.empty() ? "" : ": ", members);
-    io.out << "  " << clean_string(each.at("summary")) << "\n    "
+    io.out << "  " << text_of(each.at("summary")) << "\n    "
            << cli::paint(look, cli::ink::dim, details) << '\n';
   }
-  if (const std::string cause = clean_string(found.at("root_cause")); !cause.empty())
+  if (const std::string cause = text_of(found.at("root_cause")); !cause.empty())
     io.out << "  root cause: " << cause << '\n';
   for (const json& change : found.at("changes"))
-    io.out << "  at that time: " << clean_string(change) << '\n';
+    io.out << "  at that time: " << text_of(change) << '\n';
 }
 
-void print_incidents(const json& report, const saved_recording& source,
-                     const remote_command& command, console& io) {
-  if (output_format(command) == "json") {
-    io.out << report.dump(-1, ' ', true) << '\n';
-    return;
-  }
+void print_incidents(const json& report, const saved_recording& source, invocation& call,
+                     console& io) {
+  if (call.as_json()) return static_cast<void>(io.out << cli::json_line(report));
   const std::size_t count = report.at("incidents").size();
   io.out << fmt::format("{} incident{} in {} series.{}\n", count, count == 1 ? "" : "s",
                         report.at("series").get<std::size_t>(),
@@ -128,29 +113,27 @@ void note_limits(const replay_result& found, std::vector<std::string>& notes) {
   }
 }
 
-error report_series(std::string_view text, const series_layout& layout,
-                    const remote_command& command, console& io, const incident_keeper& keep) {
+error report_series(std::string_view text, const series_layout& layout, invocation& call,
+                    console& io, const incident_keeper& keep) {
   const detector_options options{
-      .kind = enum_named(command.value("kind"), all_series_kinds).value_or(series_kind::automatic),
-      .rule = enum_named(command.value("vote"), all_votes).value_or(vote::weighted),
-      .voters = enum_named(command.value("mode"), all_modes).value_or(mode::either),
-      .sensitivity = parse_number<double>(command.value("sensitivity")).value_or(1)};
+      .kind = enum_named(call.value("--kind"), all_series_kinds).value_or(series_kind::automatic),
+      .rule = enum_named(call.value("--vote"), all_votes).value_or(vote::weighted),
+      .voters = enum_named(call.value("--mode"), all_modes).value_or(mode::either),
+      .sensitivity = parse_number<double>(call.value("--sensitivity")).value_or(1)};
   result<saved_recording> input = read_recording(text, layout);
   if (!input) return input.error();
-  const replay_result found = replay(*input, options, [&](std::size_t points) {
-    if (io.err_is_terminal) io.err << points << " points\r" << std::flush;
-  });
-  if (io.err_is_terminal) io.err << fmt::format("{:20}\r", "");
+  const replay_result found =
+      replay(*input, options, [&](std::size_t points) { call.progress("points", points, 0); });
+  call.out().flush();  // It erases the line of progress.
   note_limits(found, input->notes);
-  print_notes(input->notes, command, io);
+  print_notes(input->notes, call);
   for (const incident& each : found.incidents)
     if (keep) keep(finding_of(public_form(each)));
-  if (output_format(command) == "scores") {
+  if (call.format() == "scores") {
     write_scores(io.out, *input, found);
-  } else if (output_format(command) == "html") {
-    io.out << replay_page(
-        clean_text(std::filesystem::path(command.value("file")).filename().string()), *input,
-        found);
+  } else if (call.format() == "html") {
+    io.out << replay_page(clean_text(std::filesystem::path(call.value("file")).filename().string()),
+                          *input, found);
   } else {
     std::vector<node_incident> incidents(found.incidents.size());
     std::ranges::transform(found.incidents, incidents.begin(), public_form);
@@ -161,7 +144,7 @@ error report_series(std::string_view text, const series_layout& layout,
                        {"value", input->value_columns}}},
                      {"notes", input->notes},
                      {"incidents", incidents_json(incidents)}},
-                    *input, command, io);
+                    *input, call, io);
   }
   return {};
 }
@@ -183,8 +166,8 @@ void print_outliers(const std::vector<row_score>& scores, const number_table& va
   }
 }
 
-error report_table(std::string_view text, const series_layout& layout,
-                   const remote_command& command, console& io) {
+error report_table(std::string_view text, const series_layout& layout, invocation& call,
+                   console& io) {
   result<saved_table> saved = read_saved_table(text);
   if (!saved) return saved.error();
   const tables::table& cells = saved->cells;
@@ -194,73 +177,59 @@ error report_table(std::string_view text, const series_layout& layout,
   result<number_table> values =
       read_numbers(cells, {saved->mark ? saved->mark : layout.notation.mark});
   if (!values) return values.error();
-  print_notes(saved->notes, command, io);
-  print_notes(values->notes, command, io);
+  print_notes(saved->notes, call);
+  print_notes(values->notes, call);
   if (io.err_is_terminal) io.err << "Comparing " << cells.lines.size() << " rows...\n";
   const std::vector<row_score> scores = score_rows(values->columns);
-  if (output_format(command) == "text") {
-    print_outliers(scores, *values, cells.lines, io);
-    return {};
-  }
+  if (call.format() == "text") print_outliers(scores, *values, cells.lines, io);
+  for (std::size_t row = 0; call.as_json() && row < scores.size(); ++row)
+    call.facts()["rows"].push_back({{"line", cells.lines[row]},
+                                    {"score", scores[row].score},
+                                    {"most_unusual", values->names.at(scores[row].column)}});
+  if (call.format() != "scores") return {};
   io.out << "anomaly_score\n";
   for (const row_score& row : scores) io.out << score_text(row.score) << '\n';
   return {};
 }
 
-// The program blocks these signals for commands that must end in order. This one leaves nothing behind.
-void allow_interruption() {
-  sigset_t endings;
-  sigemptyset(&endings);
-  sigaddset(&endings, SIGINT);
-  sigaddset(&endings, SIGTERM);
-  pthread_sigmask(SIG_UNBLOCK, &endings, nullptr);
-}
-
-error report_file(const remote_command& command, console& io, const incident_keeper& keep) {
-  const bool is_table = !command.value("table").empty();
-  if (is_table && !tables::is_among(output_format(command), "text scores"))
-    return {errc::bad_config, "--table has the formats text and scores"};
+error report_file(invocation& call, console& io, const incident_keeper& keep) {
+  const bool is_table = call.has("--table");
+  if (is_table && call.format() == "html")
+    return {errc::bad_config, "--table has the formats text, json and scores"};
   const auto notation = tables::notation_options::parse(
-      command.value("decimal_mark"), command.value("date_order"), command.value("time_unit"));
+      call.value("--decimal-mark"), call.value("--date-order"), call.value("--time-unit"));
   if (!notation) return notation.error();
-  series_layout layout{.notation = *notation, .time = command.value("time")};
-  for (const auto& [name, value] : command.values())
-    if (name == "by" || name == "value")
-      (name == "by" ? layout.keys : layout.values).push_back(value);
-  allow_interruption();
-  const result<std::string> text = read_input(command.value("file"));
+  series_layout layout{.notation = *notation, .time = call.value("--time")};
+  layout.keys = call.values("--by");
+  layout.values = call.values("--value");
+  const result<std::string> text = read_input(call.value("file"));
   const auto report = [&] {
-    return is_table ? report_table(*text, layout, command, io)
-                    : report_series(*text, layout, command, io, keep);
+    return is_table ? report_table(*text, layout, call, io)
+                    : report_series(*text, layout, call, io, keep);
   };
   error problem = text ? report() : text.error();
-  if (problem) problem.text = concat({command.value("file"), ": ", problem.text});
+  if (problem) problem.text = concat({call.value("file"), ": ", problem.text});
   return problem;
 }
 
-error report_node(remote_command& command, console& io) {
-  if (!tables::is_among(output_format(command), "text json"))
+error report_node(invocation& call, console& io) {
+  if (!tables::is_among(call.format(), "text json"))
     return {errc::bad_config, "--format html and --format scores need a file"};
-  const result<json> report = command.call("GET", "/v1/anomalies", {});
-  if (!report) return report.error();
-  for (const json& metric : report->at("missing_metrics"))
-    cli::print_error(io, concat({"the watched metric ", clean_string(metric), " does not exist"}));
-  if (const std::size_t count = report->at("unwatched_series"); count > 0)
+  const json report = call.ask("GET", "/v1/anomalies");
+  for (const json& metric : report.at("missing_metrics"))
+    cli::print_error(io, concat({"the watched metric ", text_of(metric), " does not exist"}));
+  if (const std::size_t count = report.at("unwatched_series"); count > 0)
     cli::print_error(io, fmt::format("{} series are not watched; see anomalies.max_series", count));
-  print_incidents(*report, {}, command, io);
+  print_incidents(report, {}, call, io);
   return {};
 }
 
-result<cli::exit_code> run_anomalies(const std::shared_ptr<cli::settings_request>& request,
-                                     remote_command& command, console& io) {
+result<cli::exit_code> run_anomalies(invocation& call, console& io) {
   // Only keeping findings needs a configuration.
-  const auto settings =
-      command.app().count("--project") > 0 ? cli::load_settings(*request, io) : loaded_options{};
-  if (!settings) return settings.error();
+  const options settings = call.has("--project") ? call.settings() : options{};
   error problem;
-  const auto code = cli::with_findings(settings->values, io, [&](const incident_keeper& keep) {
-    problem =
-        command.app().count("file") > 0 ? report_file(command, io, keep) : report_node(command, io);
+  const auto code = cli::with_findings(settings, io, [&](const incident_keeper& keep) {
+    problem = call.has("file") ? report_file(call, io, keep) : report_node(call, io);
     return cli::exit_code::done;
   });
   if (problem) return problem;
@@ -277,51 +246,51 @@ std::string check_sensitivity(const std::string& text) {
 }  // namespace troupe::anomalies
 
 void troupe::anomalies_commands(cli::command_table& program) {
-  const auto settings = std::make_shared<cli::settings_request>();
-  auto& command =
-      cli::remote_command::add(program.program, program.chosen, "anomalies",
-                               "Find anomalies in a file of metrics, or show those of a node", "",
-                               std::bind_front(anomalies::run_anomalies, settings));
-  command.app().footer(
-      "Examples:\n"
+  using namespace cli;
+  parameter_list of_series{
+      option("--by", "", "a column that says which series a row belongs to, or none").repeated(),
+      option("--value", "", "a column to score; the default is all that have numbers").repeated(),
+      option("--time", "", "the column of the times, by heading or number; rows counts the rows"),
+      option("--kind", "", "of a counter the growth is watched")
+          .among({"auto", "gauge", "counter"})
+          .or_else("auto"),
+      option("--vote", "", "how the members vote")
+          .among({"weighted", "majority", "consensus"})
+          .or_else("weighted"),
+      option("--mode", "", "which members may raise an alarm")
+          .among({"statistics", "ensemble", "either", "both"})
+          .or_else("either"),
+      option("--sensitivity", "", "0.1 to 10; 2 alarms on half of the evidence")
+          .checked_by(anomalies::check_sensitivity),
+      option("--date-order", "", "dmy, mdy or ymd, if the dates leave it open"),
+      option("--time-unit", "", "ns, us, ms, s, min, h or days, for times that are numbers"),
+      project_option()};
+  for (command_parameter& each : of_series) {
+    each.needs = {"file"};
+    each.excludes = {"--table"};
+  }
+  const parameter_list of_file{
+      option("file", "FILE",
+             "a table, JSON lines, Influx's lines, or the JSON of Prometheus or CloudWatch; - is "
+             "standard input")
+          .excluding({"--node"}),
+      flag("--table", "score the rows of a table without time").needing({"file"}),
+      option("--decimal-mark", "", "point or comma, if the numbers leave it open")
+          .needing({"file"})};
+  parameter_list of_settings = settings_options();
+  for (command_parameter& each : of_settings) each.needs = {"--project"};
+  // It leaves nothing behind, so a signal may end it at any point.
+  program.add(
+      {.notes = "Exit codes: 0 done, also with incidents, 2 usage, 3 unusable file or no node.",
+       .formats = {"text", "json", "html", "scores"},
+       .asks_node = true,
+       .reads_settings = true,
+       .polls_signals = false},
+      "anomalies", "Find anomalies in a file of metrics, or show those of a node",
       "  troupe anomalies metrics.csv\n"
       "  troupe anomalies history.csv --time clock --by itemid --value value\n"
-      "  troupe anomalies range_query.json --format html > report.html\n"
+      "  troupe anomalies range_query.json --format html -o report.html\n"
       "  troupe anomalies customers.csv --table --format scores\n"
-      "  troupe anomalies --node http://127.0.0.1:8080\n\n"
-      "Exit codes: 0 done, also with incidents, 2 usage, 3 unusable file or no node.");
-  CLI::Option* const file = command
-                                .parameter("file",
-                                           "a table, JSON lines, Influx's lines, or the JSON of "
-                                           "Prometheus or CloudWatch; - is standard input")
-                                .excludes("--node");
-  command.parameter("--format", "the default is text")
-      .check(CLI::IsMember({"text", "json", "html", "scores"}))
-      ->excludes("--json");
-  command.app().get_option("--json")->description("the same as --format json");
-  command.flag("--table", "score the rows of a table without time");
-  command.app().get_option("--table")->needs(file);
-  command.parameters("--by", "a column that says which series a row belongs to, or none");
-  command.parameters("--value", "a column to score; the default is all that have numbers");
-  for (const char* name : {"--by", "--value"})
-    command.app().get_option(name)->needs(file)->excludes("--table");
-  const auto for_series = [&](const char* name, const char* description) {
-    return command.parameter(name, description).needs(file)->excludes("--table");
-  };
-  for_series("--time", "the column of the times, by heading or number; rows counts the rows");
-  for_series("--kind", "of a counter the growth is watched; the default is auto")
-      ->check(CLI::IsMember({"auto", "gauge", "counter"}));
-  for_series("--vote", "how the members vote; the default is weighted")
-      ->check(CLI::IsMember({"weighted", "majority", "consensus"}));
-  for_series("--mode", "which members may raise an alarm; the default is either")
-      ->check(CLI::IsMember({"statistics", "ensemble", "either", "both"}));
-  for_series("--sensitivity", "0.1 to 10; 2 alarms on half of the evidence")
-      ->check(anomalies::check_sensitivity);
-  for_series("--date-order", "dmy, mdy or ymd, if the dates leave it open");
-  for_series("--time-unit", "ns, us, ms, s, min, h or days, for times that are numbers");
-  command.parameter("--decimal-mark", "point or comma, if the numbers leave it open").needs(file);
-  cli::add_project_option(command.app(), *settings).needs(file)->excludes("--table");
-  cli::add_settings_options(command.app(), *settings);
-  for (const char* name : {"--config", "--set", "--config-dir", "--environment"})
-    command.app().get_option(name)->needs("--project");
+      "  troupe anomalies --node http://127.0.0.1:8080",
+      joined({of_file, of_series, of_settings}), anomalies::run_anomalies);
 }

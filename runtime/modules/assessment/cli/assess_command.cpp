@@ -1,4 +1,3 @@
-#include <CLI/CLI.hpp>
 #include <troupe/support/enum_named.hpp>
 #include <troupe/support/text.hpp>
 
@@ -6,6 +5,7 @@
 
 #include "actors/assessment/assess.hpp"
 #include "runtime/cli/kept_findings.hpp"
+#include "runtime/cli/output.hpp"
 #include "runtime/config/units.hpp"
 #include "runtime/modules/assessment/assessment_module.hpp"
 #include "runtime/modules/assessment/cli/outline.hpp"
@@ -13,7 +13,6 @@
 #include "runtime/modules/assessment/steps.hpp"
 #include "runtime/modules/discovery/cli/commands.hpp"
 #include "runtime/modules/discovery/cli/discover_command.hpp"
-#include "runtime/modules/discovery/cli/output.hpp"
 #include "runtime/modules/discovery/cli/report/formatting.hpp"
 #include "runtime/modules/discovery/cli/session.hpp"
 
@@ -22,26 +21,14 @@ namespace {
 
 constexpr cli::exit_code threshold_reached{5};
 
-struct assess_arguments {
-  std::vector<std::string> files;
-  std::vector<std::string> controls;
-  cli::discovery_parameters parameters;
-  cli::settings_request settings;
-  std::string deadline = "60s";
-  std::string format = "text";
-  std::string target;
-  std::string fail_on;
-  bool assesses = false;  // in `discover`
-  bool summarizes = false;
-  bool shows_prompt = false;
-};
+using cli::value_or_throw;
 
 /// `nullopt` if no summary is wanted.
-result<std::optional<summary_writer>> writer_for(const assess_arguments& arguments,
+result<std::optional<summary_writer>> writer_for(const cli::invocation& call,
                                                  const options& settings, cli::console& io) {
-  if (!arguments.summarizes && !arguments.shows_prompt) return std::nullopt;
+  if (!call.has("--summary") && !call.has("--show-prompt")) return std::nullopt;
   summary_writer writer{.settings = settings.of<llm_settings>(),
-                        .shows_prompt = arguments.shows_prompt};
+                        .shows_prompt = call.has("--show-prompt")};
   if (writer.shows_prompt || writer.settings.url.empty()) return writer;
   const auto sender = start_chat_node(settings);
   if (!sender) return sender.error();
@@ -76,7 +63,7 @@ class report_sink : public cli::result_sink {
          .protocol = found.protocol ? found.protocol->overall.label.value_or("") : "",
          .is_log = group.input->l4 == transport::none,
          .assessment = assess(*group.input, found),
-         .server = detail::finding_in(*group.input, {}, {}).target,
+         .server = finding_in(*group.input, {}, {}).target,
          .server_port = group.input->server_port});
     report_points(*group.input, report_.groups.back().assessment, keep_);
     if (!writer_ || !group.outcome) return {};
@@ -94,7 +81,7 @@ class report_sink : public cli::result_sink {
   void reject(const std::string& /*path*/, const error& problem) override {
     report_.gaps.push_back(problem.text);
   }
-  void report_findings_to(const detail::finding_reporter& report) override { keep_ = report; }
+  void report_findings_to(const finding_reporter& report) override { keep_ = report; }
   error finish(bool /*has_results*/) override { return {}; }
   [[nodiscard]] bool abandoned() const override { return false; }
 
@@ -106,7 +93,7 @@ class report_sink : public cli::result_sink {
   full_report& report_;
   std::optional<summary_writer> writer_;
   std::string input_;
-  detail::finding_reporter keep_;
+  finding_reporter keep_;
 };
 
 std::string rendered(const full_report& report, const std::string& form, std::size_t width) {
@@ -127,121 +114,73 @@ cli::exit_code exit_code_of(const full_report& report, const std::string& fail_o
                                                         : of_session;
 }
 
-/// An error is one of usage.
-result<cli::exit_code> run_assess(assess_arguments arguments, cli::console& io) {
-  const auto budget = parse_duration(arguments.deadline);
+result<cli::exit_code> run_assess(cli::invocation& call, cli::console& io) {
+  cli::require_input(call);
+  const auto budget = parse_duration(call.value("--deadline"));
   if (!budget || budget->count() <= 0)
     return error{errc::bad_config, "--deadline: expected a time such as 100ms, 5s or 2m"};
-  auto settings = cli::load_settings(arguments.settings, io);
-  if (!settings) return settings.error();
-  cli::make_embedded(*settings);
-  cli::use_default_names(*settings, io);
-  if (auto problem = cli::use_active_versions(settings->values, io, {"classifier", "grammar"}))
-    return problem;
-  const auto& configured = settings->values.of<assessment_settings>().controls;
-  arguments.controls.insert(arguments.controls.begin(), configured.begin(), configured.end());
-  const auto controls = load_controls(arguments.controls);
-  if (!controls) return controls.error();
-  auto target = cli::output::open(arguments.target, arguments.files, io);
-  if (!target) return target.error();
-  const auto writer = writer_for(arguments, settings->values, io);
-  if (!writer) return writer.error();
+  const options settings = cli::embedded_settings(call, io, {"classifier", "grammar"});
+  std::vector<std::string> controls = settings.of<assessment_settings>().controls;
+  std::ranges::copy(call.values("--controls"), std::back_inserter(controls));
+  full_report report{.controls = value_or_throw(load_controls(controls))};
+  auto target = value_or_throw(cli::output::open(call.value("--output"), call.values("file"), io));
+  report_sink sink(report, value_or_throw(writer_for(call, settings, io)));
 
-  arguments.parameters.budget = *budget;
-  arguments.parameters.seed = settings->values.node.seed;
-  full_report report{.controls = *controls};
-  report_sink sink(report, *writer);
-  const cli::exit_code code =
-      cli::session(io, settings->values, arguments.parameters).run(arguments.files, sink);
+  cli::discovery_parameters parameters;
+  parameters.budget = *budget;
+  parameters.seed = settings.node.seed;
+  parameters.live = cli::live_source_of(call);
+  parameters.log = cli::log_options_of(call);
+  parameters.groups = call.values("--group");
+  const cli::exit_code code = cli::session(io, settings, parameters).run(call.values("file"), sink);
   if (report.groups.empty() || code == cli::exit_code::usage) return code;
-  target->stream_for("assessment", concat({".", arguments.format}))
-      << rendered(report, arguments.format, io.width);
-  target->end_part();
-  if (const error problem = target->close(true); problem && !target->abandoned()) return problem;
-  return exit_code_of(report, arguments.fail_on, code);
+  target.stream_for("assessment", concat({".", call.format()}))
+      << rendered(report, call.format(), io.width);
+  target.end_part();
+  if (const error problem = target.close(true); problem && !target.abandoned()) return problem;
+  return exit_code_of(report, call.value("--fail-on"), code);
 }
 
-void add_summary_flags(CLI::App& command, assess_arguments& arguments) {
-  command.add_flag("--summary", arguments.summarizes,
-                   "Add a paragraph; with llm.url, by a language model");
-  command.add_flag("--show-prompt", arguments.shows_prompt,
-                   "Print what that model would get; send nothing");
-}
-
-void add_assess_command(cli::command_table& table) {
-  const auto arguments = std::make_shared<assess_arguments>();
-  CLI::App& command = *table.program.add_subcommand(
-      "assess", "Report what captured traffic shows about its security");
-  command.footer(concat(
-      {"Examples:\n"
-       "  troupe assess capture.pcap\n"
-       "  troupe assess --summary --format html -o report.html capture.pcap\n"
-       "  troupe assess --format sarif --fail-on high -o report.sarif *.pcap\n\n",
-       cli::exit_codes_help, "\nWith --fail-on: 5 if a point has that severity or a higher one."}));
-  cli::add_input_options(command, arguments->files, arguments->parameters.live,
-                         arguments->parameters.log, arguments->settings);
-  command.add_option("--format", arguments->format, "What to write")
-      ->check(CLI::IsMember({"text", "json", "html", "sarif"}))
-      ->capture_default_str();
-  command.add_option("-o,--output", arguments->target, "Write there")->type_name("FILE");
-  command.add_option("--fail-on", arguments->fail_on, "The lowest severity that fails")
-      ->check(CLI::IsMember({"low", "medium", "high"}));
-  command
-      .add_option("--controls", arguments->controls, "Further controls, in YAML; may be repeated")
-      ->type_name("FILE")
-      ->allow_extra_args(false);
-  command
-      .add_option("--group", arguments->parameters.groups,
-                  "Only this group, such as TCP/502; may be repeated")
-      ->type_name("NAME")
-      ->allow_extra_args(false);
-  command.add_option("--deadline", arguments->deadline, "Time for the discovery of each group")
-      ->type_name("TIME")
-      ->capture_default_str();
-  add_summary_flags(command, *arguments);
-  cli::add_project_option(command, arguments->settings);
-  cli::add_settings_options(command, arguments->settings);
-  command.callback([arguments, &table] {
-    table.chosen = [arguments](cli::console& io) {
-      const auto code = run_assess(*arguments, io);
-      if (!code) cli::print_error(io, code.error().text);
-      return code ? *code : cli::exit_code::usage;
-    };
-  });
-}
-
-error add_discover_steps(const std::shared_ptr<assess_arguments>& arguments,
-                         const options& settings, const cli::style& /*style*/, cli::console& io,
-                         detail::addition_steps& steps) {
-  const auto writer = writer_for(*arguments, settings, io);
-  if (!writer) return writer.error();
-  if (*writer)
+void add_discover_steps(const cli::invocation& call, const options& settings, cli::console& io,
+                        detail::addition_steps& steps) {
+  if (const auto writer = value_or_throw(writer_for(call, settings, io)))
     steps[wire::addition_kind::summary] = summary_step(
-        **writer, [&io](const summary& written) { return to_text(outline_of(written), io.width); });
-  if (!arguments->assesses) return {};
-  const auto controls = load_controls(settings.of<assessment_settings>().controls);
-  if (!controls) return controls.error();
+        *writer, [&io](const summary& written) { return to_text(outline_of(written), io.width); });
+  if (!call.has("--assess")) return;
+  const auto controls = value_or_throw(load_controls(settings.of<assessment_settings>().controls));
   steps[wire::addition_kind::assessment] =
-      assessment_step(*controls, [controls, &io](const assessed_group& group) {
-        return to_text(outline_of(group, *controls), io.width);
+      assessment_step(controls, [controls, &io](const assessed_group& group) {
+        return to_text(outline_of(group, controls), io.width);
       });
-  return {};
-}
-
-void add_discover_flags(CLI::App& program) {
-  const auto arguments = std::make_shared<assess_arguments>();
-  CLI::App* const discover =
-      cli::extend_discover(program, std::bind_front(add_discover_steps, arguments));
-  if (discover == nullptr) return;
-  discover->add_flag("--assess", arguments->assesses,
-                     "Add an assessment of security, and mask secrets");
-  add_summary_flags(*discover, *arguments);
 }
 
 }  // namespace
 }  // namespace troupe::assessment
 
 void troupe::assessment_commands(cli::command_table& program) {
-  assessment::add_assess_command(program);
-  assessment::add_discover_flags(program.program);
+  using namespace cli;
+  const parameter_list in_words{
+      flag("--summary", "Add a paragraph; with llm.url, by a language model"),
+      flag("--show-prompt", "Print what that model would get; send nothing")};
+  const parameter_list own{
+      option("-o,--output", "FILE", "Write there"),
+      option("--fail-on", "", "The lowest severity that fails").among({"low", "medium", "high"}),
+      option("--controls", "FILE", "Further controls, in YAML; may be repeated").repeated(),
+      option("--group", "NAME", "Only this group, such as TCP/502; may be repeated").repeated(),
+      option("--deadline", "TIME", "Time for the discovery of each group").or_else("60s"),
+      project_option()};
+  program.add(
+      {.notes = concat(
+           {exit_codes_help, "\nWith --fail-on: 5 if a point has that severity or a higher one."}),
+       .formats = {"text", "json", "html", "sarif"},
+       .reads_settings = true},
+      "assess", "Report what captured traffic shows about its security",
+      "  troupe assess capture.pcap\n"
+      "  troupe assess --summary --format html -o report.html capture.pcap\n"
+      "  troupe assess --format sarif --fail-on high -o report.sarif *.pcap",
+      joined({input_parameters(), own, in_words}), assessment::run_assess);
+  extend_discover(
+      program,
+      joined({{flag("--assess", "Add an assessment of security, and mask secrets")}, in_words}),
+      assessment::add_discover_steps);
 }

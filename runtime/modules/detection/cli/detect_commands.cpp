@@ -1,8 +1,6 @@
 // The options and the help of `troupe detect`, `troupe features` and `troupe train forest`.
 #include <troupe/detection.hpp>
 
-#include <CLI/CLI.hpp>
-
 #include "runtime/cli/kept_findings.hpp"
 #include "runtime/modules/detection/cli/detect_request.hpp"
 #include "runtime/modules/detection/model_cli/model_commands.hpp"
@@ -11,115 +9,116 @@
 namespace troupe::detection {
 namespace {
 
-void add_traffic_options(CLI::App& command, detect_request& request) {
-  cli::add_input_options(command, request.files, request.live, request.log, request.settings);
-  command.parse_complete_callback({});  // There are further inputs.
-  command.get_option("file")->description(
-      "Captures, Zeek's logs, Suricata's EVE, NetFlow or IPFIX; - is the standard input");
-  command.add_flag("--together", request.is_one_recording,
-                   "The files are parts of one recording, oldest first");
-  cli::add_settings_options(command, request.settings);
+using cli::flag;
+using cli::option;
+
+cli::parameter_list with_traffic(const cli::parameter_list& own) {
+  return cli::joined(
+      {{cli::argument(
+            "file", "FILE",
+            "Captures, Zeek's logs, Suricata's EVE, NetFlow or IPFIX; - is the standard input")
+            .repeated()},
+       cli::input_parameters(),
+       {flag("--together", "The files are parts of one recording, oldest first")},
+       own});
 }
 
-void add_detect_command(cli::command_table& commands) {
-  auto request = std::make_shared<detect_request>();
-  CLI::App& command =
-      *commands.program.add_subcommand("detect", "Find floods, scans and other threats in traffic");
-  command.footer(
-      "Examples:\n"
+cli::exit_code detect_threats(cli::invocation& call, cli::console& io) {
+  detect_request request = request_of(call);
+  request.color = call.value("--color");
+  request.only_engine = call.value("--only");
+  request.silences = call.values("--silence");
+  request.explains = call.has("--explain");
+  return run_detect(request, io);
+}
+
+void add_detect_command(cli::command_table& program) {
+  const cli::name_list inputs{"file", "--interface"};
+  program.add(
+      {.notes = "Exit codes: 0 done, with or without incidents, 1 done but for what the error\n"
+                "stream names, 2 usage or configuration, 3 no input could be used.",
+       .formats = {"text", "jsonl", "eve"},
+       .reads_settings = true},
+      "detect", "Find floods, scans and other threats in traffic",
       "  troupe detect capture.pcap conn.log.gz\n"
       "  troupe detect -i eth0 --format eve >> alerts.json\n"
       "  troupe detect capture.pcap --silence 'kind=scan source=10.0.0.9'\n"
       "  troupe detect today.pcap --baseline clean.pcap\n"
-      "  troupe detect --kafka localhost:9092 --topic flows\n\n"
-      "Exit codes: 0 done, with or without incidents, 1 done but for what the error\n"
-      "stream names, 2 usage or configuration, 3 no input could be used.");
-  add_traffic_options(command, *request);
-  cli::add_project_option(command, request->settings);
-  const auto add_key = [&](const char* name, const std::string& key, const char* type,
-                           const char* description) {
-    const auto set = [request, key](const std::string& value) {
-      request->settings.shortcuts.push_back(key + "=" + value);
-    };
-    return command.add_option_function<std::string>(name, set, description)->type_name(type);
-  };
-  for (CLI::Option* stream :
-       {add_key("--kafka", "kafka.brokers", "BROKERS", "Read flow records from Kafka"),
-        add_key("--topic", "detection.topic", "NAME", "The topic of the records"),
-        add_key("--group", "detection.group", "NAME", "The group of consumers"),
-        add_key("--netflow", "detection.netflow", "[ADDRESS:]PORT",
-                "Listen for NetFlow and IPFIX")})
-    stream->excludes("file")->excludes("--interface");
-  add_key("--rules", "detection.rules", "FILE", "Own rules, beside the shipped ones");
-  add_key("--baseline", "detection.baseline", "FILE", "Learn formats from this clean recording");
-  command.add_option("--silence", request->silences, "Raise no such alert; may be repeated")
-      ->type_name("CONDITIONS")
-      ->allow_extra_args(false);
-  command.add_option("--format", request->format, "text by default")
-      ->check(CLI::IsMember({"text", "jsonl", "eve"}));
-  command.add_option("--color", request->color, "auto by default")
-      ->check(CLI::IsMember({"auto", "always", "never"}));
-  command
-      .add_option("--only", request->only_engine, "All that one engine suspects, without the vote")
-      ->check(CLI::IsMember({"rules", "statistics", "ddos", "malware", "forest"}));
-  command.add_flag("--explain", request->explains,
-                   "Explain the vote, and what the models looked at");
-  command.callback([request, &chosen = commands.chosen] {
-    chosen = [request](cli::console& io) { return run_detect(*request, io); };
-  });
+      "  troupe detect --kafka localhost:9092 --topic flows",
+      with_traffic(
+          {cli::project_option(),
+           option("--kafka", "BROKERS", "Read flow records from Kafka")
+               .setting("kafka.brokers")
+               .excluding(inputs),
+           option("--topic", "NAME", "The topic of the records")
+               .setting("detection.topic")
+               .excluding(inputs),
+           option("--group", "NAME", "The group of consumers")
+               .setting("detection.group")
+               .excluding(inputs),
+           option("--netflow", "[ADDRESS:]PORT", "Listen for NetFlow and IPFIX")
+               .setting("detection.netflow")
+               .excluding(inputs),
+           option("--rules", "FILE", "Own rules, beside the shipped ones")
+               .setting("detection.rules"),
+           option("--baseline", "FILE", "Learn formats from this clean recording")
+               .setting("detection.baseline"),
+           option("--silence", "CONDITIONS", "Raise no such alert; may be repeated").repeated(),
+           cli::color_option(),
+           option("--only", "", "All that one engine suspects, without the vote")
+               .among({"rules", "statistics", "ddos", "malware", "forest"}),
+           flag("--explain", "Explain the vote, and what the models looked at")}),
+      detect_threats);
 }
 
-void add_features_command(cli::command_table& commands) {
-  auto request = std::make_shared<detect_request>();
-  request->format = "csv";
-  CLI::App& command =
-      *commands.program.add_subcommand("features", "Print the features of each flow as CSV");
-  command.footer(
-      "Examples:\n"
+void add_features_command(cli::command_table& program) {
+  program.add(
+      {.notes = "A feature that cannot be known has an empty cell.",
+       .formats = {"csv", "jsonl"},
+       .reads_settings = true},
+      "features", "Print the features of each flow as CSV",
       "  troupe features capture.pcap > rows.csv\n"
       "  troupe features --keys conn.log.gz | head\n"
-      "  troupe features --list\n\n"
-      "A feature that cannot be known has an empty cell.");
-  add_traffic_options(command, *request);
-  command.add_flag("--keys", request->shows_keys,
-                   "Begin rows with time, addresses and ports, for labelling");
-  command.add_flag("--list", request->lists_features, "Explain the features");
-  command.callback([request, &chosen = commands.chosen] {
-    if (request->files.empty() && request->live.interface.empty() && !request->lists_features)
-      throw CLI::RequiredError("file");
-    chosen = [request](cli::console& io) { return run_features(*request, io); };
-  });
+      "  troupe features --list",
+      with_traffic({flag("--keys", "Begin rows with time, addresses and ports, for labelling"),
+                    flag("--list", "Explain the features")}),
+      run_features);
 }
 
-void add_train_forest_command(cli::command_table& commands) {
-  auto request = std::make_shared<detect_request>();
-  CLI::App& command = *commands.program.get_subcommand("train")->add_subcommand(
-      "forest", "Fit the isolation forest to your own network");
-  command.footer(
-      "It needs 2,048 flows and no labels. Record ordinary days.\n\n"
-      "Examples:\n"
+void add_train_forest_command(cli::command_table& program) {
+  program.add(
+      {.notes = "It needs 2,048 flows and no labels. Record ordinary days.\n\n"
+                "Exit codes: 0 done, 1 done but for what the error stream names, 2 usage or\n"
+                "configuration, 3 no forest was written.",
+       .reads_settings = true},
+      "train forest", "Fit the isolation forest to your own network",
       "  troupe train forest --together conn.*.log.gz --output office.forest\n"
       "  troupe detect --set detection.forest_model=$PWD/office.forest today.pcap\n"
-      "  troupe models add forest office.forest --version 1\n\n"
-      "Exit codes: 0 done, 1 done but for what the error stream names, 2 usage or\n"
-      "configuration, 3 no forest was written.");
-  add_traffic_options(command, *request);
-  command.add_option("-o,--output", request->output, "Gets the forest")
-      ->type_name("FILE")
-      ->required();
-  command.add_option("--seed", request->seed, "Of the sample and the trees")->capture_default_str();
-  command.callback([request, &chosen = commands.chosen] {
-    if (request->files.empty() && request->live.interface.empty()) throw CLI::RequiredError("file");
-    chosen = [request](cli::console& io) { return run_train_forest(*request, io); };
-  });
+      "  troupe models add forest office.forest --version 1",
+      with_traffic({option("-o,--output", "FILE", "Gets the forest").required(),
+                    option("--seed", "N", "Of the sample and the trees").between(0U).or_else("0")}),
+      run_train_forest);
 }
 
 }  // namespace
+
+detect_request request_of(const cli::invocation& call) {
+  detect_request request;
+  request.files = call.values("file");
+  request.live = cli::live_source_of(call);
+  request.log = cli::log_options_of(call);
+  request.settings = call.requested_settings();
+  request.format = call.format();
+  request.is_one_recording = call.has("--together");
+  return request;
+}
+
 }  // namespace troupe::detection
 
 void troupe::detection_commands(cli::command_table& program) {
   detection::add_detect_command(program);
   detection::add_features_command(program);
-  detection::add_model_commands(program);
+  detection::add_predict_command(program);
+  detection::add_train_detector_command(program);
   detection::add_train_forest_command(program);
 }

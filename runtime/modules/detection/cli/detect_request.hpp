@@ -1,7 +1,7 @@
 #pragma once
 
 #include <troupe/discovery/capture.hpp>
-#include "runtime/cli/settings.hpp"
+#include "runtime/cli/invocation.hpp"
 #include "runtime/modules/discovery/cli/session.hpp"
 
 namespace troupe::detection {
@@ -16,16 +16,15 @@ struct detect_request {
   std::string color = "auto";
   std::string only_engine;
   std::vector<std::string> silences;
-  std::string output;
-  std::uint32_t seed = 0;
   bool is_one_recording = false;
-  bool lists_features = false;
-  bool shows_keys = false;
   bool explains = false;
 };
 
+/// With the members that all three commands have.
+[[nodiscard]] detect_request request_of(const cli::invocation& call);
+
 [[nodiscard]] cli::exit_code run_detect(const detect_request& request, cli::console& io);
-[[nodiscard]] cli::exit_code run_features(const detect_request& request, cli::console& io);
-[[nodiscard]] cli::exit_code run_train_forest(const detect_request& request, cli::console& io);
+[[nodiscard]] cli::exit_code run_features(cli::invocation& call, cli::console& io);
+[[nodiscard]] cli::exit_code run_train_forest(cli::invocation& call, cli::console& io);
 
 }  // namespace troupe::detection

@@ -7,6 +7,7 @@
 #include <troupe/detection.hpp>
 #include <troupe/support/text.hpp>
 #include "runtime/modules/detection/cli/input_session.hpp"
+#include "runtime/modules/discovery/cli/commands.hpp"
 
 namespace troupe::detection {
 namespace {
@@ -38,24 +39,43 @@ void print_feature_row(const measured_flow& flow, bool shows_keys, std::ostream&
   out.write(line.data(), end - line.data());
 }
 
+void print_feature_object(const measured_flow& flow, bool shows_keys, std::ostream& out) {
+  const flow_key& key = flow.record.key;
+  out << '{';
+  if (shows_keys)
+    out << fmt::format(
+        R"("start":{:.6f},"transport":{},"source":"{}","source_port":{},"target":"{}","target_port":{},)",
+        std::chrono::duration<double>(flow.record.start).count(), key.transport, key.source.text(),
+        key.source_port, key.target.text(), key.target_port);
+  for (std::size_t index = 0; index < feature_count; ++index) {
+    const float value = flow.features.values[index];
+    out << fmt::format("\"{}\":{}{}", all_features[index].name,
+                       std::isfinite(value) ? fmt::format("{}", value) : "null",
+                       index + 1 < feature_count ? "," : "}\n");
+  }
+}
+
 }  // namespace
 
-cli::exit_code run_features(const detect_request& request, cli::console& io) {
-  if (request.lists_features) {
-    print_feature_page(io.out);
+cli::exit_code run_features(cli::invocation& call, cli::console& io) {
+  if (call.has("--list")) {
+    print_feature_page(call.text());
+    for (const feature_info& each : all_features)
+      call.facts()[std::string(each.name)] = {{"group", each.group}, {"meaning", each.meaning}};
     return cli::exit_code::done;
   }
+  cli::require_input(call);
+  const detect_request request = request_of(call);
   input_session session(request, io);
-  if (const error problem = session.load()) {
-    cli::print_error(io, problem.text);
-    return cli::exit_code::usage;
-  }
-  bool has_heading = false;
+  cli::throw_if(session.load(), cli::exit_code::usage);
+  const bool shows_keys = call.has("--keys");
+  const auto print_row = call.as_json() ? print_feature_object : print_feature_row;
+  bool needs_heading = !call.as_json();
   const auto print = [&](const flow_batch& batch) {
-    if (!std::exchange(has_heading, true))
-      io.out << (request.shows_keys ? "start,transport,source,source_port,target,target_port," : "")
+    if (std::exchange(needs_heading, false))
+      io.out << (shows_keys ? "start,transport,source,source_port,target,target_port," : "")
              << join(all_features, ",", &feature_info::name) << '\n';
-    for (const measured_flow& flow : batch) print_feature_row(flow, request.shows_keys, io.out);
+    for (const measured_flow& flow : batch) print_row(flow, shows_keys, io.out);
     io.out.flush();
   };
   for (const std::vector<std::string>& names : session.recordings()) {

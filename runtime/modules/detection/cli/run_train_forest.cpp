@@ -8,6 +8,7 @@
 #include "actors/detection/models/flow_forest.hpp"
 #include "actors/detection/statistics/statistics.hpp"
 #include "runtime/modules/detection/cli/input_session.hpp"
+#include "runtime/modules/discovery/cli/commands.hpp"
 
 namespace troupe::detection {
 namespace {
@@ -30,27 +31,34 @@ struct forest_training {
   std::uint64_t suspected_flows = 0;
 };
 
-std::string forest_summary(const flow_forest& forest, std::uint64_t suspected_flows) {
-  std::string text = fmt::format(
+void report_forest(const flow_forest& forest, std::uint64_t suspected_flows,
+                   cli::invocation& call) {
+  call.facts() = {{"file", call.value("--output")},
+                  {"flows", forest.sample().flows},
+                  {"suspected_flows", suspected_flows},
+                  {"threshold", forest.threshold()}};
+  call.text() << fmt::format(
       "Fitted to {} flows, without {} that the statistics suspect.\n"
       "It suspects a flow above an isolation of {:.3f}. The medians are:\n",
       forest.sample().flows, suspected_flows, forest.threshold());
   for (std::size_t axis = 0; axis < forest_features.size(); ++axis) {
     const float median = std::expm1(forest.median()[axis]);
-    text += fmt::format("  {:21}{}\n", name_of(forest_features[axis]),
-                        median < 0 ? "unknown" : fmt::format("{:.4g}", median));
+    call.facts()["medians"][std::string(name_of(forest_features[axis]))] =
+        median < 0 ? NAN : median;
+    call.text() << fmt::format("  {:21}{}\n", name_of(forest_features[axis]),
+                               median < 0 ? "unknown" : fmt::format("{:.4g}", median));
   }
-  return text;
+  call.text() << "Wrote " << clean_text(call.value("--output")) << ".\n";
 }
 
-error train_forest(const detect_request& request, input_session& session, std::ostream& out) {
+error train_forest(const detect_request& request, input_session& session, cli::invocation& call) {
   for (const std::string& input : request.files) {
-    if (std::error_code absent; std::filesystem::equivalent(input, request.output, absent))
+    if (std::error_code absent; std::filesystem::equivalent(input, call.value("--output"), absent))
       return {errc::bad_input, "the output is one of the recordings; name another file"};
   }
-  const auto file = output_file::open(request.output);
+  const auto file = output_file::open(call.value("--output"));
   if (!file) return file.error();
-  forest_training training{rng(request.seed)};
+  forest_training training{rng(call.number<std::uint32_t>("--seed"))};
   for (const std::vector<std::string>& names : session.recordings()) {
     pipeline flows({.max_tracked = session.settings().of<detection_settings>().max_tracked,
                     .on_batch = std::bind_front(&forest_training::add, &training)});
@@ -66,23 +74,18 @@ error train_forest(const detect_request& request, input_session& session, std::o
   const forest_ptr forest = flow_forest::fit(std::move(training.sample), training.random);
   (*file)->stream() << forest->bytes();
   if (error problem = (*file)->commit()) return problem;
-  out << forest_summary(*forest, training.suspected_flows) << "Wrote " << clean_text(request.output)
-      << ".\n";
+  report_forest(*forest, training.suspected_flows, call);
   return {};
 }
 
 }  // namespace
 
-cli::exit_code run_train_forest(const detect_request& request, cli::console& io) {
+cli::exit_code run_train_forest(cli::invocation& call, cli::console& io) {
+  cli::require_input(call);
+  const detect_request request = request_of(call);
   input_session session(request, io);
-  if (const error problem = session.load()) {
-    cli::print_error(io, problem.text);
-    return cli::exit_code::usage;
-  }
-  if (const error problem = train_forest(request, session, io.out)) {
-    cli::print_error(io, problem.text);
-    return cli::exit_code::bad_input;
-  }
+  cli::throw_if(session.load(), cli::exit_code::usage);
+  cli::throw_if(train_forest(request, session, call), cli::exit_code::bad_input);
   return session.outcome();
 }
 

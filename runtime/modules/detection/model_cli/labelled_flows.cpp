@@ -10,7 +10,7 @@
 
 #include "actors/detection/pipeline.hpp"
 #include "runtime/modules/detection/input/traffic_input.hpp"
-#include "runtime/modules/detection/model_cli/failures.hpp"
+#include "runtime/modules/detection/model_cli/model_commands.hpp"
 
 namespace troupe::detection {
 namespace {

@@ -1,12 +1,15 @@
 #pragma once
 
-namespace troupe::cli {
-struct command_table;
-}  // namespace troupe::cli
+#include "runtime/cli/command_line.hpp"
+
+// The commands of this folder end at their first failure, with a std::runtime_error.
 
 namespace troupe::detection {
 
-/// Adds `predict` and `train detector`. Call it after discovery has added its commands.
-void add_model_commands(cli::command_table& commands);
+using cli::throw_if_signalled;
+using cli::value_or_throw;
+
+void add_predict_command(cli::command_table& program);
+void add_train_detector_command(cli::command_table& program);
 
 }  // namespace troupe::detection

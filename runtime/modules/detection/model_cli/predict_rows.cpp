@@ -1,5 +1,3 @@
-#include "runtime/modules/detection/model_cli/predict_rows.hpp"
-
 #include <fmt/core.h>
 #include <troupe/support/number_text.hpp>
 #include <troupe/tables/saved_text.hpp>
@@ -9,12 +7,16 @@
 #include "actors/packets/byte_source.hpp"
 #include "actors/trees/contributions.hpp"
 #include "actors/trees/row_table.hpp"
-#include "runtime/modules/detection/model_cli/failures.hpp"
+#include "runtime/modules/detection/model_cli/model_commands.hpp"
 
 namespace troupe::detection {
 namespace {
 
 using reader_ptr = std::unique_ptr<ingest::byte_reader>;
+
+void throw_if_failed(const error& problem, std::string_view file) {
+  if (problem) throw std::runtime_error(concat({file, ": ", problem.text}));
+}
 
 /// `max_bytes` is 0 for a file of any size.
 reader_ptr open_unpacked(const std::string& path, std::size_t max_bytes, const cli::console& io) {
@@ -25,21 +27,21 @@ reader_ptr open_unpacked(const std::string& path, std::size_t max_bytes, const c
   return std::make_unique<ingest::byte_reader>(ingest::inflate(std::move(reader)), max_bytes);
 }
 
-trees::ensemble read_ensemble(const predict_request& request, const cli::console& io) try {
-  const reader_ptr reader = open_unpacked(request.model, trees::max_model_bytes, io);
+trees::ensemble read_ensemble(const std::string& file, bool stops_at_best,
+                              const cli::console& io) try {
+  const reader_ptr reader = open_unpacked(file, trees::max_model_bytes, io);
   std::string bytes;
   while (!reader->peek(1).empty()) {
     bytes += as_text(reader->buffered());
     reader->skip(reader->buffered().size());
   }
-  if (!reader->problem().empty())
-    throw std::runtime_error(concat({request.model, ": ", reader->problem()}));
+  if (!reader->problem().empty()) throw std::runtime_error(concat({file, ": ", reader->problem()}));
   using enum trees::tree_choice;
-  return value_or_throw(
-      trees::ensemble::read(bytes, request.trees == "best" ? up_to_best_iteration : all),
-      request.model);
+  auto model = trees::ensemble::read(bytes, stops_at_best ? up_to_best_iteration : all);
+  if (!model) throw_if_failed(model.error(), file);
+  return *std::move(model);
 } catch (const std::bad_alloc&) {
-  throw std::runtime_error(concat({request.model, ": there is not enough memory for this model"}));
+  throw std::runtime_error(concat({file, ": there is not enough memory for this model"}));
 }
 
 /// Does what `tables::decode_text` does, piece by piece.
@@ -83,8 +85,9 @@ class decoded_file {
   std::string decoded(std::string_view bytes) {
     const bool is_first = reader_->position() == 0;
     const std::size_t zero = has_zeros_ ? 0 : std::min(bytes.find('\0'), bytes.size());
-    std::string text = value_or_throw(
-        tables::decode_text(concat({is_first ? "" : " ", bytes.substr(0, zero)})), name_);
+    auto piece = tables::decode_text(concat({is_first ? "" : " ", bytes.substr(0, zero)}));
+    if (!piece) fail(piece.error().text);
+    std::string text = *std::move(piece);
     if (!is_first) text.erase(0, 1);
     line_ += static_cast<std::size_t>(std::ranges::count(text, '\n'));
     has_zeros_ = zero < bytes.size();
@@ -104,51 +107,85 @@ class decoded_file {
   bool has_zeros_ = false;
 };
 
-trees::row_options row_options_of(const predict_request& request) {
-  trees::row_options options{.has_headings = request.has_headings};
-  if (request.categories == "codes") options.categories = trees::category_form::codes;
-  if (request.categories == "values") options.categories = trees::category_form::values;
+trees::row_options row_options_of(const cli::invocation& call) {
+  trees::row_options options{.has_headings = call.has("--headings")};
+  if (call.value("--categories") == "codes") options.categories = trees::category_form::codes;
+  if (call.value("--categories") == "values") options.categories = trees::category_form::values;
   return options;
 }
 
-std::vector<double> printed_numbers(const predict_request& request, const trees::ensemble& model,
+std::vector<double> printed_numbers(std::string_view kind, const trees::ensemble& model,
                                     std::span<const double> row) {
   std::vector<double> out;
-  if (request.has_contributions) {
+  if (kind == "contributions") {
     for (std::size_t output = 0; output < model.outputs(); ++output)
       std::ranges::copy(trees::contributions(model, row, output), std::back_inserter(out));
     return out;
   }
   out.resize(model.outputs());
-  request.is_raw ? model.raw_scores(row, out) : model.predict(row, out);
+  kind == "raw" ? model.raw_scores(row, out) : model.predict(row, out);
   return out;
+}
+
+std::string_view kind_of_numbers(const cli::invocation& call) {
+  if (call.has("--contributions")) return "contributions";
+  return call.has("--raw") ? "raw" : "prediction";
+}
+
+cli::exit_code predict_rows(cli::invocation& call, cli::console& io) {
+  call.fail_with(cli::exit_code::bad_input);
+  const std::string file = call.value("--model");
+  const trees::ensemble model = read_ensemble(file, call.value("--trees") == "best", io);
+  if (const auto best = model.content().best_trees; best && !call.has("--trees")) {
+    cli::print_error(
+        io, fmt::format("{}: all {} trees count, but XGBoost's estimators stop at the best "
+                        "iteration, after {}; so does --trees best; --trees all confirms all",
+                        file, model.content().trees.size(), *best));
+  }
+  const std::string name = call.value("rows") == "-" ? "standard input" : call.value("rows");
+  decoded_file rows(open_unpacked(call.value("rows"), 0, io), name);
+  const auto note = [&](std::string_view line) { call.warn(concat({name, ": ", line})); };
+  const std::string_view kind = kind_of_numbers(call);
+  const bool as_json = call.as_json();
+  std::size_t count = 0;
+  const auto print = [&](std::span<const double> row) {
+    const std::vector<double> numbers = printed_numbers(kind, model, row);
+    io.out << (as_json ? cli::json_line(nlohmann::json::object({{kind, numbers}}))
+                       : join(numbers, "\t", exact_number) + '\n');
+    if (!io.out) throw std::runtime_error("cannot write the standard output");
+    if (++count % 256 != 0) return;
+    throw_if_signalled(io);
+    if (!io.out_is_terminal) call.progress("rows", count, 0);
+  };
+  const trees::text_source source = [&] { return rows.next_piece(io); };
+  throw_if_failed(trees::read_rows(source, model.content(), {print, note}, row_options_of(call)),
+                  name);
+  if (!io.out.flush()) throw std::runtime_error("cannot write the standard output");
+  return cli::exit_code::done;
 }
 
 }  // namespace
 
-void predict_rows(const predict_request& request, cli::console& io) {
-  const trees::ensemble model = read_ensemble(request, io);
-  if (const auto best = model.content().best_trees; best && request.trees.empty()) {
-    cli::print_error(
-        io, fmt::format("{}: all {} trees count, but XGBoost's estimators stop at the best "
-                        "iteration, after {}; so does --trees best; --trees all confirms all",
-                        request.model, model.content().trees.size(), *best));
-  }
-  const std::string name = request.rows == "-" ? "standard input" : request.rows;
-  decoded_file rows(open_unpacked(request.rows, 0, io), name);
-  const auto note = [&](std::string_view line) {
-    cli::print_error(io, concat({name, ": ", line}));
-  };
-  std::size_t count = 0;
-  const auto print = [&](std::span<const double> row) {
-    io.out << join(printed_numbers(request, model, row), "\t", exact_number) << '\n';
-    if (!io.out) throw std::runtime_error("cannot write the standard output");
-    if (++count % 256 == 0) throw_if_signalled(io);
-  };
-  const trees::text_source source = [&] { return rows.next_piece(io); };
-  throw_if_failed(trees::read_rows(source, model.content(), {print, note}, row_options_of(request)),
-                  name);
-  if (!io.out.flush()) throw std::runtime_error("cannot write the standard output");
+void add_predict_command(cli::command_table& program) {
+  using namespace cli;
+  program.add(
+      {.notes = "Prints one line for each row, with tabs between the classes.\n\nExit codes: 0 "
+                "done, 2 usage, 3 failed.",
+       .formats = {"text", "jsonl"}},
+      "predict", "Apply trees of LightGBM or XGBoost to a table",
+      "  troupe predict --model model.txt rows.csv\n"
+      "  troupe features a.pcap | troupe predict --model ddos.model --contributions -",
+      {argument("rows", "FILE", "A table with or without headings; - is the standard input"),
+       option("--model", "FILE", "LightGBM's text format, or XGBoost's JSON or UBJSON").required(),
+       flag("--raw", "Print raw scores instead of probabilities"),
+       flag("--contributions",
+            "Print each feature's part of the raw score, then the expected score"),
+       flag("--headings", "The first row has headings, even if they are numbers"),
+       option("--categories", "", "What cells hold; without it, codes wherever they can be")
+           .among({"codes", "values"}),
+       option("--trees", "", "All of them, or those up to the best iteration")
+           .among({"all", "best"})},
+      predict_rows);
 }
 
 }  // namespace troupe::detection

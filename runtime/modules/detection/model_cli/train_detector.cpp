@@ -1,15 +1,12 @@
-#include "runtime/modules/detection/model_cli/train_detector.hpp"
-
 #include <fmt/core.h>
-#include <troupe/support/output_file.hpp>
 #include <troupe/tables/saved_text.hpp>
 
 #include <set>
 
 #include "actors/detection/models/flow_model.hpp"
 #include "runtime/modules/detection/feedback/xgboost_library.hpp"
-#include "runtime/modules/detection/model_cli/failures.hpp"
 #include "runtime/modules/detection/model_cli/labelled_flows.hpp"
+#include "runtime/modules/detection/model_cli/model_commands.hpp"
 
 namespace troupe::detection {
 namespace {
@@ -48,16 +45,14 @@ using flagged_columns = std::array<flagged_flows, 3>;
 
 void write_model_file(const std::filesystem::path& path, std::string_view text) {
   std::filesystem::create_directories(path.parent_path());
-  const auto file = value_or_throw(output_file::open(path));
-  file->stream() << text;
-  throw_if_failed(file->commit());
+  cli::throw_if(cli::write_whole_file(path, text));
 }
 
 class detector_training {
  public:
-  detector_training(const model_recipe& recipe, const detector_request& request,
+  detector_training(const model_recipe& recipe, cli::invocation& call,
                     const xgboost_library& library, std::span<const labelled_flows> labels)
-      : recipe_(recipe), request_(request), library_(library), labels_(labels) {
+      : recipe_(recipe), call_(call), library_(library), labels_(labels) {
     for (const labelled_flows& label : labels) origins_.insert(label.origin);
     for (const feature_info& each : all_features) {
       if (tables::is_among(each.name, concat({recipe.rising, " ", recipe.falling})))
@@ -71,7 +66,7 @@ class detector_training {
     if (!text) return false;
     std::string card;
     const auto report = [&](const std::string& lines) {
-      io.out << lines << std::flush;
+      call_.text() << lines << std::flush;
       card += lines;
       throw_if_signalled(io);
     };
@@ -79,14 +74,17 @@ class detector_training {
     for (const std::string& origin : origins_)
       report(fmt::format("| {} | {} |\n", origin, evaluate(origin)));
     report(fmt::format("| **all** | {} |\n", join(total_, " | ", &flagged_flows::text)));
-    const std::filesystem::path folder = request_.output;
+    const std::filesystem::path folder = call_.value("--output");
     write_model_file(folder / concat({recipe_.name, ".model"}), *text);
     write_model_file(folder / concat({recipe_.name, ".md"}), card);
-    io.out << "\nWrote " << (folder / recipe_.name).string() << ".model and its card.\n\n";
+    facts()["file"] = (folder / concat({recipe_.name, ".model"})).string();
+    call_.text() << "\nWrote " << (folder / recipe_.name).string() << ".model and its card.\n\n";
     return true;
   }
 
  private:
+  nlohmann::json& facts() { return call_.facts()[std::string(recipe_.name)]; }
+
   [[nodiscard]] bool is_sought(const labelled_flows& label) const {
     return label.kind && tables::is_among(name_of(*label.kind), recipe_.kinds);
   }
@@ -107,16 +105,17 @@ class detector_training {
   [[nodiscard]] std::optional<std::string> train_without(std::string_view origin) const {
     // With few features for each tree, no single trait of a recording decides. One thread gives the
     // same model on each machine.
-    boosting_task task{.name = std::string(recipe_.name),
-                       .parameters = {{"objective", "binary:logistic"},
-                                      {"tree_method", "hist"},
-                                      {"max_depth", "3"},
-                                      {"max_bin", "64"},
-                                      {"eta", "0.2"},
-                                      {"colsample_bytree", "0.3"},
-                                      {"nthread", "1"},
-                                      {"seed", std::to_string(request_.seed)}},
-                       .trees = request_.trees};
+    boosting_task task{
+        .name = std::string(recipe_.name),
+        .parameters = {{"objective", "binary:logistic"},
+                       {"tree_method", "hist"},
+                       {"max_depth", "3"},
+                       {"max_bin", "64"},
+                       {"eta", "0.2"},
+                       {"colsample_bytree", "0.3"},
+                       {"nthread", "1"},
+                       {"seed", std::to_string(call_.number<std::uint32_t>("--seed"))}},
+        .trees = call_.number<int>("--trees")};
     for (const feature id : features_) task.features.emplace_back(name_of(id));
     const auto sign_of = [&](const std::string& name) {
       return tables::is_among(name, recipe_.rising) ? "1" : "-1";
@@ -137,8 +136,9 @@ class detector_training {
   std::string evaluate(const std::string& origin) {
     const std::optional<std::string> text = train_without(origin);
     if (!text) return "not evaluated: the other origins lack a class | - | -";
-    if (!request_.folds.empty())
-      write_model_file(concat({request_.folds, "/", origin, "/", recipe_.name, ".model"}), *text);
+    if (!call_.value("--folds").empty())
+      write_model_file(concat({call_.value("--folds"), "/", origin, "/", recipe_.name, ".model"}),
+                       *text);
     const flow_model model = value_or_throw(flow_model::read(recipe_.name, *text));
     const auto is_flagged = [&](const feature_row& row) {
       return model.probability(row) >= model_threshold;
@@ -153,6 +153,9 @@ class detector_training {
       for (flagged_flows* sum : {&counts[column], &total_[column]})
         *sum = {sum->flagged + flagged, sum->all + label.sample.size()};
     }
+    for (const auto& [name, column] : {std::pair{"sought", 0U}, {"benign", 1U}, {"other", 2U}})
+      facts()["origins"][origin][name] = {{"flagged", counts[column].flagged},
+                                          {"flows", counts[column].all}};
     return join(counts, " | ", &flagged_flows::text);
   }
 
@@ -176,13 +179,14 @@ their origin. The flows of an incident are alike, so the counts overstate the ev
 | origin | sought flows | benign flows | flows of other threats |
 |---|---|---|---|
 )",
-                       recipe_.name, request_.trees, request_.seed, recipe_.kinds, labels_.size(),
+                       recipe_.name, call_.number<int>("--trees"),
+                       call_.number<std::uint32_t>("--seed"), recipe_.kinds, labels_.size(),
                        origins_.size(), max_sampled_flows, recipe_.rising, recipe_.falling,
                        model_threshold);
   }
 
   const model_recipe& recipe_;
-  const detector_request& request_;
+  cli::invocation& call_;
   const xgboost_library& library_;
   std::span<const labelled_flows> labels_;
   std::set<std::string> origins_;
@@ -190,15 +194,15 @@ their origin. The flows of an incident are alike, so the counts overstate the ev
   flagged_columns total_;
 };
 
-}  // namespace
-
-void train_detector(const detector_request& request, cli::console& io) {
+cli::exit_code train_detector(cli::invocation& call, cli::console& io) {
+  call.fail_with(cli::exit_code::bad_input);
   const xgboost_library library;
-  std::filesystem::create_directories(request.output);
-  const std::vector<labelled_flows> labels = read_labelled_flows(request.labels, request.seed, io);
+  std::filesystem::create_directories(call.value("--output"));
+  const std::vector<labelled_flows> labels =
+      read_labelled_flows(call.value("labels"), call.number<std::uint32_t>("--seed"), io);
   bool has_trained = false;
   for (const model_recipe& recipe : model_recipes) {
-    if (detector_training(recipe, request, library, labels).run(io)) {
+    if (detector_training(recipe, call, library, labels).run(io)) {
       has_trained = true;
     } else {
       cli::print_error(
@@ -207,6 +211,27 @@ void train_detector(const detector_request& request, cli::console& io) {
     }
   }
   if (!has_trained) throw std::runtime_error("no model was written");
+  return cli::exit_code::done;
+}
+
+}  // namespace
+
+void add_train_detector_command(cli::command_table& program) {
+  using namespace cli;
+  const command_adder add = program.family(
+      "train", "Learn a model", "", "",
+      {.notes = "The table has the columns file, kind, source, target and origin, and a row for\n"
+                "each incident and each benign file. Each origin is evaluated with models that\n"
+                "were trained without it. Training needs XGBoost (Debian: libxgboost0).\n\n"
+                "Exit codes: 0 done, 2 usage, 3 failed."});
+  add("detector", "Learn the models ddos and malware from labelled recordings",
+      "  troupe train detector recordings/ --output models/",
+      {argument("labels", "PATH", "A table of labels, or a folder with labels.tsv"),
+       option("-o,--output", "FOLDER", "Gets ddos.model, malware.model and their cards").required(),
+       option("--folds", "FOLDER", "Gets, for each origin, the models trained without it"),
+       option("--trees", "N", "Trees in each model").between(1, 2'000).or_else("60"),
+       option("--seed", "N", "Of the samples").between(0U).or_else("0")},
+      train_detector);
 }
 
 }  // namespace troupe::detection

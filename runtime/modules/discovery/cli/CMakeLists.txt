@@ -1,6 +1,6 @@
 troupe_commands(troupe_discovery_commands
   SOURCES commands.cpp cache_command.cpp classify_command.cpp diff_command.cpp discover_command.cpp export_sink.cpp
-          flow_sinks.cpp json_sink.cpp output.cpp progress_line.cpp refine_group.cpp score_sink.cpp session.cpp
+          flow_sinks.cpp json_sink.cpp progress_line.cpp refine_group.cpp score_sink.cpp session.cpp
           text_sink.cpp train_classifier.cpp train_command.cpp train_grammar.cpp
           report/field_table.cpp report/group_report.cpp report/hex_view.cpp report/input_report.cpp
           report/message_order.cpp report/message_types.cpp report/type_pages.cpp report/time_line.cpp

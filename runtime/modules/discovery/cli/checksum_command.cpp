@@ -1,8 +1,3 @@
-#include <troupe/support/text.hpp>
-
-#include <CLI/CLI.hpp>
-#include <nlohmann/json.hpp>
-
 #include <set>
 
 #include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
@@ -64,42 +59,27 @@ nlohmann::ordered_json checksums_json(const std::vector<checksum_tally>& tallies
   return out;
 }
 
-struct checksum_request : question_request {
-  std::string file;
-};
-
-exit_code answer_checksum(checksum_request& request, console& io) {
-  const auto group = read_group(request.file, request.group, request, io);
-  if (!group) return reject_question(io, group.error());
-  const auto inferred = infer_for_question(**group, request, io);
-  if (!inferred) return reject_question(io, inferred.error());
-  const auto tallies = tally_checksums(**group, *inferred);
-  if (request.format == "json") {
+exit_code answer_checksum(question_request& request, console& io) {
+  const invocation& call = request.call;
+  request.thorough_checksum_search = true;
+  const auto group = read_group(call.value("file"), call.value("--group"), request, io);
+  const format inferred = infer_for_question(*group, request, io);
+  const auto tallies = tally_checksums(*group, inferred);
+  if (call.as_json()) {
     io.out << checksums_json(tallies).dump(2) << '\n';
   } else {
-    print_checksums(tallies, **group, *inferred, io.out);
+    print_checksums(tallies, *group, inferred, io.out);
   }
   return tallies.empty() ? exit_code::not_found : exit_code::done;
 }
 
 }  // namespace
 
-void add_checksum_command(CLI::App& program, chosen_command& chosen) {
-  auto request = std::make_shared<checksum_request>();
-  request->thorough_checksum_search = true;
-  auto& command = *program.add_subcommand(
-      "checksum", "Find the checksum of messages, with code that computes it");
-  command.footer(
-      concat({"Examples:\n  troupe checksum messages.hex\n  troupe checksum --group TCP/8899 "
-              "capture.pcap\n\n",
-              question_exit_codes}));
-  command.add_option("file", request->file, "Anything that `troupe discover` reads")
-      ->required()
-      ->type_name("FILE");
-  add_question_options(command, *request, false);
-  command.callback([request, &chosen] {
-    chosen = [request](console& io) { return request->with_doubts(answer_checksum(*request, io)); };
-  });
+void add_checksum_command(command_table& program) {
+  add_question(program, "checksum", "Find the checksum of messages, with code that computes it",
+               "  troupe checksum messages.hex\n  troupe checksum --group TCP/8899 capture.pcap",
+               {argument("file", "FILE", "Anything that `troupe discover` reads")},
+               answer_checksum);
 }
 
 }  // namespace troupe::cli

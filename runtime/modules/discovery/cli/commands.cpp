@@ -1,7 +1,5 @@
 #include "runtime/modules/discovery/cli/commands.hpp"
 
-#include <CLI/CLI.hpp>
-
 #include "actors/discovery/ingest/logs/parser_options.hpp"
 #include "runtime/cli/node_access.hpp"
 #include "runtime/modules/discovery/cli/evaluate_models.hpp"
@@ -11,60 +9,82 @@
 
 namespace troupe::cli {
 
-CLI::Option& add_names_option(CLI::App& command, settings_request& request,
-                              const char* description) {
-  const auto set = [&request](const std::string& file) {
-    if (!file.empty())
-      request.shortcuts.push_back("models.names=" + std::filesystem::absolute(file).string());
-  };
-  return *command.add_option_function<std::string>("--names", set, description)->type_name("FILE");
+namespace {
+
+struct log_parameter {
+  const char* name;
+  std::string log_options::*member;
+  const char* type;
+  const char* description;
+};
+
+constexpr std::array<log_parameter, 4> log_texts{
+    {{"--columns", &log_options::columns, "LIST",
+      "Such as time,id,length,data; see `troupe help inputs`"},
+     {"--encoding", &log_options::encoding, "NAME", "hex, decimal, bits, base64 or pulses"},
+     {"--time-unit", &log_options::time_unit, "UNIT", "ns, us, ms, s, min, h or days"},
+     {"--date-order", &log_options::date_order, "ORDER", "dmy, mdy or ymd, in a table"}}};
+
+}  // namespace
+
+parameter names_option(const std::string& description) {
+  return option("--names", "FILE", description).overriding([](const std::string& file) {
+    return file.empty() ? name_list()
+                        : name_list{"models.names=" + std::filesystem::absolute(file).string()};
+  });
 }
 
-void add_log_options(CLI::App& command, log_options& options) {
-  const auto add = [&](const char* name, std::string log_options::*member, const char* values,
-                       const char* description) {
-    if (command.get_option_no_throw(name) != nullptr) return;
-    const auto check = [member](const std::string& value) {
+parameter color_option() {
+  return option("--color", "", "Colours in the text")
+      .among({"auto", "always", "never"})
+      .or_else("auto");
+}
+
+parameter seed_option(const std::string& description) {
+  return option("--seed", "N", description).between(std::uint64_t{0});
+}
+
+parameter_list log_parameters() {
+  parameter_list all;
+  for (const log_parameter& each : log_texts) {
+    const auto check = [&each](const std::string& value) {
       log_options single;
-      single.*member = value;
+      single.*each.member = value;
       const auto parsed = logs::parser_options::parse(single);
-      // The text begins with the name of the option, which CLI11 puts in front of it too.
+      // The text begins with the name of the option, which the parser puts in front of it too.
       return parsed ? "" : parsed.error().text.substr(parsed.error().text.find(' ') + 1);
     };
-    command.add_option(name, options.*member, description)
-        ->type_name(values)
-        ->check(check)
-        ->group("Logs");
-  };
-  add("--columns", &log_options::columns, "LIST",
-      "Such as time,id,length,data; see `troupe help inputs`");
-  add("--encoding", &log_options::encoding, "NAME", "hex, decimal, bits, base64 or pulses");
-  add("--time-unit", &log_options::time_unit, "UNIT", "ns, us, ms, s, min, h or days");
-  add("--date-order", &log_options::date_order, "ORDER", "dmy, mdy or ymd, in a table");
-  command.add_flag("--keep-lines", options.keeps_lines, "Do not join, split or drop lines")
-      ->group("Logs");
+    all.push_back(option(each.name, each.type, each.description).checked_by(check).under("Logs"));
+  }
+  all.push_back(flag("--keep-lines", "Do not join, split or drop lines").under("Logs"));
+  return all;
 }
 
-void add_input_options(CLI::App& command, std::vector<std::string>& files, live_source& live,
-                       log_options& log, settings_request& request) {
-  auto* file_option =
-      command
-          .add_option("file", files,
-                      "Captures, logs or dumps (see `troupe help inputs`); - is the standard input")
-          ->type_name("FILE");
-  auto* interface_option = command
-                               .add_option("-i,--interface", live.interface,
-                                           "Capture there until Ctrl-C; needs root or CAP_NET_RAW")
-                               ->type_name("NAME")
-                               ->excludes(file_option);
-  command.add_option("--filter", live.filter, "What to capture, as for tcpdump")
-      ->type_name("FILTER")
-      ->needs(interface_option);
-  add_names_option(command, request, "Own names; else $XDG_DATA_HOME/troupe/names.model");
-  add_log_options(command, log);
-  command.parse_complete_callback([&files, &live] {
-    if (files.empty() && live.interface.empty()) throw CLI::RequiredError("file");
-  });
+log_options log_options_of(const invocation& call) {
+  log_options log;
+  for (const log_parameter& each : log_texts) log.*each.member = call.value(each.name);
+  log.keeps_lines = call.has("--keep-lines");
+  return log;
+}
+
+parameter_list input_parameters() {
+  return joined(
+      {{argument("file", "FILE",
+                 "Captures, logs or dumps (see `troupe help inputs`); - is the standard input")
+            .repeated(),
+        option("-i,--interface", "NAME", "Capture there until Ctrl-C; needs root or CAP_NET_RAW")
+            .excluding({"file"}),
+        option("--filter", "FILTER", "What to capture, as for tcpdump").needing({"--interface"}),
+        names_option("Own names; else $XDG_DATA_HOME/troupe/names.model")},
+       log_parameters()});
+}
+
+live_source live_source_of(const invocation& call) {
+  return {call.value("--interface"), call.value("--filter")};
+}
+
+void require_input(const invocation& call) {
+  if (!call.has("file") && call.value("--interface").empty()) call.reject("file is required");
 }
 
 std::filesystem::path default_names_file(const console& io) {
@@ -96,6 +116,15 @@ void make_embedded(loaded_options& settings) {
   if (has_default(settings, "breaker.enabled")) values.breaker.enabled = false;
 }
 
+options embedded_settings(invocation& call, console& io, const name_list& models) {
+  call.fail_with(exit_code::usage);
+  loaded_options settings = call.load_settings();
+  make_embedded(settings);
+  use_default_names(settings, io);
+  throw_if(use_active_versions(settings.values, io, models));
+  return std::move(settings.values);
+}
+
 }  // namespace troupe::cli
 
 void troupe::discovery_commands(cli::command_table& program) {
@@ -103,12 +132,13 @@ void troupe::discovery_commands(cli::command_table& program) {
   for (const auto add : {add_discover_command, add_checksum_command, add_locate_command,
                          add_compare_command, add_diff_command, add_classify_command,
                          add_messages_command, add_cache_command, add_train_command}) {
-    add(program.program, program.chosen);
+    add(program);
   }
   program.model_evaluators = {{"classifier", evaluate_classifier}, {"grammar", evaluate_grammar}};
   program.node_extensions.push_back(
-      {.options = {{"--warm-from", "cache.warm_from", "FILE|URL",
-                    "Begin with saved answers, or with those of a running node"}},
+      {.options = {option("--warm-from", "FILE|URL",
+                          "Begin with saved answers, or with those of a running node")
+                       .setting("cache.warm_from")},
        .examples =
            "  troupe node --warm-from answers.cache --set cache.save_to=answers.cache\n"
            "  troupe node --warm-from http://127.0.0.1:9000\n"

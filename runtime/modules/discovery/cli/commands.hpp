@@ -1,11 +1,6 @@
 #pragma once
 
 #include "runtime/cli/command_line.hpp"
-#include "runtime/cli/settings.hpp"
-
-namespace CLI {
-class Option;
-}  // namespace CLI
 
 namespace troupe {
 struct log_options;
@@ -20,28 +15,38 @@ inline constexpr const char* exit_codes_help =
     "Exit codes: 0 done, 1 done but for what the error stream names, 2 usage or configuration,\n"
     "3 nothing could be done with the input, 4 the deadline or a signal came before any result.";
 
-void add_discover_command(CLI::App& program, chosen_command& chosen);
-void add_checksum_command(CLI::App& program, chosen_command& chosen);
-void add_locate_command(CLI::App& program, chosen_command& chosen);
-void add_compare_command(CLI::App& program, chosen_command& chosen);
-void add_diff_command(CLI::App& program, chosen_command& chosen);
-void add_classify_command(CLI::App& program, chosen_command& chosen);
-void add_messages_command(CLI::App& program, chosen_command& chosen);
-void add_cache_command(CLI::App& program, chosen_command& chosen);
-void add_train_command(CLI::App& program, chosen_command& chosen);
+void add_discover_command(command_table& program);
+void add_checksum_command(command_table& program);
+void add_locate_command(command_table& program);
+void add_compare_command(command_table& program);
+void add_diff_command(command_table& program);
+void add_classify_command(command_table& program);
+void add_messages_command(command_table& program);
+void add_cache_command(command_table& program);
+void add_train_command(command_table& program);
 
-/// Adds --names, which sets the key models.names.
-CLI::Option& add_names_option(CLI::App& command, settings_request& request,
-                              const char* description);
+/// `train classifier FOLDER...`
+[[nodiscard]] exit_code train_classifier_command(invocation& call, console& io);
+/// `train classifier --add` and `--remove`. If anything fails, the file of own names stays as it is.
+[[nodiscard]] exit_code teach_names_command(invocation& call, console& io);
+[[nodiscard]] exit_code train_grammar_command(invocation& call, console& io);
+
+/// --names, which sets the key models.names.
+[[nodiscard]] parameter names_option(const std::string& description);
+[[nodiscard]] parameter color_option();
+[[nodiscard]] parameter seed_option(const std::string& description);
 
 struct live_source;
 
-/// Adds the options that say how a log is read. It leaves out those that the command has for another file.
-void add_log_options(CLI::App& command, log_options& options);
+/// The options that say how a log is read, and their values.
+[[nodiscard]] parameter_list log_parameters();
+[[nodiscard]] log_options log_options_of(const invocation& call);
 
-/// Adds the files, --interface, --filter, --names and those of logs, which `discover` and `classify` share.
-void add_input_options(CLI::App& command, std::vector<std::string>& files, live_source& live,
-                       log_options& log, settings_request& request);
+/// The files, --interface, --filter, --names and those of logs, which the commands that read traffic share.
+[[nodiscard]] parameter_list input_parameters();
+[[nodiscard]] live_source live_source_of(const invocation& call);
+/// Rejects a call that names neither a file nor an interface.
+void require_input(const invocation& call);
 
 /// Returns $XDG_DATA_HOME/troupe/names.model, or an empty path if there is no home folder.
 [[nodiscard]] std::filesystem::path default_names_file(const console& io);
@@ -58,5 +63,9 @@ void use_default_names(loaded_options& settings, const console& io);
 /// the cache, only errors in the log, workers at normal priority, and no circuit breakers. The last
 /// three stay as they are if the user's file, variables or overrides set them.
 void make_embedded(loaded_options& settings);
+
+/// The settings of such a command, with own names and the active versions of these models. From here on,
+/// each error of the call is one of usage.
+[[nodiscard]] options embedded_settings(invocation& call, console& io, const name_list& models);
 
 }  // namespace troupe::cli

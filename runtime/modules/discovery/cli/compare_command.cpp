@@ -2,14 +2,11 @@
 #include <troupe/support/hex.hpp>
 #include <troupe/support/text.hpp>
 
-#include <CLI/CLI.hpp>
-#include <nlohmann/json.hpp>
-
 #include "actors/discovery/pipeline/parser/export_text.hpp"
 #include "actors/discovery/pipeline/questions/compare.hpp"
+#include "runtime/cli/output.hpp"
 #include "runtime/cli/table.hpp"
 #include "runtime/modules/discovery/cli/commands.hpp"
-#include "runtime/modules/discovery/cli/output.hpp"
 #include "runtime/modules/discovery/cli/question.hpp"
 #include "runtime/modules/discovery/cli/report/field_text.hpp"
 #include "runtime/modules/discovery/cli/report/formatting.hpp"
@@ -17,21 +14,16 @@
 namespace troupe::cli {
 namespace {
 
-struct compare_request : question_request {
-  std::vector<std::string> files;
-  std::string name = "state";
-};
-
 struct named_states {
   questions::joined_captures captures;
   std::vector<std::string> names;
   std::string first_path;
 };
 
-result<named_states> read_states(compare_request& request, console& io) {
+result<named_states> read_states(question_request& request, console& io) {
   named_states out;
-  auto group_name = request.group;
-  for (const auto& argument : request.files) {
+  auto group_name = request.call.value("--group");
+  for (const auto& argument : request.call.values("file")) {
     std::error_code missing;
     const auto equals =
         std::filesystem::exists(argument, missing) ? std::string::npos : argument.find('=');
@@ -41,13 +33,12 @@ result<named_states> read_states(compare_request& request, console& io) {
     if (equals == std::string::npos && std::ranges::count(out.names, name) > 0)
       name = clean_text(path);
     const auto group = read_group(path, group_name, request, io);
-    if (!group) return group.error();
-    if ((*group)->l4 != transport::none) group_name = (*group)->name;
+    if (group->l4 != transport::none) group_name = group->name;
     if (out.names.empty()) out.first_path = path;
     const auto state =
         static_cast<std::size_t>(std::ranges::find(out.names, name) - out.names.begin());
     if (state == out.names.size()) out.names.push_back(name);
-    out.captures.add(**group, state);
+    out.captures.add(*group, state);
   }
   if (out.names.size() < 2)
     return error{errc::bad_config, "give captures of at least two different states"};
@@ -105,19 +96,17 @@ std::string differences_text(std::span<const questions::state_difference> differ
   return text;
 }
 
-exit_code answer_compare(compare_request& request, console& io) {
-  const auto states = read_states(request, io);
-  if (!states) return reject_question(io, states.error());
-  const auto inferred = infer_for_question(states->captures.group, request, io);
-  if (!inferred) return reject_question(io, inferred.error());
-  const questions::parsed_traffic traffic(states->captures.group, *inferred);
-  auto differences = questions::compare_states(states->captures, traffic);
-  const auto uneven = uneven_types(states->captures, traffic);
-  nlohmann::ordered_json json{{"states", states->names},
+exit_code answer_compare(question_request& request, console& io) {
+  const named_states states = value_or_throw(read_states(request, io));
+  const format inferred = infer_for_question(states.captures.group, request, io);
+  const questions::parsed_traffic traffic(states.captures.group, inferred);
+  auto differences = questions::compare_states(states.captures, traffic);
+  const auto uneven = uneven_types(states.captures, traffic);
+  nlohmann::ordered_json json{{"states", states.names},
                               {"differences", nlohmann::ordered_json::array()},
                               {"uneven_types", uneven}};
   for (auto& found : differences) {
-    found.field.name = parser::unique_names().take(request.name);
+    found.field.name = parser::unique_names().take(request.call.value("--name"));
     for (auto& value : found.values) value = clean_text(value);
     json["differences"]
         .emplace_back(hint_json(found.field))
@@ -126,39 +115,27 @@ exit_code answer_compare(compare_request& request, console& io) {
                  {"score", found.score},
                  {"condition", found.condition}});
   }
-  io.out << (request.format == "json"
+  io.out << (request.call.as_json()
                  ? json.dump(2) + '\n'
-                 : differences_text(differences, uneven, states->names, style_for(io, "auto")));
+                 : differences_text(differences, uneven, states.names, style_for(io, "auto")));
   if (differences.empty()) return uneven.empty() ? exit_code::not_found : exit_code::done;
-  const auto error =
-      offer_hints({&differences.front().field, differences.front().can_be_hinted ? 1U : 0U},
-                  request, states->first_path, states->captures.group, io);
-  return error ? reject_question(io, error) : exit_code::done;
+  offer_hints({&differences.front().field, differences.front().can_be_hinted ? 1U : 0U}, request,
+              states.first_path, states.captures.group, io);
+  return exit_code::done;
 }
 
 }  // namespace
 
-void add_compare_command(CLI::App& program, chosen_command& chosen) {
-  auto request = std::make_shared<compare_request>();
-  auto& command =
-      *program.add_subcommand("compare", "Find the bytes that tell the states of a device apart");
-  command.footer(
-      concat({"Examples:\n  troupe compare lamp_on.pcap lamp_off.pcap --name lamp\n  troupe "
-              "compare on=first.hex off=second.hex on=third.hex\n\n",
-              question_exit_codes}));
-  command
-      .add_option("file", request->files,
-                  "A capture of each state; several may have the same STATE")
-      ->required()
-      ->expected(2, 32)
-      ->type_name("[STATE=]FILE");
-  command.add_option("--name", request->name, "What the bytes are called in the hint")
-      ->type_name("NAME")
-      ->capture_default_str();
-  add_question_options(command, *request, true);
-  command.callback([request, &chosen] {
-    chosen = [request](console& io) { return request->with_doubts(answer_compare(*request, io)); };
-  });
+void add_compare_command(command_table& program) {
+  add_question(
+      program, "compare", "Find the bytes that tell the states of a device apart",
+      "  troupe compare lamp_on.pcap lamp_off.pcap --name lamp\n"
+      "  troupe compare on=first.hex off=second.hex on=third.hex",
+      {argument("file", "[STATE=]FILE", "A capture of each state; several may have the same STATE")
+           .repeated(2, 32),
+       option("--name", "NAME", "What the bytes are called in the hint").or_else("state"),
+       save_hints_option()},
+      answer_compare);
 }
 
 }  // namespace troupe::cli

@@ -1,7 +1,3 @@
-#include <CLI/CLI.hpp>
-#include <nlohmann/json.hpp>
-#include <ostream>
-
 #include <troupe/support/clean_text.hpp>
 #include "actors/discovery/pipeline/formats/format_diff.hpp"
 #include "runtime/modules/discovery/cli/commands.hpp"
@@ -10,19 +6,6 @@
 
 namespace troupe::cli {
 namespace {
-
-constexpr const char* help_tail =
-    "Examples:\n"
-    "  troupe discover --format json --output monday.json monday.pcap\n"
-    "  troupe discover --format json --refine monday.json --output tuesday.json tuesday.pcap\n"
-    "  troupe diff monday.json tuesday.json\n\n"
-    "Exit codes: 0 the formats are the same, 1 they differ, 2 usage, 3 a file holds no format.";
-
-struct diff_request {
-  std::string before;
-  std::string after;
-  std::string format = "text";
-};
 
 /// The differences between the old and the new format of one group.
 struct group_changes {
@@ -100,17 +83,12 @@ std::string as_json(const std::vector<group_changes>& compared_groups) {
   return nlohmann::ordered_json{{"groups", std::move(groups)}}.dump(2) + '\n';
 }
 
-exit_code diff(const diff_request& request, console& io) {
-  const auto before = read_stored_formats(request.before);
-  const auto after = read_stored_formats(request.after);
-  for (const auto* read : {&before, &after}) {
-    if (*read) continue;
-    print_error(io, read->error().text);
-    return exit_code::bad_input;
-  }
-  const auto compared_groups = compare(*before, *after);
-  io.out << (request.format == "json" ? as_json(compared_groups) : changes_text(compared_groups))
-         << std::flush;
+exit_code diff(invocation& call, console& io) {
+  call.fail_with(exit_code::bad_input);
+  const format_list before = value_or_throw(read_stored_formats(call.value("old")));
+  const auto compared_groups =
+      compare(before, value_or_throw(read_stored_formats(call.value("new"))));
+  io.out << (call.as_json() ? as_json(compared_groups) : changes_text(compared_groups));
   const bool same = std::all_of(compared_groups.begin(), compared_groups.end(),
                                 [](const auto& group) { return group.changes.empty(); });
   return same ? exit_code::done : exit_code::differs;
@@ -118,19 +96,17 @@ exit_code diff(const diff_request& request, console& io) {
 
 }  // namespace
 
-void add_diff_command(CLI::App& program, chosen_command& chosen) {
-  auto request = std::make_shared<diff_request>();
-  auto& command = *program.add_subcommand("diff", "Tell what changed between two stored formats");
-  command.footer(help_tail);
-  command.add_option("old", request->before, "As `troupe discover --format json` wrote it")
-      ->required()
-      ->type_name("OLD.json");
-  command.add_option("new", request->after, "The same, later")->required()->type_name("NEW.json");
-  command.add_option("--format", request->format, "What to write")
-      ->check(CLI::IsMember({"text", "json"}))
-      ->capture_default_str();
-  command.callback(
-      [request, &chosen] { chosen = [request](console& io) { return diff(*request, io); }; });
+void add_diff_command(command_table& program) {
+  program.add(
+      {.notes = "Exit codes: 0 the formats are the same, 1 they differ, 2 usage, 3 a file holds no "
+                "format."},
+      "diff", "Tell what changed between two stored formats",
+      "  troupe discover --format json --output monday.json monday.pcap\n"
+      "  troupe discover --format json --refine monday.json --output tuesday.json tuesday.pcap\n"
+      "  troupe diff monday.json tuesday.json",
+      {argument("old", "OLD.json", "As `troupe discover --format json` wrote it"),
+       argument("new", "NEW.json", "The same, later")},
+      diff);
 }
 
 }  // namespace troupe::cli

@@ -6,12 +6,12 @@
 
 namespace troupe::cli {
 
-/// Adds the steps that the user has asked for, before any input is read. An error is one of usage.
+/// Adds the steps that the user has asked for, before any input is read. It throws errors of usage.
 using discover_extension =
-    std::function<error(const options&, const style&, console&, detail::addition_steps&)>;
+    std::function<void(const invocation&, const options&, console&, detail::addition_steps&)>;
 
-/// Returns the command `discover`, so that the caller can add its flags. Returns null unless discovery's
-/// commands were added before.
-CLI::App* extend_discover(CLI::App& program, discover_extension extension);
+/// Gives the command `discover` these flags and steps, if discovery's commands were added before.
+void extend_discover(command_table& program, const parameter_list& flags,
+                     discover_extension extension);
 
 }  // namespace troupe::cli

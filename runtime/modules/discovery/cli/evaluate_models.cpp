@@ -2,10 +2,7 @@
 
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
-#include <troupe/support/output_file.hpp>
 #include <troupe/support/text.hpp>
-
-#include <nlohmann/json.hpp>
 
 #include <ostream>
 
@@ -19,16 +16,13 @@ namespace {
 
 using classifier::confusion_matrix;
 
-result<evaluated_version> run_classifier(const model_version& version, std::string title,
-                                         const std::vector<classifier::labelled_flow>& flows,
-                                         console& io) {
-  const auto model = detail::classifier_in(version.files);
-  if (!model) return model.error();
+evaluated_version run_classifier(const model_version& version, std::string title,
+                                 const std::vector<classifier::labelled_flow>& flows, console& io) {
+  const auto model = value_or_throw(detail::classifier_in(version.files));
   evaluated_version out{std::move(title)};
-  classifier::flow_classifier namer(*model);
+  classifier::flow_classifier namer(model);
   for (const classifier::labelled_flow& each : flows) {
-    if (const auto signal = io.poll_signal())
-      return error{errc::cancelled, concat({"stopped by ", *signal})};
+    throw_if_signalled(io);
     const std::string label(classifier::format_label(each.label));
     const std::string name(
         classifier::format_label(namer.classify(each.view()).label.value_or("")));
@@ -98,53 +92,39 @@ nlohmann::ordered_json evaluation_json(const std::string& version, const confusi
   return out;
 }
 
-void print_json(const nlohmann::ordered_json& tree, console& io) {
-  io.out << tree.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace) << '\n';
-}
-
 }  // namespace
 
 result<exit_code> evaluate_classifier(const model_evaluation& request, console& io) {
   if (io.err_is_terminal) io.err << "reading the captures\n";
-  const auto folder = read_labelled(request.folder);
-  if (!folder) return folder.error();
-  for (const std::string& problem : folder->problems) print_error(io, problem);
+  const auto folder = value_or_throw(read_labelled(request.folder));
+  for (const std::string& problem : folder.problems) print_error(io, problem);
   model_version as_served = request.candidate;  // Without own names it gets the configured ones.
   if (as_served.files.size() == 1 && request.active.version == "configured" &&
       request.active.files.size() == 2)
     as_served.files.push_back(request.active.files.back());
-  auto candidate =
-      run_classifier(as_served, concat({"classifier ", as_served.version}), folder->flows, io);
-  if (!candidate) return candidate.error();
-  auto active = run_classifier(
-      request.active, concat({"the active version ", request.active.version}), folder->flows, io);
-  if (!active) return active.error();
-  const evaluated_pair versions{*std::move(candidate), *std::move(active)};
+  const evaluated_pair versions{
+      run_classifier(as_served, concat({"classifier ", as_served.version}), folder.flows, io),
+      run_classifier(request.active, concat({"the active version ", request.active.version}),
+                     folder.flows, io)};
   if (request.as_json) {
-    print_json({{"candidate", evaluation_json(request.candidate.version, versions[0].matrix)},
-                {"active", evaluation_json(request.active.version, versions[1].matrix)}},
-               io);
+    io.out << json_line(nlohmann::ordered_json{
+        {"candidate", evaluation_json(request.candidate.version, versions[0].matrix)},
+        {"active", evaluation_json(request.active.version, versions[1].matrix)}});
   } else {
     print_scores(versions, io);
     print_confusions(versions, io);
   }
-  if (!request.picture.empty()) {
-    const auto file = output_file::open(request.picture);
-    if (!file) return file.error();
-    (*file)->stream() << confusion_picture(versions);
-    if (auto problem = (*file)->commit()) return problem;
-  }
-  return folder->problems.empty() ? exit_code::done : exit_code::some_rejected;
+  if (!request.picture.empty())
+    throw_if(write_whole_file(request.picture, confusion_picture(versions)));
+  return folder.problems.empty() ? exit_code::done : exit_code::some_rejected;
 }
 
 result<exit_code> evaluate_grammar(const model_evaluation& request, console& io) {
   if (!request.picture.empty())
     return error{errc::bad_config, "only a classifier has a confusion matrix to draw"};
-  const auto protocols = grammar::load_labelled_protocols(request.folder);
-  if (!protocols) return protocols.error();
-  const auto candidate = detail::grammar_in(request.candidate.files);
-  const auto active = detail::grammar_in(request.active.files);
-  if (!candidate || !active) return candidate ? active.error() : candidate.error();
+  const auto protocols = value_or_throw(grammar::load_labelled_protocols(request.folder));
+  const auto candidate = value_or_throw(detail::grammar_in(request.candidate.files));
+  const auto active = value_or_throw(detail::grammar_in(request.active.files));
   table rows({{"protocol", false, true},
               {"F1 of the borders", true},
               {"active", true},
@@ -152,13 +132,12 @@ result<exit_code> evaluate_grammar(const model_evaluation& request, console& io)
               {"active", true}});
   nlohmann::ordered_json tree{{"candidate", request.candidate.version},
                               {"active", request.active.version}};
-  for (const grammar::labelled_protocol& truth : *protocols) {
-    if (const auto signal = io.poll_signal())
-      return error{errc::cancelled, concat({"stopped by ", *signal})};
+  for (const grammar::labelled_protocol& truth : protocols) {
+    throw_if_signalled(io);
     const std::string name = clean_text(truth.traffic.name);
     if (io.err_is_terminal) io.err << name << '\n';
-    const grammar::boundary_scores own = grammar::evaluate_model(*candidate, truth).scores;
-    const grammar::boundary_scores other = grammar::evaluate_model(*active, truth).scores;
+    const grammar::boundary_scores own = grammar::evaluate_model(candidate, truth).scores;
+    const grammar::boundary_scores other = grammar::evaluate_model(active, truth).scores;
     rows.add({{name},
               fraction_cell(own.f1, other.f1),
               fraction_cell(other.f1),
@@ -170,7 +149,7 @@ result<exit_code> evaluate_grammar(const model_evaluation& request, console& io)
                                {"active_whole_fields", other.perfection}};
   }
   if (request.as_json) {
-    print_json(tree, io);
+    io.out << json_line(tree);
   } else {
     io.out << rows.text(style_for(io, "auto"), 2);
   }

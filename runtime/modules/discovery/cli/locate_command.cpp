@@ -1,9 +1,6 @@
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 
-#include <CLI/CLI.hpp>
-#include <nlohmann/json.hpp>
-
 #include "actors/discovery/pipeline/grammar/clocks.hpp"
 #include "actors/discovery/pipeline/parser/export_text.hpp"
 #include "actors/discovery/pipeline/questions/locate.hpp"
@@ -17,18 +14,6 @@
 namespace troupe::cli {
 namespace {
 
-struct locate_request : question_request {
-  std::string file;
-  std::string values_file;
-  std::string value;
-  std::string time;
-  std::string name = "value";
-  double max_shift = 90;
-  std::string decimal_mark;
-  std::string date_order;
-  std::string time_unit;
-};
-
 double seconds_spanned(const traffic_group& group) {
   return std::chrono::duration<double>(
              std::ranges::max(group.messages, {}, &message::since_start).since_start)
@@ -36,21 +21,22 @@ double seconds_spanned(const traffic_group& group) {
 }
 
 /// Says on the error stream what was guessed or left out.
-result<std::vector<questions::readings>> read_readings(const locate_request& request,
+result<std::vector<questions::readings>> read_readings(const invocation& call,
                                                        const traffic_group& group, console& io) {
-  const auto options =
-      tables::notation_options::parse(request.decimal_mark, request.date_order, request.time_unit);
+  const auto options = tables::notation_options::parse(
+      call.value("--decimal-mark"), call.value("--date-order"), call.value("--time-unit"));
   if (!options) return options.error();
   const double start = std::chrono::duration<double>(group.start_time).count();
   const auto context =
       questions::context_of_capture({start, start + seconds_spanned(group)}, *options);
-  const bool has_file = !request.values_file.empty();
-  const auto text = has_file ? read_small_file(request.values_file) : std::string();
+  const std::string file = call.value("--values");
+  const bool has_file = !file.empty();
+  const auto text = has_file ? read_small_file(file) : std::string();
   if (!text) return text.error();
-  auto read = has_file
-                  ? questions::parse_readings(*text, context)
-                  : questions::parse_reading(request.name, request.value, request.time, context);
-  const std::string origin = has_file ? request.values_file + ": " : "";
+  auto read = has_file ? questions::parse_readings(*text, context)
+                       : questions::parse_reading(call.value("--name"), call.value("--value"),
+                                                  call.value("--at"), context);
+  const std::string origin = has_file ? file + ": " : "";
   if (!read) return error{read.error().code, origin + read.error().text};
   for (const std::string& warning : read->warnings) print_error(io, origin + warning);
   return std::move(read->quantities);
@@ -136,27 +122,27 @@ nlohmann::ordered_json locations_json(const std::vector<questions::location>& lo
   return out;
 }
 
-exit_code answer_locate(locate_request& request, console& io) {
-  const auto group = read_group(request.file, request.group, request, io);
-  if (!group) return reject_question(io, group.error());
-  auto quantities = read_readings(request, **group, io);
-  if (!quantities) return reject_question(io, quantities.error());
-  const auto inferred = infer_for_question(**group, request, io);
-  if (!inferred) return reject_question(io, inferred.error());
-  const questions::parsed_traffic traffic(**group, *inferred);
+exit_code answer_locate(question_request& request, console& io) {
+  const invocation& call = request.call;
+  request.log.date_order = request.log.time_unit = "";  // Here they describe the readings.
+  const auto max_shift = call.number<double>("--max-shift");
+  const auto group = read_group(call.value("file"), call.value("--group"), request, io);
+  auto quantities = value_or_throw(read_readings(call, *group, io));
+  const format inferred = infer_for_question(*group, request, io);
+  const questions::parsed_traffic traffic(*group, inferred);
   nlohmann::ordered_json json;
   std::vector<field_hint> hints;
   auto code = exit_code::not_found;
-  for (auto& measured : *quantities) {
-    if (const auto error = keep_within(measured, **group, request.max_shift, io)) {
-      const auto rejected = reject_question(io, error);
-      if (code != exit_code::done) code = rejected;
+  for (auto& measured : quantities) {
+    if (const auto error = keep_within(measured, *group, max_shift, io)) {
+      print_error(io, error.text);
+      if (code != exit_code::done) code = exit_code::bad_input;
       continue;
     }
     if (io.poll_signal()) return exit_code::too_late;
-    const auto locations = questions::locate(**group, traffic, measured, request.max_shift);
+    const auto locations = questions::locate(*group, traffic, measured, max_shift);
     json[measured.title] = locations_json(locations);
-    if (request.format == "text")
+    if (!call.as_json())
       io.out << locations_text(measured, locations, style_for(io, "auto")) << std::flush;
     if (locations.empty()) continue;
     code = exit_code::done;
@@ -166,58 +152,40 @@ exit_code answer_locate(locate_request& request, console& io) {
     if (!is_clear)
       print_error(io, measured.title + ": several bytes fit; more readings would tell which");
   }
-  if (request.format == "json") io.out << json.dump(2) << '\n';
-  const auto error = offer_hints(hints, request, request.file, **group, io);
-  return error ? reject_question(io, error) : code;
+  if (call.as_json()) io.out << json.dump(2) << '\n';
+  offer_hints(hints, request, call.value("file"), *group, io);
+  return code;
 }
 
 }  // namespace
 
-void add_locate_command(CLI::App& program, chosen_command& chosen) {
-  auto request = std::make_shared<locate_request>();
-  auto& command = *program.add_subcommand(
-      "locate", "Find the bytes that follow the readings of a display or meter");
-  command.footer(
-      concat({"Examples:\n"
-              "  troupe locate capture.pcap --values readings.csv\n"
-              "  troupe locate capture.pcap --value 23.5 --at 12:03 --name temperature\n\n"
-              "readings.csv has a column for each quantity. Times are local, or seconds since the "
+void add_locate_command(command_table& program) {
+  command& locate = add_question(
+      program, "locate", "Find the bytes that follow the readings of a display or meter",
+      "  troupe locate capture.pcap --values readings.csv\n"
+      "  troupe locate capture.pcap --value 23.5 --at 12:03 --name temperature",
+      {argument("file", "FILE", "Anything that `troupe discover` reads"),
+       option("--values", "FILE.csv", "Readings over time"),
+       option("--value", "NUMBER", "One reading").excluding({"--values"}),
+       option("--at", "TIME", "When it was read; else at any time").needing({"--value"}),
+       option("--name", "NAME", "What it is called").or_else("value").needing({"--value"}),
+       option("--max-shift", "SECONDS", "By how much the two clocks may differ")
+           .between(0.0, 86'400.0)
+           .or_else("90"),
+       option("--decimal-mark", "point|comma", "Decides what 1,651 and 1.651 are"),
+       option("--date-order", "dmy|mdy|ymd", "Decides which day 3/5/2024 is"),
+       option("--time-unit", "ns|us|ms|s|min|h|days",
+              "What times in plain numbers count; days are those of spreadsheets"),
+       save_hints_option()},
+      answer_locate);
+  locate.notes =
+      concat({"readings.csv has a column for each quantity. Times are local, or seconds since the "
               "first message:\n"
               "  time,temperature,power\n  12:03:10,23.5,1480\n  12:05:00,24.1,\n\n"
               "In the answer, `clock` is what must be added to these times, and `by chance` the "
               "chance that unrelated\n"
               "readings would match so well.\n\n",
-              question_exit_codes}));
-  command.add_option("file", request->file, "Anything that `troupe discover` reads")
-      ->required()
-      ->type_name("FILE");
-  auto* table = command.add_option("--values", request->values_file, "Readings over time")
-                    ->type_name("FILE.csv");
-  auto* single = command.add_option("--value", request->value, "One reading")
-                     ->type_name("NUMBER")
-                     ->excludes(table);
-  command.add_option("--at", request->time, "When it was read; else at any time")
-      ->type_name("TIME")
-      ->needs(single);
-  command.add_option("--name", request->name, "What it is called")
-      ->type_name("NAME")
-      ->needs(single);
-  command.add_option("--max-shift", request->max_shift, "By how much the two clocks may differ")
-      ->type_name("SECONDS")
-      ->check(CLI::Range(0.0, 86'400.0))
-      ->capture_default_str();
-  command.add_option("--decimal-mark", request->decimal_mark, "Decides what 1,651 and 1.651 are")
-      ->type_name("point|comma");
-  command.add_option("--date-order", request->date_order, "Decides which day 3/5/2024 is")
-      ->type_name("dmy|mdy|ymd");
-  command
-      .add_option("--time-unit", request->time_unit,
-                  "What times in plain numbers count; days are those of spreadsheets")
-      ->type_name("ns|us|ms|s|min|h|days");
-  add_question_options(command, *request, true);
-  command.callback([request, &chosen] {
-    chosen = [request](console& io) { return request->with_doubts(answer_locate(*request, io)); };
-  });
+              locate.notes});
 }
 
 }  // namespace troupe::cli

@@ -3,26 +3,24 @@
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/hex.hpp>
 
-#include <CLI/CLI.hpp>
-#include <nlohmann/json.hpp>
-
 #include "runtime/modules/discovery/cli/commands.hpp"
 #include "runtime/modules/discovery/cli/report/formatting.hpp"
 
 namespace troupe::cli {
 namespace {
 
-exit_code print_messages(const std::string& path, const log_options& log, console& io) {
+exit_code print_messages(invocation& call, console& io) {
+  const std::string path = call.value("file");
   std::stop_source stop;
-  const auto poll = [&](std::uint64_t, std::uint64_t) {
+  const auto poll = [&](std::uint64_t done, std::uint64_t total) {
+    call.progress("reading", done, total);
     if (io.poll_signal()) stop.request_stop();
   };
-  const auto input = read_capture(path, {.log = log}, poll, stop.get_token());
-  if (!input) {
-    print_error(io, input.error().text);
-    return exit_code::bad_input;
-  }
-  for (const auto& group : input->groups) {
+  const auto input =
+      value_or_throw(read_capture(path, {.log = log_options_of(call)}, poll, stop.get_token()),
+                     exit_code::bad_input);
+  std::ostream& out = call.out();
+  for (const auto& group : input.groups) {
     for (const auto& message : group->messages) {
       const auto time =
           std::chrono::round<std::chrono::microseconds>(group->start_time + message.since_start);
@@ -34,12 +32,12 @@ exit_code print_messages(const std::string& path, const log_options& log, consol
                                   {"hex", to_hex(group->payload(message))}};
       const std::string& address = group->flows[message.flow].server;
       if (group->l4 == transport::none && !address.empty()) line["address"] = clean_text(address);
-      io.out << line << '\n';
+      out << line << '\n';
     }
     for (const auto& unused : group->unused)
       print_error(io, group->name + ": not used: " + unused_text(unused));
   }
-  const auto& report = input->report;
+  const auto& report = input.report;
   print_error(io, "read as: " + report.read_as);
   for (const auto& note : report.notes) print_error(io, note);
   for (const auto& unused : report.rejected) print_error(io, "not used: " + unused_text(unused));
@@ -51,24 +49,17 @@ exit_code print_messages(const std::string& path, const log_options& log, consol
 
 }  // namespace
 
-void add_messages_command(CLI::App& program, chosen_command& chosen) {
-  auto path = std::make_shared<std::string>();
-  auto log = std::make_shared<log_options>();
-  auto& command =
-      *program.add_subcommand("messages", "Print the messages of a capture or a log as JSONL");
-  command.footer(
-      "Examples:\n"
+void add_messages_command(command_table& program) {
+  program.add(
+      {.notes = "\"source\" is the number of the packet or the line. The output can be read again, "
+                "as one group.",
+       .formats = {"jsonl"}},
+      "messages", "Print the messages of a capture or a log as JSONL",
       "  troupe messages serial.log | head\n"
-      "  troupe messages btsnoop_hci.log | grep 'ATT 0x' | troupe discover -\n\n"
-      "\"source\" is the number of the packet or the line. The output can be read again, as one "
-      "group.");
-  command.add_option("file", *path, "See `troupe help inputs`; - is the standard input")
-      ->required()
-      ->type_name("FILE");
-  add_log_options(command, *log);
-  command.callback([path, log, &chosen] {
-    chosen = [path, log](console& io) { return print_messages(*path, *log, io); };
-  });
+      "  troupe messages btsnoop_hci.log | grep 'ATT 0x' | troupe discover -",
+      joined({{argument("file", "FILE", "See `troupe help inputs`; - is the standard input")},
+              log_parameters()}),
+      print_messages);
 }
 
 }  // namespace troupe::cli

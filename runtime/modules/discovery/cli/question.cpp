@@ -3,9 +3,6 @@
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/text.hpp>
 
-#include <CLI/CLI.hpp>
-#include <nlohmann/json.hpp>
-
 #include <iomanip>
 
 #include "actors/discovery/pipeline/grammar/grammar.hpp"
@@ -18,23 +15,32 @@
 
 namespace troupe::cli {
 
-void add_question_options(CLI::App& command, question_request& request, bool gives_hints) {
-  command.add_option("--group", request.group, "Such as UDP/53; else the largest one")
-      ->type_name("NAME");
-  command.add_option("--format", request.format, "What to write")
-      ->check(CLI::IsMember({"text", "json"}))
-      ->capture_default_str();
-  if (gives_hints)
-    command
-        .add_option("--save-hints", request.hints_file,
-                    "Append the answer, for `troupe discover --hints`")
-        ->type_name("FILE");
-  add_log_options(command, request.log);
-  add_settings_options(command, request.settings);
+command& add_question(command_table& program, const std::string& name,
+                      const std::string& description, const std::string& examples,
+                      const parameter_list& parameters,
+                      exit_code (*answer)(question_request&, console&)) {
+  return program.add({.notes = "Exit codes: 0 found, 1 nothing found or a warning, 2 usage, 3 the "
+                               "input cannot be used.",
+                      .reads_settings = true},
+                     name, description, examples,
+                     joined({parameters,
+                             {option("--group", "NAME", "Such as UDP/53; else the largest one")},
+                             log_parameters()}),
+                     [answer](invocation& call, console& io) {
+                       question_request request{call};
+                       const exit_code code = answer(request, io);
+                       return code == exit_code::done && request.has_doubtful_input
+                                  ? exit_code::some_rejected
+                                  : code;
+                     });
 }
 
-result<traffic_group_ptr> read_group(const std::string& path, const std::string& name,
-                                     question_request& request, console& io) {
+parameter save_hints_option() {
+  return option("--save-hints", "FILE", "Append the answer, for `troupe discover --hints`");
+}
+
+traffic_group_ptr read_group(const std::string& path, const std::string& name,
+                             question_request& request, console& io) {
   progress_line line(io, std::chrono::steady_clock::now());
   std::stop_source stop;
   const auto on_progress = [&](std::uint64_t done, std::uint64_t total) {
@@ -43,15 +49,15 @@ result<traffic_group_ptr> read_group(const std::string& path, const std::string&
   };
   const auto read = read_capture(path, {.log = request.log}, on_progress, stop.get_token());
   line.clear();
-  if (!read) return read.error();
+  if (!read && read.error().code == errc::cancelled) throw std::runtime_error(read.error().text);
+  if (!read) throw_if(read.error());
   const auto names = join(read->groups, ", ", [](const auto& group) { return group->name; });
   const auto group = std::ranges::find_if(read->groups, [&](const auto& entry) {
     return !entry->messages.empty() && (name.empty() || equal_ignoring_case(name, entry->name));
   });
   if (group == read->groups.end())
-    return error{errc::bad_input,
-                 concat({path, ": there are no messages", name.empty() ? "" : " of ", name,
-                         "; the groups are ", truncated(names, 200)})};
+    throw std::runtime_error(concat({path, ": there are no messages", name.empty() ? "" : " of ",
+                                     name, "; the groups are ", truncated(names, 200)}));
   if (name.empty() && read->groups.size() > 1)
     print_error(io, path + ": using " + (*group)->name + "; --group chooses among " +
                         truncated(names, 200));
@@ -66,41 +72,33 @@ result<traffic_group_ptr> read_group(const std::string& path, const std::string&
   return *group;
 }
 
-result<format> infer_for_question(const traffic_group& group, const question_request& request,
-                                  const console& io) {
-  auto settings = load_settings(request.settings, io);
-  if (!settings) return settings.error();
-  auto writable = io;
-  if (auto problem = use_active_versions(settings->values, writable, {"grammar"})) return problem;
-  for (const auto& warning : detail::model_warnings(settings->values))
-    print_error(writable, warning);
-  const auto model = detail::configured_grammar_model(settings->values);
-  if (!model) return model.error();
+format infer_for_question(const traffic_group& group, const question_request& request,
+                          console& io) {
+  options settings = request.call.settings();
+  throw_if(use_active_versions(settings, io, {"grammar"}));
+  for (const auto& warning : detail::model_warnings(settings)) print_error(io, warning);
+  const auto model = value_or_throw(detail::configured_grammar_model(settings));
   const work_context work{.effort = quality_mode::accurate,
-                          .seed = settings->values.node.seed,
+                          .seed = settings.node.seed,
                           .thorough_checksum_search = request.thorough_checksum_search};
-  return grammar::infer_format(group, {}, work, **model);
+  return grammar::infer_format(group, {}, work, *model);
 }
 
-exit_code reject_question(console& io, const error& reason) {
-  print_error(io, reason.text);
-  return reason.code == errc::bad_config ? exit_code::usage : exit_code::bad_input;
-}
-
-error offer_hints(std::span<const field_hint> hints, const question_request& request,
-                  const std::string& capture, const traffic_group& group, console& io) {
-  if (hints.empty()) return {};
-  const bool saves = !request.hints_file.empty();
-  if (request.format == "text") {
+void offer_hints(std::span<const field_hint> hints, const question_request& request,
+                 const std::string& capture, const traffic_group& group, console& io) {
+  if (hints.empty()) return;
+  const std::string hints_file = request.call.value("--save-hints");
+  const bool saves = !hints_file.empty();
+  if (!request.call.as_json()) {
     const auto options = join(hints, " \\\n    ", [](const auto& hint) {
       return "--hint \"" + questions::hint_text(hint) + '"';
     });
     io.out << "\nTo have the name in the report and in the exports:\n  troupe discover "
            << std::quoted(clean_text(capture))
            << (group.l4 == transport::none ? "" : " --group '" + clean_text(group.name) + "'")
-           << ' ' << (saves ? "--hints " + clean_text(request.hints_file) : options) << '\n';
+           << ' ' << (saves ? "--hints " + clean_text(hints_file) : options) << '\n';
   }
-  return saves ? save_hints(hints, request.hints_file) : error{};
+  if (saves) throw_if(save_hints(hints, hints_file));
 }
 
 nlohmann::ordered_json hint_json(const field_hint& hint) {

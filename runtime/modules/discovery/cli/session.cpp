@@ -9,8 +9,8 @@
 
 #include "actors/packets/tally.hpp"
 #include "runtime/cli/kept_findings.hpp"
+#include "runtime/cli/output.hpp"
 #include "runtime/config/units.hpp"
-#include "runtime/modules/discovery/cli/output.hpp"
 #include "runtime/modules/discovery/cli/packet_stream.hpp"
 #include "runtime/modules/discovery/cli/refine_group.hpp"
 #include "runtime/modules/discovery/cli/report/formatting.hpp"
@@ -85,7 +85,7 @@ session::session(console& io, options settings, discovery_parameters parameters)
 session::~session() = default;
 
 exit_code session::run(const std::vector<std::string>& files, result_sink& sink) {
-  return with_findings(settings_, io_, [&](const detail::finding_reporter& report) {
+  return with_findings(settings_, io_, [&](const finding_reporter& report) {
     report_ = report;
     if (report) sink.report_findings_to(report);
     return process_inputs(files, sink);
@@ -312,7 +312,8 @@ wire::group_result session::analyse_group(const std::string& path, const traffic
     const auto added = std::make_shared<std::promise<result<wire::addition>>>();
     auto pending = added->get_future();
     step.run({.original = group,
-              .group = answer,
+              .input = input,
+              .answer = *answer.outcome,
               .deadline = deadline,
               .seed = parameters_.seed,
               .report = report_},

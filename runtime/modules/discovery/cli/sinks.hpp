@@ -4,8 +4,8 @@
 
 #include <memory>
 
+#include "runtime/cli/output.hpp"
 #include "runtime/cli/style.hpp"
-#include "runtime/modules/discovery/cli/output.hpp"
 #include "runtime/modules/discovery/cli/session.hpp"
 
 namespace troupe::cli {

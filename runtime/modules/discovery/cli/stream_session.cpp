@@ -1,5 +1,5 @@
 // The part of `session` that reads pipes and interfaces. docs/guides/inputs.md, "Streams", describes it.
-#include "runtime/modules/discovery/cli/output.hpp"
+#include "runtime/cli/output.hpp"
 #include "runtime/modules/discovery/cli/packet_stream.hpp"
 #include "runtime/modules/discovery/cli/report/formatting.hpp"
 #include "runtime/modules/discovery/cli/session.hpp"
@@ -107,7 +107,7 @@ result<ingest_result> session::read_stream(const std::string& path, const ingest
   stream_state state{.path = path,
                      .options = options,
                      .file_bytes = is_interface ? 0 : size_of_file(path),
-                     .line{io_, started_}};
+                     .line = progress_line(io_, started_)};
   packet_stream stream(
       [&](const std::stop_token& stop) {
         return open_stream(path, parameters_.live, options.log, stop);

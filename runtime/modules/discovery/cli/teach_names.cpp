@@ -1,12 +1,10 @@
-#include "runtime/modules/discovery/cli/teach_names.hpp"
-
 #include <troupe/discovery/capture.hpp>
 #include <troupe/support/clean_text.hpp>
-#include <troupe/support/output_file.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
 
+#include "runtime/modules/discovery/cli/commands.hpp"
 #include "runtime/modules/discovery/cli/report/formatting.hpp"
 #include "runtime/modules/discovery/models.hpp"
 
@@ -19,10 +17,9 @@ using classifier::labelled_flow;
 using classifier::own_name;
 
 // Returns the files of each name.
-result<std::map<std::string, std::vector<std::string>>> files_by_name(
-    const teach_request& request) {
+result<std::map<std::string, std::vector<std::string>>> files_by_name(const invocation& call) {
   std::map<std::string, std::vector<std::string>> files;
-  for (const auto& addition : request.additions) {
+  for (const auto& addition : call.values("--add")) {
     const auto name = addition.substr(0, addition.find('='));
     if (name.empty() || name.size() > 64 || name.size() + 1 >= addition.size() ||
         clean_text(name) != name)
@@ -45,19 +42,19 @@ result<std::map<std::string, std::vector<std::string>>> files_by_name(
 
 // A capture also has other traffic, such as DNS and ARP, which must not get the name.
 std::vector<traffic_group_ptr> groups_to_learn(std::vector<traffic_group_ptr> groups,
-                                               const teach_request& request,
+                                               const name_list& names,
                                                const classifier_model& model) {
   std::erase_if(groups, [](const auto& group) {
     return group->opening_bytes.empty() || !group->flows.front().declared.name.empty();
   });
   std::erase_if(groups, [&](const auto& group) {
-    if (request.groups.empty())
+    if (names.empty())
       return classifier::classify(model, *group, {}).overall.confidence >=
              model.rule.early_threshold;
     return std::ranges::none_of(
-        request.groups, [&](const auto& name) { return equal_ignoring_case(name, group->name); });
+        names, [&](const auto& name) { return equal_ignoring_case(name, group->name); });
   });
-  if (request.groups.empty() && !groups.empty()) groups.resize(1);
+  if (names.empty() && !groups.empty()) groups.resize(1);
   return groups;
 }
 
@@ -82,18 +79,18 @@ std::vector<labelled_flow> flows_to_learn(const traffic_group& group, const std:
 }
 
 result<own_name> learn(const std::string& name, const std::vector<std::string>& files,
-                       const teach_request& request, const classifier_model& model, console& io) {
+                       invocation& call, const classifier_model& model, console& io) {
   std::vector<labelled_flow> examples;
   for (const auto& path : files) {
     const auto capture = read_capture(path, {.keeps_messages = false});
     if (!capture) return capture.error();
     if (!capture->report.problem.empty()) print_error(io, path + ": " + capture->report.problem);
-    const auto groups = groups_to_learn(capture->groups, request, model);
+    const auto groups = groups_to_learn(capture->groups, call.values("--group"), model);
     if (groups.empty())
       return error{errc::bad_input,
                    concat({path,
-                           request.groups.empty() ? ": all its traffic has a name already"
-                                                  : ": it has no such group with payload",
+                           !call.has("--group") ? ": all its traffic has a name already"
+                                                : ": it has no such group with payload",
                            "; choose with --group among ",
                            truncated(join(capture->groups, ", ",
                                           [](const auto& group) { return group->name; }),
@@ -101,8 +98,8 @@ result<own_name> learn(const std::string& name, const std::vector<std::string>& 
     for (const auto& group : groups) {
       const auto flows = flows_to_learn(*group, path, model);
       examples.insert(examples.end(), flows.begin(), flows.end());
-      io.out << "  " << clean_text(path) << ": " << counted(flows.size(), "flow") << " of "
-             << clean_text(group->name) << '\n';
+      call.text() << "  " << clean_text(path) << ": " << counted(flows.size(), "flow") << " of "
+                  << clean_text(group->name) << '\n';
     }
   }
   auto learnt = classifier::learn_own_name(name, examples, model.ensemble);
@@ -110,23 +107,15 @@ result<own_name> learn(const std::string& name, const std::vector<std::string>& 
   const auto recognised = std::ranges::count_if(examples, [&](const auto& flow) {
     return classifier::match_own_names({&*learnt, 1}, flow.view(), flow.label).has_value();
   });
-  io.out << clean_text(name) << ": recognises " << recognised << " of the "
-         << counted(examples.size(), "flow") << " that it was taught\n";
+  call.text() << clean_text(name) << ": recognises " << recognised << " of the "
+              << counted(examples.size(), "flow") << " that it was taught\n";
+  call.facts()["taught"][name] = {{"flows", examples.size()}, {"recognised", recognised}};
   return learnt;
 }
 
-error save(std::span<const own_name> names, const fs::path& path) {
-  std::error_code failure;  // Then the file cannot be opened either.
-  fs::create_directories(path.parent_path(), failure);
-  const auto file = output_file::open(path, 0600);
-  if (!file) return file.error();
-  (*file)->stream() << classifier::encode_own_names(names);
-  return (*file)->commit();
-}
-
-error update_names(const fs::path& path, const teach_request& request,
-                   const classifier_model& model, console& io) {
-  const auto files = files_by_name(request);
+error update_names(const fs::path& path, invocation& call, const classifier_model& model,
+                   console& io) {
+  const auto files = files_by_name(call);
   if (!files) return files.error();
   std::error_code unreachable;
   auto names =
@@ -135,24 +124,28 @@ error update_names(const fs::path& path, const teach_request& request,
   const auto remove = [&](const std::string& name) {
     return std::erase_if(*names, [&](const auto& entry) { return entry.name == name; }) > 0;
   };
-  for (const auto& name : request.removals)
+  for (const auto& name : call.values("--remove"))
     if (!remove(name))
       return {errc::bad_config,
               concat({"--remove ", name, ": ", path.string(), " has no such name"})};
   for (const auto& [name, paths] : *files) {
-    auto learnt = learn(name, paths, request, model, io);
+    auto learnt = learn(name, paths, call, model, io);
     if (!learnt) return learnt.error();
-    if (remove(name)) io.out << clean_text(name) << ": this replaces what was taught before\n";
+    if (remove(name)) call.text() << clean_text(name) << ": this replaces what was taught before\n";
     names->push_back(*std::move(learnt));
   }
-  if (auto error = save(*names, path)) return error;
-  io.out << clean_text(path.string()) << ": "
-         << (names->empty() ? "no names" : clean_text(join(*names, ", ", &own_name::name))) << '\n';
+  fs::create_directories(path.parent_path(), unreachable);  // Then it cannot be written either.
+  if (auto error = write_whole_file(path, classifier::encode_own_names(*names), 0600)) return error;
+  call.facts().update({{"file", path.string()}, {"names", nlohmann::json::array()}});
+  for (const auto& entry : *names) call.facts()["names"].push_back(entry.name);
+  call.text() << clean_text(path.string()) << ": "
+              << (names->empty() ? "no names" : clean_text(join(*names, ", ", &own_name::name)))
+              << '\n';
   return {};
 }
 
-error teach(const teach_request& request, console& io) {
-  auto settings = load_settings(request.settings, io);
+error teach(invocation& call, console& io) {
+  auto settings = load_settings(call.requested_settings(), io);
   if (!settings) return settings.error();
   const auto configured = std::exchange(settings->values.models.names, {});
   const auto path = configured.empty()
@@ -165,16 +158,16 @@ error teach(const teach_request& request, console& io) {
   if (!model) return model.error();
   if (*model == nullptr)
     return {errc::bad_config, "own names need a classifier model, but models.classifier is empty"};
-  return update_names(path, request, **model, io);
+  return update_names(path, call, **model, io);
 }
 
 }  // namespace
 
-exit_code teach_names_command(const teach_request& request, console& io) {
-  const auto error = teach(request, io);
-  if (!error) return exit_code::done;
-  print_error(io, error.text);
-  return error.code == errc::bad_input ? exit_code::bad_input : exit_code::usage;
+exit_code teach_names_command(invocation& call, console& io) {
+  const auto error = teach(call, io);
+  if (error) call.facts() = nullptr;
+  throw_if(error, error.code == errc::bad_input ? exit_code::bad_input : exit_code::usage);
+  return exit_code::done;
 }
 
 }  // namespace troupe::cli

@@ -1,12 +1,10 @@
 #include "runtime/modules/learning/cli/finding_report.hpp"
 
-#include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
-#include <troupe/support/text.hpp>
 
 #include <ostream>
 
-#include "runtime/cli/table.hpp"
+#include "runtime/cli/printing.hpp"
 #include "runtime/modules/learning/documents.hpp"
 
 namespace troupe::learning {
@@ -40,12 +38,6 @@ std::vector<shown_field> shown_fields(const shown_finding& shown) {
           {"group", shown.row.record.group}};
 }
 
-std::string field_as_csv(const shown_field& field) {
-  std::string out = trimmed(field.second).find_first_of("=+-@") == 0 ? "\"'" : "\"";
-  for (const char c : field.second) out.append(c == '"' ? 2 : 1, c);
-  return out.append("\"");
-}
-
 std::string unless_empty(std::string_view prefix, const std::string& text) {
   return text.empty() ? text : concat({prefix, text});
 }
@@ -75,7 +67,7 @@ void print_finding_table(const finding_page& page, cli::console& io) {
       if (!line.empty()) rows.note(clean_text(trimmed(line)), 1);
     }
   }
-  io.out << rows.text(style_for(io, "auto"), 0);
+  print_table(io, rows);
   if (!page.next_offset) return;
   io.out << fmt::format("{} more with --offset {}\n", page.total - *page.next_offset,
                         *page.next_offset);
@@ -92,7 +84,9 @@ void print_finding_array(const finding_page& page, cli::console& io) {
 void print_finding_csv(const finding_page& page, cli::console& io) {
   io.out << join(shown_fields({}), ",", &shown_field::first) << "\r\n";
   for (const shown_finding& shown : page.findings) {
-    io.out << join(shown_fields(shown), ",", field_as_csv) << "\r\n";
+    io.out << join(shown_fields(shown), ",", [](const shown_field& field) {
+      return cli::csv_cell(field.second);
+    }) << "\r\n";
   }
 }
 

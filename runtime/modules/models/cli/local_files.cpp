@@ -1,8 +1,5 @@
 #include "runtime/modules/models/cli/local_files.hpp"
 
-#include <troupe/support/output_file.hpp>
-#include <troupe/support/text.hpp>
-
 #include <sodium.h>
 
 #include <algorithm>
@@ -30,28 +27,21 @@ std::string plain_name_of(const fs::path& path) {
   return is_plain_file_name(name) ? name : concat({"file", name});
 }
 
-result<models::secret_key> read_key(const model_arguments& arguments) {
-  const auto text = read_whole_file(arguments.key_file, models::max_signature_bytes);
-  if (!text) return text.error();
-  const auto password = arguments.password_file.empty()
-                            ? std::string()
-                            : read_whole_file(arguments.password_file, 1024);
-  if (!password) return password.error();
-  auto key = models::secret_key::parse(*text, password->substr(0, password->find_first_of("\r\n")));
-  if (!key) key.error().text.insert(0, concat({arguments.key_file, ": "}));
-  return key;
+models::secret_key read_key(const std::string& file, const std::string& password_file) {
+  const std::string text = value_or_throw(read_whole_file(file, models::max_signature_bytes));
+  const std::string password =
+      password_file.empty() ? "" : value_or_throw(read_whole_file(password_file, 1024));
+  auto key = models::secret_key::parse(text, password.substr(0, password.find_first_of("\r\n")));
+  if (!key) key.error().text.insert(0, concat({file, ": "}));
+  return value_or_throw(std::move(key));
 }
 
-result<model_file> read_model_file(const std::string& path, bool takes_signature) {
-  auto bytes = read_whole_file(path, max_model_file_bytes);
-  if (!bytes) return bytes.error();
-  model_file file{plain_name_of(path), *std::move(bytes)};
+model_file read_model_file(const std::string& path, bool takes_signature) {
+  model_file file{plain_name_of(path), value_or_throw(read_whole_file(path, max_model_file_bytes))};
   std::error_code unknown;
   if (!takes_signature || !fs::exists(path + ".minisig", unknown)) return file;
-  auto signature = read_whole_file(path + ".minisig", models::max_signature_bytes);
-  if (!signature) return signature.error();
-  if (signature->empty()) return error{errc::bad_input, concat({path, ".minisig is empty"})};
-  file.signature = *std::move(signature);
+  file.signature = value_or_throw(read_whole_file(path + ".minisig", models::max_signature_bytes));
+  if (file.signature.empty()) throw_if({errc::bad_input, concat({path, ".minisig is empty"})});
   return file;
 }
 
@@ -75,49 +65,37 @@ result<std::string> read_whole_file(const fs::path& path, std::uint64_t max_byte
                concat({"cannot read ", path.string(), ": ", std::strerror(errno)})};
 }
 
-result<model_version> read_model(const model_arguments& arguments) {
-  model_version model{arguments.name, arguments.version, {}};
-  for (const std::string& entry : arguments.metadata) {
+model_version read_model(const invocation& call) {
+  model_version model{call.value("name"), call.value("--version"), {}};
+  for (const std::string& entry : call.declares("--meta") ? call.values("--meta") : name_list()) {
     const std::size_t sign = entry.find('=');
-    if (sign == std::string::npos) return error{errc::bad_config, "--meta is written KEY=VALUE"};
+    if (sign == std::string::npos) throw_if({errc::bad_config, "--meta is written KEY=VALUE"});
     model.metadata[entry.substr(0, sign)] = entry.substr(sign + 1);
   }
-  for (const std::string& path : arguments.files) {
-    auto file = read_model_file(path, arguments.key_file.empty());
-    if (!file) return file.error();
-    model.files.push_back(*std::move(file));
-  }
-  if (arguments.key_file.empty()) return model;
-  const auto described = models::manifest::of(model);
-  if (!described) return described.error();
-  const auto key = read_key(arguments);
-  if (!key) return key.error();
+  const bool has_key = !call.value("--key").empty();
+  for (const std::string& path : call.values("file"))
+    model.files.push_back(read_model_file(path, !has_key));
+  if (!has_key) return model;
+  const auto described = value_or_throw(models::manifest::of(model));
+  const models::secret_key key = read_key(call.value("--key"), call.value("--password-file"));
   for (std::size_t index = 0; index < model.files.size(); ++index)
     model.files[index].signature =
-        key->sign(model.files[index].bytes, described->comment_of(index)).file();
+        key.sign(model.files[index].bytes, described.comment_of(index)).file();
   return model;
 }
 
-result<models::public_key> write_new_key(const std::string& stem) {
+models::public_key write_new_key(const std::string& stem) {
   for (const char* ending : {".key", ".pub"}) {
     if (std::error_code unknown; fs::exists(stem + ending, unknown))
-      return error{errc::bad_config,
-                   concat({stem, ending, " exists already; choose another name"})};
+      throw_if({errc::bad_config, concat({stem, ending, " exists already; choose another name"})});
   }
   std::array<std::uint8_t, 40> random{};
-  if (sodium_init() < 0) return error{errc::internal, "libsodium cannot start"};
+  if (sodium_init() < 0) throw_if({errc::internal, "libsodium cannot start"});
   randombytes_buf(random.data(), random.size());
   const models::secret_key key(random);
-  if (auto problem = write_whole_file(stem + ".key", key.file(), 0600)) return problem;
-  if (auto problem = write_whole_file(stem + ".pub", key.public_part().file())) return problem;
+  throw_if(write_whole_file(stem + ".key", key.file(), 0600));
+  throw_if(write_whole_file(stem + ".pub", key.public_part().file()));
   return key.public_part();
-}
-
-error write_whole_file(const fs::path& path, std::string_view content, unsigned mode) {
-  const auto file = output_file::open(path, mode);
-  if (!file) return file.error();
-  (*file)->stream() << content;
-  return (*file)->commit();
 }
 
 }  // namespace troupe::cli

@@ -1,11 +1,6 @@
 #include <troupe/privacy.hpp>
-#include <troupe/support/clean_text.hpp>
-#include <troupe/support/text.hpp>
 
-#include <CLI/CLI.hpp>
-
-#include "runtime/cli/remote_command.hpp"
-#include "runtime/cli/settings.hpp"
+#include "runtime/cli/command_line.hpp"
 #include "runtime/drivers/store/shared_state.hpp"
 #include "runtime/modules/privacy/operations.hpp"
 
@@ -14,7 +9,7 @@ namespace {
 
 using cli::console;
 using cli::exit_code;
-using cli::remote_command;
+using cli::invocation;
 
 std::string printable(const json& value) {
   return value.is_string() ? clean_text(value.get<std::string>()) : value.dump();
@@ -74,7 +69,7 @@ void print_erasure(const json& report, console& io) {
 exit_code print_response(std::string_view operation, const json& response, bool as_json,
                          console& io) {
   if (as_json || operation == "export") {
-    io.out << json_text(response, 2) << '\n';
+    io.out << cli::json_line(response, 2);
   } else if (operation == "list") {
     print_list(response, io);
   } else if (operation == "erase") {
@@ -97,20 +92,21 @@ exit_code print_response(std::string_view operation, const json& response, bool 
   return exit_code::some_rejected;
 }
 
-result<json> execute_on_node(const privacy_operation& operation, remote_command& call) {
-  http_fields query = call.values();
-  std::erase_if(query, [](const auto& each) { return each.first != "reason"; });
-  const result<nlohmann::json> response =
-      call.call(operation.argument == nullptr ? "GET" : "POST",
-                concat({"/v1/privacy/", operation.name}), query, call.value("subject"));
-  if (!response) return response.error();
-  return json::parse(response->dump());
+std::string given(const invocation& call, const std::string& name) {
+  return call.declares(name) ? call.value(name) : "";
 }
 
-result<json> execute_on_store(const privacy_operation& operation, const remote_command& call,
-                              const cli::settings_request& request, console& io) try {
+json execute_on_node(const privacy_operation& operation, const invocation& call) {
+  return json::parse(call.ask(operation.argument == nullptr ? "GET" : "POST",
+                              concat({"/v1/privacy/", operation.name}), call.query({"subject"}),
+                              given(call, "subject"))
+                         .dump());
+}
+
+result<json> execute_on_store(const privacy_operation& operation, invocation& call,
+                              console& io) try {
   const std::vector<const module_declaration*> modules = declarations_of(io.modules);
-  const catalog data(value_of(load_settings(request, io)).values, modules, false,
+  const catalog data(call.settings(), modules, false,
                      [&io](const std::string& warning) { print_error(io, warning); });
   const durable_store database(data.settings().store);
   database.implementation()->modules = store::tables_of(modules);
@@ -118,77 +114,63 @@ result<json> execute_on_store(const privacy_operation& operation, const remote_c
   return operation.execute(
       {.database = database,
        .data = data,
-       .argument = call.value("subject"),
+       .argument = given(call, "subject"),
        .user = io.environment.contains("USER") ? io.environment["USER"].substr(0, 256) : "command",
-       .reason = call.value("reason"),
+       .reason = given(call, "--reason"),
        .should_stop =
            [&] { return is_interrupted = is_interrupted || io.poll_signal().has_value(); },
-       .progress =
-           [&](std::string_view step) {
-             if (io.err_is_terminal) io.err << step << " ...\n";
-           }});
+       .progress = [&](std::string_view step) { call.progress(step, 0, 0); }});
 } catch (const std::runtime_error& failure) {
   return error{errc::bad_config, failure.what()};
 }
 
-void add_operation(CLI::App& parent, cli::chosen_command& chosen,
-                   const privacy_operation& operation) {
+exit_code run_operation(const privacy_operation& operation, invocation& call, console& io) {
+  const json response = call.has("--node") || call.has("--token-file")
+                            ? execute_on_node(operation, call)
+                            : cli::value_or_throw(execute_on_store(operation, call, io));
+  call.out().flush();  // It erases the line of progress.
+  return print_response(operation.name, response, call.as_json(), io);
+}
+
+void add_operation(const cli::command_adder& add, const privacy_operation& operation) {
   const std::map<std::string, const char*> examples{{"list", "--config troupe.yaml"},
                                                     {"export", "192.0.2.7 > data.json"},
                                                     {"erase", "ann --reason 'ticket 4711'"},
                                                     {"hold", "192.0.2.7 --reason 'case 12'"},
                                                     {"release", "17"},
                                                     {"pseudonym", "192.0.2.7"}};
-  const auto request = std::make_shared<cli::settings_request>();
-  const auto run = [&operation, request](remote_command& call, console& io) -> result<exit_code> {
-    const result<json> response = call.app().count("--node") + call.app().count("--token-file") > 0
-                                      ? execute_on_node(operation, call)
-                                      : execute_on_store(operation, call, *request, io);
-    if (!response) return response.error();
-    return print_response(operation.name, *response, call.as_json(), io);
-  };
-  remote_command& command =
-      remote_command::add(parent, chosen, operation.name, operation.description, {}, run);
-  const char* exit_codes =
-      "\n\nExit codes: 0 done, 1 not finished, 2 usage or configuration, 3 rejected or no "
-      "store,\n4 interrupted.";
-  command.app().footer(concat({"Example:\n  troupe privacy ", operation.name, " ",
-                               examples.at(operation.name), exit_codes}));
-  command.app()
-      .get_option("--node")
-      ->description("ask this node; without it, the command uses the store")
-      ->default_str("");
-  command.app().get_option("--json")->description("print JSON");
-  add_settings_options(command.app(), *request);
-  if (operation.argument != nullptr) command.parameter("subject", operation.argument).required();
-  if (operation.is_audited()) command.with_reason();
+  cli::parameter_list parameters{
+      cli::option("--node", "URL", "ask this node; without it, the command uses the store")};
+  if (operation.argument != nullptr)
+    parameters.push_back(cli::argument("subject", "", operation.argument));
+  if (operation.is_audited()) parameters.push_back(cli::reason_option());
+  add(operation.name, operation.description,
+      concat({"  troupe privacy ", operation.name, " ", examples.at(operation.name)}), parameters,
+      std::bind_front(run_operation, std::cref(operation)))
+      .prints_secrets = true;
 }
 
 void print_compliance(const nlohmann::json& report, console& io) {
   const cli::style style = style_for(io, "auto");
-  const auto text = [](const nlohmann::json& value) {
-    return clean_text(value.get<std::string>());
-  };
-  io.out << "SOC 2 evidence of node " << text(report.at("node")) << " at "
+  io.out << "SOC 2 evidence of node " << cli::text_at(report, "node") << " at "
          << cli::time_text(report.at("time_ms")) << " UTC\n\n";
   for (const nlohmann::json& check : report.at("checks")) {
     const std::string verdict = check.at("status") == "pass" ? paint(style, cli::ink::good, "pass")
                                                              : paint(style, cli::ink::bad, "FAIL");
     io.out << (check.at("evidence").empty() ? "none" : verdict) << "  "
-           << text(check.at("criterion")) << ' ' << text(check.at("title")) << '\n';
+           << cli::text_at(check, "criterion") << ' ' << cli::text_at(check, "title") << '\n';
     if (check["evidence"].empty()) io.out << "        nothing is recorded yet\n";
     for (const nlohmann::json& item : check["evidence"])
-      io.out << (item.at("good").get<bool>() ? "      + " : "      - ") << text(item.at("text"))
-             << '\n';
+      io.out << (item.at("good").get<bool>() ? "      + " : "      - ")
+             << cli::text_at(item, "text") << '\n';
   }
-  io.out << "\nNot shown: " << text(report.at("not_shown")) << ".\n";
+  io.out << "\nNot shown: " << cli::text_at(report, "not_shown") << ".\n";
 }
 
-result<exit_code> report_compliance(remote_command& call, console& /*io*/) {
-  const result<nlohmann::json> report = call.call("GET", "/v1/compliance", {});
-  if (const result<exit_code> shown = call.show(report, print_compliance); !shown)
-    return shown.error();
-  for (const nlohmann::json& check : report->at("checks")) {
+exit_code report_compliance(invocation& call, console& /*io*/) {
+  const nlohmann::json report = call.ask("GET", "/v1/compliance");
+  call.present(report, print_compliance);
+  for (const nlohmann::json& check : report.at("checks")) {
     if (check.at("status") == "fail") return exit_code::differs;
   }
   return exit_code::done;
@@ -198,20 +180,22 @@ result<exit_code> report_compliance(remote_command& call, console& /*io*/) {
 }  // namespace troupe::privacy
 
 void troupe::privacy_commands(cli::command_table& program) {
-  CLI::App& data =
-      *program.program.add_subcommand("privacy", "Export, erase and hold personal data");
-  data.require_subcommand(1);
-  data.footer(
-      "Examples:\n  troupe privacy export 192.0.2.7 > data.json\n  troupe privacy erase ann\n\n"
-      "If the store has pseudonyms, an address needs the privacy.pseudonym_key_file that wrote "
-      "them.\n"
-      "After a change of the key, run the command once with each.");
+  const cli::command_adder add =
+      program.family("privacy", "Export, erase and hold personal data",
+                     "  troupe privacy export 192.0.2.7 -o data.json\n  troupe privacy erase ann",
+                     "If the store has pseudonyms, an address needs the privacy.pseudonym_key_file "
+                     "that wrote them.\n"
+                     "After a change of the key, run the command once with each.",
+                     {.notes = "Exit codes: 0 done, 1 not finished, 2 usage or configuration, 3 "
+                               "rejected or no store,\n4 interrupted.",
+                      .asks_node = true,
+                      .reads_settings = true});
   for (const auto& operation : privacy::privacy_operations())
-    privacy::add_operation(data, program.chosen, operation);
-  CLI::App& compliance = *program.program.add_subcommand("compliance", "Evidence for an audit");
-  compliance.require_subcommand(1);
-  compliance.footer("Example:\n  troupe compliance report");
-  cli::remote_command::add(
-      compliance, program.chosen, "report", "Check a running node against criteria of SOC 2",
-      "  troupe compliance report --json > evidence.json", privacy::report_compliance);
+    privacy::add_operation(add, operation);
+  const cli::command_adder add_evidence =
+      program.family("compliance", "Evidence for an audit", "  troupe compliance report", "",
+                     cli::remote_traits());
+  add_evidence("report", "Check a running node against criteria of SOC 2",
+               "  troupe compliance report --json -o evidence.json", {},
+               privacy::report_compliance);
 }

@@ -1,14 +1,10 @@
 #include "runtime/modules/rollouts/cli/rollout_commands.hpp"
 
 #include <troupe/rollouts.hpp>
-#include <troupe/support/clean_text.hpp>
-#include <troupe/support/text.hpp>
 
 #include <poll.h>
-#include <CLI/CLI.hpp>
 
 #include <algorithm>
-#include <ostream>
 
 #include "runtime/modules/rollouts/order_parameters.hpp"
 
@@ -31,25 +27,21 @@ bool has_failed(const json& rollout) {
   return phase_of(rollout) == "rolled_back" || phase_of(rollout) == "held";
 }
 
-result<json> read_again(remote_command& command, const std::string& service, int pause_ms,
-                        console& io) {
+json read_again(const invocation& call, const std::string& service, int pause_ms) {
   ::poll(nullptr, 0, pause_ms);
-  if (const auto signal = io.poll_signal())
-    return error{errc::cancelled, concat({"stopped by ", *signal, "; the rollout goes on"})};
-  return command.call("GET", "/v1/rollouts", {{"service", service}});
+  if (const auto signal = call.poll_signal())
+    throw_if({errc::cancelled, concat({"stopped by ", *signal, "; the rollout goes on"})});
+  return call.ask("GET", "/v1/rollouts", {{"service", service}});
 }
 
-result<exit_code> show_status(remote_command& command, console& io) {
-  const result<json> overview = command.call("GET", "/v1/rollouts", command.values());
-  result<exit_code> shown = command.show(overview, print_rollouts);
-  if (!shown || command.as_json()) return shown;
-  for (const json& service : overview->at("services")) {
+void print_status(const json& overview, console& io) {
+  print_rollouts(overview, io);
+  for (const json& service : overview.at("services")) {
     const json& rollout = service.at("rollout");
     if (!rollout.contains("copies") || rollout["copies"].at("different") == 0) continue;
     io.out << "\nWhat differs: " << io.program_name << " rollout examples "
-           << clean_text(service.at("name").get<std::string>()) << '\n';
+           << text_at(service, "name") << '\n';
   }
-  return shown;
 }
 
 bool is_over(const json& rollout) {
@@ -58,12 +50,11 @@ bool is_over(const json& rollout) {
 }
 
 // Without a name it follows the only open rollout.
-result<std::string> service_to_watch(remote_command& command) {
-  if (!command.value("service").empty()) return command.value("service");
-  const result<json> overview = command.call("GET", "/v1/rollouts", {});
-  if (!overview) return overview.error();
+result<std::string> service_to_watch(const invocation& call) {
+  if (!call.value("service").empty()) return call.value("service");
+  const json overview = call.ask("GET", "/v1/rollouts");
   std::vector<std::string> open;
-  for (const json& service : overview->at("services")) {
+  for (const json& service : overview.at("services")) {
     if (!is_over(service.at("rollout"))) open.push_back(service.at("name"));
   }
   if (open.size() == 1) return open.front();
@@ -71,17 +62,15 @@ result<std::string> service_to_watch(remote_command& command) {
                open.empty() ? "no rollout runs" : concat({"name one of ", join(open, ", ")})};
 }
 
-result<exit_code> watch(remote_command& command, console& io) {
-  const result<std::string> service = service_to_watch(command);
-  if (!service) return service.error();
+exit_code watch(invocation& call, console& io) {
+  const std::string service = value_or_throw(service_to_watch(call));
   std::string printed;
   for (int pause_ms = 0;; pause_ms = 1000) {
-    const result<json> overview = read_again(command, *service, pause_ms, io);
-    if (!overview) return overview.error();
-    const json& rollout = rollout_in(*overview);
+    const json overview = read_again(call, service, pause_ms);
+    const json& rollout = rollout_in(overview);
     std::string line = headline_of(rollout);
-    if (const std::string problem = problem_in(*overview); !problem.empty()) line += "; " + problem;
-    if (command.as_json()) line = overview->dump(-1, ' ', true);
+    if (const std::string problem = problem_in(overview); !problem.empty()) line += "; " + problem;
+    if (call.as_json()) line = overview.dump(-1, ' ', true);
     if (std::exchange(printed, line) != line) io.out << line << '\n' << std::flush;
     if (!is_over(rollout)) continue;
     const bool is_promoted = phase_of(rollout) == "promoted" && rollout.at("kind") != "rollback";
@@ -89,110 +78,89 @@ result<exit_code> watch(remote_command& command, console& io) {
   }
 }
 
-void add_start_options(remote_command& start) {
-  start.parameter("version", "an experiment takes several, with commas").required();
-  add_options(start, rollouts::start_parameters());
-}
-
-void add_orders(CLI::App& parent, chosen_command& chosen) {
-  const auto add = [&](const std::string& order, const char* description,
-                       const char* examples) -> remote_command& {
-    remote_command& command = remote_command::add(
-        parent, chosen, order, description, examples, [order](remote_command& call, console& io) {
-          return order_rollout(call, order, call.values(), io);
+void add_orders(const command_adder& add) {
+  const auto add_order = [&](const std::string& order, const char* description,
+                             const char* examples, const parameter_list& more) {
+    add(order, description, examples,
+        joined(
+            {{argument("service", "", "the name of a service or a model"), reason_option()}, more}),
+        [order](invocation& call, console& io) {
+          return order_rollout(call, order, call.query(), io);
         });
-    command.parameter("service", "the name of a service or a model").required();
-    return command.with_reason();
   };
-  add_start_options(
-      add("start", "Try a version as a canary, as a shadow or in an experiment",
-          "  troupe rollout start classifier 2.0 --shadow\n"
-          "  troupe rollout start pricing 2.0 --steps 10,25,50,100 --step-time 10m --approve\n"
-          "  troupe rollout start pricing 2.0 --share 25\n"
-          "  troupe rollout start ranking 2.0,3.0 --ab 33,33 --for 24h"));
-  add("promote", "Make the version of the running rollout the active one",
-      "  troupe rollout promote pricing")
-      .parameter("version", "for an experiment with several");
-  add("abort", "End the running rollout", "  troupe rollout abort pricing --reason 'wrong prices'");
-  add("rollback", "End the running canary, or else go back to the previous version",
-      "  troupe rollout rollback classifier");
-  add("activate", "Make a version the active one, without a trial",
-      "  troupe rollout activate pricing 1.0")
-      .parameter("version", "one that `status` lists")
-      .required();
+  add_order("start", "Try a version as a canary, as a shadow or in an experiment",
+            "  troupe rollout start classifier 2.0 --shadow\n"
+            "  troupe rollout start pricing 2.0 --steps 10,25,50,100 --step-time 10m --approve\n"
+            "  troupe rollout start pricing 2.0 --share 25\n"
+            "  troupe rollout start ranking 2.0,3.0 --ab 33,33 --for 24h",
+            joined({{argument("version", "", "an experiment takes several, with commas")},
+                    options_of(rollouts::start_parameters())}));
+  add_order("promote", "Make the version of the running rollout the active one",
+            "  troupe rollout promote pricing",
+            {option("version", "", "for an experiment with several")});
+  add_order("abort", "End the running rollout",
+            "  troupe rollout abort pricing --reason 'wrong prices'", {});
+  add_order("rollback", "End the running canary, or else go back to the previous version",
+            "  troupe rollout rollback classifier", {});
+  add_order("activate", "Make a version the active one, without a trial",
+            "  troupe rollout activate pricing 1.0",
+            {argument("version", "", "one that `status` lists")});
 }
 
-remote_command::action showing(const char* method, const char* path,
-                               void (*print)(const json&, console&)) {
-  return [=](remote_command& call, console&) {
-    return call.show(call.call(method, path, call.values()), print);
-  };
-}
-
-void add_rollout_command(command_table& commands) {
-  CLI::App& parent =
-      *commands.program.add_subcommand("rollout", "Try, promote and take back versions");
-  parent.require_subcommand(1);
-  parent.footer(
-      "Example:\n  troupe rollout start classifier 2.0\n  troupe rollout watch classifier\n\n"
-      "`troupe help rollouts` is the guide.");
-  add_orders(parent, commands.chosen);
-  const auto add = [&](const char* name, const char* description, const char* examples,
-                       remote_command::action run) -> remote_command& {
-    return remote_command::add(parent, commands.chosen, name, description, examples,
-                               std::move(run));
-  };
-  add("status", "Show versions, shares and verdicts", "  troupe rollout status", show_status)
-      .parameter("service", "only this service or model");
+void add_rollout_command(command_table& program) {
+  const command_adder add =
+      program.family("rollout", "Try, promote and take back versions",
+                     "  troupe rollout start classifier 2.0\n  troupe rollout watch classifier",
+                     "`troupe help rollouts` is the guide.", remote_traits());
+  add_orders(add);
+  add("status", "Show versions, shares and verdicts", "  troupe rollout status",
+      {option("service", "", "only this service or model")},
+      showing("GET", "/v1/rollouts", print_status));
   add("watch", "Follow a rollout until it ends", "  troupe rollout watch pricing && echo promoted",
-      watch)
-      .parameter("service", "needed if several rollouts run");
+      {option("service", "", "needed if several rollouts run")}, watch);
   add("examples", "Show calls that a shadow has answered differently",
       "  troupe rollout examples classifier",
-      showing("GET", "/v1/rollouts/examples", print_examples))
-      .parameter("service", "the name of a service or a model")
-      .required();
-  remote_command& history = add(
-      "history", "Show who has changed rollouts, gates and models, and why",
-      "  troupe rollout history classifier", showing("GET", "/v1/rollouts/history", print_history));
-  history.parameter("service", "only this service, model or gate");
-  history.parameter("--limit", "the latest 100 by default").type_name("COUNT");
+      {argument("service", "", "the name of a service or a model")},
+      showing("GET", "/v1/rollouts/examples", print_examples));
+  add("history", "Show who has changed rollouts, gates and models, and why",
+      "  troupe rollout history classifier",
+      {option("service", "", "only this service, model or gate"),
+       option("--limit", "COUNT", "the latest 100 by default")},
+      showing("GET", "/v1/rollouts/history", print_history));
   const auto print_erased = [](const json&, console& io) { io.out << "The name is erased.\n"; };
   add("forget", "Erase the name behind a pseudonym of the history",
-      "  troupe rollout forget night-shift", showing("POST", "/v1/rollouts/forget", print_erased))
-      .parameter("user", "the name of the token")
-      .required();
+      "  troupe rollout forget night-shift", {argument("user", "", "the name of the token")},
+      showing("POST", "/v1/rollouts/forget", print_erased));
 }
 
 }  // namespace
 
-void add_options(remote_command& command, const std::vector<http_parameter>& parameters) {
-  for (const http_parameter& parameter : parameters) {
-    std::string option = concat({"--", parameter.name});
-    std::ranges::replace(option, '_', '-');
-    if (parameter.example.empty()) {
-      command.flag(option, parameter.description);
-    } else {
-      command.parameter(option, concat({parameter.description, " Such as ", parameter.example}));
-    }
+parameter_list options_of(const std::vector<http_parameter>& parameters) {
+  parameter_list all;
+  for (const http_parameter& each : parameters) {
+    std::string name = concat({"--", each.name});
+    std::ranges::replace(name, '_', '-');
+    all.push_back(each.example.empty()
+                      ? flag(name, each.description)
+                      : option(name, "", concat({each.description, " Such as ", each.example})));
   }
+  return all;
 }
 
-result<exit_code> order_rollout(remote_command& command, const std::string& order,
-                                const http_fields& parameters, console& io) {
-  result<json> overview = command.call("POST", concat({"/v1/rollouts/", order}), parameters);
-  if (!overview) return overview.error();
-  const std::string service = overview->at("services").at(0).at("name");
-  const bool has_waited = phase_of(rollout_in(*overview)) == "loading";
-  for (int round = 1; overview && phase_of(rollout_in(*overview)) == "loading"; ++round) {
-    if (const std::string problem = problem_in(*overview); !problem.empty())
-      return error{errc::unavailable, concat({"the order is stored, but ", problem})};
+exit_code order_rollout(invocation& call, const std::string& order, const http_fields& parameters,
+                        console& io) {
+  json overview = call.ask("POST", concat({"/v1/rollouts/", order}), parameters);
+  const std::string service = overview.at("services").at(0).at("name");
+  const bool has_waited = phase_of(rollout_in(overview)) == "loading";
+  for (int round = 1; phase_of(rollout_in(overview)) == "loading"; ++round) {
+    if (const std::string problem = problem_in(overview); !problem.empty())
+      throw_if({errc::unavailable, concat({"the order is stored, but ", problem})});
     if (round % 30 == 0) io.err << "the nodes are loading it\n";
-    overview = read_again(command, service, 100, io);
+    overview = read_again(call, service, 100);
   }
-  result<exit_code> shown = command.show(overview, print_rollouts);
-  return shown && has_waited && has_failed(rollout_in(*overview)) ? exit_code::some_rejected
-                                                                  : shown;
+  call.present(overview, print_rollouts);
+  return has_waited && has_failed(rollout_in(overview)) ? exit_code::some_rejected
+                                                        : exit_code::done;
 }
 
 }  // namespace troupe::cli

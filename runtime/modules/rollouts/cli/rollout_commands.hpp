@@ -1,17 +1,17 @@
 #pragma once
 
-#include "runtime/cli/remote_command.hpp"
+#include "runtime/cli/command_line.hpp"
 
 namespace troupe::cli {
 
-void add_gate_command(command_table& commands);
+void add_gate_command(command_table& program);
 /// Makes an option of each parameter of a route.
-void add_options(remote_command& command, const std::vector<http_parameter>& parameters);
+[[nodiscard]] parameter_list options_of(const std::vector<http_parameter>& parameters);
 
 /// Gives an order such as "activate" with these parameters, waits until its version is loaded, and prints the
 /// state of the service.
-[[nodiscard]] result<exit_code> order_rollout(remote_command& command, const std::string& order,
-                                              const http_fields& parameters, console& io);
+[[nodiscard]] exit_code order_rollout(invocation& call, const std::string& order,
+                                      const http_fields& parameters, console& io);
 
 // These print responses of the node.
 void print_rollouts(const nlohmann::json& overview, console& io);

@@ -1,27 +1,15 @@
 // What `troupe rollout` prints.
 
-#include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
-#include <troupe/support/text.hpp>
 
 #include <algorithm>
-#include <ostream>
 
-#include "runtime/cli/table.hpp"
 #include "runtime/modules/rollouts/cli/rollout_commands.hpp"
 
 namespace troupe::cli {
 namespace {
 
 using nlohmann::json;
-
-std::string text_at(const json& object, const char* name) {
-  return clean_text(object.at(name).get<std::string>());
-}
-
-std::string list_at(const json& object, const char* name) {
-  return clean_text(join(object.at(name).get<std::vector<std::string>>(), ", "));
-}
 
 cell count_at(const json& object, const char* name) {
   return {std::to_string(object.at(name).get<std::uint64_t>())};

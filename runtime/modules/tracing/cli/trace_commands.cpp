@@ -1,16 +1,9 @@
-#include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
-#include <troupe/support/text.hpp>
 #include <troupe/tables/saved_text.hpp>
 #include <troupe/tracing.hpp>
 
-#include <CLI/CLI.hpp>
-
-#include <ostream>
-
 #include "actors/tracing/waterfall.hpp"
-#include "runtime/cli/remote_command.hpp"
-#include "runtime/cli/table.hpp"
+#include "runtime/cli/command_line.hpp"
 #include "runtime/modules/tracing/files/trace_file.hpp"
 #include "runtime/modules/tracing/trace_reports.hpp"
 
@@ -19,9 +12,7 @@ namespace {
 
 using nlohmann::json;
 using tracing::report_kind;
-using printer = void (*)(const json&, console&);
 
-std::string text_of(const json& value) { return clean_text(value.get<std::string>()); }
 std::string count_of(const json& value) { return tracing::count_text(value.get<double>()); }
 std::string time_of(const json& milliseconds) {
   return tracing::time_text(
@@ -141,27 +132,20 @@ result<json> report_of_file(report_kind kind, const std::string& file,
   return report;
 }
 
-http_fields parameters_of(const remote_command& command) {
-  http_fields out = command.values();
-  std::erase_if(out, [](const auto& parameter) { return parameter.first == "file"; });
-  return out;
+exit_code run_report(report_kind kind, const char* path, const json_printer& print,
+                     invocation& call, console& io) {
+  const std::string file = call.value("--file");
+  const http_fields query = call.query({"--file"});
+  const json report = file.empty() ? call.ask("GET", path, query)
+                                   : value_or_throw(report_of_file(kind, file, query, io));
+  if (!report.at("missing_members").empty())
+    call.warn(
+        concat({"the spans of these members are missing: ", list_at(report, "missing_members")}));
+  return call.present(report, print);
 }
 
-result<exit_code> run_report(report_kind kind, const char* path, printer print,
-                             remote_command& command, console& io) {
-  const std::string file = command.value("file");
-  const result<json> report = file.empty() ? command.call("GET", path, parameters_of(command))
-                                           : report_of_file(kind, file, parameters_of(command), io);
-  if (report && !report->at("missing_members").empty())
-    print_error(io, concat({"the spans of these members are missing: ",
-                            join(report->at("missing_members"), ", ", text_of)}));
-  return command.show(report, print);
-}
-
-result<exit_code> run_export(remote_command& command, console& io) {
-  const result<std::string> body = command.send("GET", "/v1/traces/export", command.values());
-  if (!body) return body.error();
-  io.out << *body;
+exit_code run_export(invocation& call, console& io) {
+  io.out << value_or_throw(call.send("GET", "/v1/traces/export", call.query(), {}));
   return exit_code::done;
 }
 
@@ -169,48 +153,39 @@ result<exit_code> run_export(remote_command& command, console& io) {
 }  // namespace troupe::cli
 
 void troupe::tracing_commands(cli::command_table& program) {
-  using cli::remote_command;
-  using tracing::report_kind;
-  CLI::App& parent =
-      *program.program.add_subcommand("trace", "Find out why requests are slow or fail");
-  parent.require_subcommand(1);
-  parent.footer("Example:\n  troupe trace why --last 5m\n\n`troupe help tracing` is the guide.");
-  const auto add = [&](const char* name, const char* description, const char* examples,
-                       report_kind kind, const char* path, cli::printer print) -> remote_command& {
-    remote_command& command =
-        remote_command::add(parent, program.chosen, name, description, examples,
-                            std::bind_front(cli::run_report, kind, path, print));
-    command.parameter(
-        "--file",
-        "read this file of OTLP, Jaeger, Tempo or Zipkin instead of asking a node; - is the "
-        "standard input");
-    command.flag("--local", "leave out the other members of the node's cluster");
-    if (kind == report_kind::show) return command;
-    command.parameter("--last", "how far to look back; the default is 15m, or all of a file");
-    command.parameter("--service", "only traces that reach this service");
-    return command;
-  };
-  remote_command& list =
-      add("list", "List the latest traces",
-          "  troupe trace list --failed\n  troupe trace list --slower-than 250ms",
-          report_kind::list, "/v1/traces", cli::print_list);
-  list.flag("--failed", "only traces with a span that has failed");
-  list.parameter("--slower-than", "only traces that took this long");
-  list.parameter("--limit", "at most this many; the default is 20");
+  using namespace cli;
+  const command_adder add = program.family("trace", "Find out why requests are slow or fail",
+                                           "  troupe trace why --last 5m",
+                                           "`troupe help tracing` is the guide.", remote_traits());
+  const parameter_list source{option("--file", "FILE",
+                                     "read this file of OTLP, Jaeger, Tempo or Zipkin instead of "
+                                     "asking a node; - is the standard input"),
+                              flag("--local", "leave out the other members of the node's cluster")};
+  const parameter_list selection = joined(
+      {source,
+       {option("--last", "TIME", "how far to look back; the default is 15m, or all of a file"),
+        option("--service", "", "only traces that reach this service")}});
+  add("list", "List the latest traces",
+      "  troupe trace list --failed\n  troupe trace list --slower-than 250ms",
+      joined({selection,
+              {flag("--failed", "only traces with a span that has failed"),
+               option("--slower-than", "TIME", "only traces that took this long"),
+               option("--limit", "N", "at most this many; the default is 20")}}),
+      std::bind_front(run_report, report_kind::list, "/v1/traces", cli::print_list));
   add("show", "Show one trace as a waterfall",
-      "  troupe trace show 0af7651916cd43dd8448eb211c80319c", report_kind::show, "/v1/traces/show",
-      cli::print_trace)
-      .parameter("id", "the trace, or a header traceparent")
-      .required();
-  add("latency", "Show where the time goes", "  troupe trace latency --service stock",
-      report_kind::latency, "/v1/traces/latency", cli::print_latency);
+      "  troupe trace show 0af7651916cd43dd8448eb211c80319c",
+      joined({source, {argument("id", "", "the trace, or a header traceparent")}}),
+      std::bind_front(run_report, report_kind::show, "/v1/traces/show", print_trace));
+  add("latency", "Show where the time goes", "  troupe trace latency --service stock", selection,
+      std::bind_front(run_report, report_kind::latency, "/v1/traces/latency", print_latency));
   add("why", "Show where failures and delays begin",
-      "  troupe trace why --last 5m\n  troupe trace why --file traces.json", report_kind::cause,
-      "/v1/traces/why", cli::print_cause)
-      .parameter("id", "only for this trace");
-  remote_command& saved =
-      remote_command::add(parent, program.chosen, "export", "Write the kept traces as OTLP JSON",
-                          "  troupe trace export --last 1h > traces.json", cli::run_export);
-  saved.parameter("id", "only this trace");
-  saved.parameter("--last", "how far to look back; the default is 15m");
+      "  troupe trace why --last 5m\n  troupe trace why --file traces.json",
+      joined({selection, {option("id", "", "only for this trace")}}),
+      std::bind_front(run_report, report_kind::cause, "/v1/traces/why", print_cause));
+  add("export", "Write the kept traces as OTLP JSON",
+      "  troupe trace export --last 1h -o traces.json",
+      {option("id", "", "only this trace"),
+       option("--last", "TIME", "how far to look back; the default is 15m")},
+      run_export)
+      .formats = {"json"};
 }

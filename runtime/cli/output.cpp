@@ -1,4 +1,4 @@
-#include "runtime/modules/discovery/cli/output.hpp"
+#include "runtime/cli/output.hpp"
 
 #include <algorithm>
 #include <cctype>
@@ -22,8 +22,8 @@ fs::path resolved(const fs::path& path) {
 }  // namespace
 
 result<output> output::open(const std::string& target, const std::vector<std::string>& inputs,
-                            console& io) {
-  output out(io);
+                            console& io, unsigned mode) {
+  output out(io, mode);
   if (target.empty() || target == "-") return out;
   std::error_code code;
   const fs::path path(target);
@@ -43,7 +43,7 @@ result<output> output::open(const std::string& target, const std::vector<std::st
                                          *same_file + ": name another one"};
     }
   }
-  auto opened = output_file::open(path);
+  auto opened = output_file::open(path, mode);
   if (!opened) return opened.error();
   out.file_ = *std::move(opened);
   return out;
@@ -60,7 +60,7 @@ fs::path output::unused_path(const std::string& stem, const std::string& extensi
 
 std::ostream& output::stream_for(const std::string& stem, const std::string& extension) {
   if (folder_.empty()) return file_ ? file_->stream() : io_->out;
-  auto opened = output_file::open(unused_path(stem, extension));
+  auto opened = output_file::open(unused_path(stem, extension), mode_);
   if (!opened) {
     if (!first_error_) first_error_ = opened.error();
     file_.reset();
@@ -93,6 +93,13 @@ error output::close(bool has_results) {
 }
 
 bool output::abandoned() const { return is_stream() && !io_->out; }
+
+error write_whole_file(const fs::path& path, std::string_view content, unsigned mode) {
+  const auto file = output_file::open(path, mode);
+  if (!file) return file.error();
+  (*file)->stream() << content;
+  return (*file)->commit();
+}
 
 std::string base_name(const std::string& path) {
   return path == "-" ? "stdin" : fs::path(path).filename().string();

@@ -18,9 +18,10 @@ class output {
   /// `target` is empty or "-" for the output stream; otherwise it is a folder or a file. A folder
   /// exists already, or its name ends in a slash: then it is created. Inputs are never overwritten:
   /// a target file that is one of the `inputs` is rejected, and in a folder the result gets another
-  /// name.
+  /// name. `mode` is that of `output_file`.
   [[nodiscard]] static result<output> open(const std::string& target,
-                                           const std::vector<std::string>& inputs, console& io);
+                                           const std::vector<std::string>& inputs, console& io,
+                                           unsigned mode = 0666);
 
   [[nodiscard]] bool is_folder() const noexcept { return !folder_.empty(); }
   [[nodiscard]] bool is_stream() const noexcept { return folder_.empty() && !file_; }
@@ -41,18 +42,23 @@ class output {
   [[nodiscard]] bool abandoned() const;
 
  private:
-  explicit output(console& io) : io_(&io) {}
+  explicit output(console& io, unsigned mode) : io_(&io), mode_(mode) {}
 
   [[nodiscard]] std::filesystem::path unused_path(const std::string& stem,
                                                   const std::string& extension);
 
   console* io_;
+  unsigned mode_;
   std::filesystem::path folder_;
   std::unique_ptr<output_file> file_;
   std::ofstream null_stream_;                   // never opened: discards what is written
   std::set<std::filesystem::path> used_paths_;  // in the folder, inputs included
   error first_error_;
 };
+
+/// Replaces a file by `content`, or leaves it as it is. `mode` is that of `output_file`.
+[[nodiscard]] error write_whole_file(const std::filesystem::path& path, std::string_view content,
+                                     unsigned mode = 0666);
 
 /// Returns the name of a file up to its first dot, which is what users call a capture: "dns" for
 /// "captures/dns.jsonl.gz". Returns "stdin" for "-".
