@@ -20,7 +20,8 @@ export async function request(path, { timeoutMs = 5000, asksForToken = true, hea
   throw Object.assign(new Error(reason || `the response has status ${response.status}`), { status: response.status });
 }
 
-export const requestJson = async (path, options) => (await request(path, options)).json();
+export const requestJson = async (path, options) => (await request(path, options)).json()
+  .catch(cause => { throw new Error('the response is cut off or is no JSON', { cause }); });
 
 /** Asks the user for a reason and sends the order with it. Its failure goes to the element `notice`. */
 export async function sendOrder(question, path, parameters, notice) {

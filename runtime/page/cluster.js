@@ -1,9 +1,20 @@
 // The section "Cluster" of the status: members, links and where services run.
+import { requestJson } from './api.js';
 import { badge, byId, muted, table, update } from './dom.js';
-import { rounded } from './numbers.js';
+import { rounded, someOf } from './numbers.js';
 
 const tones = { up: 'good', down: 'bad' };
 const size = bytes => bytes < 1 << 20 ? `${rounded(bytes / 1024)} KiB` : `${rounded(bytes / (1 << 20))} MiB`;
+
+// A node that cannot join a cluster does not have the path, and is asked only once.
+let hasCluster = true;
+export const requestCluster = async () => !hasCluster ? undefined : requestJson('v1/cluster').catch(error => {
+  if (error.status !== 404) throw error;
+  hasCluster = false;
+});
+
+/** Leaves out the services through which members ask each other for what the page shows. */
+export const servicesOfProgram = ({ services }) => services.filter(name => !['traces', 'anomalies/recent-past'].includes(name));
 
 function linkText({ name, link }, self) {
   if (name === self) return muted('this node');
@@ -15,6 +26,6 @@ export function showCluster({ self, address, members }) {
   update(byId('members'), table(['Member', 'State', 'Address', 'Version', 'Open requests', 'Link', 'Services'], members.map(member => [
     member.name,
     [badge(member.state, tones[member.state] ?? 'warn'), ' ', member.draining && badge('draining', 'warn')],
-    member.address, member.version, member.load, linkText(member, self), member.services.join(', '),
+    member.address, member.version, member.load, linkText(member, self), someOf(servicesOfProgram(member), 12),
   ])));
 }

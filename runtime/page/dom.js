@@ -14,6 +14,7 @@ export const shape = (tag, attributes = {}, ...children) =>
   fill(document.createElementNS('http://www.w3.org/2000/svg', tag), attributes, children);
 export const byId = id => document.getElementById(id);
 export const muted = text => element('span', { class: 'muted' }, text);
+export const needsOperator = (text = 'needs an operator') => element('span', { class: 'muted not-for-operators' }, text);
 
 /** `tone` is good, warn or bad. */
 export const badge = (text, tone) => element('span', { class: `badge ${tone}` }, text.replaceAll('_', ' '));

@@ -1,5 +1,6 @@
 // Connects the views with the address, the clock and what the user does.
 import { useToken } from './api.js';
+import { refreshCaller } from './caller.js';
 import { byId } from './dom.js';
 import { currentView } from './page_address.js';
 import { refreshStatus } from './status.js';
@@ -9,6 +10,7 @@ function followAddress() {
   if (token) {
     useToken(token);
     history.replaceState(null, '', '#status'); // Bookmarks and screenshots must not contain the token.
+    refreshCaller();
   }
   const links = [...document.querySelectorAll('header nav a')];
   const view = links.find(link => link.hash === `#${currentView()}`)?.hash ?? '#status';
@@ -18,15 +20,31 @@ function followAddress() {
   }
 }
 
+// The title of a tab in the background shows the state too, so it must not stand still.
+const hiddenPeriodMs = 15000;
+let refreshTime = -Infinity;
+
 async function keepRefreshing() {
-  if (byId('live').checked && !document.hidden) await refreshStatus();
+  if (byId('live').checked && (!document.hidden || performance.now() - refreshTime >= hiddenPeriodMs)) {
+    refreshTime = performance.now();
+    await Promise.all([refreshStatus(), refreshCaller()]);
+  }
   setTimeout(keepRefreshing, 2000);
 }
 
+byId('live').onchange = () => {
+  byId('paused').hidden = byId('live').checked;
+  if (!byId('live').checked) document.title = 'Troupe: paused';
+};
+byId('caller').onclick = () => {
+  byId('sign-in').hidden = !byId('sign-in').hidden;
+  byId('sign-in').token.focus();
+};
 byId('sign-in').onsubmit = event => {
   event.preventDefault();
   useToken(event.target.token.value);
   event.target.reset();
+  refreshCaller();
   refreshStatus();
 };
 // What an incident needs comes first, whatever the order of the modules.

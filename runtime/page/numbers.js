@@ -12,3 +12,9 @@ export const duration = orDash(seconds => {
   const [size, unit] = [[3600, 'h'], [60, 'min'], [1, 's']].find(([size]) => seconds >= size) ?? [1e-3, 'ms'];
   return `${rounded(seconds / size)} ${unit}`;
 });
+
+/** The first few names of a list that may have hundreds. */
+export const someOf = (names, max = 6) => names.length > max ? `${names.slice(0, max).join(', ')} and ${names.length - max} more` : names.join(', ');
+
+/** The local time of day, with 24 hours in every view. */
+export const clock = (seconds, timeStyle = 'medium') => new Date(1000 * seconds).toLocaleTimeString('en-GB', { timeStyle });

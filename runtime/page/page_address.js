@@ -33,12 +33,21 @@ export function followView(view, periodMs, refresh) {
     byId(`${view}-problem`).textContent = problem ?? '';
     byId(`${view}-view`).classList.toggle('stale', isStale);
   };
-  const again = () => (latest = latest.then(refreshIfShown));
+  // While the node is slow, many clicks must not become a queue of requests.
+  let isWaiting = false;
+  const again = () => {
+    if (isWaiting) return latest;
+    isWaiting = true;
+    return (latest = latest.then(() => {
+      isWaiting = false;
+      return refreshIfShown();
+    }));
+  };
   const keepRefreshing = async () => {
     if (byId('live').checked) await again();
     setTimeout(keepRefreshing, periodMs);
   };
-  window.addEventListener('hashchange', again);
+  for (const event of ['hashchange', 'rolechange', 'visibilitychange']) window.addEventListener(event, again);
   byId('sign-in').addEventListener('submit', again);
   keepRefreshing();
   return again;

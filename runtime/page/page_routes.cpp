@@ -2,6 +2,7 @@
 
 #include <troupe/support/text.hpp>
 
+#include <nlohmann/json.hpp>
 #include <stdexcept>
 
 #include "runtime/report/svg_chart.hpp"
@@ -47,6 +48,28 @@ void add_tab(const std::string& module, const page_tab& tab, file_map& files) {
                                                tab.files.at(id + ".html"), "</div>\n"}));
 }
 
+http_route caller_route() {
+  return {.path = "/v1/caller",
+          .name = "page",
+          .description = "Returns the role and the projects of the request's token.",
+          .access = http_access::local,
+          .executor = http_executor::event_loop,
+          .response_body = {{.schema = "Caller"}},
+          .schemas = {{"Caller", R"({"type": "object", "required": ["role", "projects"],
+            "properties": {
+              "role": {"enum": ["anybody", "viewer", "operator", "admin"]},
+              "projects": {"type": "array", "items": {"type": "string"},
+                           "description": "To which the token is limited; empty means all."}}})"}},
+          .handler =
+              [](const http_request& request, const http_responder& respond) {
+                using nlohmann::json;
+                const json body{{"role", to_string(request.role)}, {"projects", request.projects}};
+                respond({.body = body.dump(-1, ' ', false, json::error_handler_t::replace) + '\n'});
+              },
+          .is_traced = false,
+          .admits_limited_tokens = true};
+}
+
 }  // namespace
 
 std::vector<http_route> page_routes(std::span<const module_declaration* const> modules) {
@@ -68,6 +91,7 @@ std::vector<http_route> page_routes(std::span<const module_declaration* const> m
          .handler = [file](const http_request&, const http_responder& respond) { respond(file); },
          .is_traced = false});
   }
+  routes.push_back(caller_route());
   return routes;
 }
 

@@ -1,8 +1,8 @@
 // The view "Status".
 import { request, requestJson } from './api.js';
 import { sparkline } from './chart.js';
-import { showCluster } from './cluster.js';
-import { badge, byId, element, muted, table, update } from './dom.js';
+import { requestCluster, showCluster } from './cluster.js';
+import { badge, byId, element, muted, needsOperator, table, update } from './dom.js';
 import { increase, labelValues, parseMetrics, quantile, sum } from './metrics.js';
 import { duration, percent, rounded } from './numbers.js';
 import { supervisionTree } from './tree.js';
@@ -72,20 +72,15 @@ function showBreakers({ breakers }) {
     ([order, text]) => element('button', { 'aria-label': `${text} ${dependency}`, onclick: () => orderBreaker(dependency, order) }, text));
   update(byId('breakers'), table(['Dependency', 'State', 'Failed', 'Slow', 'Order'], breakers.map(breaker => [
     breaker.dependency, stateBadge(breaker.connected ? breaker.state : 'not connected'),
-    percent(breaker.failure_rate), percent(breaker.slow_rate), element('div', { class: 'buttons' }, buttons(breaker.dependency)),
+    percent(breaker.failure_rate), percent(breaker.slow_rate),
+    [element('div', { class: 'buttons for-operators' }, buttons(breaker.dependency)), needsOperator()],
   ])));
 }
 
 const queuesTable = samples => table(['Router', 'Waiting', 'At workers', 'Workers', 'Crashes'],
   labelValues(samples, 'troupe_router_waiting', 'router').map(router =>
-    [router, ...['waiting', 'in_flight', 'workers', 'crashes_total'].map(name => sum(samples, `troupe_router_${name}`, { router }))]));
-
-// A node that cannot join a cluster does not have the path, and is asked only once.
-let hasCluster = true;
-const requestCluster = () => !hasCluster ? undefined : requestJson('v1/cluster').catch(error => {
-  if (error.status !== 404) throw error;
-  hasCluster = false;
-});
+    [router, ...['waiting', 'in_flight', 'workers', 'crashes_total'].map(name => sum(samples, `troupe_router_${name}`, { router }))])
+    .sort(([, firstWaiting], [, secondWaiting]) => secondWaiting - firstWaiting));
 
 export async function refreshStatus() {
   try {

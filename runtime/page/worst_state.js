@@ -1,6 +1,8 @@
 // The header and the list of problems: the worst of this node's health, the members and the alerts of the cluster.
 import { requestJson } from './api.js';
+import { servicesOfProgram } from './cluster.js';
 import { badge, byId, element, update } from './dom.js';
+import { someOf } from './numbers.js';
 import { hasView, linkTo, serviceOfAlert, withTraceLinks } from './page_address.js';
 
 const maxListed = 12;
@@ -10,21 +12,23 @@ const healthProblems = ({ components }) => components.filter(({ status }) => sta
   .map(({ name, status, why }) => problem(status === 'unhealthy', name, why));
 
 const memberProblems = members => members.filter(({ state }) => ['suspect', 'down'].includes(state))
-  .map(({ name, state, services }) => problem(state === 'down', `${name} is ${state}`, services.length > 0 && `it had ${services.join(', ')}`));
+  .map(member => ({ ...member, services: servicesOfProgram(member) }))
+  .map(({ name, state, services }) => problem(state === 'down', `${name} is ${state}`, services.length > 0 && `it had ${someOf(services)}`));
 
 function alertProblem(alert) {
   const { rule, severity, labels, summary, detail } = alert;
   const subject = serviceOfAlert(alert) ?? Object.values(labels)[0];
   const title = subject ? `${rule} of ${subject}` : rule;
-  return { ...problem(severity !== 'warning', title, ...withTraceLinks(detail || summary)), link: linkTo('alerts', { rule }, title) };
+  return { ...problem(severity !== 'warning', title, ...withTraceLinks(detail || summary)), link: linkTo('alerts', { rule, service: serviceOfAlert(alert) }, title) };
 }
 
 /** Never fails: the status is of use without the alerts, but must not look healthy then. */
 export async function requestAlertProblems() {
   if (!hasView('alerts')) return [];
   try {
-    const { alerts } = await requestJson('v1/alerts', { asksForToken: false });
-    return alerts.filter(each => each.state === 'firing' && each.severity !== 'info' && !each.muted_by).map(alertProblem);
+    const { alerts, problem: storeProblem } = await requestJson('v1/alerts', { asksForToken: false });
+    return [...alerts.filter(each => each.state === 'firing' && each.severity !== 'info' && !each.muted_by).map(alertProblem),
+      ...storeProblem ? [problem(false, 'the alerts of other members may be missing', storeProblem)] : []];
   } catch (error) {
     return error.status === 404 ? [] : [problem(false, 'the alerts are not known', error.message)];
   }

@@ -14,6 +14,7 @@
 #include "runtime/modules/anomalies/incident_forms.hpp"
 #include "runtime/modules/anomalies/incident_route.hpp"
 #include "runtime/modules/anomalies/past_keeper.hpp"
+#include "runtime/modules/anomalies/past_route.hpp"
 #include "runtime/modules/anomalies/series_feed.hpp"
 
 namespace troupe::anomalies {
@@ -75,7 +76,7 @@ class anomalies_module final : public node_module, public anomalies_handle {
   void reload(const options& settings) override { configure(settings.of<anomalies_settings>()); }
 
   [[nodiscard]] std::vector<http_route> routes() override {
-    past_ = std::make_shared<past_keeper>();
+    has_http_ = true;
     http_route open_incidents = incident_route([this] {
       const auto missing = missing_.get();
       return watch_status{.series = counters_->series,
@@ -83,7 +84,7 @@ class anomalies_module final : public node_module, public anomalies_handle {
                           .missing_metrics = {missing->begin(), missing->end()},
                           .incidents = incidents()};
     });
-    return {std::move(open_incidents), past_route(past_)};
+    return {std::move(open_incidents), past_route(node_, own_past())};
   }
 
   void add_services(group& services) override {
@@ -108,6 +109,10 @@ class anomalies_module final : public node_module, public anomalies_handle {
           [detection](worker_context& context) { return shard(context, detection); },
           {.waiting_limit = 100'000, .direct = true}));
     }
+    const std::optional<cluster_view> cluster = node_.cluster();
+    const bool is_member = cluster && !cluster->address.empty();
+    if (is_member) offer_past(own, own_past());
+    keeps_past_ = has_http_ || is_member;
     define_metrics();
     node_.note_change({.type = node_change::kind::restart,
                        .subject = {},
@@ -162,6 +167,12 @@ class anomalies_module final : public node_module, public anomalies_handle {
     names_.update([&](watched_names& names) { names.of_settings = settings.watch; });
   }
 
+  [[nodiscard]] past_reader own_past() const {
+    return [node = node_, past = past_, book = book_](const std::string& service) {
+      return past->text(service, node.wall_time(), book->incidents());
+    };
+  }
+
   void define_metrics() const {
     metric_registry& metrics = *node_.parts.node_metrics;
     const auto reader = [this](std::atomic<std::uint64_t> feed_counters::*figure) {
@@ -192,7 +203,7 @@ class anomalies_module final : public node_module, public anomalies_handle {
     const std::vector<prometheus::MetricFamily> metrics = node_.parts.node_metrics->collect();
     const time_point clock = node_.now();
     const moment time = node_.wall_time();
-    if (past_)
+    if (keeps_past_)
       past_->add(clock, time, read_totals(metrics), node_.changes_since(time_point::min()));
     load_sample load =
         state.feed.step(clock, time, [&](const reading_visitor& visit) { read(metrics, visit); });
@@ -238,7 +249,9 @@ class anomalies_module final : public node_module, public anomalies_handle {
 
   published<watched_names> names_;
   published<std::set<std::string>> missing_;
-  std::shared_ptr<past_keeper> past_;  // null without HTTP, where nobody could read it
+  const std::shared_ptr<past_keeper> past_ = std::make_shared<past_keeper>(settings_.step);
+  bool has_http_ = false;
+  bool keeps_past_ = false;  // Without HTTP and other members, nobody could read it.
   learning_handle* learning_ = nullptr;
   keeper<hand_over_feed, std::shared_ptr<reading_state>> reader_;
   std::atomic<bool> is_stopping_ = false;
@@ -253,10 +266,12 @@ std::vector<config_key> anomalies_keys() {
           time("anomalies.step", &settings::step, 10 * ms, hour,
                "time between two readings of the metrics"),
           number("anomalies.max_series", &settings::max_series, 1, 100'000,
-                 "series that are watched; each takes up to 52 KB"),
+                 "series that are watched, of up to 52 KB each; those of anomalies.watch get three "
+                 "quarters; further series, and names over 512 bytes, are only counted"),
           number("anomalies.shards", &settings::shards, 1, 64, "actors that share the series"),
           time("anomalies.save_every", &settings::save_every, second, 24 * hour,
-               "how often what was learned is written to the store, besides at a stop"),
+               "how often what was learned is written to the store, besides at a stop; it is kept "
+               "for 30 days under the name of the node"),
           text("anomalies.vote", &settings::vote, "how the members of the detector vote",
                {"weighted", "majority", "consensus"}),
           text("anomalies.mode", &settings::mode, "which members may raise an alarm",

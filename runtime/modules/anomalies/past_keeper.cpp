@@ -13,26 +13,6 @@ namespace {
 using nlohmann::json;
 using service_point = recent_past::service_point;
 
-constexpr const char* past_schema = R"({
-  "type": "object",
-  "required": ["times", "cores", "memory_bytes", "services", "omitted_services", "marks"],
-  "properties": {
-    "times": {"type": "array", "items": {"type": "number"}, "description": "Seconds since 1970."},
-    "cores": {"type": "array", "items": {"type": ["number", "null"]}},
-    "memory_bytes": {"type": "array", "items": {"type": ["number", "null"]}},
-    "omitted_services": {"type": "integer"},
-    "services": {"type": "array", "items": {
-      "type": "object", "required": ["name", "latest", "highest"],
-      "description": "Each object has rate, errors, mean_seconds, p99_seconds and queue.",
-      "properties": {
-        "name": {"type": "string"}, "latest": {"type": "object"}, "highest": {"type": "object"},
-        "points": {"type": "object", "description": "A value for each time, or null."}}}},
-    "marks": {"type": "array", "items": {
-      "type": "object", "required": ["time", "kind", "subject", "text"],
-      "properties": {
-        "time": {"type": "number"}, "kind": {"enum": ["restart", "reload", "rollout"]},
-        "subject": {"type": "string"}, "text": {"type": "string"}}}}}})";
-
 constexpr std::array<std::pair<const char*, float service_point::*>, 5> service_figures{
     {{"rate", &service_point::rate},
      {"errors", &service_point::errors},
@@ -62,6 +42,22 @@ json past_service_json(const std::string& name, const std::deque<service_point>&
   return out;
 }
 
+json anomaly_marks(const std::vector<node_incident>& incidents, const std::string& service) {
+  json out = json::array();
+  for (const node_incident& incident : incidents) {
+    for (const series_anomaly& each : incident.anomalies) {
+      if (!each.service.empty() && each.service != service) continue;
+      if (out.size() == recent_past::max_marks) return out;
+      out.push_back({{"since", seconds(each.since.time_since_epoch()).count()},
+                     {"until", seconds(incident.until.time_since_epoch()).count()},
+                     {"open", incident.is_open},
+                     {"service", each.service},
+                     {"text", each.summary}});
+    }
+  }
+  return out;
+}
+
 }  // namespace
 
 void past_keeper::add(time_point clock, moment time, node_totals totals,
@@ -83,8 +79,11 @@ void past_keeper::add(time_point clock, moment time, node_totals totals,
   read_time_ = clock;
 }
 
-std::string past_keeper::text(const std::string& service) const {
-  json out;
+std::string past_keeper::text(const std::string& service, moment now,
+                              const std::vector<node_incident>& incidents) const {
+  json out{{"now", now.time_since_epoch().count()},
+           {"step_seconds", step_.count()},
+           {"anomalies", anomaly_marks(incidents, service)}};
   for (const char* list : {"times", "cores", "memory_bytes", "services", "marks"})
     out[list] = json::array();
   const std::lock_guard hold(lock_);
@@ -106,25 +105,6 @@ std::string past_keeper::text(const std::string& service) const {
   }
   out["omitted_services"] = past_.omitted_services();
   return out.dump(-1, ' ', false, json::error_handler_t::replace) + '\n';
-}
-
-http_route past_route(std::shared_ptr<const past_keeper> past) {
-  return {
-      .path = "/v1/past",
-      .name = "past",
-      .description =
-          "Returns the last hour of this node and its services, with restarts and rollouts.",
-      .access = http_access::local,
-      .executor = http_executor::status,
-      .parameters = {{.name = "service",
-                      .description = "Adds all points of this service, if the node has it."}},
-      .response_body = {{.schema = "RecentPast"}},
-      .schemas = {{"RecentPast", past_schema}},
-      .handler =
-          [past = std::move(past)](const http_request& request, const http_responder& respond) {
-            respond({.body = past->text(std::string(request.parameter("service").value_or("")))});
-          },
-      .is_traced = false};
 }
 
 }  // namespace troupe::anomalies

@@ -9,6 +9,8 @@
 #include <span>
 #include <utility>
 
+#include "runtime/modules/anomalies/past_route.hpp"
+
 namespace troupe::anomalies {
 namespace {
 
@@ -115,8 +117,9 @@ void read_routers(const std::vector<MetricFamily>& metrics, const reading_visito
   }
 }
 
-void add_totals(const std::vector<MetricFamily>& metrics, const request_metrics& source,
-                std::map<std::string, service_totals>& services) {
+std::map<std::string, service_totals> totals_of(const std::vector<MetricFamily>& metrics,
+                                                const request_metrics& source) {
+  std::map<std::string, service_totals> services;
   for (const ClientMetric& sample : samples_of(metrics, source.counter)) {
     service_totals& sums = services[source.service_of(sample)];
     sums.requests += sample.counter.value;
@@ -129,6 +132,7 @@ void add_totals(const std::vector<MetricFamily>& metrics, const request_metrics&
     for (const ClientMetric::Bucket& bucket : sample.histogram.bucket)
       sums.buckets[bucket.upper_bound] += static_cast<double>(bucket.cumulative_count);
   }
+  return services;
 }
 
 }  // namespace
@@ -139,7 +143,14 @@ node_totals read_totals(const std::vector<MetricFamily>& metrics) {
     out.memory_bytes = sample.gauge.value;
   for (const ClientMetric& sample : samples_of(metrics, "process_cpu_seconds_total"))
     out.cpu_seconds = sample.counter.value;
-  for (const request_metrics& source : request_sources) add_totals(metrics, source, out.services);
+  // In a cluster, a service "discovery" passes requests on to discovery, which counts them again, and in other
+  // buckets. So a later source replaces an earlier one.
+  for (const request_metrics& source : request_sources) {
+    for (auto& [name, totals] : totals_of(metrics, source)) {
+      if (totals.requests > 0 || !out.services.contains(name))
+        out.services[name] = std::move(totals);
+    }
+  }
   for (const ClientMetric& sample : samples_of(metrics, "troupe_router_waiting")) {
     const std::string_view router = label_of(sample, "router");
     const auto found = out.services.find(short_name(router.substr(0, router.find('@'))));
@@ -181,7 +192,9 @@ void read_cluster_signals(const cluster_view& view, const reading_visitor& visit
   for (const cluster_member& member : view.members) {
     const double is_up = member.state == member_state::up ? 1 : 0;
     members += is_up;
-    for (const std::string& service : member.services) hosts[clean_text(service)] += is_up;
+    for (const std::string& service : member.services) {
+      if (service != past_service) hosts[clean_text(service)] += is_up;
+    }
   }
   visit(identity_of(signal::members), {form::level, members});
   for (const auto& [service, count] : hosts)

@@ -21,7 +21,10 @@ void add_lost_members(const cluster_view& view, const std::vector<std::string>& 
                       .text = is_down ? "was lost with its node, which is down"
                                       : "was lost with its node, which is not heard",
                       .time = now});
-    std::erase(added.services, traces_service);
+    // Members ask each other through these, and no request of a caller needs them.
+    std::erase_if(added.services, [](const std::string& name) {
+      return name == traces_service || name.starts_with("anomalies/");
+    });
   }
 }
 

@@ -7,7 +7,7 @@ async function startPair(context) {
   const alpha = await startMember(context, 'alpha');
   const beta = await startMember(context, 'beta', { join: alpha.address });
   for (const node of [alpha, beta]) {
-    await eventually(async () => (await node.view()).members.filter(({ state, services }) => state === 'up' && services.length === 3).length === 2);
+    await eventually(async () => (await node.view()).members.filter(({ state, services }) => state === 'up' && services.length === 4).length === 2);
   }
   return [alpha, beta];
 }

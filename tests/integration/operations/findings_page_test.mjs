@@ -45,6 +45,7 @@ test('a keyboard judges the queue, which leads to a silence and to insights', { 
   await page.getByLabel('Token').fill(node.token());
   await page.keyboard.press('Enter');
   await shows('judge them again');
+  await shows('Correct name');
 
   const choose = async (project, range) => {
     await page.locator('#findings-project').selectOption(project);
@@ -67,10 +68,15 @@ test('a keyboard judges the queue, which leads to a silence and to insights', { 
   await page.keyboard.type('wwwa');
   await shows('would have hidden 4 findings');
   await shows('suppress gen_id 1, sig_id 7, track by_src, ip 192.0.2.9');
+  assert.equal(new URL(page.url()).hash, '#findings?project=plant');
   await page.getByRole('link', { name: 'Insights' }).click();
   await page.getByRole('img', { name: 'right 0, wrong 3' }).waitFor();
   await page.locator('#insights-project').selectOption('');
   await page.getByRole('img', { name: 'right 1, wrong 4, duplicate 1, not worth it 1' }).waitFor();
   await assertReadable(page, 'insights.png');
+  await page.goto(`${node.url}/#findings?id=${ids[2]}`);
+  await shows('Only this finding.');
+  await page.keyboard.type('d');
+  await shows(`Finding ${ids[2]}: duplicate.`);
   assert.deepEqual(errors, []);
 });

@@ -5,7 +5,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
 import { assertAccessible, newPage } from './browser_page.mjs';
-import { eventually, startMember, startNode, temporaryFolder } from './running_node.mjs';
+import { eventually, readText, source, startMember, startNode, temporaryFolder } from './running_node.mjs';
 
 async function startShops(context) {
   const folder = temporaryFolder();
@@ -64,31 +64,34 @@ test('a bad canary on three nodes', async context => {
     await search('Slower than', '1h', '0 of 0');
   });
 
-  await context.test('the alert leads to the past of its service, and is silenced', async () => {
-    await page.goto(`${stock.url}/#alerts?rule=rollback`);
+  await context.test('on another member, the alert leads to the past of its service, and is silenced', async () => {
+    await page.goto(`${front.url}/#token=${front.token()}`);
+    await page.locator('#problems').getByRole('link', { name: 'rollback of stock' }).click();
     await page.getByRole('link', { name: 'Service', exact: true }).click();
     await page.getByRole('img', { name: /^Errors: at most [1-9]/ }).waitFor();
     await page.getByRole('img', { name: /^Resident memory: at most [1-9]/ }).waitFor();
-    assert.match(await page.locator('#past-marks').innerText(), /rollout of stock to 3.0: rolled_back[^]*restart of services\/stock/);
+    assert.match(await page.locator('#past-marks').innerText(), /rollout of stock to 3.0: rolled_back[^]*restart of services\/stock.* on node-2/);
+    assert.match(await page.locator('#past-members').innerText(), /node-1\s+–.* MiB\s+node-2\s+[\d.]+\/s.* MiB\s+node-3\s+–.* MiB/);
     await page.screenshot({ path: 'services.png', fullPage: true });
     await page.goBack();
     await page.getByRole('button', { name: 'Silence rollback' }).click();
     await shows('muted by');
     await page.screenshot({ path: 'on-call-alerts.png', fullPage: true });
     await assertAccessible(page);
-    assert.deepEqual((await fetched(front, '/v1/alerts')).silences.map(({ labels }) => labels), [{ event: 'rollback', service: 'stock', version: '3.0' }]);
+    assert.deepEqual((await fetched(ledger, '/v1/alerts')).silences.map(({ labels }) => labels), [{ event: 'rollback', service: 'stock', version: '3.0' }]);
     await page.getByRole('button', { name: 'End the silence of rollback' }).click();
     await shows('Nothing is silenced.');
   });
 
-  await context.test('an operator aborts and promotes, and a viewer may not', async () => {
+  await context.test('an operator aborts and promotes, and a viewer has no button for it', async () => {
     const viewer = stock.troupe('token', 'viewer', 'anna');
     await stock.reload();
     startCanary('--share', '1', '--hold');
     await page.goto(`${stock.url}/#token=${viewer}`);
     await page.getByRole('link', { name: 'Rollouts' }).click();
-    await page.getByRole('button', { name: 'Abort' }).click();
-    await shows('needs the role operator');
+    await shows('An operator can promote or abort it.');
+    await page.getByRole('button', { name: 'viewer' }).click();
+    assert.equal(await page.getByRole('button', { name: /Abort|Promote/ }).count(), 0);
     await page.screenshot({ path: 'on-call-rollouts.png' });
     await page.getByLabel('Token').fill(stock.token());
     await page.keyboard.press('Enter');
@@ -105,10 +108,30 @@ test('a bad canary on three nodes', async context => {
     ledger.child.kill('SIGKILL');
     await page.getByRole('link', { name: 'Services', exact: true }).click();
     await page.locator('#node-state').getByText('node-3 is').waitFor();
+    await page.locator('#past-problem').getByText('Not included: node-3').waitFor();
+    await page.locator('#past-services').getByRole('link', { name: 'checkout' }).click();
+    await page.getByRole('heading', { name: 'checkout runs on node-1' }).waitFor();
+    await page.getByRole('img', { name: /^Requests: at most [1-9]/ }).waitFor();
     stock.child.kill('SIGSTOP');
     await page.locator('#node-state').getByText('unknown').waitFor();
     await page.locator('#past-view.stale').getByText('the node does not answer').waitFor();
   });
+});
+
+test('the figures of members add up, whatever their clocks, and those that have ended count no longer', async () => {
+  const { courseOf, pastsOf, servicesOf } = await import(
+    `data:text/javascript,${encodeURIComponent(readText(source('runtime/modules/anomalies/page/cluster_past.js')))}`);
+  const pastOf = (now, times, latest) => ({ now, step_seconds: 10, times, marks: [], anomalies: [], services: [{ name: 'tea', latest, highest: latest,
+    points: Object.fromEntries(Object.entries(latest).map(([figure, value]) => [figure, times.map(() => value)])) }] });
+  const own = pastOf(1035, [1010, 1020, 1030], { rate: 30, errors: 0, mean_seconds: 1, p99_seconds: 2, queue: null });
+  const other = { rate: 10, errors: 1, mean_seconds: 5, p99_seconds: 9, queue: 4 };
+  const { pasts, missing } = pastsOf({ ...own, node: 'a', members: [
+    { name: 'ahead', past: pastOf(5035, [5025, 5035], other) }, { name: 'stalled', past: pastOf(1035, [989, 999], other) },
+    { name: 'new', past: pastOf(1035, [], other) }, { name: 'lost', problem: 'it is down' }] });
+  assert.deepEqual(missing.map(({ name }) => name), ['new', 'lost']);
+  assert.deepEqual(servicesOf(pasts)[0].latest, { rate: 40, errors: 0.25, mean_seconds: 2, p99_seconds: 9, queue: 4 });
+  const { times, points } = courseOf('tea', pasts);
+  assert.deepEqual([times, points.rate], [[989, 999, 1010, 1020, 1025, 1030, 1035], [10, 10, 30, 30, 40, 40, 40]]);
 });
 
 // The node's responses are replaced, since no service of a test program can have such a name.
@@ -125,10 +148,12 @@ test('200 services with markup in their names fit a narrow window', async contex
       return { name: nameOf(index), latest, highest: latest, points: nameOf(index) === chosen ? points : undefined };
     });
     const marks = [{ time: times[99], kind: 'rollout', subject: nameOf(77), text: nameOf(77) }];
-    return route.fulfill({ json: { times, cores: times.map(() => 1), memory_bytes: times.map(() => null), services, marks, omitted_services: 0 } });
+    const anomalies = [{ open: false, since: times[100], until: times[200], service: nameOf(77), text: nameOf(77) }];
+    const past = { now: times.at(-1), step_seconds: 10, times, cores: times.map(() => 1), memory_bytes: times.map(() => null),
+      services, marks, anomalies, omitted_services: 0 };
+    const members = [{ name: nameOf('b'), past: { ...past, anomalies: [] } }, { name: nameOf('c'), problem: nameOf('c') }];
+    return route.fulfill({ json: { ...past, node: nameOf('a'), members } });
   });
-  await page.route('**/v1/anomalies', route => route.fulfill({ json: { incidents: [
-    { open: false, until: times[200], anomalies: [{ service: nameOf(77), since: times[100], summary: nameOf(77) }] }] } }));
   await page.route('**/v1/cluster/keys', route => route.fulfill({ json: { keys: [
     { service: nameOf(1), key: '<img src="page/icon.svg">', failures: 9, last_error: 'crashed', waiting: 0, busy_ms: 1500 }] } }));
   const alerts = Array.from({ length: 200 }, (_, index) => ({ state: 'firing', severity: index === 77 ? 'error' : 'warning', rule: 'slow',
@@ -141,13 +166,13 @@ test('200 services with markup in their names fit a narrow window', async contex
 
   await page.goto(`${node.url}/#past`);
   await page.locator('#past-keys').getByText('1.5 s').waitFor();
-  await page.getByRole('heading', { name: nameOf(77) }).waitFor();
+  await page.getByRole('heading', { name: nameOf(77) }).first().waitFor();
   assert.equal(await page.locator('#past-charts .anomaly, #past-charts .rollout').count(), 8);
   await page.screenshot({ path: 'on-call-narrow.png', fullPage: true });
   await page.getByLabel('Name', { exact: true }).fill('x 199');
   await page.locator('#past-services').getByRole('link', { name: nameOf(77) }).waitFor({ state: 'detached' });
   await page.locator('#past-services').getByRole('link', { name: nameOf(199) }).click();
-  await page.getByRole('img', { name: 'Requests: at most 199/s' }).waitFor();
+  await page.getByRole('img', { name: 'Requests: at most 398/s' }).waitFor();
   assert.equal(await page.locator('main img').count() + await page.locator('#node-state img').count(), 0);
   await assertAccessible(page);
 });

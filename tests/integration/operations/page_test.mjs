@@ -66,7 +66,13 @@ test('the tab of threats shows a scan in a log, the entry that silences it, and 
   await eventually(async () => JSON.parse((await node.call('/v1/findings')).text).total > 0);
   await page.getByRole('link', { name: 'Findings' }).click();
   await page.locator('#finding-details').getByText(/found by port_scan \(\w+ [\d.]+, threshold \d/).waitFor();
+  await page.getByRole('link', { name: /^Finding \d+$/ }).click();
+  await page.reload();
+  await page.getByText('Only this finding.').waitFor();
+  await page.locator('#finding-details').getByText('found by port_scan').waitFor();
   await page.screenshot({ path: 'evidence.png' });
+  await page.goto(`${node.url}/#findings?id=999`);
+  await page.getByText('Finding 999 cannot be shown').waitFor();
 });
 
 test('the tab of rollouts shows shares, the course of the verdict, and texts as texts', async context => {
@@ -139,16 +145,20 @@ test('a dropped capture is shown with types, fields, order and exports, without 
   await page.getByText('<b>notes was not analysed: ').waitFor();
 });
 
-test('the page asks for a token where it needs one, and says what the token may not do', async context => {
+test('the page asks for a token where it needs one, and has buttons only for a token that may use them', async context => {
   const node = await startNode(context, 'http: {trust_loopback: false}');
   const token = node.troupe('token', 'viewer', 'anna');
+  const limited = node.troupe('token', 'operator', 'ben', '--project', 'lab');
   await node.reload();
   const page = await newPage(context);
   await page.goto(node.url);
-  await page.getByLabel('Token').fill(token);
-  await page.keyboard.press('Enter');
-  await page.getByLabel('Reset grammar').click();
-  await page.getByText('needs the role operator').waitFor();
+  for (const [secret, role, mayOrder] of [[token, 'viewer', false], [node.token(), 'admin', true], [limited, 'operator of some projects', false]]) {
+    await page.getByLabel('Token').fill(secret);
+    await page.keyboard.press('Enter');
+    await page.getByRole('button', { name: role }).click();
+    await page.getByLabel('Reset grammar').waitFor({ state: 'attached' });
+    assert.equal(await page.getByLabel('Reset grammar').isVisible(), mayOrder, role);
+  }
 });
 
 test('a page of a foreign origin can neither read nor change anything', async context => {

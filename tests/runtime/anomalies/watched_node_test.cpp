@@ -11,7 +11,9 @@
 #include <cmath>
 #include <fstream>
 #include <future>
+#include <nlohmann/json.hpp>
 
+#include "runtime/modules/anomalies/signals.hpp"
 #include "tests/support/contains.hpp"
 #include "tests/support/temporary_folder.hpp"
 
@@ -134,6 +136,53 @@ TEST_F(a_watched_shop, names_the_service_behind_a_partition) {
   }
   world_.inject("partition", "how: alone, target: 'n3/*', from: 150s, lasts: 25s");
   EXPECT_EQ(incident_after().service, "pricing");
+}
+
+TEST_F(a_watched_shop, has_the_past_of_each_member_or_the_reason_for_its_lack) {
+  cluster_simulation cluster(world_, 0, {});
+  const auto install = [](group& host, cluster_handle&) { host.add_function("tea", takes_time()); };
+  for (const char* member : {"n1", "n2", "n3"})
+    cluster.add_node(member, install, {anomalies_module()});
+  cluster.add_node("n4", install);
+  load(cluster.service<parcel, parcel>("n2", "tea"), 20);
+  world_.inject("partition", "how: alone, target: 'n3/*', from: 20s, lasts: 30s");
+  std::vector<nlohmann::json> lists;
+  const auto ask_at = [&](duration time, const std::string& name) {
+    const http_request sent{.path = "/v1/past",
+                            .parameters = {{"service", name}, {"members", "true"}}};
+    world_.at(time, [&, sent] {
+      world_.request("n1", sent, [&](const result<http_response>& response) {
+        lists.push_back(nlohmann::json::parse(response->body).at("members"));
+      });
+    });
+  };
+  ask_at(20100ms, "tea");
+  ask_at(45s, std::string(513, 'x'));
+  const simulation_report report = world_.run(60s);
+  EXPECT_TRUE(report.passed()) << report;
+  ASSERT_EQ(lists.size(), 2);
+  ASSERT_EQ(lists[0].size(), 3);
+  EXPECT_GT(lists[0][0]["past"]["services"][0]["points"]["rate"].back(), 0) << lists[0][0];
+  EXPECT_TRUE(contains(lists[0][1].value("problem", ""), "has not answered")) << lists[0][1];
+  EXPECT_TRUE(contains(lists[0][2].value("problem", ""), "older release")) << lists[0][2];
+  EXPECT_EQ(lists[1][0]["past"]["services"][0]["name"], "tea");
+  EXPECT_FALSE(lists[1][0]["past"]["services"][0].contains("points"));
+  EXPECT_EQ(lists[1][1]["problem"], "it is down");
+}
+
+TEST(the_totals_of_a_node, count_a_request_once_that_a_member_has_forwarded_to_discovery) {
+  const auto family = [](const char* name, double requests) {
+    prometheus::MetricFamily out;
+    out.name = name;
+    out.metric.emplace_back().label = {{"service", "services/discovery"}};
+    out.metric.back().counter.value = requests;
+    return out;
+  };
+  const auto forwarded = family("troupe_service_requests_total", 2);
+  for (const auto& [executed, expected] : {std::pair(5, 5), {0, 2}}) {
+    const node_totals totals = read_totals({forwarded, family("troupe_requests_total", executed)});
+    EXPECT_EQ(totals.services.at("discovery").requests, expected);
+  }
 }
 
 TEST_F(a_watched_shop, names_a_rollout_and_a_reload_at_that_time) {

@@ -2,6 +2,7 @@
 import { requestJson } from './api.js';
 import { badge, byId, element, muted, shape, table, update } from './dom.js';
 import { rounded } from './numbers.js';
+import { followView } from './page_address.js';
 
 const maxShown = 200;
 const utc = seconds => new Date(1000 * seconds).toISOString().slice(0, 19).replace('T', ' ');
@@ -77,16 +78,11 @@ function show(parent, origin, report) {
       each.name, each.suspicions, each.abstentions]))));
 }
 
-async function refresh() {
-  try {
-    const report = await requestJson(`v1/threats${query()}`);
-    byId('threats-problem').textContent = '';
-    if (report.inputs.length > 0) show(byId('threats-live'), report.inputs.join(' and '), report);
-    else update(byId('threats-live'), muted('This node has no input. Set detection.netflow or detection.topic.'));
-  } catch (error) {
-    byId('threats-problem').textContent = error.message;
-  }
-}
+const refresh = followView('threats', 2000, async () => {
+  const report = await requestJson(`v1/threats${query()}`);
+  if (report.inputs.length > 0) show(byId('threats-live'), report.inputs.join(' and '), report);
+  else update(byId('threats-live'), muted('This node has no input. Set detection.netflow or detection.topic.'));
+});
 
 async function detect() {
   const input = byId('threats-file');
@@ -105,14 +101,5 @@ async function detect() {
   byId('threats-file').disabled = byId('threats-explain').disabled = false;
 }
 
-const isShown = () => location.hash === '#threats' && !document.hidden;
-
-async function keepRefreshing() {
-  if (isShown() && byId('live').checked) await refresh();
-  setTimeout(keepRefreshing, 2000);
-}
-
 byId('threats-file').addEventListener('change', detect);
 byId('threats-explain').addEventListener('change', () => Promise.all([refresh(), detect()]));
-window.addEventListener('hashchange', () => isShown() && refresh());
-keepRefreshing();

@@ -2,34 +2,44 @@
 import { requestJson } from './api.js';
 import { badge, byId, element, muted, update } from './dom.js';
 import { counted } from './numbers.js';
+import { addressOf, currentView, linkTo, viewParameters, withTraceLinks } from './page_address.js';
 
 const pageSize = 20;
 const tones = { critical: 'bad', high: 'bad', medium: 'warn', right: 'good', wrong: 'bad' };
 const [list, note] = [byId('findings-list'), byId('finding-note')];
 
 // `judged` has the findings that were judged since the user last moved by hand, for undo.
-const queue = { findings: [], total: 0, offset: 0, state: 'open', group: '', selected: undefined, judged: [] };
+const queue = { findings: [], total: 0, offset: 0, state: 'open', group: '', selected: undefined, judged: [], isSingle: false };
 let requests = Promise.resolve();
 let usesPointer = false; // A menu keeps the focus while the arrow keys move through it.
 
 const utc = ms => `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
 const toned = word => badge(word, tones[word] ?? 'plain');
 const subjectOf = ({ source, target, port, location }) => [source, target && `to ${target}`, port && `port ${port}`, location].filter(Boolean).join(' ');
-const isShown = () => location.hash === '#findings';
+const isShown = () => currentView() === 'findings';
+
+/** Does not load anything. It leaves the view of a single finding. */
+const changeAddress = parameters => history.replaceState(null, '', addressOf(currentView(), { ...viewParameters(), id: '', ...parameters }));
 
 /** Both tabs show the same project. The empty name stands for all. */
 export async function chosenProject(select) {
   const { projects } = await requestJson('v1/findings/projects');
   update(select, element('option', { value: '' }, 'all projects'), ...projects.map(name => element('option', { value: name }, name)));
-  const project = projects.find(name => name === sessionStorage.getItem('project')) ?? '';
-  Object.assign(select, { value: project, oninput: () => sessionStorage.setItem('project', select.value) });
+  const named = viewParameters().project;
+  const project = projects.find(name => name === (named ?? sessionStorage.getItem('project'))) ?? '';
+  select.value = project;
+  select.oninput = () => {
+    sessionStorage.setItem('project', select.value);
+    changeAddress({ project: select.value });
+  };
+  if (named && !project) throw new Error(`There is no project ${named}, or the token may not see it.`);
   if (projects.length === 0) throw new Error('There are no findings yet. Set learning.enabled, or run "troupe findings import FILE --project NAME".');
   return project;
 }
 
 /** Calls `show` when the tab is opened, when its project changes, and when a token was entered. */
 export function followTab(name, show) {
-  const showIfOpen = () => location.hash === `#${name}` && show();
+  const showIfOpen = () => currentView() === name && show();
   window.addEventListener('hashchange', showIfOpen);
   byId('sign-in').addEventListener('submit', showIfOpen);
   byId(`${name}-project`).addEventListener('change', show);
@@ -59,8 +69,8 @@ function detailsView(finding) {
   const feedback = (finding.feedback ?? []).map(({ user, verdict, name, field, comment, time_ms: time }) =>
     element('p', {}, toned(verdict), ` ${user}, ${utc(time)}`,
       element('br'), [name && `name: ${name}`, field && `field: ${field}`, comment].filter(Boolean).join('; ')));
-  return [element('h3', {}, `Finding ${finding.id}: ${finding.rule}`),
-    element('dl', {}, rows.filter(([, text]) => text).flatMap(([name, text]) => [element('dt', {}, name), element('dd', {}, text)])), ...feedback];
+  return [element('h3', {}, linkTo('findings', { id: finding.id }, `Finding ${finding.id}`), `: ${finding.rule}`),
+    element('dl', {}, rows.filter(([, text]) => text).flatMap(([name, text]) => [element('dt', {}, name), element('dd', {}, withTraceLinks(text))])), ...feedback];
 }
 
 function offerView(pattern) {
@@ -75,7 +85,8 @@ function draw() {
   const { findings, offset, total, selected, group } = queue;
   const buttons = actions => actions.map(({ key, label, act, isPossible }) => element('button',
     { onclick: () => { act(); list.focus(); }, disabled: isPossible?.() === false ? '' : undefined }, element('kbd', {}, key), ` ${label}`));
-  update(byId('findings-range'), selected ? `${offset + 1} to ${offset + findings.length} of ${total}${group && ' similar ones'}` : 'There are none.');
+  update(byId('findings-range'), ...queue.isSingle ? ['Only this finding. ', linkTo('findings', {}, 'Show the queue')]
+    : [selected ? `${offset + 1} to ${offset + findings.length} of ${total}${group && ' similar ones'}` : 'There are none.']);
   update(byId('findings-paging'), ...buttons(pageActions));
   update(byId('finding-verdicts'), ...buttons(verdictActions));
   update(list, ...findings.map(rowView));
@@ -142,7 +153,29 @@ async function showOffers(project) {
   byId('offers').hidden = false;
 }
 
+async function loadSingle(id) {
+  byId('queue').hidden = byId('offers').hidden = true;
+  Object.assign(queue, { findings: [], selected: undefined, judged: [] }); // No key may judge what is no longer shown.
+  const finding = await requestJson(`v1/findings/${encodeURIComponent(id)}`, { timeoutMs: 30000 })
+    .catch(cause => { throw new Error(`Finding ${id} cannot be shown: ${cause.message}.`, { cause }); });
+  if (String(finding.id) !== id) throw new Error(`${id} is no number of a finding.`);
+  await chosenProject(byId('findings-project'));
+  byId('findings-problem').textContent = '';
+  Object.assign(queue, { findings: [finding], total: 1, offset: 0, group: '', isSingle: true });
+  byId('queue').hidden = false;
+  select(finding);
+  list.focus({ preventScroll: true });
+}
+
+function loadAddressed() {
+  const { id, state } = viewParameters();
+  if (id) return loadSingle(id);
+  if ([...byId('findings-state').options].some(option => option.value === state)) byId('findings-state').value = state;
+  return load(0, '');
+}
+
 async function load(offset, group = queue.group) {
+  if (isShown() && viewParameters().id) changeAddress({});
   const [project, state] = [await chosenProject(byId('findings-project')), byId('findings-state').value];
   const query = new URLSearchParams({ project, state, group, offset, limit: pageSize });
   const { findings, total } = await requestJson(`v1/findings?${query}`, { timeoutMs: 30000 });
@@ -150,7 +183,7 @@ async function load(offset, group = queue.group) {
   for (const finding of findings) finding.draft = queue.findings.find(each => each.id === finding.id)?.draft;
   const unsaved = queue.findings.filter(each => each.problem).map(each => each.id).join(', ');
   byId('findings-problem').textContent = unsaved && `These findings were not changed, so judge them again: ${unsaved}.`;
-  Object.assign(queue, { findings, total, offset, state, group, judged: [] });
+  Object.assign(queue, { findings, total, offset, state, group, judged: [], isSingle: false });
   byId('queue').hidden = false;
   select(findings[0]);
   if (usesPointer || !document.activeElement.matches('select')) list.focus({ preventScroll: true });
@@ -190,5 +223,8 @@ document.addEventListener('keydown', event => {
   action.act();
 });
 note.oninput = () => { queue.selected.draft = Object.fromEntries(new FormData(note)); };
-byId('findings-state').onchange = () => inTurn(() => load(0));
-followTab('findings', () => inTurn(() => load(0, '')));
+byId('findings-state').onchange = event => {
+  changeAddress({ state: event.target.value });
+  inTurn(() => load(0));
+};
+followTab('findings', () => inTurn(loadAddressed));

@@ -1,6 +1,7 @@
 // The tab "Rollouts": the versions of each service, the course of its latest verdict, and the gates.
 import { requestJson, sendOrder } from './api.js';
-import { badge, byId, element, muted, shape, table, update } from './dom.js';
+import { badge, byId, element, muted, needsOperator, shape, table, update } from './dom.js';
+import { clock } from './numbers.js';
 import { followView, linkTo } from './page_address.js';
 
 const tones = {
@@ -8,7 +9,8 @@ const tones = {
 };
 const marked = word => badge(word, tones[word] ?? 'warn');
 const percent = fraction => `${(100 * fraction).toFixed(2)} %`;
-const number = value => Number(value.toPrecision(3));
+const number = value => Number.isFinite(value) ? Number(value.toPrecision(3)) : '–';
+const isOpen = rollout => ['loading', 'running', 'waiting', 'held'].includes(rollout?.phase);
 const scrolling = (label, content) => element('div', { class: 'scrolls', tabindex: 0, role: 'group', 'aria-label': label }, content);
 
 function shareBar(versions) {
@@ -30,14 +32,13 @@ function courseChart(course) {
   const line = member => shape('path', { class: member, d: `M${course.map(point => `${x(point)} ${y(point[member])}`).join('L')}` });
   const steps = course.map(point => `V${y(point.share / 100)}H${x(point)}`).join('');
   const text = (left, top, anchor, content) => shape('text', { x: left, y: top, 'text-anchor': anchor }, content);
-  const clock = point => new Date(point.time_ms).toLocaleTimeString();
   const label = `The evidence for a pass is at ${percent(last.pass)} of what is needed, and that for a failure at ${percent(last.fail)}.`;
   return shape('svg', { class: 'course', viewBox: '0 0 720 150', role: 'img', 'aria-label': label },
     shape('path', { class: 'axis', d: `M56 ${y(1)}H666M56 ${y(0)}H666` }),
     shape('path', { class: 'share', d: `M56 ${y(0)}${steps}V${y(0)}Z` }), line('pass'), line('fail'),
     text(50, y(1) + 4, 'end', 'proven'), text(50, y(0) + 4, 'end', 'none'),
     text(672, y(1) + 4, 'start', '100 %'), text(672, y(0) + 4, 'start', '0 %'),
-    text(56, 146, 'start', clock(first)), text(666, 146, 'end', clock(last)));
+    text(56, 146, 'start', clock(first.time_ms / 1000)), text(666, 146, 'end', clock(last.time_ms / 1000)));
 }
 
 function rolloutParts(rollout) {
@@ -59,13 +60,14 @@ function rolloutParts(rollout) {
 }
 
 function orderButtons(service, rollout) {
-  if (!['loading', 'running', 'waiting', 'held'].includes(rollout?.phase)) return false;
+  if (!isOpen(rollout)) return false;
   const button = (text, question, order, parameters = []) => element('button', {
+    class: 'for-operators',
     onclick: () => sendOrder(question, `v1/rollouts/${order}`, [['service', service], ...parameters], byId('rollouts-order-problem')).then(refresh),
   }, text);
   return element('p', { class: 'buttons wraps' },
     rollout.versions.map(version => button(`Promote ${version}`, `Give all calls of ${service} to ${version}?`, 'promote', [['version', version]])),
-    button('Abort', `End the ${rollout.kind} of ${service}?`, 'abort'));
+    button('Abort', `End the ${rollout.kind} of ${service}?`, 'abort'), needsOperator('An operator can promote or abort it.'));
 }
 
 const serviceSection = ({ name, versions, rollout, problem }) => element('section', {},
@@ -82,7 +84,7 @@ const serviceSection = ({ name, versions, rollout, problem }) => element('sectio
 
 const refresh = followView('rollouts', 2000, async ({ service }) => {
   const [{ services, problem }, { gates }] = await Promise.all([requestJson('v1/rollouts'), requestJson('v1/gates')]);
-  const shown = services.filter(({ name }) => !service || name === service);
+  const shown = services.filter(({ name }) => !service || name === service).sort((first, second) => isOpen(second.rollout) - isOpen(first.rollout));
   update(byId('rollouts-services'), ...shown.map(serviceSection), element('p', {},
     shown.length === 0 && muted(service ? `${service} has no versions. ` : 'No service has versions.'),
     Boolean(service) && linkTo('rollouts', {}, 'Show all services')));

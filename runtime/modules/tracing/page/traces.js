@@ -1,7 +1,7 @@
 // The tab "Traces": the root cause, a map of the services, a search for traces, and the waterfall of one.
 import { requestJson } from './api.js';
 import { badge, byId, element, muted, shape, table, update } from './dom.js';
-import { counted, duration } from './numbers.js';
+import { clock, counted, duration } from './numbers.js';
 import { addressOf, followView, queryOf, viewParameters } from './page_address.js';
 
 const box = { width: 170, height: 40, stepX: 220, stepY: 54 };
@@ -102,7 +102,7 @@ const refresh = followView('traces', 10000, async ({ id, service, last, failed, 
   update(byId('traces-matches'), `${traces.length} of ${matches}`);
   update(byId('traces-list'), table(['Request', 'Start', 'Took', 'Spans', 'Outcome'], traces.map(trace => [
     element('button', { type: 'button', onclick: () => choose(trace) }, trace.name),
-    new Date(trace.start_ms).toLocaleTimeString(), took(trace.duration_ms), trace.spans, outcome(trace)])));
+    clock(trace.start_ms / 1000), took(trace.duration_ms), trace.spans, outcome(trace)])));
   const cause = await ask('/why', { service, last });
   update(byId('traces-cause'), ...causeParts(cause));
   const { links } = await ask('/map', { service, last });
