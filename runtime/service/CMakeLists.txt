@@ -2,7 +2,8 @@
 troupe_actor_library(troupe_runtime
   SOURCES node_api.cpp group_api.cpp caf_api.cpp service_module.cpp supervised_group.cpp service_branch.cpp
           service_client.cpp dispatcher.cpp dispatcher_transport.cpp breaker_gate.cpp service_worker_actor.cpp
-          policy_branch.cpp service_worker_turns.cpp blocking_pool.cpp keeper.cpp
+          policy_branch.cpp service_worker_turns.cpp blocking_pool.cpp keeper.cpp on_demand.cpp
           service_policies.cpp service_metrics.cpp service_fallback.cpp task_frame.cpp worker_api.cpp group_services.cpp
+          routed_versions.cpp hosted_service.cpp
   LIBRARIES troupe_node troupe_actors_breaker)
 target_compile_features(troupe_runtime PUBLIC cxx_std_20)  # for programs that link an installed copy

@@ -20,6 +20,9 @@ namespace troupe::detail {
           .after_failed_start = std::chrono::milliseconds(100)};
 }
 
+/// Throws std::invalid_argument if a member cannot have this name.
+void check_member_name(const std::string& name);
+
 /// Applies the keys `services.<name>.*`. Throws std::invalid_argument if a value is not allowed.
 void apply_settings(const std::vector<service_setting>& settings, service_definition& definition);
 

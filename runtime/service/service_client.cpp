@@ -179,7 +179,7 @@ std::size_t routed_service_client::suspended_requests() const {
   return deps_.calls ? deps_.calls->suspended_requests() : 0;
 }
 
-void routed_service_client::route_by(std::shared_ptr<version_router> versions) {
+void routed_service_client::route_by(std::shared_ptr<versioned_calls> versions) {
   owned_versions_ = std::move(versions);
   versions_.store(owned_versions_.get(), std::memory_order_release);
 }

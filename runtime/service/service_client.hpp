@@ -51,7 +51,7 @@ void deliver_response(std::function<void(any_result)> done, any_result response,
 [[nodiscard]] const std::string* key_of(const any_value& request);
 
 /// Sends each call of a service to one of its versions. Thread-safe.
-class version_router : public interface {
+class versioned_calls : public interface {
  public:
   /// Takes over `done` unless it returns an error.
   [[nodiscard]] virtual error send(outgoing_request& request,
@@ -143,7 +143,7 @@ class routed_service_client final : public hosted_client {
   [[nodiscard]] error invalidate_locally(const any_value& request);
 
   [[nodiscard]] std::uint64_t open_requests() const {
-    const version_router* versions = versions_.load(std::memory_order_acquire);
+    const versioned_calls* versions = versions_.load(std::memory_order_acquire);
     return versions != nullptr ? versions->open_requests() : account_->in_service.value();
   }
 
@@ -153,9 +153,9 @@ class routed_service_client final : public hosted_client {
   /// Returns a client that reaches the workers of this one also after `route_by`.
   [[nodiscard]] std::shared_ptr<routed_service_client> twin() const;
   /// From now on, `versions` gets all calls. To be called once.
-  void route_by(std::shared_ptr<version_router> versions);
+  void route_by(std::shared_ptr<versioned_calls> versions);
 
-  // The two steps of a call, for a `version_router` that must see a response before a fallback replaces it.
+  // The two steps of a call, for `versioned_calls`, which must see a response before a fallback replaces it.
   void cover_by_fallback(outgoing_request& request, std::function<void(any_result)>& done) const {
     if (deps_.fallback) done = deps_.fallback->cover(request, now(), std::move(done));
   }
@@ -193,8 +193,8 @@ class routed_service_client final : public hosted_client {
   const dependencies deps_;
   std::shared_ptr<account> account_ =
       std::make_shared<account>(deps_.open_in_node, deps_.host->watch(), deps_.log);
-  std::shared_ptr<version_router> owned_versions_;
-  std::atomic<version_router*> versions_ = nullptr;
+  std::shared_ptr<versioned_calls> owned_versions_;
+  std::atomic<versioned_calls*> versions_ = nullptr;
 };
 
 }  // namespace troupe::detail

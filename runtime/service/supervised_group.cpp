@@ -3,6 +3,7 @@
 #include <troupe/module/actor_base.hpp>
 #include <troupe/module/configured_children.hpp>
 #include <troupe/module/external_request.hpp>
+#include <troupe/module/spawn_on.hpp>
 
 #include <algorithm>
 #include <cctype>
@@ -12,6 +13,7 @@
 
 #include "runtime/service/group_orders.hpp"
 #include "runtime/service/periodic_task_actor.hpp"
+#include "runtime/service/routed_versions.hpp"
 
 namespace troupe::detail {
 
@@ -25,6 +27,9 @@ node_lifecycle::permit enter_or_throw(const service_host& host) {
   if (!permit) throw std::runtime_error(permit.error().text);
   return *std::move(permit);
 }
+
+// "services/shop/pricing" is known as "shop/pricing".
+std::string name_below_root(const std::string& path) { return path.substr(path.find('/') + 1); }
 
 bool is_name_letter(char letter) {
   return std::isalnum(static_cast<unsigned char>(letter)) != 0 || letter == '-' || letter == '_';
@@ -78,13 +83,17 @@ supervised_child supervised_group::supervisor() const {
   return child;
 }
 
-// The name is taken from now on, so that two threads cannot add the same one.
-void supervised_group::reserve(const std::string& name) {
+void check_member_name(const std::string& name) {
   if (name.empty() || name.size() > 100 || !std::ranges::all_of(name, is_name_letter)) {
     throw std::invalid_argument("'" + name +
                                 "' cannot be a name in the supervision tree: use letters, digits, "
                                 "'-' and '_', at most 100");
   }
+}
+
+// The name is taken from now on, so that two threads cannot add the same one.
+void supervised_group::reserve(const std::string& name) {
+  check_member_name(name);
   const std::lock_guard hold(lock_);
   if (!members_.try_emplace(name).second) {
     throw std::invalid_argument("there is already a member '" + name + "' in " + path_);
@@ -123,15 +132,18 @@ std::shared_ptr<service_client> supervised_group::add_service(service_definition
       prepare(definition, {definition.name, path, path, environment_.open_requests});
   reserve(definition.name);
   start(std::move(added), *branch.started, definition.options.start_time);
-  if (const auto versions = environment_.versions->lock())
-    versions->service_added(shared_from_this(), path, definition, branch.client);
+  if (const auto versions = environment_.versions->keeper.lock()) {
+    versions->service_added(make_hosted_service(name_below_root(path),
+                                                environment_.versions->root.lock(),
+                                                shared_from_this(), definition, branch.client));
+  }
   if (const auto& notify = environment_.observer->service_added)
     notify(path, definition, branch.client);
   return branch.client;
 }
 
 std::shared_ptr<version_keeper> supervised_group::versions_or_throw() const {
-  if (auto versions = environment_.versions->lock()) return versions;
+  if (auto versions = environment_.versions->keeper.lock()) return versions;
   throw std::logic_error(
       "versions need troupe::rollouts_module() of <troupe/rollouts.hpp> and troupe::store_module() "
       "among the modules of the node, and the library troupe::rollouts");
@@ -140,12 +152,12 @@ std::shared_ptr<version_keeper> supervised_group::versions_or_throw() const {
 void supervised_group::add_version(service_definition definition) {
   const auto permit = enter_or_throw(*environment_.host);
   const auto path = path_ + "/" + definition.name;
-  versions_or_throw()->add_version(path, std::move(definition));
+  versions_or_throw()->add_version(name_below_root(path), std::move(definition));
 }
 
 void supervised_group::remove_version(const std::string& name, const std::string& version) {
   const auto permit = enter_or_throw(*environment_.host);
-  versions_or_throw()->remove_version(path_ + "/" + name, version);
+  versions_or_throw()->remove_version(name_below_root(path_ + "/" + name), version);
 }
 
 void supervised_group::every(duration period, const std::string& name, std::function<void()> task,
@@ -159,10 +171,11 @@ void supervised_group::every(duration period, const std::string& name, std::func
   auto child = leaf_child(
       parts, name,
       [period, first_after, task = std::move(task), started, log = parts.log,
+       thread = options.thread,
        failures =
            &task_failures(*parts.readable_metrics, path_ + "/" + name)](spawn_context& context) {
-        auto actor = spawn_worker<actor_base<periodic_task_state>>(
-            context, placement::detached,
+        auto actor = spawn_on<actor_base<periodic_task_state>>(
+            context, placement::detached, thread,
             periodic_task_state::dependencies{.period = period,
                                               .first_after = first_after,
                                               .task = task,
@@ -253,8 +266,8 @@ void supervised_group::remove(const std::string& name) {
     }
   }
   if (const auto problem = stop_member(name)) throw std::runtime_error(problem.text);
-  if (const auto versions = environment_.versions->lock())
-    versions->member_removed(path_ + "/" + name);
+  if (const auto versions = environment_.versions->keeper.lock())
+    versions->member_removed(name_below_root(path_ + "/" + name));
   if (const auto& notify = environment_.observer->member_removed) notify(path_ + "/" + name);
 }
 

@@ -13,6 +13,10 @@
 #include "runtime/service/breaker_gate.hpp"
 #include "runtime/service/service_client.hpp"
 
+namespace troupe {
+class version_keeper;
+}  // namespace troupe
+
 namespace troupe::detail {
 
 /// Learns which members the groups of a node have. It is called on the threads that add and remove them.
@@ -29,16 +33,10 @@ struct group_observer {
   std::function<error(const std::string& path, const any_value& request)> invalidated = {};
 };
 
-/// Keeps the versions of a node's services. It is called like a `group_observer`, and its functions throw
-/// like those of `group`.
-class version_keeper : public interface {
- public:
-  virtual void service_added(const std::shared_ptr<supervised_group>& owner,
-                             const std::string& path, const service_definition& definition,
-                             const std::shared_ptr<routed_service_client>& client) = 0;
-  virtual void member_removed(const std::string& path) = 0;
-  virtual void add_version(const std::string& path, service_definition definition) = 0;
-  virtual void remove_version(const std::string& path, const std::string& version) = 0;
+/// What `keep_versions` has got.
+struct version_keeping {
+  std::weak_ptr<version_keeper> keeper = {};
+  std::weak_ptr<supervised_group> root = {};
 };
 
 /// What all groups of a node share.
@@ -47,9 +45,8 @@ struct service_environment {
   std::shared_ptr<open_request_count> open_requests = std::make_shared<open_request_count>();
   // Its functions are set before the first member is added, or stay empty.
   std::shared_ptr<group_observer> observer = std::make_shared<group_observer>();
-  // It is set like the observer, and stays empty in a node without the module for rollouts.
-  std::shared_ptr<std::weak_ptr<version_keeper>> versions =
-      std::make_shared<std::weak_ptr<version_keeper>>();
+  // It is set like the observer, and stays empty in a node without a module that keeps versions.
+  std::shared_ptr<version_keeping> versions = std::make_shared<version_keeping>();
   // The services with a `start_time` that are being added.
   std::shared_ptr<std::atomic<int>> slow_starts = std::make_shared<std::atomic<int>>();
 };
@@ -96,6 +93,10 @@ class supervised_group : public interface, public std::enable_shared_from_this<s
                                                     service_definition definition, bool is_shadow);
   /// Orders such a member to stop, unless it is gone. Returns whether it is. Does not block.
   [[nodiscard]] bool end_branch(const std::string& name, const service_client* client);
+
+  /// Adds a service without blocking. `done` is called on any thread when its client can take calls, and perhaps again.
+  void begin_service(service_definition definition,
+                     const std::function<void(result<std::shared_ptr<service_client>>)>& done);
 
   /// Calls `visit` for the breaker of each service in this group and those below it. `visit` must
   /// not use a group.

@@ -197,7 +197,7 @@ BUGS = [
     ("module rollouts: no error is counted", "runtime/modules/rollouts/split_router.cpp",
      "split_.finish(chosen, {code,", "split_.finish(chosen, {errc::none,", "all_modules"),
     ("module models: no version is loaded after the start", "runtime/modules/models/model_loader.cpp",
-     "registry_.load_wanted(*kind);", "static_cast<void>(kind);", "all_modules"),
+     "registry_.load_wanted(kind);", "static_cast<void>(kind);", "all_modules"),
     ("module alerts: the ledger is not written", "runtime/modules/alerts/ledger_keeper.cpp",
      "write_ledger(connection, stored.state);", "", "all_modules"),
     ("module jobs: the state of a run is not written", "runtime/modules/jobs/job_tables.cpp",

@@ -3,26 +3,27 @@
 #include <gtest/gtest.h>
 
 #include <array>
+#include <vector>
 
 namespace troupe::structure {
 namespace {
 
-// Paths are below runtime/modules/. docs/decisions/0042 says why the last two groups get no public header.
-constexpr auto allowances = std::to_array<allowance>({
+// Paths are below runtime/modules/.
+constexpr auto feeds = std::to_array<allowance>({
     {"kafka/", "", "The feed of Kafka has threads of its own, and is off in a simulation."},
     {"detection/streams/", "", "So are the feeds of NetFlow and Kafka that detection reads."},
     {"detection/detection_module.hpp", "runtime/modules/kafka/", "It starts these feeds."},
-    {"discovery/addition_service", "std::jthread", "It adds a service on demand, which blocks."},
-    {"discovery/", "mutex", "Its entrance and caches run on the threads of its callers."},
-    // Parts of a module that can be left out of a program.
-    {"detection/", "runtime/modules/discovery/", "It names flows with discovery's classifier."},
-    {"assessment/steps.hpp", "runtime/modules/discovery/", "It adds to discovery's results."},
-    {"models/", "runtime/modules/rollouts/", "Models are versions, in the tables of rollouts."},
-    // The two that complete the path of each call.
-    {"rollouts/", "runtime/service/", "It implements `group::add_version`."},
-    {"rollouts/rollouts_module.cpp", "implementation()", "That is how the groups find it."},
-    {"rollouts/split_router.hpp", "runtime/interceptors/limits", "It knows their rejections."},
-    {"tracing/tracing_setup.hpp", "runtime/telemetry/tracer", "It empties the node's tracer."},
+});
+
+// These files are older than the rule, so the reasons for their mutexes stand here.
+constexpr auto older_mutexes = std::to_array<allowance>({
+    {"discovery/cluster_forwarding.cpp", "mutex", "Members answer one order on several threads."},
+    {"discovery/discovery_module.hpp", "mutex", "Routes read the settings that a reload replaces."},
+    {"discovery/node_directory.hpp", "mutex", "It outlives the restarts of every actor in it."},
+    {"discovery/open_calls.hpp", "mutex", "A stop must answer calls even if the actors are stuck."},
+    {"discovery/pending_answer.hpp", "mutex", "Callers block on it, also after the node's end."},
+    {"discovery/process_cache.hpp", "mutex", "It answers in 5 us, where an actor needs 70."},
+    {"discovery/warming_status.hpp", "mutex", "The check of readiness cannot wait for an actor."},
 });
 
 std::string problems_in(const source_tree& tree, std::span<const allowance> allowed = {}) {
@@ -37,6 +38,8 @@ source_tree module_with(std::string_view text, const char* path = "runtime/modul
 }
 
 TEST(module_rules, hold_in_this_tree) {
+  std::vector<allowance> allowances(feeds.begin(), feeds.end());
+  allowances.insert(allowances.end(), older_mutexes.begin(), older_mutexes.end());
   const std::string problems = problems_in(read_tree(TROUPE_SOURCE_DIR), allowances);
   EXPECT_TRUE(problems.empty()) << problems;
 }

@@ -17,7 +17,7 @@ class models_module::loader {
 
   void tick() {
     registry_.announce_versions();
-    for (const kind_ptr& kind : registry_.kinds()) registry_.load_wanted(*kind);
+    for (const kind_ptr& kind : registry_.kinds()) registry_.load_wanted(kind);
     const auto followers = registry_.followers_.get();
     notified_.resize(followers->size());
     for (std::size_t index = 0; index < followers->size(); ++index)

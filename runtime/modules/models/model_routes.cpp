@@ -1,23 +1,36 @@
 #include <troupe/support/text.hpp>
 
+#include <nlohmann/json.hpp>
+
 #include "runtime/modules/models/models_module.hpp"
-#include "runtime/modules/rollouts/rollout_routes.hpp"
 
 namespace troupe::models {
 namespace {
 
-using rollouts::json;
-using rollouts::note_of;
-using rollouts::parameter_of;
+using json = nlohmann::ordered_json;
+using role_map = version_source_handle::role_map;
 
-json version_json(const version_row& row, const catalogue& stored,
-                  const rollouts::node_view& view) {
-  const auto service = view.services.find(row.name);
+http_handler json_handler(std::function<result<json>(const http_request&)> answer) {
+  return [answer = std::move(answer)](const http_request& request, const http_responder& respond) {
+    const result<json> body = answer(request);
+    if (!body) return respond(error_response(body.error()));
+    respond({.body = body->dump(-1, ' ', false, json::error_handler_t::replace) + '\n'});
+  };
+}
+
+std::string parameter_of(const http_request& request, std::string_view name) {
+  return std::string(request.parameter(name).value_or(""));
+}
+
+order_note note_of(const http_request& request) {
+  return {parameter_of(request, "reason"), request.user};
+}
+
+json version_json(const version_row& row, const catalogue& stored, const role_map& roles) {
+  const bool has_role = roles.contains(row.name) && roles.at(row.name).contains(row.version);
   json out{{"name", row.name},
            {"version", row.version},
-           {"role", service == view.services.end()
-                        ? "standby"
-                        : rollouts::role_of(service->second.current, row.version)},
+           {"role", has_role ? roles.at(row.name).at(row.version) : "standby"},
            {"added_ms", row.added_ms},
            {"problem",
             (row.described ? stored.rules.admit(*row.described) : row.described.error()).text},
@@ -45,10 +58,10 @@ result<json> list(const models_module& module,
            {"keys", json::array()},
            {"lowest_versions", rules.lowest_versions},
            {"requires_signatures", rules.requires_signatures}};
-  const rollouts::node_view view = module.rollouts().versions().view();
+  const role_map roles = module.roles();
   for (const version_row& row : stored->versions) {
     if (row.is_removed) continue;
-    json shown = version_json(row, *stored, view);
+    json shown = version_json(row, *stored, roles);
     if (!check || check(row, shown)) out["versions"].push_back(std::move(shown));
   }
   for (const auto& [id, key] : rules.keys)
@@ -100,14 +113,13 @@ std::vector<http_route> model_routes(models_module& module) {
        .name = "models",
        .description = "Returns the versions in the registry, and the keys that this node trusts.",
        .access = http_access::local,
-       .handler =
-           rollouts::json_handler([&module](const http_request&) { return list(module, {}); })},
+       .handler = json_handler([&module](const http_request&) { return list(module, {}); })},
       {.path = "/v1/models/verify",
        .name = "models",
        .description = "Reads the stored files, and checks their hashes and signatures.",
        .parameters = {{.name = "name", .description = "Only this model."},
                       {.name = "version", .description = "Only this version."}},
-       .handler = rollouts::json_handler(std::bind_front(verify, std::cref(module)))},
+       .handler = json_handler(std::bind_front(verify, std::cref(module)))},
       {.path = "/v1/models/files",
        .name = "models",
        .description = "Returns the verified files of a version, behind a line with their manifest.",
@@ -121,9 +133,15 @@ std::vector<http_route> model_routes(models_module& module) {
       if (auto problem = execute(module, request)) return problem;
       return list(module, {});
     };
-    return routes.emplace_back(rollouts::order_route(concat({"/v1/models/", action}), "model_order",
-                                                     description, std::move(parameters), answer,
-                                                     access));
+    parameters.push_back({.name = "reason", .description = "For the audit log."});
+    return routes.emplace_back(http_route{.method = "POST",
+                                          .path = concat({"/v1/models/", action}),
+                                          .name = "model_order",
+                                          .description = description,
+                                          .access = access,
+                                          .executor = http_executor::control,
+                                          .parameters = std::move(parameters),
+                                          .handler = json_handler(answer)});
   };
   http_route& upload = add(
       "add", http_access::operator_,

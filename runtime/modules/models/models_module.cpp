@@ -53,7 +53,7 @@ void tighten(trust& rules, trust configured) {
 }
 
 // `load` is a function of the program.
-result<detail::loaded_model> load(const detail::model_kind& kind, const model_files& verified) try {
+result<loaded_model> load(const detail::model_kind& kind, const model_files& verified) try {
   return kind.load(verified);
 } catch (...) {
   return error{errc::bad_input, text_of(std::current_exception())};
@@ -85,20 +85,15 @@ error check_history(const catalogue& stored, const manifest& added) {
   return {};
 }
 
-std::vector<std::string> versions_in_use(sql_connection& connection, const std::string& name) {
-  const auto current = rollouts::read_plan(connection, name);
-  if (!current) return {};
-  std::vector<std::string> out =
-      current->latest.is_open() ? current->latest.versions : std::vector<std::string>();
-  out.push_back(current->primary);
-  return out;
+bool is_in_use(const rollout_plan& current, const std::string& version) {
+  return version == current.active || std::ranges::count(current.on_trial, version) > 0;
 }
 
 }  // namespace
 
 models_module::models_module(const module_context& node)
     : node_(node),
-      rollouts_(node.find<rollouts::rollouts_module>()),
+      rollouts_(node.find<version_source_handle>()),
       configured_(trust_of(node.settings<model_settings>())) {}
 
 std::vector<http_route> models_module::routes() { return model_routes(*this); }
@@ -124,38 +119,24 @@ result<models_module::kind_ptr> models_module::kind_of(const std::string& name) 
                     join(all, ", ", &detail::model_kind::name)});
 }
 
-void models_module::with_service(
-    const std::string& name, const std::function<void(rollouts::versioned_service&)>& use) const {
-  if (rollouts_.versions().router_of(name)) rollouts_.versions().with_service(name, use);
-}
-
-detail::version_chooser models_module::add_kind(detail::model_kind kind) {
+version_chooser models_module::add_kind(detail::model_kind kind) {
   const auto added = std::make_shared<const detail::model_kind>(std::move(kind));
-  rollouts::version_table& versions = rollouts_.versions();
-  detail::version_chooser chooser =
-      added->own ? versions.add_own_model(added->name, *added->own) : nullptr;
-  versions.with_service(added->name,
-                        [](rollouts::versioned_service& service) { service.set_models({}); });
+  version_chooser chooser = rollouts_.attach(added->name, added->own);
   kinds_.update([&](auto& by_name) { by_name[added->name] = added; });
   announced_revision_ = unknown_revision;
   announce_versions();
-  // If the active version is broken, the second round loads the previous one.
-  for (int round = 0; round < 2; ++round) {
-    versions.apply();
-    load_wanted(*added);
-    versions.wait_for_branches(added->name);
-  }
+  rollouts_.load_active(added->name, loader_of(added));
   return chooser;
 }
 
 result<catalogue> models_module::read(const std::vector<std::string>& names) const {
   catalogue out{.rules = configured()};
-  if (!rollouts_.follower().is_awake()) return out;
-  const error problem = rollouts::read_tables(rollouts_.store(), [&](sql_connection& connection) {
+  if (!rollouts_.uses_store()) return out;
+  const error problem = rollouts_.read_store([&](sql_connection& connection) {
     out = read_catalogue(connection, out.rules);
     for (const std::string& name : names) {
-      const auto current = rollouts::read_plan(connection, name);
-      out.active[name] = current ? current->primary : std::string(configured_version);
+      const std::string version = rollouts_.plan_in(connection, name).active;
+      out.active[name] = version.empty() ? std::string(configured_version) : version;
     }
   });
   if (problem) return problem;
@@ -166,7 +147,7 @@ result<catalogue> models_module::read(const std::vector<std::string>& names) con
 // configuration holds for the versions that are known.
 void models_module::announce_versions() {
   const std::lock_guard hold(announce_lock_);
-  const std::int64_t revision = rollouts_.follower().revision();
+  const std::int64_t revision = rollouts_.revision();
   if (revision < 0 || announced_revision_.exchange(revision) == revision) return;
   const auto followers = followers_.get();
   std::vector<std::string> followed;
@@ -179,35 +160,26 @@ void models_module::announce_versions() {
   }
   const auto announced = announced_.get();
   for (const kind_ptr& kind : kinds()) {
-    std::map<std::string, rollouts::stored_model> models;
+    std::map<std::string, stored_version> models;
     for (const version_row& row : announced->versions) {
       if (row.name != kind->name || row.is_removed || !is_version_name(row.version)) continue;
       const result<manifest>& described = row.described;
-      models[row.version] =
-          described ? rollouts::stored_model{described->fingerprint(), described->quality(),
-                                             announced->rules.admit(*described).text}
-                    : rollouts::stored_model{.rejection = described.error().text};
+      models[row.version] = described
+                                ? stored_version{described->fingerprint(), described->quality(),
+                                                 announced->rules.admit(*described).text}
+                                : stored_version{.rejection = described.error().text};
     }
-    with_service(kind->name,
-                 [&](rollouts::versioned_service& service) { service.set_models(models); });
+    rollouts_.announce(kind->name, models);
   }
-  rollouts_.versions().apply();
 }
 
-void models_module::load_wanted(const detail::model_kind& kind) {
-  std::vector<std::string> wanted;
-  with_service(kind.name, [&](const rollouts::versioned_service& service) {
-    wanted = service.models_to_load();
-  });
-  for (const std::string& version : wanted) {
-    const result<model_version> verified = fetch(kind.name, version);
-    if (!verified && verified.error().code == errc::unavailable) continue;  // The store is down.
-    auto loaded = verified ? load(kind, verified->files) : verified.error();
-    with_service(kind.name, [&](rollouts::versioned_service& service) {
-      service.provide(version, std::move(loaded), node_.now());
-    });
-    rollouts_.versions().apply();
-  }
+version_loader models_module::loader_of(const kind_ptr& kind) const {
+  return [this, kind](const std::string& version) -> std::optional<result<loaded_model>> {
+    const result<model_version> verified = fetch(kind->name, version);
+    if (verified) return load(*kind, verified->files);
+    if (verified.error().code == errc::unavailable) return std::nullopt;  // The store is down.
+    return result<loaded_model>(verified.error());
+  };
 }
 
 result<model_listing> models_module::list(const std::string& name) const {
@@ -237,9 +209,8 @@ result<model_version> models_module::fetch_from(const catalogue& stored, const s
   const result<manifest> described = stored.admitted(name, version);
   if (!described) return described.error();
   std::vector<std::string> contents;
-  const error problem = rollouts::read_tables(rollouts_.store(), [&](sql_connection& connection) {
-    contents = read_files(connection, *described);
-  });
+  const error problem = rollouts_.read_store(
+      [&](sql_connection& connection) { contents = read_files(connection, *described); });
   if (problem) return problem;
   auto files = stored.rules.verify(*described, std::move(contents));
   if (!files) return files.error();
@@ -247,12 +218,8 @@ result<model_version> models_module::fetch_from(const catalogue& stored, const s
 }
 
 error models_module::change(const std::string& subject, const order_note& note, const edit& apply) {
-  error problem = rollouts_.give_order(note, [&](sql_connection& connection) -> error {
-    const auto happened = apply(connection, read_catalogue(connection, configured()));
-    if (!happened) return happened.error();
-    rollouts::raise_revision(connection);
-    rollouts::record_change(connection, "model", subject, *happened, &note, rollouts_.random());
-    return {};
+  error problem = rollouts_.change_source("model", subject, note, [&](sql_connection& connection) {
+    return apply(connection, read_catalogue(connection, configured()));
   });
   if (!problem) announce_versions();
   return problem;
@@ -271,42 +238,33 @@ error models_module::add(const model_version& model, const order_note& note) {
   if (!verified) return verified.error();
   const auto loaded = load(**kind, *verified);
   if (!loaded) return rejection({"this is no model for ", model.name, ": ", loaded.error().text});
-  error misfit;
-  with_service(model.name, [&](const rollouts::versioned_service& service) {
-    misfit = service.check_types(loaded->workers);
-    const auto known = service.report().versions;
-    if (known.contains(model.version) && !known.at(model.version).is_model)
-      misfit = rejection({"the program has a version ", model.version, " itself; choose another"});
-  });
-  if (misfit) return misfit;
-  return change(
-      model.name, note,
-      [&](sql_connection& connection, const catalogue& stored) -> result<rollouts::change> {
-        if (auto problem = stored.rules.admit(*described)) return problem;
-        if (auto problem = check_history(stored, *described)) return problem;
-        write_version(connection, *described, *verified);
-        return rollouts::change{"add",
-                                concat({model.version, " with the SHA-256 ",
-                                        join(described->files, ", ", &manifest::file::sha256)})};
-      });
+  if (auto misfit = rollouts_.check_version(model.name, model.version, *loaded)) return misfit;
+  return change(model.name, note,
+                [&](sql_connection& connection, const catalogue& stored) -> result<version_change> {
+                  if (auto problem = stored.rules.admit(*described)) return problem;
+                  if (auto problem = check_history(stored, *described)) return problem;
+                  write_version(connection, *described, *verified);
+                  return version_change{
+                      "add", concat({model.version, " with the SHA-256 ",
+                                     join(described->files, ", ", &manifest::file::sha256)})};
+                });
 }
 
 error models_module::remove(const std::string& name, const std::string& version,
                             const order_note& note) {
   return change(
       name, note,
-      [&](sql_connection& connection, const catalogue& stored) -> result<rollouts::change> {
+      [&](sql_connection& connection, const catalogue& stored) -> result<version_change> {
         const version_row* row = stored.find(name, version);
         if (row == nullptr || row->is_removed)
           return rejection({"the registry has no version ", version, " of ", name});
-        if (std::ranges::count(versions_in_use(connection, name), version) > 0)
+        const rollout_plan current = rollouts_.plan_in(connection, name);
+        if (is_in_use(current, version))
           return rejection({version, " is active or in a rollout; roll it back first"});
-        const auto current = rollouts::read_plan(connection, name);
-        if (current && current->previous == version && row->described &&
-            !stored.rules.admit(*row->described))
+        if (current.previous == version && row->described && !stored.rules.admit(*row->described))
           return rejection({"a rollback leads to ", version, "; remove it after the next rollout"});
         remove_version(connection, name, version);
-        return rollouts::change{"remove", version};
+        return version_change{"remove", version};
       });
 }
 
@@ -316,28 +274,27 @@ error models_module::trust_key(const std::string& text, const order_note& note) 
   if (!configured().keys.empty())
     return rejection({"models.trusted_keys is set, so only the configuration can add a key"});
   const std::string id = key_id_of(key->number);
-  return change(
-      "keys", note,
-      [&](sql_connection& connection, const catalogue& stored) -> result<rollouts::change> {
-        const auto known = stored.rules.keys.find(id);
-        if (stored.rules.revoked.contains(id))
-          return rejection({"the key ", id, " is revoked for good"});
-        if (known != stored.rules.keys.end() && known->second != *key)
-          return rejection({"another trusted key has the id ", id});
-        write_key(connection, id, key->line(), false);
-        return rollouts::change{"trust", id};
-      });
+  return change("keys", note,
+                [&](sql_connection& connection, const catalogue& stored) -> result<version_change> {
+                  const auto known = stored.rules.keys.find(id);
+                  if (stored.rules.revoked.contains(id))
+                    return rejection({"the key ", id, " is revoked for good"});
+                  if (known != stored.rules.keys.end() && known->second != *key)
+                    return rejection({"another trusted key has the id ", id});
+                  write_key(connection, id, key->line(), false);
+                  return version_change{"trust", id};
+                });
 }
 
 error models_module::revoke_key(const std::string& id, const order_note& note) {
   const std::optional<std::string> normal = key_id_in(id);
   return change(
       "keys", note,
-      [&](sql_connection& connection, const catalogue& stored) -> result<rollouts::change> {
+      [&](sql_connection& connection, const catalogue& stored) -> result<version_change> {
         if (!normal || !stored.rules.keys.contains(*normal))
           return rejection({"no trusted key has the id '", id, "'; `models list` shows them"});
         write_key(connection, *normal, stored.rules.keys.at(*normal).line(), true);
-        return rollouts::change{"revoke", *normal};
+        return version_change{"revoke", *normal};
       });
 }
 
@@ -348,14 +305,18 @@ error models_module::set_lowest_version(const std::string& name, const std::stri
     return rejection({"the lowest version must begin with numbers, such as 2 or 1.10"});
   return change(
       name, note,
-      [&](sql_connection& connection, const catalogue& stored) -> result<rollouts::change> {
+      [&](sql_connection& connection, const catalogue& stored) -> result<version_change> {
         const trust raised{.lowest_versions = {{name, version}}};
-        for (const std::string& used : versions_in_use(connection, name)) {
-          if (stored.find(name, used) != nullptr && raised.is_too_low({name, used}))
-            return rejection({used, " is active or in a rollout; activate a higher version first"});
+        const rollout_plan current = rollouts_.plan_in(connection, name);
+        for (const version_row& row : stored.versions) {
+          if (row.name == name && is_in_use(current, row.version) &&
+              raised.is_too_low({name, row.version})) {
+            return rejection(
+                {row.version, " is active or in a rollout; activate a higher version first"});
+          }
         }
         write_lowest_version(connection, name, version);
-        return rollouts::change{"lowest", version};
+        return version_change{"lowest", version};
       });
 }
 

@@ -2,11 +2,14 @@
 
 #include <troupe/keeper.hpp>
 #include <troupe/models.hpp>
+#include <troupe/module.hpp>
+#include <troupe/module/version_source.hpp>
+#include <troupe/published.hpp>
 
+#include <atomic>
 #include <mutex>
 
 #include "runtime/modules/models/model_tables.hpp"
-#include "runtime/modules/rollouts/rollouts_module.hpp"
 
 namespace troupe::models {
 
@@ -18,7 +21,7 @@ class models_module final : public node_module, public model_registry {
   explicit models_module(const module_context& node);
 
   [[nodiscard]] error add(const model_version& model, const order_note& note) override;
-  detail::version_chooser add_kind(detail::model_kind kind) override;
+  version_chooser add_kind(detail::model_kind kind) override;
   [[nodiscard]] active_model active(const std::string& name) const override;
   void follow(const std::string& name,
               const std::function<void(const active_model&)>& notify) override;
@@ -35,7 +38,7 @@ class models_module final : public node_module, public model_registry {
   [[nodiscard]] result<model_listing> list(const std::string& name) const override;
   [[nodiscard]] result<model_version> fetch(const std::string& name,
                                             const std::string& version) const override;
-  [[nodiscard]] rollouts::rollouts_module& rollouts() const noexcept { return rollouts_; }
+  [[nodiscard]] version_source_handle::role_map roles() const { return rollouts_.roles(); }
 
   [[nodiscard]] std::vector<http_route> routes() override;
   void add_services(group& services) override;
@@ -50,7 +53,7 @@ class models_module final : public node_module, public model_registry {
     std::function<void(const active_model&)> notify;
   };
   using kind_ptr = std::shared_ptr<const detail::model_kind>;
-  using edit = std::function<result<rollouts::change>(sql_connection&, const catalogue&)>;
+  using edit = std::function<result<version_change>(sql_connection&, const catalogue&)>;
 
   [[nodiscard]] error change(const std::string& subject, const order_note& note, const edit& apply);
   [[nodiscard]] result<kind_ptr> kind_of(const std::string& name) const;
@@ -59,14 +62,12 @@ class models_module final : public node_module, public model_registry {
   [[nodiscard]] result<model_version> fetch_from(const catalogue& stored, const std::string& name,
                                                  const std::string& version) const;
   [[nodiscard]] active_model active_in(const catalogue& stored, const std::string& name) const;
-  /// Calls `use` unless the service has been removed.
-  void with_service(const std::string& name,
-                    const std::function<void(rollouts::versioned_service&)>& use) const;
   void announce_versions();
-  void load_wanted(const detail::model_kind& kind);
+  [[nodiscard]] version_loader loader_of(const kind_ptr& kind) const;
+  void load_wanted(const kind_ptr& kind) { rollouts_.load_wanted(kind->name, loader_of(kind)); }
 
   const module_context node_;
-  rollouts::rollouts_module& rollouts_;
+  version_source_handle& rollouts_;
   // A lock, because `serve` and `add` announce before they return, also on a worker that cannot wait for the
   // loader. An older catalogue must not replace a newer one.
   std::mutex announce_lock_;

@@ -18,7 +18,7 @@ class rollouts_module;
 /// For operators, and those of OpenFeature's remote protocol.
 [[nodiscard]] std::vector<http_route> gate_routes(rollouts_module& module);
 
-// What the routes of rollouts, gates and models share.
+// What the routes of rollouts and gates share.
 
 using json = nlohmann::ordered_json;
 

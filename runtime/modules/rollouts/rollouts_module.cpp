@@ -2,7 +2,6 @@
 
 #include <troupe/alerts.hpp>
 #include <troupe/support/clean_text.hpp>
-#include <troupe/support/hex.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 
@@ -116,22 +115,22 @@ rollouts_module::rollouts_module(const module_context& node)
       settings_(node.settings<rollout_settings>()) {}
 
 void rollouts_module::add_services(group& services) {
-  const std::shared_ptr<detail::supervised_group>& root = services.implementation();
   const auto current_settings = [this] { return settings(); };
   versions_ = std::make_shared<version_table>(
-      node_, root, version_table::identity{hex_number(random(), 16), node_.name(), random()},
+      node_, services,
+      version_table::identity{node_.find<store_presence>().node_id(), node_.name(), random()},
       current_settings);
-  *root->environment().versions = versions_;
-  follower_ = std::make_unique<store_follower>(
-      store_follower::dependencies{.node = node_,
-                                   .store = store_,
-                                   .versions = *versions_,
-                                   .gates = gates_,
-                                   .random = [this] { return random(); },
-                                   .settings = current_settings,
-                                   .on_change = std::bind_front(&rollouts_module::announce, this),
-                                   .on_rollback = std::bind_front(raise_rollback, node_),
-                                   .on_closing = std::bind_front(raise_closing, node_)});
+  keep_versions(services, versions_);
+  follower_ = std::make_unique<store_follower>(store_follower::dependencies{
+      .node = node_,
+      .store = store_,
+      .versions = *versions_,
+      .gates = gates_,
+      .random = [this] { return random(); },
+      .settings = current_settings,
+      .on_change = std::bind_front(&rollouts_module::report_change, this),
+      .on_rollback = std::bind_front(raise_rollback, node_),
+      .on_closing = std::bind_front(raise_closing, node_)});
   // Services that are added from now on begin with their active versions.
   if (follower_->is_awake()) follower_->catch_up();
   // An alert needs a series before its first step.
@@ -174,8 +173,8 @@ void rollouts_module::release() {
   if (versions_) versions_->release();
 }
 
-void rollouts_module::announce(std::string_view kind, const std::string& subject,
-                               const change& happened) const {
+void rollouts_module::report_change(std::string_view kind, const std::string& subject,
+                                    const change& happened) const {
   if (happened.action.empty()) return;
   changes_of(*parts_.node_metrics, happened.action).Increment();
   const bool is_gate = kind == "gate";
@@ -233,7 +232,7 @@ error rollouts_module::change_plan(const std::string& service, const order_note&
     return {};
   });
   if (problem) return problem;
-  for (const change& each : changes) announce("rollout", service, each);
+  for (const change& each : changes) report_change("rollout", service, each);
   return {};
 }
 
@@ -293,13 +292,11 @@ error rollouts_module::change_gate(const std::string& name, const gate_order& or
 }
 
 result<rollout_plan> rollouts_module::stored_plan(const std::string& service) const {
-  plan found;
-  const error problem = store_.read(
-      [&](sql_connection& connection) { found = read_plan(connection, service).value_or(plan{}); });
+  rollout_plan found;
+  const error problem =
+      store_.read([&](sql_connection& connection) { found = plan_in(connection, service); });
   if (problem) return problem;
-  if (!found.latest.is_open()) found.latest = {};
-  return rollout_plan{found.primary, found.previous, found.latest.versions,
-                      found.latest.options.kind, found.withdrawn};
+  return found;
 }
 
 result<rollout_status> rollouts_module::status(const std::string& service) const {

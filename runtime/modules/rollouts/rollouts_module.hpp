@@ -13,7 +13,9 @@ namespace troupe::rollouts {
 
 /// Rollouts and gates as a module of a node: the orders, and the keeper "services/rollouts" that follows the
 /// store. Most functions may be used only after `add_services`.
-class rollouts_module final : public node_module, public rollouts_handle {
+class rollouts_module final : public node_module,
+                              public rollouts_handle,
+                              public version_source_handle {
  public:
   explicit rollouts_module(const module_context& node);
 
@@ -37,6 +39,24 @@ class rollouts_module final : public node_module, public rollouts_handle {
                                                          bool is_open) override {
     return gates_.gate(name, is_open);
   }
+
+  version_chooser attach(const std::string& service, const std::optional<own_model>& own) override;
+  void announce(const std::string& service,
+                const std::map<std::string, stored_version>& versions) override;
+  [[nodiscard]] error check_version(const std::string& service, const std::string& version,
+                                    const loaded_model& loaded) const override;
+  void load_wanted(const std::string& service, const version_loader& load) override;
+  void load_active(const std::string& service, const version_loader& load) override;
+  [[nodiscard]] role_map roles() const override;
+  [[nodiscard]] std::int64_t revision() const override { return follower_->revision(); }
+  [[nodiscard]] bool uses_store() const override { return follower_->is_awake(); }
+  [[nodiscard]] error read_store(const std::function<void(sql_connection&)>& work) const override {
+    return read_tables(store_, work);
+  }
+  [[nodiscard]] rollout_plan plan_in(sql_connection& connection,
+                                     const std::string& service) const override;
+  [[nodiscard]] error change_source(std::string_view kind, const std::string& subject,
+                                    const order_note& note, const source_order& work) override;
 
   [[nodiscard]] std::vector<http_route> routes() override;
   void add_services(group& services) override;
@@ -62,7 +82,8 @@ class rollouts_module final : public node_module, public rollouts_handle {
 
   [[nodiscard]] error change_plan(const std::string& service, const order_note& note,
                                   const plan_order& order);
-  void announce(std::string_view kind, const std::string& subject, const change& happened) const;
+  void report_change(std::string_view kind, const std::string& subject,
+                     const change& happened) const;
   [[nodiscard]] rollout_settings settings() const { return *settings_.get(); }
 
   const module_context node_;

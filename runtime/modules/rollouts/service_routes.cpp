@@ -1,11 +1,8 @@
 // The part of `versioned_service` that finds the versions which can take calls, here and on other nodes.
 
-#include <troupe/support/text.hpp>
-
 #include <algorithm>
 #include <utility>
 
-#include "messages/versions.hpp"
 #include "runtime/modules/rollouts/versioned_service.hpp"
 
 namespace troupe::rollouts {
@@ -13,18 +10,6 @@ namespace {
 
 constexpr duration offer_echo =
     std::chrono::seconds(2);  // Other nodes may still call what was offered to them.
-
-std::vector<std::string> offered_versions(const cluster_view& view, const std::string& prefix) {
-  std::vector<std::string> out;
-  for (const cluster_member& member : view.members) {
-    if (member.name == view.self || member.state != member_state::up) continue;
-    for (const std::string& service : member.services) {
-      if (service.starts_with(prefix) && is_version_name(service.substr(prefix.size())))
-        out.push_back(service.substr(prefix.size()));
-    }
-  }
-  return out;
-}
 
 std::vector<slot_ptr> choices_for_best(const version_routes& routes, const plan& current) {
   std::vector<slot_ptr> out{routes.primary};
@@ -44,35 +29,28 @@ std::vector<slot_ptr> choices_for_best(const version_routes& routes, const plan&
 slot_ptr versioned_service::with_series(version_slot slot) const {
   auto shared = std::make_shared<const version_slot>(std::move(slot));
   for (const char* prefix : {"troupe_version_", "troupe_variant_"})
-    deps_.series->keep_for(shared, prefix, {{"service", deps_.name}, {"version", shared->version}});
+    deps_.series->keep_for(shared, prefix, {{"service", name()}, {"version", shared->version}});
   return shared;
 }
 
-// Other nodes reach a version of the program as the service "pricing@2.0".
+// Each node loads the models itself, so it offers only the versions of the program.
 void versioned_service::offer(const std::string& version, entry& target, time_point now) const {
-  const detail::group_observer& cluster = *deps_.root->environment().observer;
-  const bool is_offered = target.main.serves() && !target.model && !target.is_removed &&
-                          deps_.client && cluster.service_added &&
-                          deps_.definition.codecs.is_serializable();
-  if (std::exchange(target.is_offered, is_offered) == is_offered) return;
-  const std::string path = concat({"services/", deps_.name, "@", version});
-  target.called_until = is_offered ? time_point() : now + offer_echo;
-  if (!is_offered) return cluster.member_removed(path);
-  cluster.service_added(path, *target.definition, target.main.actors.client);
+  const bool is_due =
+      target.main.serves() && target.main.workers && !target.model && !target.is_removed;
+  if (is_due == target.is_offered) return;
+  target.is_offered = is_due && deps_.service->offer(*target.main.workers);
+  target.called_until = is_due ? time_point() : now + offer_echo;
+  if (!is_due) deps_.service->withdraw(version);
 }
 
 void versioned_service::add_remote_versions(version_routes& routes) {
-  const detail::group_observer& cluster = *deps_.root->environment().observer;
-  if (!cluster.view || !deps_.client || !deps_.definition.codecs.is_serializable()) return;
-  const std::string prefix = deps_.name + '@';
-  for (const std::string& version : offered_versions(cluster.view(), prefix)) {
+  for (const std::string& version : deps_.service->offered_versions()) {
     if (routes.ready.contains(version)) continue;
     slot_ptr& slot = remote_[version];
     if (!slot) {
-      slot =
-          with_series({.version = version,
-                       .client = cluster.remote_client(prefix + version, deps_.definition.codecs),
-                       .figures = router_->split().figures_of(version)});
+      slot = with_series({.version = version,
+                          .workers = deps_.service->remote_version(version),
+                          .figures = router_->split().figures_of(version)});
     }
     routes.ready.emplace(version, slot);
   }

@@ -9,9 +9,6 @@
 namespace troupe::rollouts {
 namespace {
 
-using detail::any_result;
-using detail::any_value;
-
 // A shadow has a low priority, so the deadline of the caller would say nothing about it.
 constexpr duration copy_time = std::chrono::seconds(10);
 constexpr std::size_t max_example_bytes = 1000;
@@ -24,13 +21,10 @@ bool is_worth_a_copy(errc code) {
   return code == errc::none || code == errc::crashed || code == errc::poisoned;
 }
 
-auto permit_of(detail::service_host& host, bool is_nested) {
-  return is_nested ? host.enter_nested() : host.enter();
-}
-
-std::shared_ptr<detail::outgoing_request> copy_for(const slot_ptr& shadow,
-                                                   const detail::outgoing_request& request) {
-  return shadow ? std::make_shared<detail::outgoing_request>(request) : nullptr;
+// The copy carries nothing that would cancel it, pin it or report to the caller.
+std::shared_ptr<const call_attributes> attributes_of_copy(const call_attributes& original) {
+  return std::make_shared<const call_attributes>(
+      call_attributes{original.caller, original.routing_key, call_priority::background});
 }
 
 std::string shortened(const std::string& text) {
@@ -39,79 +33,56 @@ std::string shortened(const std::string& text) {
 
 }  // namespace
 
-// A keyed service is divided by its keys, so that a state does not change its version with each caller.
-std::string_view split_router::routing_key_of(const detail::outgoing_request& request) const {
-  const std::string* const key = is_keyed_ ? detail::key_of(request.content) : nullptr;
-  return key != nullptr ? *key : detail::or_defaults(request.attributes).routing_key;
-}
-
-error split_router::send(detail::outgoing_request& request, std::function<void(any_result)>& done) {
-  const bool is_nested = static_cast<bool>(request.id);
-  host_->assign_ids(request.id, request.trace);
-  const call_attributes& attributes = detail::or_defaults(request.attributes);
-  const time_point now = host_->now();
+result<version_route> split_router::route(const routed_call& call) {
+  const outgoing_request& request = call.request;
   auto chosen = split_.choose(
-      {attributes.version, routing_key_of(request), request.id, request.deadline - now}, now);
+      {call.attributes.version, call.routing_key, request.id, request.deadline - call.now},
+      call.now);
   if (!chosen) return chosen.error();
   chosen->trace = request.trace;
-  const slot_ptr slot = chosen->slot;
-  if (attributes.receipt) *attributes.receipt = {slot->version, request.id};
-  request.attributes = detail::passed_on(request.attributes);
-  const auto copy = copy_for(chosen->shadow, request);
-  if (slot->local != nullptr) {
-    ++open_requests_;
-    slot->local->cover_by_fallback(request, done);
+  version_route out{.version = chosen->slot->workers};
+  if (chosen->shadow) {
+    outgoing_request copy = request;
+    copy.attributes = attributes_of_copy(call.attributes);
+    out.after_caller = [self = shared_from_this(), ticket = *chosen,
+                        copy = std::move(copy)](const any_result& response) {
+      if (is_worth_a_copy(code_in(response))) self->send_copy(ticket, copy, response);
+    };
   }
-  done = [self = shared_from_this(), ticket = *std::move(chosen), copy,
-          cancel = detail::or_defaults(request.attributes).cancel,
-          caller = std::move(done)](any_result response) {
-    self->finish(ticket, response, cancel);
-    if (!copy || !is_worth_a_copy(code_in(response))) {
-      if (caller) caller(std::move(response));
-      return;
-    }
-    if (caller) caller(response);
-    self->send_copy(ticket, *copy, response);
+  out.before_caller = [self = shared_from_this(), ticket = *std::move(chosen)](
+                          const any_result& response, bool is_imposed) {
+    self->finish(ticket, code_in(response), is_imposed);
   };
-  error problem;
-  if (slot->local != nullptr) {
-    problem = slot->local->send_to_router(request, done, is_nested);
-  } else if (const auto permit = permit_of(*host_, is_nested)) {
-    slot->client->send(std::move(request), std::exchange(done, {}));
-  } else {
-    problem = permit.error();
+  return out;
+}
+
+std::vector<std::shared_ptr<const service_version>> split_router::versions() const {
+  std::vector<std::shared_ptr<const service_version>> out;
+  for (const slot_ptr& slot : split_.ready_slots()) {
+    if (slot->workers) out.push_back(slot->workers);
   }
-  if (problem) detail::deliver_response(std::move(done), std::move(problem), log_);
-  return {};
+  return out;
 }
 
 // Three codes are no errors if the limit, the caller or the node has caused them. But a worker can give them too.
-void split_router::finish(const traffic_split::ticket& chosen, const any_result& response,
-                          const std::stop_token& cancel) {
-  errc code = code_in(response);
-  if ((code == errc::rate_limited && !response.error().text.starts_with(limit_text_)) ||
-      (code == errc::cancelled && !cancel.stop_requested()) ||
-      (code == errc::stopping && chosen.slot->local != nullptr && host_->enter())) {
+void split_router::finish(const traffic_split::ticket& chosen, errc code, bool is_imposed) {
+  if (!is_imposed &&
+      (code == errc::rate_limited || code == errc::cancelled || code == errc::stopping)) {
     code = errc::unavailable;
   }
-  if (chosen.slot->local != nullptr) --open_requests_;
-  split_.finish(chosen, {code, code == errc::deadline_exceeded}, host_->now());
+  split_.finish(chosen, {code, code == errc::deadline_exceeded}, clock_->now());
 }
 
-void split_router::send_copy(const traffic_split::ticket& chosen, detail::outgoing_request copy,
+void split_router::send_copy(const traffic_split::ticket& chosen, outgoing_request copy,
                              const any_result& primary) {
   // A copy that waits for something else is no backlog of the shadow.
-  const auto* const local = chosen.shadow->local;
-  const std::size_t suspended = local == nullptr ? 0 : local->suspended_requests();
+  const std::size_t suspended = chosen.shadow->workers->suspended_requests();
   if (++open_copies_ > max_open_copies + std::min(suspended, max_suspended_copies)) {
     --open_copies_;
     return split_.count_copy(chosen, [](shadow_tally& copies) { ++copies.dropped; });
   }
-  const call_attributes& attributes = detail::or_defaults(copy.attributes);
-  copy.attributes = std::make_shared<const call_attributes>(
-      call_attributes{attributes.caller, attributes.routing_key, call_priority::background});
   traffic_split::ticket of_copy{.slot = chosen.shadow,
-                                .start = host_->now(),
+                                .start = clock_->now(),
                                 .generation = chosen.generation,
                                 .mode = chosen.mode};
   copy.trace.position = trace_position::untraced();  // No caller sees or feels it.
@@ -120,10 +91,10 @@ void split_router::send_copy(const traffic_split::ticket& chosen, detail::outgoi
                primary](const any_result& response) {
     --self->open_copies_;
     self->split_.finish(of_copy, {.code = code_in(response), .is_cached = true},
-                        self->host_->now());
+                        self->clock_->now());
     self->compare(of_copy, request, primary, response);
   };
-  chosen.shadow->client->send(std::move(copy), std::move(done));
+  chosen.shadow->workers->client()->send(std::move(copy), std::move(done));
 }
 
 void split_router::compare(const traffic_split::ticket& chosen, const any_value& request,
@@ -159,35 +130,26 @@ void split_router::compare(const traffic_split::ticket& chosen, const any_value&
   });
 }
 
-error split_router::invalidate(const any_value& request) {
-  error outcome{errc::bad_input, "the service has no cache on this node"};
-  for (const slot_ptr& slot : split_.ready_slots()) {
-    if (slot->local == nullptr) continue;
-    error problem = slot->local->invalidate_locally(request);
-    // One version with a cache is enough, and each other error counts.
-    if (problem.code != errc::bad_input && (problem || outcome.code == errc::bad_input))
-      outcome = std::move(problem);
-  }
-  return outcome;
-}
-
-result<detail::version_choice> split_router::choose(const detail::version_query& query) {
-  const auto chosen = split_.choose(query, host_->now());
+result<version_choice> split_router::choose(const version_query& query) {
+  const auto chosen = split_.choose(query, clock_->now());
   if (!chosen) return chosen.error();
   const slot_ptr& slot = chosen->slot;
-  detail::version_choice out{
+  version_choice out{
       .version = slot->version,
       .fingerprint = slot->fingerprint,
       .is_active = chosen->is_active,
       .is_evidence = chosen->serial != 0,
-      .finish = [self = shared_from_this(), ticket = *chosen](const detail::call_figures& figures) {
-        self->split_.finish(ticket, figures, self->host_->now());
+      .finish = [self = shared_from_this(), ticket = *chosen](const call_figures& figures) {
+        self->split_.finish(ticket, figures, self->clock_->now());
       }};
-  if (slot->client) out.client = {slot, slot->client.get()};
+  if (slot->workers) out.client = {slot, slot->workers->client().get()};
   if (!chosen->shadow) return out;
   out.shadow = [self = shared_from_this(), ticket = *chosen](any_value request,
                                                              any_value response) {
-    self->send_copy(ticket, {.content = std::move(request), .deadline = {}}, std::move(response));
+    self->send_copy(
+        ticket,
+        {.content = std::move(request), .deadline = {}, .attributes = attributes_of_copy({})},
+        std::move(response));
   };
   return out;
 }

@@ -27,8 +27,8 @@ duration cost_of(const version_figures::recent_times& recent, time_point now) {
   return times[rank];
 }
 
-void count(version_figures& counted, const detail::call_figures& call, std::uint8_t mode,
-           duration elapsed, time_point now) {
+void count(version_figures& counted, const call_figures& call, std::uint8_t mode, duration elapsed,
+           time_point now) {
   fresh_figures& fresh = counted.fresh;
   const bool has_failed = counts_as_error(call.code);
   ++counted.requests;
@@ -52,7 +52,7 @@ void count(version_figures& counted, const detail::call_figures& call, std::uint
 
 }  // namespace
 
-slot_ptr traffic_split::best_for(const detail::version_query& query, time_point now) const {
+slot_ptr traffic_split::best_for(const version_query& query, time_point now) const {
   const auto cost = [&](const slot_ptr& slot) {
     return cost_of(slot->figures->recent.at(query.mode), now);
   };
@@ -61,8 +61,7 @@ slot_ptr traffic_split::best_for(const detail::version_query& query, time_point 
   return fitting != routes_.choices.end() ? *fitting : std::ranges::min(routes_.choices, {}, cost);
 }
 
-result<traffic_split::ticket> traffic_split::choose(const detail::version_query& query,
-                                                    time_point now) {
+result<traffic_split::ticket> traffic_split::choose(const version_query& query, time_point now) {
   const std::lock_guard hold(lock_);
   ticket out{.slot = {}, .start = now, .generation = generation_, .mode = query.mode};
   if (query.pinned == best_version) {
@@ -89,8 +88,7 @@ result<traffic_split::ticket> traffic_split::choose(const detail::version_query&
   return out;
 }
 
-void traffic_split::finish(const ticket& chosen, const detail::call_figures& figures,
-                           time_point now) {
+void traffic_split::finish(const ticket& chosen, const call_figures& figures, time_point now) {
   const duration elapsed = now - chosen.start;
   const std::lock_guard hold(lock_);
   count(*chosen.slot->figures, figures, chosen.mode, elapsed, now);

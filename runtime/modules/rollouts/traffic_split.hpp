@@ -1,6 +1,6 @@
 #pragma once
 
-#include <troupe/rollouts.hpp>
+#include <troupe/module/version_source.hpp>
 
 #include <array>
 #include <functional>
@@ -12,10 +12,6 @@
 
 #include "actors/rollouts/step_recorder.hpp"
 #include "messages/latency_histogram.hpp"
-
-namespace troupe::detail {
-class routed_service_client;
-}  // namespace troupe::detail
 
 namespace troupe::rollouts {
 
@@ -50,8 +46,7 @@ struct version_figures {
 /// A version that can take calls. Each open call holds its slot, so the last holder knows that it is drained.
 struct version_slot {
   std::string version;
-  std::shared_ptr<detail::service_client> client = {};  // null for the own version of a module
-  detail::routed_service_client* local = nullptr;       // the same, unless it is on other nodes
+  std::shared_ptr<const service_version> workers = {};  // null for the own version of a module
   std::uint64_t fingerprint = 0;
   std::optional<double> quality = {};
   version_figures* figures = nullptr;
@@ -83,8 +78,8 @@ class traffic_split {
   traffic_split(std::string name, std::uint64_t seed) : name_(std::move(name)), random_(seed) {}
 
   /// Returns `bad_input` if the call names a version that is not ready.
-  [[nodiscard]] result<ticket> choose(const detail::version_query& query, time_point now);
-  void finish(const ticket& chosen, const detail::call_figures& figures, time_point now);
+  [[nodiscard]] result<ticket> choose(const version_query& query, time_point now);
+  void finish(const ticket& chosen, const call_figures& figures, time_point now);
   /// Calls `count` under the lock, unless the shadow of this ticket has ended.
   void count_copy(const ticket& chosen, const std::function<void(shadow_tally&)>& count);
   /// See `step_recorder::add_reward`.
@@ -104,7 +99,7 @@ class traffic_split {
   void visit_figures(const std::function<void(const std::string&, version_figures&)>& visit);
 
  private:
-  [[nodiscard]] slot_ptr best_for(const detail::version_query& query, time_point now) const;
+  [[nodiscard]] slot_ptr best_for(const version_query& query, time_point now) const;
 
   const std::string name_;
   // No worker owns the rest, because each call of the service passes it twice, on its own thread.

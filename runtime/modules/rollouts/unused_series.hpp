@@ -18,9 +18,9 @@ class unused_series {
   static constexpr duration grace_time = std::chrono::minutes(5);
 
   /// The series that `metric_registry::remove_series` selects stay for as long as any of their users exists.
-  void keep_for(const std::weak_ptr<const void>& user, const char* prefix,
+  void keep_for(const std::weak_ptr<const void>& user, std::string prefix,
                 metric_registry::label_values labels) {
-    entries_[{prefix, std::move(labels)}].users.push_back(user);
+    entries_[{std::move(prefix), std::move(labels)}].users.push_back(user);
   }
 
   void sweep(metric_registry& metrics, time_point now) {

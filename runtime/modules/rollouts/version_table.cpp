@@ -16,9 +16,6 @@ using namespace std::chrono_literals;
 constexpr duration start_time =
     10s;  // for the workers, and again for the requests that warm them up
 
-// "services/shop/pricing" is known as "shop/pricing".
-std::string name_of(const std::string& path) { return path.substr(path.find('/') + 1); }
-
 std::pair<std::uint32_t, std::uint32_t> rank_among(const node_reports& nodes,
                                                    const std::string& own,
                                                    const std::string& service) {
@@ -38,23 +35,30 @@ bool has_rollback(const plan_map& before, const plan_map& after) {
   });
 }
 
+bool is_set_within(const thread_clock& clock, const awaited_value<error>& outcome, duration time) {
+  const auto is_set = [&] { return outcome.ready(); };
+  return outcome.wait_until(clock.prepare_wait(is_set, clock.now() + time)).has_value();
+}
+
 }  // namespace
 
-version_table::version_table(const module_context& context,
-                             std::shared_ptr<detail::supervised_group> root, identity node,
+version_table::version_table(const module_context& context, group services, identity node,
                              std::function<rollout_settings()> settings)
     : context_(context),
-      root_(std::move(root)),
-      host_(root_->environment().host),
+      group_(std::move(services)),
+      clock_(context.actors.clock()),
       node_(std::move(node)),
       settings_(std::move(settings)),
-      start_(host_->now()) {}
+      start_(clock_->now()) {}
 
-void version_table::add_row(versioned_service::dependencies deps, std::vector<std::string> modes) {
-  const std::string name = deps.name;
-  deps.seed = mix(node_.seed, services_.size() + 1);
-  deps.series = &series_;
-  row added{versioned_service(std::move(deps)),
+void version_table::add_row(std::shared_ptr<hosted_service> service,
+                            std::vector<std::string> modes) {
+  const std::string name = service->name();
+  row added{versioned_service({.service = std::move(service),
+                               .clock = clock_,
+                               .log = context_.parts.log,
+                               .seed = mix(node_.seed, services_.size() + 1),
+                               .series = &series_}),
             version_metrics(context_.parts.node_metrics, name, std::move(modes))};
   if (services_.try_emplace(name, std::move(added)).second) return;
   context_.parts.log.warn("service_without_versions",
@@ -68,23 +72,21 @@ version_table::row& version_table::row_of(const std::string& name) {
   return found->second;
 }
 
-void version_table::service_added(const std::shared_ptr<detail::supervised_group>& owner,
-                                  const std::string& path,
-                                  const detail::service_definition& definition,
-                                  const std::shared_ptr<detail::routed_service_client>& client) {
+void version_table::service_added(std::shared_ptr<hosted_service> service) {
+  const std::string name = service->name();
+  const bool names_version =
+      !service->options().version.value_or("").empty() && !service->is_keyed();
   const std::lock_guard hold(lock_);
-  const std::string name = name_of(path);
-  add_row({name, root_, owner, definition, client});
-  if (!definition.options.version.value_or("").empty() &&
-      definition.codecs.request.type != nullptr) {
+  add_row(std::move(service));
+  if (names_version) {
     has_versions_of_program_ = true;
     row_of(name).versions.begin_use();
   }
   apply_locked();
 }
 
-void version_table::member_removed(const std::string& path) {
-  const std::string prefix = name_of(path) + '/';
+void version_table::member_removed(const std::string& name) {
+  const std::string prefix = name + '/';
   const std::lock_guard hold(lock_);
   for (auto each = services_.begin(); each != services_.end();) {
     if (!(each->first + '/').starts_with(prefix)) {
@@ -98,8 +100,7 @@ void version_table::member_removed(const std::string& path) {
   apply_locked();
 }
 
-void version_table::add_version(const std::string& path, detail::service_definition definition) {
-  const std::string name = name_of(path);
+void version_table::add_version(const std::string& name, service_definition definition) {
   const std::string version = definition.options.version.value_or("");
   duration own_start_time{0};
   wait_for_removal(name, version);
@@ -115,35 +116,34 @@ void version_table::add_version(const std::string& path, detail::service_definit
   versions.remove(version, {});
   apply_locked();
   throw std::runtime_error(concat(
-      {path, "@", version,
+      {"services/", name, "@", version,
        " did not start: ", outcome.problem.empty() ? "it takes too long" : outcome.problem}));
 }
 
 void version_table::wait_for_removal(const std::string& name, const std::string& version) {
-  const detail::start_outcome never;
-  for (const time_point until = host_->now() + start_time; host_->now() < until;) {
+  const awaited_value<error> never;
+  for (const time_point until = clock_->now() + start_time; clock_->now() < until;) {
     bool is_ending = false;
     with_service(name, [&](const versioned_service& versions) {
       apply_locked();
       is_ending = versions.is_ending(version);
     });
     if (!is_ending) return;
-    static_cast<void>(detail::wait_for(*host_, never, host_->now() + 1ms));
+    static_cast<void>(is_set_within(*clock_, never, 1ms));
   }
 }
 
-void version_table::remove_version(const std::string& path, const std::string& version) {
+void version_table::remove_version(const std::string& name, const std::string& version) {
   const std::lock_guard hold(lock_);
-  row_of(name_of(path)).versions.remove(version, plan_of(name_of(path), all_reports()));
+  row_of(name).versions.remove(version, plan_of(name, all_reports()));
   apply_locked();
 }
 
-detail::version_chooser version_table::add_own_model(const std::string& name,
-                                                     const detail::own_model& model) {
+version_chooser version_table::add_own_model(const std::string& name, const own_model& model) {
   const std::lock_guard hold(lock_);
   if (services_.contains(name))
     throw std::invalid_argument(concat({"there is already a service '", name, "'"}));
-  add_row({name, root_, root_, model.service, nullptr}, model.modes);
+  add_row(declare_service(group_, name, model.service), model.modes);
   versioned_service& versions = row_of(name).versions;
   versions.begin_use();
   versions.set_own_size(model.size);
@@ -156,15 +156,22 @@ void version_table::with_service(const std::string& name,
   use(row_of(name).versions);
 }
 
+void version_table::if_in_use(const std::string& name,
+                              const std::function<void(versioned_service&)>& use) {
+  const std::lock_guard hold(lock_);
+  const auto found = services_.find(name);
+  if (found != services_.end() && found->second.versions.is_in_use()) use(found->second.versions);
+}
+
 void version_table::wait_for_branches(const std::string& name, duration min_time) {
   const duration max_time = std::max<duration>(start_time + 1s, min_time);
   for (bool is_on_time = true; is_on_time;) {
-    std::shared_ptr<detail::start_outcome> awaited;
+    awaited_start awaited;
     with_service(name, [&](const versioned_service& versions) {
       apply_locked();
       awaited = versions.awaited();
     });
-    is_on_time = awaited && detail::wait_for(*host_, *awaited, host_->now() + max_time);
+    is_on_time = awaited && is_set_within(*clock_, *awaited, max_time);
   }
 }
 
@@ -172,9 +179,10 @@ void version_table::set_state(known_state state) {
   const std::lock_guard hold(lock_);
   // The second time is for answers from nodes that learn of the rollback later.
   if (started_ != 0ms && state.plans != state_.plans && has_rollback(*state_.plans, *state.plans))
-    cache_clearings_.insert({host_->now(), host_->now() + 2s});
+    cache_clearings_.insert({clock_->now(), clock_->now() + 2s});
   state_ = std::move(state);
-  if (started_ == 0ms) started_ = state_.now - std::chrono::ceil<store_time>(host_->now() - start_);
+  if (started_ == 0ms)
+    started_ = state_.now - std::chrono::ceil<store_time>(clock_->now() - start_);
   apply_locked();
 }
 
@@ -184,7 +192,7 @@ void version_table::apply() {
 }
 
 void version_table::apply_locked() {
-  const auto permit = host_->enter_nested();
+  const auto permit = context_.actors.lifecycle().enter_nested();
   if (!permit) return;
   for (auto& [name, each] : services_) {
     const auto has_it = [&name = name](const auto& node) {
@@ -200,15 +208,15 @@ void version_table::apply_locked() {
     if (!each.versions.is_in_use()) continue;
     const plan current = plan_of(name, nodes);
     each.versions.apply(without_objected(name, current),
-                        {host_->now(), state_.now - current.primary_since < keep_previous,
+                        {clock_->now(), state_.now - current.primary_since < keep_previous,
                          rank_among(nodes, node_.id, name)});
     each.metrics.publish(each.versions, current);
     note_change(name, each, current.latest);
   }
-  for (versioned_service& each : retired_) each.apply({}, {host_->now()});
+  for (versioned_service& each : retired_) each.apply({}, {clock_->now()});
   std::erase_if(retired_, std::not_fn(&versioned_service::has_branches));
   empty_caches_if_due();
-  series_.sweep(*context_.parts.node_metrics, host_->now());
+  series_.sweep(*context_.parts.node_metrics, clock_->now());
 }
 
 // An objection stays until its rollout has ended.
@@ -237,7 +245,7 @@ plan version_table::without_objected(const std::string& name, plan current) cons
 
 // Nobody knows which responses were made from those of the version, so all caches of services are emptied.
 void version_table::empty_caches_if_due() {
-  const auto is_due = [now = host_->now()](time_point due) { return due <= now; };
+  const auto is_due = [now = clock_->now()](time_point due) { return due <= now; };
   if (std::erase_if(cache_clearings_, is_due) > 0) context_.empty_caches();
 }
 
@@ -254,7 +262,7 @@ void version_table::note_change(const std::string& name, row& service,
   context_.note_change({.type = node_change::kind::rollout,
                         .subject = name,
                         .text = std::move(state),
-                        .time = host_->now() - age});
+                        .time = clock_->now() - age});
 }
 
 void version_table::release() {

@@ -51,7 +51,7 @@ struct node_view {
 
 /// All services of this node with their versions. It makes them follow the plans, and says how they are.
 /// Thread-safe. It never uses the store, and blocks only where a function says so.
-class version_table final : public detail::version_keeper {
+class version_table final : public version_keeper {
  public:
   struct identity {
     std::string id;  // of this start
@@ -59,22 +59,21 @@ class version_table final : public detail::version_keeper {
     std::uint64_t seed = 0;
   };
 
-  version_table(const module_context& context, std::shared_ptr<detail::supervised_group> root,
-                identity node, std::function<rollout_settings()> settings);
+  version_table(const module_context& context, group services, identity node,
+                std::function<rollout_settings()> settings);
 
-  void service_added(const std::shared_ptr<detail::supervised_group>& owner,
-                     const std::string& path, const detail::service_definition& definition,
-                     const std::shared_ptr<detail::routed_service_client>& client) override;
-  void member_removed(const std::string& path) override;
+  void service_added(std::shared_ptr<hosted_service> service) override;
+  void member_removed(const std::string& name) override;
   /// Blocks until the version is ready.
-  void add_version(const std::string& path, detail::service_definition definition) override;
-  void remove_version(const std::string& path, const std::string& version) override;
+  void add_version(const std::string& name, service_definition definition) override;
+  void remove_version(const std::string& name, const std::string& version) override;
 
   /// Adds a model of a module as a service whose first version has no branch.
-  [[nodiscard]] detail::version_chooser add_own_model(const std::string& name,
-                                                      const detail::own_model& model);
+  [[nodiscard]] version_chooser add_own_model(const std::string& name, const own_model& model);
   /// Calls `use` under the lock. Throws std::invalid_argument if there is no such service.
   void with_service(const std::string& name, const std::function<void(versioned_service&)>& use);
+  /// The same, but it does nothing if the service is gone or has no versions.
+  void if_in_use(const std::string& name, const std::function<void(versioned_service&)>& use);
   /// Blocks until no branch of the service starts any more, for some seconds at most.
   void wait_for_branches(const std::string& name, duration min_time = {});
 
@@ -100,7 +99,7 @@ class version_table final : public detail::version_keeper {
     std::string noted_state = {};  // of its rollout, as the journal of changes has it
   };
 
-  void add_row(versioned_service::dependencies deps, std::vector<std::string> modes = {});
+  void add_row(std::shared_ptr<hosted_service> service, std::vector<std::string> modes = {});
   [[nodiscard]] row& row_of(const std::string& name);
   [[nodiscard]] node_report own_report() const;
   [[nodiscard]] node_reports all_reports() const;
@@ -113,8 +112,8 @@ class version_table final : public detail::version_keeper {
   void note_change(const std::string& name, row& service, const rollout& latest) const;
 
   const module_context context_;
-  const std::shared_ptr<detail::supervised_group> root_;
-  const std::shared_ptr<detail::service_host> host_;
+  const group group_;
+  const std::shared_ptr<const thread_clock> clock_;
   const identity node_;
   const std::function<rollout_settings()> settings_;
   const time_point start_;

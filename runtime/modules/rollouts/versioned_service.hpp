@@ -1,6 +1,6 @@
 #pragma once
 
-#include <troupe/models.hpp>
+#include <troupe/log.hpp>
 
 #include <map>
 #include <memory>
@@ -11,31 +11,21 @@
 #include "actors/rollouts/judge.hpp"
 #include "runtime/modules/rollouts/split_router.hpp"
 #include "runtime/modules/rollouts/unused_series.hpp"
-#include "runtime/service/supervised_group.hpp"
 
 namespace troupe::rollouts {
 
-/// A version as the registry has it.
-struct stored_model {
-  std::uint64_t fingerprint = 0;
-  std::optional<double> quality = {};
-  std::string rejection = {};  // why this node must not load it
-};
+using awaited_start = std::shared_ptr<const awaited_value<error>>;
 
 /// The versions of one service on this node. It brings their branches to what the plan wants, one step at
 /// each `apply`, and never blocks. Not thread-safe.
 ///
 ///   stored --> loaded --> started --> warmed --> ready --> drained --> stopped --> stored
-///
-/// Branches are members of the outermost group, so one that gives up restarts nothing else.
 class versioned_service {
  public:
   struct dependencies {
-    std::string name;
-    std::shared_ptr<detail::supervised_group> root;
-    std::shared_ptr<detail::supervised_group> owner;
-    detail::service_definition definition;
-    std::shared_ptr<detail::routed_service_client> client;  // null for a model of a module
+    std::shared_ptr<hosted_service> service;
+    std::shared_ptr<const thread_clock> clock;
+    logger log;
     std::uint64_t seed = 0;
     unused_series* series = nullptr;
   };
@@ -52,7 +42,7 @@ class versioned_service {
   [[nodiscard]] bool is_in_use() const noexcept { return is_in_use_; }
 
   /// These two throw std::invalid_argument, see `group`. `add` returns the version's `start_time`.
-  duration add(detail::service_definition definition);
+  duration add(service_definition definition);
   void remove(const std::string& version, const plan& current);
   [[nodiscard]] bool is_ending(const std::string& version) const {
     return versions_.contains(version) && versions_.at(version).is_removed;
@@ -62,42 +52,40 @@ class versioned_service {
   void release();
   [[nodiscard]] bool has_branches() const;
 
-  void set_models(const std::map<std::string, stored_model>& models);
+  void set_models(const std::map<std::string, stored_version>& models);
   [[nodiscard]] std::vector<std::string> models_to_load() const;
-  /// Returns `bad_input` if these workers are not of the types of the service.
-  [[nodiscard]] error check_types(const detail::service_definition& workers) const;
-  void provide(const std::string& version, result<detail::loaded_model> loaded, time_point now);
+  /// See `version_source_handle::check_version`.
+  [[nodiscard]] error check_model(const std::string& version, const loaded_model& loaded) const;
+  void provide(const std::string& version, result<loaded_model> loaded, time_point now);
 
   void apply(const plan& current, const surroundings& node);
   /// What a branch waits for in its start; null if none does.
-  [[nodiscard]] std::shared_ptr<detail::start_outcome> awaited() const;
+  [[nodiscard]] awaited_start awaited() const;
 
   [[nodiscard]] service_report report() const;
   /// Why the active version does not serve here; empty if it does.
   [[nodiscard]] const std::string& problem() const noexcept { return problem_; }
-  [[nodiscard]] std::map<std::string, detail::model_size> sizes() const;
-  void set_own_size(detail::model_size size) { versions_.at(first_).size = size; }
+  [[nodiscard]] std::map<std::string, model_size> sizes() const;
+  void set_own_size(model_size size) { versions_.at(first_).size = size; }
   [[nodiscard]] const std::shared_ptr<split_router>& router() const noexcept { return router_; }
 
  private:
   struct branch {
-    detail::version_branch actors = {};
-    std::shared_ptr<detail::start_outcome> warmed = {};
+    std::shared_ptr<const service_version> workers = {};
+    awaited_start warmed = {};
     slot_ptr slot = {};  // once it is ready
     bool is_wanted = false;
-    bool is_stopping = false;
-    std::weak_ptr<detail::service_client> stopped = {};  // The name may be another's by now.
+    std::shared_ptr<const service_version> stopping = {};
     std::string failure = {};
     time_point failed = {};
 
-    [[nodiscard]] bool is_down() const noexcept { return !actors.client && !is_stopping; }
+    [[nodiscard]] bool is_down() const noexcept { return !workers && !stopping; }
     [[nodiscard]] bool serves() const noexcept { return slot && is_wanted; }
   };
   struct entry {
-    std::optional<detail::service_definition> definition =
-        {};  // A model has it while it is loaded.
-    std::optional<stored_model> model = {};
-    std::optional<detail::model_size> size = {};
+    std::optional<service_definition> definition = {};  // A model has it while it is loaded.
+    std::optional<stored_version> model = {};
+    std::optional<model_size> size = {};
     branch main = {};
     branch shadow = {};
     bool is_removed = false;
@@ -105,21 +93,17 @@ class versioned_service {
     time_point called_until = {};
   };
 
-  /// It is also true for a singleton, which never has a second version.
-  [[nodiscard]] bool is_keyed() const noexcept {
-    return deps_.definition.unoffered_codecs.request.type != nullptr;
-  }
-  [[nodiscard]] detail::service_definition completed(detail::service_definition definition) const;
-  [[nodiscard]] std::string member_of(const std::string& version, bool is_shadow) const;
-  [[nodiscard]] slot_ptr make_slot(
-      const std::string& version, const entry& loaded,
-      const std::shared_ptr<detail::routed_service_client>& client) const;
+  [[nodiscard]] const std::string& name() const { return deps_.service->name(); }
+  [[nodiscard]] result<service_definition> completed_model(const std::string& version,
+                                                           service_definition workers) const;
+  [[nodiscard]] slot_ptr make_slot(const std::string& version, const entry& loaded,
+                                   std::shared_ptr<const service_version> workers) const;
   [[nodiscard]] slot_ptr with_series(version_slot slot) const;
   void choose_wanted(const std::string& version, entry& target, const plan& current,
                      const surroundings& node) const;
   void begin(const std::string& version, entry& target, bool is_shadow, time_point now);
   void raise(const std::string& version, entry& target, bool is_shadow, time_point now);
-  void lower(const std::string& version, entry& target, bool is_shadow, time_point now);
+  void lower(entry& target, bool is_shadow, time_point now);
   void fail(const std::string& version, branch& failed, const std::string& reason,
             time_point now) const;
   void offer(const std::string& version, entry& target, time_point now) const;

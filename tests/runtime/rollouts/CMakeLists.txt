@@ -1,5 +1,5 @@
 troupe_test(rollouts_test SOURCES versions_test.cpp registry_test.cpp cluster_rollouts_test.cpp postgresql_test.cpp judging_test.cpp
-                                  keyed_versions_test.cpp gate_steps_test.cpp operating_test.cpp
+                                  keyed_versions_test.cpp gate_steps_test.cpp operating_test.cpp own_router_test.cpp
   LIBRARIES troupe_alerts troupe_models troupe_simulation troupe_cluster LABELS chaos TIMEOUT 600)
 
 # The program of tests/integration/operations/canary_test.mjs.

@@ -1,0 +1,95 @@
+// The part of `rollouts_module` that sources of versions use (runtime/include/troupe/module/version_source.hpp).
+
+#include <troupe/support/text.hpp>
+
+#include <stdexcept>
+
+#include "messages/versions.hpp"
+#include "runtime/modules/rollouts/rollouts_module.hpp"
+
+namespace troupe::rollouts {
+
+version_chooser rollouts_module::attach(const std::string& service,
+                                        const std::optional<own_model>& own) {
+  version_chooser chooser = own ? versions_->add_own_model(service, *own) : nullptr;
+  versions_->with_service(service, [](versioned_service& versions) { versions.set_models({}); });
+  return chooser;
+}
+
+void rollouts_module::announce(const std::string& service,
+                               const std::map<std::string, stored_version>& versions) {
+  for (const auto& [version, stored] : versions) {
+    if (!is_version_name(version))
+      throw std::invalid_argument(
+          concat({"'", version, "' cannot be a version: ", plain_name_rule}));
+  }
+  versions_->if_in_use(service, [&](versioned_service& target) { target.set_models(versions); });
+  versions_->apply();
+}
+
+error rollouts_module::check_version(const std::string& service, const std::string& version,
+                                     const loaded_model& loaded) const {
+  error misfit;
+  versions_->if_in_use(service, [&](const versioned_service& versions) {
+    misfit = versions.check_model(version, loaded);
+  });
+  return misfit;
+}
+
+void rollouts_module::load_wanted(const std::string& service, const version_loader& load) {
+  std::vector<std::string> wanted;
+  versions_->if_in_use(
+      service, [&](const versioned_service& versions) { wanted = versions.models_to_load(); });
+  for (const std::string& version : wanted) {
+    std::optional<result<loaded_model>> loaded = load(version);
+    if (!loaded) continue;
+    versions_->if_in_use(service, [&](versioned_service& versions) {
+      versions.provide(version, *std::move(loaded), node_.now());
+    });
+    versions_->apply();
+  }
+}
+
+// If the active version is broken, the second round loads the previous one.
+void rollouts_module::load_active(const std::string& service, const version_loader& load) {
+  for (int round = 0; round < 2; ++round) {
+    versions_->apply();
+    load_wanted(service, load);
+    versions_->wait_for_branches(service);
+  }
+}
+
+version_source_handle::role_map rollouts_module::roles() const {
+  role_map out;
+  for (const auto& [name, service] : versions_->view().services) {
+    const plan& current = service.current;
+    std::vector<std::string> named = current.latest.versions;
+    named.insert(named.end(), {current.primary, current.previous});
+    for (const std::string& version : named) {
+      const std::string_view role = role_of(current, version);
+      if (!version.empty() && role != "standby") out[name][version] = role;
+    }
+  }
+  return out;
+}
+
+rollout_plan rollouts_module::plan_in(sql_connection& connection,
+                                      const std::string& service) const {
+  plan found = read_plan(connection, service).value_or(plan{});
+  if (!found.latest.is_open()) found.latest = {};
+  return {found.primary, found.previous, found.latest.versions, found.latest.options.kind,
+          found.withdrawn};
+}
+
+error rollouts_module::change_source(std::string_view kind, const std::string& subject,
+                                     const order_note& note, const source_order& work) {
+  return give_order(note, [&](sql_connection& connection) -> error {
+    const result<version_change> happened = work(connection);
+    if (!happened) return happened.error();
+    raise_revision(connection);
+    record_change(connection, kind, subject, {happened->action, happened->detail}, &note, random());
+    return {};
+  });
+}
+
+}  // namespace troupe::rollouts
