@@ -10,10 +10,12 @@
 
 namespace {
 
-troupe::result<std::string> confirm_order(const std::string& order) {
+troupe::result<std::string> confirm_order(const std::string& order,
+                                          const troupe::call_context& call) {
   if (std::filesystem::exists("closed")) return troupe::error{troupe::errc::unavailable, "closed"};
   if (order == "stuck") return troupe::error{troupe::errc::unavailable, "not now"};
-  if (order == "slow") std::this_thread::sleep_for(std::chrono::milliseconds(1100));
+  while (order == "slow" && call.remaining() > -std::chrono::milliseconds(50))
+    std::this_thread::yield();
   if (order == "crash") throw std::runtime_error("dropped it");
   if (order.starts_with("bad")) return troupe::error{troupe::errc::bad_input, "no such item"};
   return order + " confirmed";
@@ -25,9 +27,12 @@ class fed_shop : public troupe::node_module {
       : kafka_(node.find<troupe::kafka_handle>()) {}
 
   void add_services(troupe::group& services) override {
-    const auto orders = services.add_function(
-        "orders", [](const std::string& order) { return confirm_order(order); },
-        {.workers = 3, .blocking = true});
+    const auto orders =
+        services.add_function("orders",
+                              [](const std::string& order, troupe::call_context& call) {
+                                return confirm_order(order, call);
+                              },
+                              {.workers = 3, .blocking = true});
     troupe::kafka_feed_options options{
         .topic = "orders", .output_topic = "confirmations", .recall = 10'000};
     if (std::filesystem::exists("impatient")) {
