@@ -9,11 +9,14 @@ COMMON = """
 #include <troupe/cluster.hpp>
 #include <troupe/cluster_simulation.hpp>
 #include <troupe/discovery.hpp>
+#include <troupe/discovery/additions.hpp>
 #include <troupe/http_client.hpp>
 #include <troupe/load_options.hpp>
 #include <troupe/models.hpp>
+#include <troupe/module/versions.hpp>
 #include <troupe/protobuf.hpp>
 #include <troupe/simulated_server.hpp>
+#include <troupe/span_feed.hpp>
 #include <troupe/task.hpp>
 #include <troupe/validate.hpp>
 #include <troupe/validators.hpp>
@@ -47,7 +50,9 @@ OF_PAGE = {
         struct counting : std::suspend_always { int await_resume(); };
         struct counter { counting count(std::string); } database;
         extern std::map<int, int> known; void on_price(troupe::result<double>);""",
-    "explanations": "extern troupe::discovery_node node; extern troupe::discovery_request request;",
+    "explanations": """
+        extern troupe::discovery_node node; extern troupe::discovery_request request;
+        std::string describe_as_json(const auto&, const auto&) { return {}; }""",
     "gates": """
         extern decltype(rollouts.gate("")) checkout; extern troupe::http_route route; extern int cart;
         troupe::error new_checkout(int), old_checkout(int);""",
@@ -66,7 +71,8 @@ OF_PAGE = {
         struct stock_settings { int max_order; }; struct counts {}; struct delivery { std::string item; int count; };
         struct order_rules : troupe::interceptor {}; extern std::string_view tab_content, tab_script;
         extern decltype(troupe::command::run) sell_command; counts read_counts(troupe::durable_store);
-        extern troupe::module_context node_; extern troupe::durable_store store_;""",
+        extern troupe::module_context node_; extern troupe::durable_store store_;
+        extern std::shared_ptr<troupe::service_version> acme_, first_;""",
     "privacy": "using shop = any_module; extern std::vector<troupe::migration> steps;",
     "retraining": """
         struct sale { std::string id; } order; std::string encode(sale);
@@ -83,7 +89,9 @@ OF_PAGE = {
     "store": """
         extern troupe::durable_store store; void import_prices(troupe::store::sql_connection&);
         struct context : troupe::module_context { troupe::durable_store store(); }; extern context node;""",
-    "tracing": "struct order { std::string currency; }; using price = double; extern troupe::service<order, double> rates;",
+    "tracing": """
+        struct order { std::string currency; }; using price = double; extern troupe::service<order, double> rates;
+        extern std::shared_ptr<troupe::span_feed> feed_; void send(std::string_view, troupe::duration);""",
     "validators": """
         using namespace troupe::validate; struct checkout { receipt operator()(const order&); };
         extern rules<order, receipt> order_rules; extern troupe::simulation_options options;""",

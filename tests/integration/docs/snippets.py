@@ -18,6 +18,8 @@ WRAPPERS = [
     (r"\[prices\]\(troupe::http", "void scope(troupe::service<order, double> prices) { CODE }"),
     (r"^troupe::keeper<delivery", "struct scope { void add_services() { CODE } };"),
     (r"^(troupe::task<\w+> operator|void tick)", "struct scope { CODE };"),
+    (r"^troupe::result<troupe::version_route>", "struct scope : troupe::version_router { CODE };"),
+    (r"^feed_ =|addition_hook", "void scope(const troupe::module_context& node) { CODE }"),
     (r"^\.clients", "troupe::workload_definition workload{ CODE };"),
     (r"^\w.*co_await", "troupe::task<int> scope() { CODE co_return 0; }"),
     (r"^(.*\) )?return \w", "auto scope() { CODE }"),
@@ -30,6 +32,8 @@ def unit():
     for page in [ROOT / "README.md", *(page for folder in (".", "guides", "reference", "design")
                                        for page in sorted((ROOT / "docs" / folder).glob("*.md")))]:
         text = page.read_text("utf-8")
+        if "```cpp" not in text:
+            continue
         parts.append(f"namespace {re.sub('[^a-z]', '_', page.stem.lower())}_page {{ {OF_PAGE.get(page.stem, '')}")
         for block in re.finditer(r"^```cpp\n(.*?)^```", text, re.M | re.S):
             line = text.count("\n", 0, block.start(1)) + 1
