@@ -1,6 +1,6 @@
 #pragma once
 
-#include <troupe/trace_span.hpp>
+#include <troupe/span_feed.hpp>
 
 #include <cstdint>
 #include <memory>
@@ -13,22 +13,16 @@
 
 namespace troupe::tracing {
 
-/// The numbers are those of OTLP.
-enum class span_kind : std::uint8_t { internal = 1, server, client, producer, consumer };
+using troupe::kept_trace;
+using troupe::parent_place;
+using troupe::sampler_kind;
+using troupe::sampling_rules;
+using troupe::span_details;
+using troupe::span_event;
+using troupe::span_kind;
+using troupe::span_role;
 
-enum class span_role : std::uint8_t {
-  other,
-  call,     // of a service or a stage; what its children do not cover is time in the queue
-  attempt,  // of one worker at a call
-  hop       // an attempt at another node
-};
-
-struct attribute {
-  std::string key;
-  span_value value;
-
-  friend bool operator==(const attribute&, const attribute&) = default;
-};
+using attribute = span_attribute;
 using attribute_list = std::vector<attribute>;
 
 /// The process that has recorded a span.
@@ -54,28 +48,9 @@ struct operation {
   std::shared_ptr<const resource> process = {};  // never null in a span
 };
 
-struct span_event {
-  std::string name;
-  duration offset{0};  // from the start of the span
-  attribute_list attributes = {};
-};
-
 inline constexpr std::string_view crash_event = "exception";
 inline constexpr std::string_view rejection_event = "troupe.rejected";
 inline constexpr std::string_view breaker_event = "troupe.breaker_open";
-
-struct span_details {
-  std::string name = {};   // in place of the operation's
-  std::string error = {};  // in place of the name of the code
-  std::string trace_state = {};
-  attribute_list attributes = {};
-  std::vector<span_event> events = {};
-  std::uint32_t dropped_attributes = 0;
-  std::uint32_t dropped_events = 0;
-};
-
-/// Who has begun the parent of a span.
-enum class parent_place : std::uint8_t { none, node, member, foreign };
 
 struct span {
   trace_id trace;  // Its position is the span itself.
@@ -83,7 +58,7 @@ struct span {
   duration start{0};  // by the node's clock until it is collected, and then since 1970
   duration end{0};
   duration queued{0};
-  const operation* source = nullptr;  // It belongs to a `tracer` or to a `span_set`.
+  const operation* source = nullptr;  // It belongs to a tracer, collector or `span_set`.
   errc code = errc::none;
   parent_place parent_at = parent_place::node;
   std::uint8_t attempt = 0;  // counts from 1
@@ -106,12 +81,6 @@ struct span {
   [[nodiscard]] bool has_event(std::string_view event_name) const noexcept;
   /// An estimate of its memory.
   [[nodiscard]] std::size_t bytes() const noexcept;
-};
-
-/// A trace that is kept because it failed or was slow.
-struct kept_trace {
-  trace_id id;
-  float probability = 1;
 };
 
 /// The last 56 bits of the id as a number above 0 and up to 1. A trace is sampled if this is at most the

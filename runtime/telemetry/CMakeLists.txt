@@ -1,5 +1,6 @@
-# Where the runtime records spans. The module "tracing" collects them.
-troupe_library(troupe_tracer SOURCES tracer.cpp head_sampler.cpp trace_span.cpp trace_state.cpp LIBRARIES troupe_spans)
+# Where the runtime records spans. Modules read them from a feed.
+troupe_library(troupe_tracer SOURCES tracer.cpp head_sampler.cpp trace_span.cpp trace_state.cpp span_feed.cpp
+  LIBRARIES troupe_spans)
 
 # Logs and metrics.
 troupe_library(troupe_telemetry

@@ -7,15 +7,6 @@
 
 namespace troupe::tracing {
 
-enum class sampler_kind : std::uint8_t { none, all, random, adaptive, errors };
-
-struct sampling_rules {
-  sampler_kind kind = sampler_kind::none;
-  double ratio = 1;            // of `random`
-  double rate = 10;            // traces in a second, of `adaptive` and `errors`
-  bool follows_parent = true;  // from another system; `all` never does
-};
-
 /// Decides about a trace when it begins. `adaptive` shares its rate between the operations so that the rare
 /// ones are all kept and the others get equal parts. `errors` does the same, and leaves the other traces to
 /// the `tail_sampler`.

@@ -15,10 +15,26 @@ tracer::tracer(std::shared_ptr<const thread_clock> clock, std::uint64_t seed,
       process_(std::make_shared<tracing::resource>(std::move(process))) {}
 
 void tracer::configure(const tracing::sampling_rules& rules, std::size_t max_bytes) {
+  set_sampling(rules);
+  const std::lock_guard hold(lock_);
+  max_bytes_ = max_bytes;
+}
+
+void tracer::set_sampling(const tracing::sampling_rules& rules) {
   const std::lock_guard hold(lock_);
   sampler_.configure(rules);
-  max_bytes_ = max_bytes;
   is_on_ = rules.kind != tracing::sampler_kind::none;
+}
+
+std::shared_ptr<tracer::backlog> tracer::add_reader(std::size_t max_bytes) {
+  auto added = std::make_shared<backlog>();
+  added->max_bytes = max_bytes;
+  const std::lock_guard hold_readers(readers_lock_);
+  std::erase_if(readers_, [](const auto& reader) { return reader.expired(); });
+  readers_.push_back(added);
+  const std::lock_guard hold(lock_);
+  max_bytes_ = std::max(max_bytes_, max_bytes);
+  return added;
 }
 
 const tracing::operation& tracer::operation_of(std::string_view key,
@@ -66,7 +82,7 @@ tracing::span tracer::child_of(const tracing::span& parent, const tracing::opera
 }
 
 void tracer::record(std::span<tracing::span> ended) {
-  if (collect_) collect_();
+  collect();
   std::size_t bytes = 0;
   for (tracing::span& each : ended) {
     each.end = std::max(each.end, each.start);
@@ -93,6 +109,26 @@ void tracer::take(std::vector<tracing::span>& spans) {
   bytes_ = 0;
 }
 
+void tracer::take(backlog& reader, std::vector<tracing::span>& spans) {
+  const std::lock_guard hold(readers_lock_);
+  take(spans);
+  for (const std::weak_ptr<backlog>& listed : readers_) {
+    const std::shared_ptr<backlog> other = listed.lock();
+    if (!other || other.get() == &reader) continue;
+    for (const tracing::span& each : spans) {
+      if (other->bytes + each.bytes() > other->max_bytes) {
+        ++other->dropped;
+        continue;
+      }
+      other->bytes += each.bytes();
+      other->spans.push_back(each);
+    }
+  }
+  spans.insert(spans.begin(), reader.spans.begin(), reader.spans.end());
+  reader.spans.clear();
+  reader.bytes = 0;
+}
+
 void tracer::pass_kept(direction way, const std::vector<tracing::kept_trace>& traces) {
   if (traces.empty() || !is_on()) return;
   const std::lock_guard hold(lock_);
@@ -102,7 +138,7 @@ void tracer::pass_kept(direction way, const std::vector<tracing::kept_trace>& tr
 }
 
 std::vector<tracing::kept_trace> tracer::take_kept(direction way, std::size_t max_count) {
-  if (collect_ && way == direction::to_members) collect_();
+  if (way == direction::to_members) collect();
   const std::lock_guard hold(lock_);
   std::vector<tracing::kept_trace>& waiting = kept_[way];
   const auto end =

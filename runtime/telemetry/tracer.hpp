@@ -16,13 +16,21 @@
 
 namespace troupe::detail {
 
-/// Where the parts of a node record their spans. Every node has one, which is off until the module "tracing"
-/// configures it and takes the spans out. Recording never waits for that: what does not fit is dropped and
+/// Where the parts of a node record their spans. Every node has one, which is off until a module sets the
+/// sampling by a `span_feed`. Recording never waits for that: what does not fit is dropped and
 /// counted. It may outlive the node. Thread-safe.
 class tracer : public std::enable_shared_from_this<tracer> {
  public:
   static constexpr std::size_t max_operations = 10'000;   // All further ones are called "other".
   static constexpr std::size_t max_kept_traces = 10'000;  // that wait to be sent or taken
+
+  /// The spans that other readers have taken, and this one not yet.
+  struct backlog {
+    std::size_t max_bytes = 0;
+    std::size_t bytes = 0;
+    std::vector<tracing::span> spans = {};
+    std::atomic<std::uint64_t> dropped = 0;
+  };
 
   /// `seed` must differ between nodes, and between their starts.
   tracer(std::shared_ptr<const thread_clock> clock, std::uint64_t seed, tracing::resource process);
@@ -30,7 +38,7 @@ class tracer : public std::enable_shared_from_this<tracer> {
   [[nodiscard]] const tracing::resource& process() const noexcept { return *process_; }
   /// To be called before anybody reads spans.
   void describe(tracing::resource process) { *process_ = std::move(process); }
-  /// `observer` sees what the module "tracing" passes to `note_kept`.
+  /// `observer` sees what is passed to `note_kept`.
   void observe_kept(std::function<void(const tracing::span&)> observer) {
     kept_observer_ = std::move(observer);
   }
@@ -43,9 +51,12 @@ class tracer : public std::enable_shared_from_this<tracer> {
     observer_ = std::move(observer);
   }
   /// `collect` is called before spans are recorded, and before kept traces go to the members.
-  void collect_by(std::function<void()> collect) { collect_ = std::move(collect); }
+  void collect_by(std::function<void()> collect) { collectors_.push_back(std::move(collect)); }
   /// With `max_bytes` 0, only the observer gets the spans.
   void configure(const tracing::sampling_rules& rules, std::size_t max_bytes);
+  void set_sampling(const tracing::sampling_rules& rules);
+  /// Makes room for at least `max_bytes`. The reader is removed when its backlog is released.
+  [[nodiscard]] std::shared_ptr<backlog> add_reader(std::size_t max_bytes);
 
   [[nodiscard]] bool is_on() const noexcept { return is_on_.load(std::memory_order_relaxed); }
   /// False if `begin` would neither record nor decide anything.
@@ -76,6 +87,8 @@ class tracer : public std::enable_shared_from_this<tracer> {
 
   /// Exchanges the spans since the last call for the memory of `spans`, which must be empty.
   void take(std::vector<tracing::span>& spans);
+  /// The same for one of several readers. The others get copies.
+  void take(backlog& reader, std::vector<tracing::span>& spans);
   [[nodiscard]] std::uint64_t dropped() const noexcept { return dropped_; }
 
   /// The traces that this node keeps, on their way to the cluster, and those that come from it.
@@ -85,13 +98,18 @@ class tracer : public std::enable_shared_from_this<tracer> {
 
  private:
   [[nodiscard]] std::uint64_t new_span_id() noexcept;
+  void collect() const {
+    for (const auto& collector : collectors_) collector();
+  }
 
   const std::shared_ptr<const thread_clock> clock_;
   const std::uint64_t seed_;
   const std::shared_ptr<tracing::resource> process_;
   std::function<void(const tracing::span&)> observer_;
   std::function<void(const tracing::span&)> kept_observer_;
-  std::function<void()> collect_;
+  std::vector<std::function<void()>> collectors_;
+  std::mutex readers_lock_;  // also of their backlogs. Recording never takes it.
+  std::vector<std::weak_ptr<backlog>> readers_;
   std::atomic<bool> is_on_ = false;
   std::atomic<std::uint64_t> span_count_ = 0;
   std::atomic<std::uint64_t> dropped_ = 0;

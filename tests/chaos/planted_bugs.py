@@ -208,7 +208,7 @@ BUGS = [
     ("module privacy: memory is not erased", "runtime/modules/privacy/order_follower.cpp",
      "erase_memory(subject, order.erasure);", "", "all_modules"),
     ("module tracing: spans are not collected", "runtime/modules/tracing/trace_collector.cpp",
-     "traces_->take(batch_);", "", "all_modules"),
+     "{ add_to_batch(ended); }", "{ if (ended.operation == nullptr) add_to_batch(ended); }", "all_modules"),
     ("module anomalies: the reader has no period", "runtime/modules/anomalies/anomalies_module.cpp",
      "{.period = settings_.step}", "{}", "all_modules"),
     ("module detection: flows do not reach the detector", "runtime/modules/detection/detection_routes.cpp",

@@ -21,7 +21,7 @@ class assessing_module : public node_module {
  public:
   explicit assessing_module(const module_context& node)
       : node_(node),
-        discovery_(node.find_if_present<detail::addition_hook>()),
+        discovery_(node.find_if_present<addition_hook>()),
         writer_{.settings = node.settings<llm_settings>()} {}
 
   void add_services(group& services) override {
@@ -29,8 +29,8 @@ class assessing_module : public node_module {
     if (discovery_ == nullptr) return;
     const control_list controls =
         valid_at_start(load_controls(node_.settings<assessment_settings>().controls));
-    discovery_->set_addition(wire::addition_kind::assessment, assessment_step(controls));
-    discovery_->set_addition(wire::addition_kind::summary, summary_step(writer_));
+    discovery_->set_addition(addition_kind::assessment, assessment_step(controls));
+    discovery_->set_addition(addition_kind::summary, summary_step(writer_));
   }
 
   [[nodiscard]] const chat_sender& sender() const { return writer_.send; }
@@ -58,7 +58,7 @@ class assessing_module : public node_module {
   }
 
   module_context node_;
-  detail::addition_hook* discovery_;
+  addition_hook* discovery_;
   summary_writer writer_;
 };
 
@@ -90,18 +90,26 @@ troupe::module_definition troupe::assessment_module() {
           {keys::text("assessment.controls", &assessment_settings::controls,
                       "files that map checks to further controls"),
            keys::text("llm.url", &llm_settings::url,
-                      "OpenAI-compatible server for summaries, up to /v1"),
+                      "OpenAI-compatible server for summaries, up to /v1, with a query if it needs "
+                      "one, but no secret; a key or payload leaves the machine only over HTTPS"),
            keys::text("llm.model", &llm_settings::model, "name of the model at that server"),
-           keys::text("llm.key_file", &llm_settings::key_file, "file with the key of that server"),
+           keys::text("llm.key_file", &llm_settings::key_file,
+                      "file with the key of that server, of up to 1,024 characters; it is sent as "
+                      "a bearer token, or as api-key if the query has Azure's api-version"),
            keys::text("llm.ca_file", &llm_settings::ca_file,
-                      "certificates of the CA of that server; empty: those of the system"),
+                      "certificates of the CA of that server, in PEM; empty: those of the system"),
            keys::time("llm.timeout", &llm_settings::timeout, 100 * keys::ms, keys::hour,
-                      "time for all attempts at a summary"),
-           keys::number("llm.attempts", &llm_settings::attempts, 1, 10, "attempts at a summary"),
+                      "time for all attempts at a summary; the deadline of the request also holds, "
+                      "and must leave a second"),
+           keys::number("llm.attempts", &llm_settings::attempts, 1, 10,
+                        "attempts at a summary, after 408, 429, 5xx or a lost connection; "
+                        "Retry-After is honoured"),
            keys::number("llm.max_tokens", &llm_settings::max_tokens, 1, 100'000,
                         "tokens of one response"),
            keys::number("llm.tokens_per_hour", &llm_settings::tokens_per_hour, 1, 5e6,
-                        "budget of this process, prompts included"),
+                        "budget of this process; an attempt reserves its bytes plus "
+                        "llm.max_tokens, and gets back what it has not used"),
            keys::flag("llm.send_payload", &llm_settings::send_payload,
-                      "whether the model gets the beginnings of 8 messages")});
+                      "whether the model gets the first 128 bytes of 8 messages, with recognised "
+                      "secrets masked")});
 }

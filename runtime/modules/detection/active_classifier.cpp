@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include "messages/versions.hpp"
-#include "runtime/modules/discovery/models.hpp"
 
 namespace troupe::detection {
 namespace {
@@ -19,13 +18,12 @@ active_classifier next_classifier(const active_classifier& current, const active
   const std::optional<model_version>& stored = *active;
   if (!stored) return without_version({});
   if (stored->version == current.version) return {current.model, current.version};
-  auto model = configured ? detail::classifier_in(stored->files, configured->own_names)
-                          : detail::classifier_in(stored->files);
+  const result<classifier_ptr> model = classifier_version(stored->files, configured);
   if (!model) {
     return without_version(
         fmt::format("the active version {}: {}", stored->version, model.error().text));
   }
-  return {std::make_shared<const classifier::classifier_model>(*std::move(model)), stored->version};
+  return {*model, stored->version};
 }
 
 }  // namespace

@@ -8,8 +8,6 @@
 
 namespace troupe::detection {
 
-using classifier_ptr = std::shared_ptr<const classifier::classifier_model>;
-
 /// The version of the classifier that names the flows of a node with `models.use_registry`.
 struct active_classifier {
   classifier_ptr model = {};  // null if the configured one is missing

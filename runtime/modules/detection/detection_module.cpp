@@ -7,11 +7,11 @@
 #include <troupe/support/text.hpp>
 
 #include "actors/detection/baseline/baseline_monitor.hpp"
+#include "actors/discovery/pipeline/grammar/registry_version.hpp"
 #include "runtime/modules/detection/feedback/alert_finding.hpp"
 #include "runtime/modules/detection/feedback/tree_trainer.hpp"
 #include "runtime/modules/detection/input/protocol_names.hpp"
 #include "runtime/modules/detection/streams/topic_stream.hpp"
-#include "runtime/modules/discovery/models.hpp"
 
 namespace troupe::detection {
 
@@ -35,26 +35,36 @@ silence_list silence_list_of(const detection_settings& settings) {
   return out;
 }
 
+result<grammar::grammar_model> configured_grammar(const options& settings) {
+  const result<std::string> path = configured_grammar_file(settings);
+  if (!path) return path.error();
+  auto model = grammar::load_grammar_model(*path);
+  if (!model) return error{model.error().code, concat({"models.grammar: ", model.error().text})};
+  return model;
+}
+
 // A baseline is learned once, so it keeps the version that was active then.
-options with_active_grammar(const module_parts& parts, const model_registry* registry) {
-  options settings = parts.settings;
-  if (!settings.of<model_settings>().use_registry) return settings;
+result<grammar::grammar_model> grammar_for_baseline(const module_parts& parts,
+                                                    const model_registry* registry) {
+  if (!parts.settings.of<model_settings>().use_registry) return configured_grammar(parts.settings);
   const active_model active = registry->active("grammar");
   if (!active) {
     parts.log.error("model_not_loaded",
                     {{"reason", "grammar: " + active.error().text}, {"in_use", "configured"}});
   } else if (const std::optional<model_version>& version = *active) {
-    settings.of<detail::active_versions>().by_name["grammar"] =
-        std::make_shared<const model_version>(*version);
+    auto model = grammar::grammar_in(version->files);
+    if (model) return model;
+    return error{model.error().code,
+                 concat({"grammar ", version->version, " of the registry: ", model.error().text})};
   }
-  return settings;
+  return configured_grammar(parts.settings);
 }
 
 std::shared_ptr<const baseline> learn_configured_baseline(const module_parts& parts,
                                                           const model_registry* registry) {
-  const auto grammar = detail::configured_grammar_model(with_active_grammar(parts, registry));
+  const auto grammar = grammar_for_baseline(parts, registry);
   result<baseline> learned =
-      grammar ? baseline::learn(parts.settings.of<detection_settings>().baseline, **grammar)
+      grammar ? baseline::learn(parts.settings.of<detection_settings>().baseline, *grammar)
               : grammar.error();
   if (!learned)
     throw std::runtime_error(fmt::format("detection.baseline: {}", learned.error().text));
@@ -185,7 +195,7 @@ error threats_module::start() {
 void threats_module::start_engines() {
   if (const error problem = rules_->follow(settings_.rules))
     throw std::runtime_error(fmt::format("detection.rules: {}", problem.text));
-  const result<classifier_ptr> configured = detail::configured_classifier_model(parts_.settings);
+  const result<classifier_ptr> configured = configured_classifier(parts_.settings);
   if (!configured) parts_.log.warn("flows_stay_unnamed", {{"reason", configured.error().text}});
   const classifier_ptr model = configured ? *configured : nullptr;
   if (parts_.settings.of<model_settings>().use_registry)

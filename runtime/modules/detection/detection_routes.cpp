@@ -1,11 +1,11 @@
 #include <nlohmann/json.hpp>
+#include <troupe/finding_reporter.hpp>
 #include <troupe/support/text.hpp>
 
 #include "actors/detection/baseline/baseline_monitor.hpp"
 #include "runtime/modules/detection/detection_module.hpp"
 #include "runtime/modules/detection/feedback/alert_finding.hpp"
 #include "runtime/modules/detection/input/incident_json.hpp"
-#include "runtime/modules/discovery/result_findings.hpp"
 
 namespace troupe::detection {
 namespace {
@@ -28,9 +28,8 @@ route_json engines_json(const std::map<std::string, engine_counts>& engines) {
 }
 
 http_response detect_in_body(threats_module& module, const http_request& request) {
-  if (auto rejection = detail::project_rejection(module.learning(), request))
-    return *std::move(rejection);
-  const detail::finding_reporter keep = detail::reporter_for(module.learning(), request);
+  if (auto rejection = project_rejection(module.learning(), request)) return *std::move(rejection);
+  const finding_reporter keep = reporter_for(module.learning(), request);
   if (const error problem = module.start()) return error_response(problem);
   const line_form form{.is_eve = request.parameter("format") == "eve",
                        .explains = request.parameter("explain") == "true"};

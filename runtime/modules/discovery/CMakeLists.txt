@@ -9,10 +9,10 @@ troupe_actor_library(troupe_discovery
           gateway_branch.cpp routers.cpp cluster_forwarding.cpp encoded_response.cpp request_memo.cpp
           model_calls.cpp model_kinds.cpp model_versions.cpp batch_call.cpp additions.cpp added_rules.cpp
           explanation_step.cpp addition_service.cpp added_result.cpp loaded_versions.cpp name_trainer.cpp result_findings.cpp
-          cache_privacy.cpp
+          cache_privacy.cpp classifier_api.cpp
   LIBRARIES troupe_cluster troupe_actors_breaker troupe_actors_cache troupe_actors_coordinator troupe_actors_deadlines
             troupe_actors_worker troupe_forwarding_proto troupe_stages troupe_protobuf troupe_wire troupe_cache_io troupe_core_ingest troupe_core_formats
-            troupe_core_explanation troupe_core_assessment nlohmann_json::nlohmann_json)
+            troupe_core_explanation troupe_core_assessment troupe_finding_reporter nlohmann_json::nlohmann_json)
 troupe_embed(troupe_discovery troupe::detail::discovery_page_files
   page/discover.html page/discover.css page/discover.js page/explanation.js page/hex_view.js page/order_graph.js)
 add_subdirectory(cli)

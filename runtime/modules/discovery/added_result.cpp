@@ -21,13 +21,14 @@ struct open_result {
   duration budget;
   outcome_callback done;
   std::vector<wire::addition_kind> kinds = {};
-  addition_request request = {};
+  addition_job job = {};
+  std::map<addition_kind, result_addition> additions = {};
 };
 
 void deliver_with_additions(open_result& open) {
   // The cache and other callers share the original.
-  auto answer = std::make_shared<discovery_result>(**open.request.group.outcome);
-  for (auto& [kind, added] : open.request.group.additions)
+  auto answer = std::make_shared<discovery_result>(*open.job.request.answer);
+  for (auto& [kind, added] : open.additions)
     (*answer).*addition_texts.at(static_cast<std::size_t>(kind)) = std::move(added.json);
   answer->budget = open.budget;
   answer->elapsed = open.parts.clock->now() - open.start;
@@ -36,11 +37,11 @@ void deliver_with_additions(open_result& open) {
 }
 
 void run_next_addition(const std::shared_ptr<open_result>& open) {
-  const std::size_t finished = open->request.group.additions.size();
+  const std::size_t finished = open->additions.size();
   if (finished == open->kinds.size()) return deliver_with_additions(*open);
   const wire::addition_kind kind = open->kinds[finished];
-  open->parts.steps->at(kind).run(open->request, [open, kind](result<wire::addition> added) {
-    open->request.group.additions.emplace(kind, addition_or_missing(kind, std::move(added)));
+  open->parts.steps->at(kind).run(open->job, [open, kind](result<wire::addition> added) {
+    open->additions.emplace(kind, addition_or_missing(kind, std::move(added)));
     run_next_addition(open);
   });
 }
@@ -53,13 +54,12 @@ result<outcome_callback> with_additions(discovery_request& request, const additi
   const auto budget = std::clamp<duration>(request.budget, duration{0}, std::chrono::hours(24));
   const auto open =
       std::make_shared<open_result>(open_result{parts, parts.clock->now(), budget, done});
-  open->request = {.original = request.input,
-                   .group = {},
-                   .deadline = open->start + budget - budget / 20,
-                   .seed = request.seed,
-                   .versions = parts.versions,
-                   .report = parts.report,
-                   .caller = request.caller};
+  open->job = {.request = {.original = request.input,
+                           .deadline = open->start + budget - budget / 20,
+                           .seed = request.seed,
+                           .report = parts.report},
+               .versions = parts.versions,
+               .caller = request.caller};
   for (std::size_t index = 0; index < addition_options.size(); ++index) {
     if (!(request.*addition_options.at(index))) continue;
     const auto step = parts.steps->find(static_cast<wire::addition_kind>(index));
@@ -73,10 +73,10 @@ result<outcome_callback> with_additions(discovery_request& request, const additi
     request.input = step->second.prepare(request.input);
     request.budget = open->start + budget - parts.clock->now();
   }
-  open->request.group.input = request.input;
+  open->job.request.input = request.input;
   return outcome_callback([open](discovery_outcome outcome) {
     if (!outcome) return open->done(std::move(outcome));
-    open->request.group.outcome = std::move(outcome);
+    open->job.request.answer = *std::move(outcome);
     run_next_addition(open);
   });
 }

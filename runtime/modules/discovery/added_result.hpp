@@ -12,7 +12,7 @@ namespace troupe::detail {
 using outcome_callback = std::function<void(discovery_outcome)>;
 
 struct addition_parts {
-  std::shared_ptr<const addition_steps> steps;  // They must not block.
+  std::shared_ptr<const node_steps> steps;  // They must not block.
   std::shared_ptr<const thread_clock> clock;
   std::shared_ptr<const model_calls> versions = {};
   std::function<void(finding)> report = {};

@@ -5,15 +5,11 @@
 
 namespace troupe::detail {
 
-void added_rules::set(std::shared_ptr<const message_rules> rules) {
-  const std::lock_guard hold(lock_);
-  rules_ = std::move(rules);
-}
+void added_rules::set(std::shared_ptr<const message_rules> rules) { rules_.set(std::move(rules)); }
 
 std::shared_ptr<const message_rules> added_rules::for_level(validation_level level) const {
   if (level != validation_level::enterprise) return nullptr;
-  const std::lock_guard hold(lock_);
-  return rules_;
+  return *rules_.get();
 }
 
 std::shared_ptr<const worker::stage_table> added_rules::extend(worker::stage_table stages) const {

@@ -1,9 +1,9 @@
 #pragma once
 
 #include <troupe/discovery/message_rules.hpp>
+#include <troupe/published.hpp>
 
 #include <memory>
-#include <mutex>
 
 #include "actors/discovery/pipeline/worker/stage_functions.hpp"
 
@@ -22,8 +22,7 @@ class added_rules : public std::enable_shared_from_this<added_rules> {
  private:
   [[nodiscard]] std::shared_ptr<const message_rules> for_level(validation_level level) const;
 
-  mutable std::mutex lock_;
-  std::shared_ptr<const message_rules> rules_;
+  published<std::shared_ptr<const message_rules>> rules_;
 };
 
 }  // namespace troupe::detail

@@ -309,12 +309,13 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
       if (!answer_.groups[index].outcome) continue;
       unanswered_ = 2;  // This function goes on itself if the step calls back at once.
       node_->additions->at(kind).run(
-          {.original = originals_[index],
-           .group = answer_.groups[index],
-           .deadline = deadline_,
-           .seed = body_.seed.value_or(settings_->node.seed),
+          {.request = {.original = originals_[index],
+                       .input = answer_.groups[index].input,
+                       .answer = *answer_.groups[index].outcome,
+                       .deadline = deadline_,
+                       .seed = body_.seed.value_or(settings_->node.seed),
+                       .report = report_},
            .versions = models_,
-           .report = report_,
            .caller = request_.attributes.caller,
            .last_moment = end_of_additions_},
           std::bind_front(&discover_call::finish_addition, shared_from_this(), index, kind));

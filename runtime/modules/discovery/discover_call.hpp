@@ -52,7 +52,7 @@ struct discovery_backend {
   std::shared_ptr<request_memo> memo = {};  // may be null
   // See `model_versions::choose`. It is empty in a node without the registry.
   std::function<result<std::shared_ptr<model_calls>>(const discovery_request&)> choose_models = {};
-  std::shared_ptr<const addition_steps> additions = std::make_shared<addition_steps>();
+  std::shared_ptr<const node_steps> additions = std::make_shared<node_steps>();
   learning_handle* learning = nullptr;  // null in a node without that module
 };
 

@@ -96,12 +96,12 @@ discovery_module::discovery_module(const module_context& node, const node_parts&
   const auto explain = [loaded, clock = clock_,
                         configured = explanation::explanation_context{parts.classifier,
                                                                       parts.grammar}](
-                           const addition_request& request, const addition_callback& done) {
+                           const addition_job& job, const addition_callback& done) {
     explanation::explanation_context context = configured;
-    if (request.versions) loaded->apply(*request.versions, context);
-    done(wire::addition{to_json(explain_in_time(request, context, *clock))});
+    if (job.versions) loaded->apply(*job.versions, context);
+    done(wire::addition{to_json(explain_in_time(job.request, context, *clock))});
   };
-  set_addition(wire::addition_kind::explanation, {explain});
+  serve_step(addition_kind::explanation, {explain});
   parts_.warmed = cache_.warming_reporter();
   define_module_metrics(
       *parts_.node_metrics,
@@ -254,8 +254,6 @@ std::vector<component_health> discovery_module::health_report() const {
 void discovery_module::close(time_point until) {
   requests_.drain(until);
   requests_.answer_open_requests();
-  explanations_.close();
-  assessments_.close();
 }
 
 }  // namespace troupe::detail

@@ -38,9 +38,8 @@ class discovery_module final : public node_module,
   void set_message_rules(std::shared_ptr<const message_rules> rules) override {
     rules_->set(std::move(rules));
   }
-  void set_addition(wire::addition_kind kind, addition_step step) override {
-    auto& workers = kind == wire::addition_kind::explanation ? explanations_ : assessments_;
-    (*additions_)[kind] = workers.serve(std::move(step));
+  void set_addition(addition_kind kind, addition_step step) override {
+    serve_step(kind, checked_step(std::move(step)));
   }
   [[nodiscard]] discovery_backend local_backend();
   /// From now on, requests over HTTP are shared with the other nodes.
@@ -70,6 +69,10 @@ class discovery_module final : public node_module,
   void release() override { parts_.directory->clear(); }
 
  private:
+  void serve_step(addition_kind kind, node_step step) {
+    auto& workers = kind == addition_kind::explanation ? explanations_ : assessments_;
+    (*additions_)[kind] = workers.serve(std::move(step));
+  }
   [[nodiscard]] std::shared_ptr<const options> current_settings() const;
   /// Changes `done` so that it gets the additions which the request asks for.
   [[nodiscard]] error attach_additions(discovery_request& request,
@@ -86,7 +89,7 @@ class discovery_module final : public node_module,
   bool starts_all_services_;             // see node_parts
   learning_handle* learning_ = nullptr;  // null in a node without that module
   std::shared_ptr<added_rules> rules_ = std::make_shared<added_rules>();
-  std::shared_ptr<addition_steps> additions_ = std::make_shared<addition_steps>();
+  std::shared_ptr<node_steps> additions_ = std::make_shared<node_steps>();
   discovery_parts parts_;
   request_dispatcher requests_;
   node_cache cache_;

@@ -5,9 +5,10 @@
 namespace troupe::detail {
 
 void loaded_versions::add(const std::string& worker_path, std::weak_ptr<const void> model) {
-  const std::lock_guard hold(lock_);
-  std::erase_if(by_worker_, [](const auto& entry) { return entry.second.expired(); });
-  by_worker_[worker_path] = std::move(model);
+  by_worker_.update([&](auto& models) {
+    std::erase_if(models, [](const auto& entry) { return entry.second.expired(); });
+    models[worker_path] = std::move(model);
+  });
 }
 
 void loaded_versions::apply(const model_calls& calls,
@@ -26,8 +27,8 @@ void loaded_versions::apply(const model_calls& calls,
 
 std::shared_ptr<const void> loaded_versions::find(stage_id stage, std::string_view version) const {
   const std::string service = concat({"/", to_string(stage), "@", version, "/"});
-  const std::lock_guard hold(lock_);
-  for (const auto& [path, model] : by_worker_)
+  const auto models = by_worker_.get();
+  for (const auto& [path, model] : *models)
     if (path.find(service) != std::string::npos && !model.expired()) return model.lock();
   return nullptr;
 }

@@ -1,7 +1,8 @@
 #pragma once
 
+#include <troupe/published.hpp>
+
 #include <map>
-#include <mutex>
 
 #include "actors/explanation/explain_group.hpp"
 #include "runtime/modules/discovery/model_calls.hpp"
@@ -19,8 +20,7 @@ class loaded_versions {
  private:
   [[nodiscard]] std::shared_ptr<const void> find(stage_id stage, std::string_view version) const;
 
-  mutable std::mutex lock_;
-  std::map<std::string, std::weak_ptr<const void>> by_worker_;
+  published<std::map<std::string, std::weak_ptr<const void>>> by_worker_;
 };
 
 }  // namespace troupe::detail

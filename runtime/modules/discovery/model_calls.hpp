@@ -38,6 +38,7 @@ class model_calls {
   const choices chosen_;
   const std::uint64_t seed_;
   std::shared_ptr<const chosen_models> models_;  // null if all are the configured ones
+  // A lock, because the groups of one request end on several threads, and a request is no actor.
   std::mutex lock_;
   std::array<call_figures, model_stages.size()> figures_ = {};
   std::size_t outcomes_ = 0;

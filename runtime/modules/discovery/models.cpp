@@ -1,5 +1,6 @@
 #include "runtime/modules/discovery/models.hpp"
 
+#include <troupe/discovery/classifier.hpp>
 #include <troupe/load_options.hpp>
 #include <troupe/support/text.hpp>
 
@@ -89,13 +90,9 @@ result<std::shared_ptr<const grammar::grammar_model>> configured_grammar_model(
     const options& settings) {
   if (const model_version* active = active_version(settings, "grammar"))
     return shared_version(*active, grammar_in(active->files));
-  const auto path = model_path(settings, settings.models.grammar);
-  if (path.empty()) {
-    return error{errc::bad_config,
-                 "models.grammar: no grammar model: the key is empty, or there is no "
-                 "configuration folder that it starts at (options: config_folder)"};
-  }
-  auto loaded = grammar::load_grammar_model(usable_path(settings, path, retired_grammar));
+  const auto path = configured_grammar_file(settings);
+  if (!path) return path.error();
+  auto loaded = grammar::load_grammar_model(*path);
   if (!loaded) {
     auto load_error = std::move(loaded).error();
     load_error.text.insert(0, "models.grammar: ");
@@ -135,12 +132,14 @@ result<classifier::classifier_model> classifier_in(
   return model;
 }
 
-result<grammar::grammar_model> grammar_in(const model_files& files) {
-  if (files.size() != 1 || files[0].bytes.size() > grammar::grammar_model_limit_bytes)
-    return error{errc::bad_input, "a grammar model is one file of 2 MiB at most"};
-  auto model = grammar::decode_grammar_model(files[0].bytes);
-  if (!model) return error{errc::bad_input, concat({files[0].name, ": ", model.error().text})};
-  return model;
-}
-
 }  // namespace troupe::detail
+
+troupe::result<std::string> troupe::configured_grammar_file(const options& settings) {
+  const auto path = detail::model_path(settings, settings.models.grammar);
+  if (path.empty()) {
+    return error{errc::bad_config,
+                 "models.grammar: no grammar model: the key is empty, or there is no "
+                 "configuration folder that it starts at (options: config_folder)"};
+  }
+  return detail::usable_path(settings, path, detail::retired_grammar);
+}

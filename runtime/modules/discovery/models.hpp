@@ -10,7 +10,7 @@
 #include <troupe/options.hpp>
 #include <troupe/result.hpp>
 #include "actors/discovery/pipeline/classifier/classifier.hpp"
-#include "actors/discovery/pipeline/grammar/grammar_model.hpp"
+#include "actors/discovery/pipeline/grammar/registry_version.hpp"
 
 namespace troupe::detail {
 
@@ -39,6 +39,6 @@ configured_classifier_model(const options& settings);
 /// names. Without that it gets `other_names`.
 [[nodiscard]] result<classifier::classifier_model> classifier_in(
     const model_files& files, const std::vector<classifier::own_name>& other_names = {});
-[[nodiscard]] result<grammar::grammar_model> grammar_in(const model_files& files);
+using grammar::grammar_in;
 
 }  // namespace troupe::detail

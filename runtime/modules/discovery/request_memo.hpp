@@ -40,6 +40,7 @@ class request_memo {
   void clear();
 
  private:
+  // A lock, because the threads of HTTP look here to save time, and a message would take longer.
   std::mutex lock_;
   cache::expiring_cache<entry_ptr> entries_;
 };

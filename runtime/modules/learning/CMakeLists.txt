@@ -4,6 +4,9 @@ troupe_library(troupe_learning_store
           ranked_pages.cpp views.cpp upkeep.cpp learning_health.cpp documents.cpp
   LIBRARIES troupe_core_learning_import troupe_store_core troupe_pseudonyms nlohmann_json::nlohmann_json)
 
+# For modules that report findings, also in programs without this one.
+troupe_library(troupe_finding_reporter SOURCES finding_reporter.cpp LIBRARIES troupe_http_rules)
+
 troupe_actor_library(troupe_learning SOURCES learning_module.cpp learning_metrics.cpp learning_routes.cpp
   LIBRARIES troupe_learning_store troupe_jobs)
 troupe_embed(troupe_learning troupe::learning::page_files

@@ -3,8 +3,6 @@
 namespace troupe::tracing {
 namespace {
 
-using direction = detail::tracer::direction;
-
 export_queue::rules queue_rules(export_queue::rules batches, std::uint64_t memory_bytes) {
   batches.max_bytes = memory_bytes / 8;
   return batches;
@@ -13,12 +11,17 @@ export_queue::rules queue_rules(export_queue::rules batches, std::uint64_t memor
 }  // namespace
 
 trace_collector::trace_collector(const module_context& node, const exporter_setup& exporter,
-                                 std::uint64_t memory_bytes)
+                                 std::uint64_t memory_bytes,
+                                 std::function<void()> on_simulated_step)
     : node_(node),
-      traces_(node.parts.traces),
+      feed_(open_span_feed(node.parts, {memory_bytes / 8, std::move(on_simulated_step)})),
+      process_(std::make_shared<resource>(
+          resource{.program = node.parts.is_simulated ? "simulation" : "troupe",
+                   .node = feed_->node_name()})),
       memory_bytes_(memory_bytes),
       exports_(!exporter.url.empty()),
       wall_clock_offset_(current_offset()),
+      jitter_(node.seed()),
       queue_(queue_rules(exporter.batches, memory_bytes)) {
   renew();
   define_metrics();
@@ -49,7 +52,7 @@ void trace_collector::define_metrics() {
                                locked(read), {{"outcome", outcome}});
   };
   spans("kept", [this] { return kept_spans_; });
-  spans("not_collected", [this] { return traces_->dropped(); });
+  spans("not_collected", [this] { return feed_->dropped(); });
   spans("not_decided", [this] { return tail_.dropped().spans_without_room; });
   spans("trace_full", [this] { return spans_of_full_traces_; });
   metrics.observable_counter(
@@ -73,39 +76,65 @@ void trace_collector::configure(const tracing_settings& settings, const sampling
   const std::lock_guard hold(lock_);
   tail_rules_ = {settings.slow, settings.error_rate, settings.wait, memory_bytes_ / 4};
   tail_.configure(tail_rules_);
-  traces_->configure(sampling, memory_bytes_ / 8);
+  feed_->set_sampling(sampling);
+}
+
+void trace_collector::add_to_batch(const ended_span& ended) {
+  const span_operation& shown = *ended.operation;
+  if (operations_.size() <= shown.number) operations_.resize(shown.number + 1, {.name = {}});
+  operation& source = operations_[shown.number];
+  if (!source.process) {
+    numbers_[&source] = shown.number;
+    source = {.name = shown.name,
+              .kind = shown.kind,
+              .role = shown.role,
+              .service = shown.service,
+              .version = shown.version,
+              .peer = shown.peer,
+              .attributes = shown.attributes,
+              .process = process_};
+  }
+  batch_.push_back({.trace = ended.trace,
+                    .parent = ended.parent,
+                    .start = ended.start.time_since_epoch() + wall_clock_offset_,
+                    .end = ended.end.time_since_epoch() + wall_clock_offset_,
+                    .queued = ended.queued,
+                    .source = &source,
+                    .code = ended.code,
+                    .parent_at = ended.parent_at,
+                    .attempt = ended.attempt,
+                    .is_hedge = ended.is_hedge,
+                    .has_reply = ended.has_reply,
+                    .status = ended.status,
+                    .details = ended.details});
 }
 
 void trace_collector::collect() {
   const std::lock_guard hold(lock_);
   if (std::exchange(is_half_written_, true)) renew();
-  const time_point now = last_collection_ = traces_->now();
+  const time_point now = last_collection_ = node_.now();
   if (!node_.parts.is_simulated) {
     // Only a real change counts, or children would seem to begin before their parents.
     const duration offset = current_offset();
     if (std::chrono::abs(offset - wall_clock_offset_) > period) wall_clock_offset_ = offset;
   }
-  traces_->take(batch_);
-  for (span& each : batch_) {
-    each.start += wall_clock_offset_;
-    each.end += wall_clock_offset_;
-  }
+  feed_->take([this](const ended_span& ended) { add_to_batch(ended); });
   auto [kept, for_members] =
-      tail_.add(batch_, traces_->take_kept(direction::from_members, SIZE_MAX),
-                now.time_since_epoch() + wall_clock_offset_);
-  traces_->pass_kept(direction::to_members, for_members);
+      tail_.add(batch_, feed_->take_announced(), now.time_since_epoch() + wall_clock_offset_);
+  feed_->announce_kept(for_members);
   for (const span& each : kept) {
     const bool has_room = store_.add(each);
     ++(has_room ? kept_spans_ : spans_of_full_traces_);
-    if (has_room) traces_->note_kept(each);
-    if (has_room && exports_) queue_.add(each, now);
+    if (!has_room) continue;
+    feed_->offer_exemplar(numbers_.at(each.source), each.trace, each.elapsed(), each.end);
+    if (exports_) queue_.add(each, now);
   }
   is_half_written_ = false;
 }
 
 void trace_collector::collect_if_due() {
   std::unique_lock hold(lock_);
-  const bool is_due = std::chrono::abs(traces_->now() - last_collection_) >= period;
+  const bool is_due = std::chrono::abs(node_.now() - last_collection_) >= period;
   hold.unlock();
   if (is_due) collect();
 }
@@ -127,14 +156,14 @@ void trace_collector::rewrite(const std::function<void(span&)>& change) {
 
 std::vector<span> trace_collector::next_batch(bool is_last) {
   const std::lock_guard hold(lock_);
-  std::vector<span> batch = queue_.next_batch(traces_->now(), is_last);
+  std::vector<span> batch = queue_.next_batch(node_.now(), is_last);
   for (span& each : batch) tail_.update_probability(each);
   return batch;
 }
 
 void trace_collector::end_batch(const otlp_exporter::outcome& outcome) {
   const std::lock_guard hold(lock_);
-  queue_.handle(outcome.response, traces_->now(), randomness_of(traces_->new_trace_id()));
+  queue_.handle(outcome.response, node_.now(), 1 - jitter_.uniform());
   if (outcome.problem == std::exchange(export_problem_, outcome.problem)) return;
   if (outcome.problem.empty()) return node_.parts.log.info("trace_export_back");
   node_.parts.log.warn("trace_export_failed", {{"reason", outcome.problem}});
@@ -151,6 +180,17 @@ void trace_collector::abandon_export() {
 std::string trace_collector::export_problem() const {
   const std::lock_guard hold(lock_);
   return export_problem_;
+}
+
+std::shared_ptr<trace_collector> make_collector(const module_context& node,
+                                                const exporter_setup& exporter,
+                                                std::uint64_t memory_bytes) {
+  const auto slot = std::make_shared<std::weak_ptr<trace_collector>>();
+  auto collector = std::make_shared<trace_collector>(node, exporter, memory_bytes, [slot] {
+    if (const auto alive = slot->lock()) alive->collect_if_due();
+  });
+  *slot = collector;
+  return collector;
 }
 
 }  // namespace troupe::tracing

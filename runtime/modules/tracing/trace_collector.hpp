@@ -1,10 +1,14 @@
 #pragma once
 
 #include <troupe/module.hpp>
+#include <troupe/rng.hpp>
+#include <troupe/span_feed.hpp>
 
+#include <deque>
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <unordered_map>
 
 #include "actors/tracing/tail_sampler.hpp"
 #include "actors/tracing/trace_store.hpp"
@@ -12,18 +16,21 @@
 
 namespace troupe::tracing {
 
-/// Takes the spans of a node from its tracer, through the tail sampler, into the store and the queue of the
+/// Takes the spans of a node from a feed, through the tail sampler, into the store and the queue of the
 /// exporter. No request ever waits for it. Thread-safe.
 ///
-/// Of `tracing.memory_bytes`, the tracer has two buffers of an eighth, the tail sampler a quarter, the store three
-/// eighths and the queue of the exporter one.
+/// Of `tracing.memory_bytes`, the feed has two buffers of an eighth, the tail sampler a quarter, the store three
+/// eighths and the queue of the exporter one. The batch that is being collected is a copy of one buffer.
 class trace_collector {
  public:
   static constexpr duration period = std::chrono::milliseconds(100);
 
+  /// For `on_simulated_step`, see `span_feed_options`.
   trace_collector(const module_context& node, const exporter_setup& exporter,
-                  std::uint64_t memory_bytes);
+                  std::uint64_t memory_bytes, std::function<void()> on_simulated_step);
 
+  /// To be called before anybody reads spans.
+  void describe(resource process) { *process_ = std::move(process); }
   void configure(const tracing_settings& settings, const sampling_rules& sampling);
   void collect();
   void collect_if_due();
@@ -46,10 +53,12 @@ class trace_collector {
  private:
   void define_metrics();
   void renew();
+  void add_to_batch(const ended_span& ended);
   [[nodiscard]] duration current_offset() const;
 
   const module_context node_;
-  const std::shared_ptr<detail::tracer> traces_;
+  const std::unique_ptr<span_feed> feed_;
+  const std::shared_ptr<resource> process_;
   const std::uint64_t memory_bytes_;
   const bool exports_;
   // Of all that follows, because `tracing_handle` and an erasure answer at once, and a simulation runs no worker
@@ -59,6 +68,9 @@ class trace_collector {
   tail_sampler::rules tail_rules_;
   time_point last_collection_;
   duration wall_clock_offset_;
+  rng jitter_;
+  std::deque<operation> operations_;  // by their numbers in the feed
+  std::unordered_map<const operation*, std::uint32_t> numbers_;
   std::vector<span> batch_;
   tail_sampler tail_;
   trace_store store_;
@@ -67,5 +79,10 @@ class trace_collector {
   std::uint64_t spans_of_full_traces_ = 0;
   std::string export_problem_;
 };
+
+/// In a simulation the result collects by itself.
+[[nodiscard]] std::shared_ptr<trace_collector> make_collector(const module_context& node,
+                                                              const exporter_setup& exporter,
+                                                              std::uint64_t memory_bytes);
 
 }  // namespace troupe::tracing

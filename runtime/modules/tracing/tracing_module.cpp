@@ -64,17 +64,13 @@ class tracing_module final : public node_module,
       : node_(node),
         parts_(node.parts),
         setup_(setup_of(node.settings<tracing_settings>())),
-        collector_(std::make_shared<trace_collector>(
-            node, setup_.exporter, node.settings<tracing_settings>().memory_bytes)) {
+        collector_(
+            make_collector(node, setup_.exporter, node.settings<tracing_settings>().memory_bytes)) {
     for (const std::string& problem : setup_.problems)
       parts_.log.warn("tracing_setting_ignored", {{"reason", problem}});
     for (const std::string& note : setup_.notes)
       parts_.log.warn("tracing_setting_ignored", {{"reason", note}});
     collector_->configure(node.settings<tracing_settings>(), setup_.sampling);
-    if (!parts_.is_simulated) return;
-    parts_.traces->collect_by([collector = std::weak_ptr(collector_)] {
-      if (const auto alive = collector.lock()) alive->collect_if_due();
-    });
   }
 
   void add_services(group& services) override {
@@ -82,7 +78,7 @@ class tracing_module final : public node_module,
     resource process = setup_.process;
     if (process.program.empty()) process.program = parts_.settings.node.name;
     if (process.node.empty()) process.node = node_.name();
-    parts_.traces->describe(std::move(process));
+    collector_->describe(std::move(process));
     const keeper_options ticks{.period = trace_collector::period};
     collection_.start(node_, services, "tracing", ticks,
                       [this](worker_context&) { return collection_keeper(*collector_); });
@@ -96,7 +92,10 @@ class tracing_module final : public node_module,
     if (!node_.cluster()) return;
     const auto answer = [this](const otlp::TraceQuery& query) { return answer_member(query); };
     services.add_function(traces_service, answer,
-                          {.blocking = true, .waiting_limit = 16, .breaker = {.enabled = false}});
+                          {.blocking = true,
+                           .waiting_limit = 16,
+                           .breaker = {.enabled = false},
+                           .thread = worker_thread::borrowed});
   }
 
   [[nodiscard]] std::vector<http_route> routes() override {
@@ -206,8 +205,8 @@ class tracing_module final : public node_module,
   /// The responses by member. Those that cannot be asked have an error.
   [[nodiscard]] response_map ask_each(const cluster_view& view, const otlp::TraceQuery& query,
                                       time_point deadline) const {
-    trace_id untraced = parts_.traces->new_trace_id();
-    untraced.position = trace_position::untraced();
+    rng ids(node_.seed() + ++queries_);
+    const trace_id untraced{ids(), ids(), trace_position::untraced()};
     response_map responses;
     for (const cluster_member& member : view.members) {
       if (member.name == view.self || member.state == member_state::left) continue;
@@ -227,7 +226,7 @@ class tracing_module final : public node_module,
 
   void ask_members(const cluster_view& view, const trace_query& wanted, duration last,
                    span_set& out, changes_by_member& changes) const {
-    const time_point deadline = parts_.traces->now() + member_time;
+    const time_point deadline = node_.now() + member_time;
     otlp::TraceQuery for_changes;
     for_changes.set_wants_changes(true);
     const response_map reports =
@@ -257,6 +256,7 @@ class tracing_module final : public node_module,
   const std::shared_ptr<trace_collector> collector_;
   keeper<large_answer> collection_;
   keeper<last_export> export_;
+  mutable std::atomic<std::uint64_t> queries_ = 0;
   std::atomic<time_point> give_up_at_ = time_point::max();
 };
 
@@ -276,7 +276,8 @@ std::vector<config_key> tracing_keys() {
              "ordinary traces in a second that adaptive and errors keep")
           .reloadable(),
       number("tracing.error_rate", &settings::error_rate, 1, 1e6,
-             "failed traces in a second that errors keeps, and as many slow ones")
+             "failed traces in a second that errors keeps, and as many slow ones; above it they "
+             "are sampled")
           .reloadable(),
       keys::time("tracing.slow", &settings::slow, 1ms, 1h,
                  "a request that takes longer is slow in any case")
@@ -285,7 +286,7 @@ std::vector<config_key> tracing_keys() {
                  "how long spans wait for the end of their trace")
           .reloadable(),
       keys::size("tracing.memory_bytes", &settings::memory_bytes, mib, 4096 * mib,
-                 "of all spans on this node"),
+                 "memory of all spans on this node"),
       text("tracing.endpoint", &settings::endpoint,
            "the collector, such as http://127.0.0.1:4318; empty: the variables decide"),
       text("tracing.protocol", &settings::protocol, "the encoding of OTLP",

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "actors/tracing/export_queue.hpp"
-#include "runtime/telemetry/tracer.hpp"
+#include "messages/span.hpp"
 
 namespace troupe::tracing {
 

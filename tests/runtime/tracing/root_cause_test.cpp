@@ -23,12 +23,8 @@ std::uint64_t variable_or(const char* name, std::uint64_t fallback) {
 /// Collects like the module "tracing" with its defaults, and hands out the spans without the detour over JSON.
 struct collecting_module final : node_module {
   explicit collecting_module(const module_context& node)
-      : collector(std::make_shared<trace_collector>(node, exporter_setup(),
-                                                    tracing_settings().memory_bytes)) {
+      : collector(make_collector(node, exporter_setup(), tracing_settings().memory_bytes)) {
     collector->configure({}, make_setup({}, [](const std::string&) { return ""; }).sampling);
-    node.parts.traces->collect_by([weak = std::weak_ptr(collector)] {
-      if (const auto alive = weak.lock()) alive->collect_if_due();
-    });
   }
 
   std::shared_ptr<trace_collector> collector;

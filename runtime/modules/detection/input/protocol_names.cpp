@@ -2,15 +2,13 @@
 
 #include <troupe/support/text.hpp>
 #include "actors/detection/base/recent_table.hpp"
-#include "actors/discovery/pipeline/classifier/classifier.hpp"
 
 namespace troupe::detection {
 namespace {
 
 class service_names {
  public:
-  explicit service_names(std::shared_ptr<const classifier::classifier_model> model)
-      : model_(std::move(model)), classifier_(*model_) {}
+  explicit service_names(flow_namer name_flow) : name_flow_(std::move(name_flow)) {}
 
   void operator()(flow_record& record) {
     const flow_key& key = record.key;
@@ -49,11 +47,11 @@ class service_names {
     add(record.sent, direction::client_to_server);
     add(record.received, direction::server_to_client);
     if (segments.empty()) return;
-    const verdict named = classifier_.classify(
-        {.l4 = record.key.transport == ip_tcp ? transport::tcp : transport::udp,
-         .segments = segments,
-         .bytes = as_bytes(bytes),
-         .ports = {record.key.source_port, record.key.target_port}});
+    const verdict named =
+        name_flow_({.l4 = record.key.transport == ip_tcp ? transport::tcp : transport::udp,
+                    .segments = segments,
+                    .bytes = as_bytes(bytes),
+                    .ports = {record.key.source_port, record.key.target_port}});
     if (!named.label) return;
     service.protocol = *named.label == "FTP_CONTROL" ? "ftp" : *named.label;
     for (char& letter : service.protocol)
@@ -61,16 +59,15 @@ class service_names {
     service.confidence = static_cast<float>(named.confidence);
   }
 
-  std::shared_ptr<const classifier::classifier_model> model_;
-  classifier::flow_classifier classifier_;
+  flow_namer name_flow_;
   recent_table<named_service> services_{65'536};
 };
 
 }  // namespace
 
-protocol_namer classifier_namer(std::shared_ptr<const classifier::classifier_model> model) {
+protocol_namer classifier_namer(const classifier_ptr& model) {
   if (!model) return {};
-  return service_names(std::move(model));
+  return service_names(model->namer());
 }
 
 }  // namespace troupe::detection

@@ -1,14 +1,13 @@
 #pragma once
 
+#include <troupe/discovery/additions.hpp>
+
 #include <array>
-#include <cstdint>
-#include <string>
 #include <string_view>
 
 namespace troupe::wire {
 
-/// What a request may have added to its results, in the order in which it is made.
-enum class addition_kind : std::uint8_t { assessment, explanation, summary };
+using troupe::addition_kind;
 
 // These are in the order of the kinds.
 inline constexpr std::array<std::string_view, 3> addition_members{"assessment", "explanation",
@@ -17,9 +16,6 @@ inline constexpr std::array<std::string_view, 3> addition_parameters{"assess", "
                                                                      "summary"};
 
 /// One further member of a GroupResult.
-struct addition {
-  std::string json = {};  // an object
-  std::string text = {};  // whole lines that follow the group's report; safe for a terminal
-};
+using addition = result_addition;
 
 }  // namespace troupe::wire

@@ -1,0 +1,142 @@
+// The functions of the public interface (runtime/include/troupe/on_demand.hpp).
+
+#include <troupe/on_demand.hpp>
+#include <troupe/support/text.hpp>
+
+#include <stdexcept>
+
+#include "runtime/service/group_orders.hpp"
+#include "runtime/service/service_branch.hpp"
+
+namespace troupe::detail {
+namespace {
+
+using started_service = result<std::shared_ptr<service_client>>;
+
+/// Stands for a service until that runs, and keeps its first calls.
+class starting_client final : public hosted_client,
+                              public std::enable_shared_from_this<starting_client> {
+ public:
+  starting_client(std::shared_ptr<supervised_group> parent, service_definition definition)
+      : hosted_client(parent->environment().host, definition.options.deadline,
+                      parent->environment().host->parts().log),
+        definition_(std::move(definition)),
+        parent_(std::move(parent)) {}
+
+  void count_rejection() override {
+    if (const auto target = running()) target->count_rejection();
+  }
+  [[nodiscard]] error invalidate(const any_value& request) override {
+    const auto target = running();
+    return target ? target->invalidate(request) : error{};
+  }
+
+ private:
+  struct waiting_call {
+    outgoing_request request;
+    std::function<void(any_result)> done;
+  };
+
+  [[nodiscard]] std::shared_ptr<service_client> running() {
+    const std::lock_guard hold(lock_);
+    return outcome_ && *outcome_ ? **outcome_ : nullptr;
+  }
+
+  error try_send(outgoing_request& request, std::function<void(any_result)>& done) override {
+    std::unique_lock hold(lock_);
+    if (const std::optional<started_service> outcome = outcome_) {
+      hold.unlock();
+      if (!*outcome) return outcome->error();
+      (**outcome)->send(std::move(request), std::move(done));
+      return {};
+    }
+    if (waiting_.size() > definition_.options.waiting_limit)
+      return {errc::overloaded, "as many requests wait for the start as may (waiting_limit)"};
+    waiting_.push_back({std::move(request), std::move(done)});
+    const std::shared_ptr<supervised_group> parent = std::move(parent_);
+    hold.unlock();
+    if (parent)
+      parent->begin_service(definition_,
+                            std::bind_front(&starting_client::finish, shared_from_this()));
+    return {};
+  }
+
+  void finish(started_service outcome) {
+    std::vector<waiting_call> calls;
+    {
+      const std::lock_guard hold(lock_);
+      if (outcome_) return;
+      outcome_ = std::move(outcome);
+      calls.swap(waiting_);
+    }
+    for (waiting_call& each : calls) send(std::move(each.request), std::move(each.done));
+  }
+
+  const service_definition definition_;
+  std::mutex lock_;                           // of all that follows
+  std::shared_ptr<supervised_group> parent_;  // until the first call
+  std::optional<started_service> outcome_;
+  std::vector<waiting_call> waiting_;
+};
+
+}  // namespace
+
+// Calls can be passed on once a worker is being made, since the router starts before it. If the order fails or the
+// branch ends first, the client rejects them.
+void supervised_group::begin_service(service_definition definition,
+                                     const std::function<void(started_service)>& done) {
+  const auto permit = environment_.host->enter();
+  if (!permit) return done(permit.error());
+  const auto client = std::make_shared<std::weak_ptr<service_client>>();
+  const auto pass_calls = [client, done] {
+    if (auto alive = client->lock()) return done(std::move(alive));
+    done(error{errc::unavailable, "the service was removed"});
+  };
+  const bool is_direct = definition.options.direct;
+  if (!is_direct) {
+    definition.make_worker = [pass_calls, make = definition.make_worker](worker_context& context) {
+      pass_calls();
+      return make(context);
+    };
+  }
+  const std::string path = concat({path_, "/", definition.name});
+  member added;
+  try {
+    added = prepare(definition, {definition.name, path, path, environment_.open_requests}).added;
+    reserve(definition.name);
+  } catch (const std::invalid_argument& defect) {
+    return done(error{errc::bad_config, defect.what()});
+  }
+  *client = added.client;
+  added.child.publish = [pass_calls, is_direct,
+                         publish = added.child.publish](const caf::actor& branch) {
+    if (publish) publish(branch);
+    if (is_direct) return pass_calls();
+    branch->attach_functor(pass_calls);
+  };
+  const supervision::start_child order{added.child};
+  {
+    const std::lock_guard hold(lock_);
+    members_[definition.name] = std::move(added);
+  }
+  const auto report = [pass_calls](const error& problem) {
+    if (problem) pass_calls();
+  };
+  post_order(*environment_.host, supervisor_->get(), report, order);
+}
+
+std::shared_ptr<service_client> on_demand_client(const group& parent,
+                                                 service_definition definition) {
+  const std::shared_ptr<supervised_group>& owner = parent.implementation();
+  const auto permit = owner->environment().host->enter();
+  if (!permit) throw std::runtime_error(permit.error().text);
+  check_member_name(definition.name);
+  apply_settings(owner->environment().host->parts().settings.services, definition);
+  if (const error problem = check(definition.options)) {
+    throw std::invalid_argument(
+        concat({"options of the service '", definition.name, "': ", problem.text}));
+  }
+  return std::make_shared<starting_client>(owner, std::move(definition));
+}
+
+}  // namespace troupe::detail
