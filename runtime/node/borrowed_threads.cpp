@@ -3,7 +3,6 @@
 #include <sched.h>
 #include <sys/resource.h>
 #include <caf/detail/set_thread_name.hpp>
-#include <caf/scoped_execution_unit.hpp>
 
 #include <limits>
 #include <thread>
@@ -64,7 +63,6 @@ void borrowed_threads::add_thread(lock& hold) {
 void borrowed_threads::serve() {
   caf::detail::set_thread_name("troupe.borrowed");
   system().thread_started();
-  caf::scoped_execution_unit unit(&system());
   const std::pair<int, int> priority = priority_of_thread();
   std::condition_variable woken;
   lock hold(lock_);
@@ -73,9 +71,9 @@ void borrowed_threads::serve() {
     jobs_.pop_front();
     if (--free_threads_ == 0) add_thread(hold);
     hold.unlock();
-    run_until_empty(job, unit);
-    is_reusable =
-        priority_of_thread() == priority;  // One that a job has lowered cannot be raised again.
+    run_until_empty(job, unit_of_jobs_);
+    // A priority that a job has lowered cannot be raised again.
+    is_reusable = priority_of_thread() == priority;
     hold.lock();
     is_reusable = is_reusable || free_threads_ == 0;
     ++free_threads_;

@@ -3,6 +3,8 @@
 #include <troupe/ids.hpp>
 #include <troupe/module/caf.hpp>
 
+#include <caf/scoped_execution_unit.hpp>
+
 #include <condition_variable>
 #include <deque>
 #include <mutex>
@@ -33,6 +35,8 @@ class borrowed_threads final : public caf::execution_unit {
   [[nodiscard]] bool wait_for_job(lock& hold, std::condition_variable& woken);
 
   const duration idle_time_;
+  // An actor keeps it between its turns, and passes it to those that it spawns. So it must outlast each thread.
+  caf::scoped_execution_unit unit_of_jobs_{&system()};
   std::mutex lock_;
   std::deque<caf::resumable*> jobs_;
   // The last one is woken first, so that the others can end.

@@ -4,11 +4,13 @@
 #include <gtest/gtest.h>
 #include <sched.h>
 
+#include <array>
 #include <cstdlib>
 #include <latch>
 #include <semaphore>
 #include <thread>
 
+#include "runtime/node/borrowed_threads.hpp"
 #include "runtime/telemetry/memory_log.hpp"
 #include "tests/runtime/service/quiet_node.hpp"
 #include "tests/support/contains.hpp"
@@ -88,6 +90,34 @@ TEST(workers_that_borrow_threads, block_at_the_same_time_and_may_wait_for_other_
   for (int value = 0; value < workers; ++value)
     calls.push_back(call_async(meeting, value, long_time));
   for (int value = 0; auto& call : calls) EXPECT_EQ(*call.get(), value++);
+}
+
+// An actor that a worker has spawned may send with that unit after the thread has ended.
+TEST(workers_that_borrow_threads, get_an_execution_unit_that_belongs_to_no_thread) {
+  struct noting_job final : caf::resumable {
+    resume_result resume(caf::execution_unit* given, std::size_t /*messages*/) override {
+      unit = given;
+      begun->arrive_and_wait();
+      return done;
+    }
+    void intrusive_ptr_add_ref_impl() override {}
+    void intrusive_ptr_release_impl() override {}
+
+    std::latch* begun = nullptr;
+    caf::execution_unit* unit = nullptr;
+  };
+  caf::actor_system_config config;
+  caf::actor_system system(config);
+  std::latch begun(2);
+  std::array<noting_job, 2> jobs;
+  detail::borrowed_threads threads(system);
+  for (noting_job& job : jobs) {
+    job.begun = &begun;
+    threads.exec_later(&job);
+  }
+  threads.stop();
+  ASSERT_EQ(jobs[0].unit, jobs[1].unit);
+  EXPECT_EQ(&jobs[0].unit->system(), &system);
 }
 
 TEST(workers_that_borrow_threads, get_none_whose_priority_was_lowered) {
