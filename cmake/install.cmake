@@ -44,7 +44,7 @@ install(FILES config/models/grammar.md config/models/classifier.md config/models
 install(FILES LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT programs)
 install(DIRECTORY config/ DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe/config COMPONENT programs
   PATTERN "README.md" EXCLUDE)
-install(TARGETS troupe troupe-chaos RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT programs)
+install(TARGETS troupe troupe-chaos troupe-demo RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT programs)
 install(DIRECTORY chaos/scenarios DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe COMPONENT programs)
 
 # For operators. The program writes its manual pages and its completion itself.

@@ -13,14 +13,21 @@ namespace {
 class live_clients final : public workload_run {
  public:
   live_clients(const workload_definition& definition, process_world& processes,
-               const scenario& played, const run_options& run)
-      : definition_(definition), world_(processes), played_(played), run_(run) {}
+               const scenario& played, const run_options& run, const live_observer& observer)
+      : definition_(definition),
+        world_(processes),
+        played_(played),
+        run_(run),
+        observer_(observer) {}
 
   void install() override {
     clients_.await_members(definition_, plan_);
     definition_.clients(clients_, plan_);
   }
-  void start_load() override { clients_.start(plan_.time, run_.last_request); }
+  void start_load() override {
+    if (observer_.before_load) observer_.before_load(world_);
+    clients_.start(plan_.time, run_.last_request);
+  }
   void stop_load() override { clients_.stop(); }
   void measure(run_measurements& /*measurements*/) override {
     if (!world_.wait_until_ready()) clients_.violate("all nodes are ready again");
@@ -34,6 +41,7 @@ class live_clients final : public workload_run {
   process_world& world_;
   const scenario& played_;
   const run_options& run_;
+  const live_observer& observer_;
   const workload_plan plan_ = plan_of(played_);
   http_clients clients_{world_, run_.seed, std::bind_front(&process_world::request, &world_)};
 };
@@ -41,7 +49,8 @@ class live_clients final : public workload_run {
 }  // namespace
 
 run_result run_on_processes(const workload_definition& definition, scenario played,
-                            const run_options& run, const std::string& folder) {
+                            const run_options& run, const std::string& folder,
+                            const live_observer& observer) {
   for (const std::string& name : played.drills) {
     if (!definition.client_drills.contains(name))
       throw std::runtime_error(
@@ -57,10 +66,11 @@ run_result run_on_processes(const workload_definition& definition, scenario play
   process_world processes(played, run.seed,
                           std::filesystem::absolute(folder.empty() ? temporary.path : folder));
   processes.remove_on_exit(temporary.path);
-  live_clients clients(definition, processes, played, run);
+  live_clients clients(definition, processes, played, run, observer);
   scenario_runner runner(processes, played, run, clients);
   const time_point begin = processes.clock().now();
-  runner.run();
+  if (observer.before_start) observer.before_start(processes);
+  observer.after_verdict ? runner.play() : runner.run();
   run_result outcome = runner.result(live_node_options(played));
   outcome.played = "child";
   outcome.events = outcome.history.events.size();
@@ -70,6 +80,10 @@ run_result run_on_processes(const workload_definition& definition, scenario play
         "live, only these have an effect: node_crash, pause, cpu_spike, memory_leak, crash with "
         "`how: "
         "kill`, partition, loss and latency of links, and store_stall with store.postgresql");
+  }
+  if (observer.after_verdict) {
+    observer.after_verdict(processes, outcome.report);
+    processes.stop();
   }
   return outcome;
 }

@@ -134,6 +134,11 @@ void process_world::request(const std::string& name, http_request sent,
   network_.exchange(*port, bytes_of(sent), respond);
 }
 
+std::string process_world::page_address(std::uint32_t number) const {
+  const std::string& header = tokens_.at("Bearer operator");
+  return concat({nodes_.at(number).url(), "/#token=", header.substr(header.find(' ') + 1)});
+}
+
 bool process_world::wait_until_ready() {
   const time_point end = network_.now() + std::chrono::minutes(1);
   const std::size_t ends = history().unexpected_ends.size();

@@ -18,6 +18,8 @@ class process_world final : public live_world, private actor_controls, private s
 
   /// See `simulation::request`.
   void request(const std::string& name, http_request sent, http_clients::callback done);
+  /// Opens the page of a running node with the role operator.
+  [[nodiscard]] std::string page_address(std::uint32_t number) const;
   /// For the case that this program is killed.
   void remove_on_exit(const std::filesystem::path& folder) {
     fault_watchdog().remove_on_exit(folder);

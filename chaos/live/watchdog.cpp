@@ -60,6 +60,9 @@ class cleanup_list {
   static void run(const cleanup_action& cleanup) {
     if (cleanup.action == "end") {
       syscall(SYS_pidfd_send_signal, cleanup.process_handle, SIGKILL, nullptr, 0);
+      // Until it has ended, it may create files in a folder that is removed next.
+      pollfd end{cleanup.process_handle, POLLIN, 0};
+      if (cleanup.process_handle >= 0) poll(&end, 1, 5000);
     } else if (cleanup.action == "continue") {
       syscall(SYS_pidfd_send_signal, cleanup.process_handle, SIGCONT, nullptr, 0);
     } else {

@@ -1,7 +1,7 @@
 # The program `troupe`. troupe_cli contains everything but main(), so that tests can run it.
-troupe_library(troupe_cli SOURCES troupe_program.cpp LIBRARIES troupe_discovery_commands troupe_retraining)
+troupe_library(troupe_cli SOURCES troupe_program.cpp demo_command.cpp LIBRARIES troupe_discovery_commands troupe_retraining)
 
-# CLI11 costs a unit more than the few commands of a module do. So the program has these sources in one unit of its own,
+# The headers cost a unit more than the few commands of a module do. So the program has these sources in one unit of its own,
 # and their libraries are built only for other programs.
 set(merged detection detection_model assessment learning models rollouts tracing anomalies alerts jobs privacy cluster store)
 list(TRANSFORM merged REPLACE ".+" "troupe_\\0_commands")

@@ -13,6 +13,8 @@
 #include <troupe/retraining.hpp>
 #include <troupe/tracing.hpp>
 
+#include "runtime/app/demo_command.hpp"
+
 namespace troupe::app {
 
 /// The pages of docs/ that are topics, by file name. CMakeLists.txt generates it.
@@ -37,8 +39,9 @@ program troupe_program() {
                       {privacy_module(), privacy_commands},
                       {cluster_module(when_unconfigured::alone), cluster_commands},
                       {store_module(), store_commands}},
-          .examples = "  troupe discover capture.pcap",
-          .topics = topic_files()};
+          .examples = "  troupe demo\n  troupe discover capture.pcap",
+          .topics = topic_files(),
+          .commands = {demo_command()}};
 }
 
 }  // namespace troupe::app

@@ -1,7 +1,7 @@
 # These tests start first, so that no core idles at the end of a run. The cost is roughly their time in seconds.
 # ctest measures the others for its next run, and ignores names that a build does not have.
 set_tests_properties(
-  embed.the_examples_build_against_an_installed_copy_and_run jobs.commands operations.page released.sources
+  embed.the_examples_build_against_an_installed_copy_and_run jobs.commands operations.demo operations.page released.sources
   PROPERTIES COST 100)
 set_tests_properties(
   alerts.channels all_protocols.tshark_shows_the_fields_that_the_parser_reads assessment.servers

@@ -70,6 +70,7 @@ fresh_inside() { # in the namespace: the mounts, then the commands
     "${part}_inside" "$capture"
     return
   fi
+  inside run demo
   inside run --version
   begun=${EPOCHREALTIME/./}
   inside run --version
@@ -88,6 +89,7 @@ packages_inside() { # CAPTURE: installs both packages, and uses them as a develo
     tail -n 1 /exposure
     g++ /usr/share/doc/troupe/docs/examples/first_service.cpp -o /first_service \$(pkg-config --cflags --libs troupe)
     /first_service
+    troupe demo
     troupe discover /troupe/$1 | head -n 12" >&2
 }
 

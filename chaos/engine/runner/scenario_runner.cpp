@@ -24,6 +24,12 @@ scenario_runner::scenario_runner(world& world, const scenario& scenario, const r
 }
 
 void scenario_runner::run() {
+  play();
+  world_.stop();
+  measurements_.actors_left = world_.actors_running();
+}
+
+void scenario_runner::play() {
   measurements_.actors_before = world_.actors_running();
   world_.recorder().trace(options_.trace);
   world_.start();
@@ -32,8 +38,6 @@ void scenario_runner::run() {
   run_disturbed();
   run_healed();
   run_until_silent();
-  world_.stop();
-  measurements_.actors_left = world_.actors_running();
 }
 
 void scenario_runner::run_undisturbed() {

@@ -19,6 +19,8 @@ class scenario_runner {
                   workload_run& load);
 
   void run();
+  /// Like `run`, but the nodes are not stopped.
+  void play();
 
   /// Evaluates the run. `settings` are those of the nodes. May be called once.
   [[nodiscard]] run_result result(const options& settings, duration lateness_tolerance = {});

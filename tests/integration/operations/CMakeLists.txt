@@ -9,3 +9,8 @@ foreach(subject models explanations canary openapi signals tools page findings_p
     ENVIRONMENT "TROUPE_PROGRAM=$<TARGET_FILE:troupe>;TROUPE_SHOP=$<TARGET_FILE:rollouts_test_shop>" TIMEOUT 300 SKIP_RETURN_CODE 77)
 endforeach()
 set_property(TEST operations.on_call APPEND PROPERTY ENVIRONMENT TROUPE_TRACED_SHOP=$<TARGET_FILE:tracing_test_shop>)
+if(NOT TROUPE_SANITIZE)
+  add_test(NAME operations.demo COMMAND node ${CMAKE_CURRENT_SOURCE_DIR}/demo_test.mjs)
+  set_tests_properties(operations.demo PROPERTIES FIXTURES_REQUIRED "operations_packages;installed_copy" LABELS integration
+    ENVIRONMENT TROUPE_PROGRAM=${PROJECT_BINARY_DIR}/user_builds/prefix/bin/troupe TIMEOUT 300 SKIP_RETURN_CODE 77)
+endif()

@@ -1,0 +1,40 @@
+// `troupe demo` of an installed copy, with Chromium on the address that it prints. It leaves a picture of each tab in its
+// working directory. `./dev check demo` has the runs in which something goes wrong.
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import test from 'node:test';
+import { newPage } from './browser_page.mjs';
+import { eventually, program, startProcess, temporaryFolder } from './running_node.mjs';
+
+test('the demo passes, its page leads to the bad canary in three clicks, and Ctrl-C leaves nothing', async context => {
+  const folder = temporaryFolder();
+  const demo = startProcess(context, program, ['demo', '--keep'], { env: { TMPDIR: folder }, cwd: '/' });
+  const says = pattern => eventually(() => {
+    assert.equal(demo.exitCode, null, demo.output);
+    return demo.output.match(pattern);
+  });
+  const [address] = await says(/http:\S+(?=\n)/);
+  await says(/as a canary/);
+  const page = await newPage(context);
+  await page.goto(address);
+  await page.locator('#problems').getByRole('link', { name: 'rollback of pricing' }).click({ timeout: 60_000 });
+  await page.getByRole('link', { name: 'Cause and traces' }).click();
+  await page.locator('#traces-list button').first().click();
+  await page.locator('#traces-waterfall tr:has(.failed)').getByText('version 2.0').waitFor();
+  await page.screenshot({ path: 'demo-canary.png', fullPage: true });
+
+  await says(/run on until Ctrl-C/);
+  for (const tab of await page.getByRole('navigation').getByRole('link').all()) {
+    await tab.click();
+    await page.waitForResponse('**/health');
+    await page.screenshot({ path: `demo-${(await tab.innerText()).toLowerCase()}.png`, fullPage: true });
+  }
+  demo.kill('SIGINT');
+  assert.deepEqual(await demo.ended, [0, null], demo.output);
+  console.log(demo.output);
+  for (const line of [/made [1-9] restarts for [1-9] crashes/, /saw.* n2 /, /saw.* n3 /, /rolled back after/, /^PASS /m]) {
+    assert.match(demo.output, line);
+  }
+  assert.deepEqual(fs.readdirSync(folder), []);
+  await assert.rejects(fetch(address));
+});
