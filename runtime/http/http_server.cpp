@@ -2,6 +2,7 @@
 
 #include <troupe/support/text.hpp>
 
+#include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/packaged_task.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -213,6 +214,8 @@ class event_loop final : public server_io {
 
   const http_server::dependencies deps_;
   asio::io_context context_{1};
+  // Without it, the loop would end when the port is closed and no timer runs.
+  asio::executor_work_guard<asio::io_context::executor_type> keeps_running_{context_.get_executor()};
   asio::ip::tcp::acceptor listener_{context_};
   asio::steady_timer ticker_{context_};
   std::shared_ptr<asio::ssl::context> tls_;
