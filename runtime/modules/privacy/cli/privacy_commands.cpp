@@ -92,14 +92,14 @@ exit_code print_response(std::string_view operation, const json& response, bool 
   return exit_code::some_rejected;
 }
 
-std::string given(const invocation& call, const std::string& name) {
+std::string value_if_declared(const invocation& call, const std::string& name) {
   return call.declares(name) ? call.value(name) : "";
 }
 
 json execute_on_node(const privacy_operation& operation, const invocation& call) {
   return json::parse(call.ask(operation.argument == nullptr ? "GET" : "POST",
                               concat({"/v1/privacy/", operation.name}), call.query({"subject"}),
-                              given(call, "subject"))
+                              value_if_declared(call, "subject"))
                          .dump());
 }
 
@@ -114,9 +114,9 @@ result<json> execute_on_store(const privacy_operation& operation, invocation& ca
   return operation.execute(
       {.database = database,
        .data = data,
-       .argument = given(call, "subject"),
+       .argument = value_if_declared(call, "subject"),
        .user = io.environment.contains("USER") ? io.environment["USER"].substr(0, 256) : "command",
-       .reason = given(call, "--reason"),
+       .reason = value_if_declared(call, "--reason"),
        .should_stop =
            [&] { return is_interrupted = is_interrupted || io.poll_signal().has_value(); },
        .progress = [&](std::string_view step) { call.progress(step, 0, 0); }});
