@@ -25,7 +25,7 @@ error input_session::load(bool has_engines) {
   if (error problem = cli::use_active_versions(settings_, io_, models)) return problem;
   for (const std::string& warning : detail::model_warnings(settings_))
     cli::print_error(io_, warning);
-  const auto model = detail::configured_classifier_model(settings_);
+  const auto model = configured_classifier(settings_);
   if (!model) return model.error();
   namer_ = classifier_namer(*model);
   return {};
