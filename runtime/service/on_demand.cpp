@@ -34,7 +34,7 @@ class starting_client final : public hosted_client,
  private:
   struct waiting_call {
     outgoing_request request;
-    std::function<void(any_result)> done;
+    watched_callback caller;  // The deadline holds also while the start is stuck.
   };
 
   [[nodiscard]] std::shared_ptr<service_client> running() {
@@ -52,7 +52,8 @@ class starting_client final : public hosted_client,
     }
     if (waiting_.size() > definition_.options.waiting_limit)
       return {errc::overloaded, "as many requests wait for the start as may (waiting_limit)"};
-    waiting_.push_back({std::move(request), std::move(done)});
+    watched_callback caller(watch_.get(), request.deadline, std::move(done));
+    waiting_.push_back({std::move(request), std::move(caller)});
     const std::shared_ptr<supervised_group> parent = std::move(parent_);
     hold.unlock();
     if (parent)
@@ -69,10 +70,13 @@ class starting_client final : public hosted_client,
       outcome_ = std::move(outcome);
       calls.swap(waiting_);
     }
-    for (waiting_call& each : calls) send(std::move(each.request), std::move(each.done));
+    for (waiting_call& call : calls) {
+      if (auto done = call.caller.take()) send(std::move(call.request), std::move(done));
+    }
   }
 
   const service_definition definition_;
+  const std::shared_ptr<watchdog> watch_ = host().watch();
   std::mutex lock_;                           // of all that follows
   std::shared_ptr<supervised_group> parent_;  // until the first call
   std::optional<started_service> outcome_;

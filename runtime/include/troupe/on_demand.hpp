@@ -15,7 +15,7 @@ namespace detail {
 
 /// For `node_module::add_services`: like `group::add_function`, but the service is added by its first call, and has no
 /// actor, thread or metric until then. That call may come from any thread and does not block. Up to `waiting_limit`
-/// calls wait for the start. The service has no versions, and a cluster does not offer it.
+/// further calls wait for the start. The service has no versions, and a cluster does not offer it.
 ///
 /// Throws std::invalid_argument if the name is not allowed or the options contradict each other. If the name is taken
 /// by the time of the first call, all calls get `bad_config`.
