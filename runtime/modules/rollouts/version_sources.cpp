@@ -1,5 +1,6 @@
 // The part of `rollouts_module` that sources of versions use (runtime/include/troupe/module/version_source.hpp).
 
+#include <troupe/module/actor_base.hpp>
 #include <troupe/support/text.hpp>
 
 #include <stdexcept>
@@ -8,6 +9,17 @@
 #include "runtime/modules/rollouts/rollouts_module.hpp"
 
 namespace troupe::rollouts {
+namespace {
+
+// An exception would end the keeper of the source in each tick, and the rollout would never learn why.
+std::optional<result<loaded_model>> load_or_fail(const version_loader& load,
+                                                 const std::string& version) try {
+  return load(version);
+} catch (...) {
+  return error{errc::bad_input, troupe::text_of(std::current_exception())};
+}
+
+}  // namespace
 
 version_chooser rollouts_module::attach(const std::string& service,
                                         const std::optional<own_model>& own) {
@@ -41,7 +53,7 @@ void rollouts_module::load_wanted(const std::string& service, const version_load
   versions_->if_in_use(
       service, [&](const versioned_service& versions) { wanted = versions.models_to_load(); });
   for (const std::string& version : wanted) {
-    std::optional<result<loaded_model>> loaded = load(version);
+    std::optional<result<loaded_model>> loaded = load_or_fail(load, version);
     if (!loaded) continue;
     versions_->if_in_use(service, [&](versioned_service& versions) {
       versions.provide(version, *std::move(loaded), node_.now());

@@ -1,6 +1,7 @@
-// A module that keeps versions without the rollouts, written against public headers alone.
+// Modules that keep or supply versions, written against public headers alone.
 
 #include <troupe/module.hpp>
+#include <troupe/module/version_source.hpp>
 #include <troupe/module/versions.hpp>
 #include <troupe/published.hpp>
 
@@ -78,6 +79,24 @@ TEST_F(a_module_that_keeps_versions, cannot_lose_a_call_or_send_it_to_workers_of
   auto& routers = world_.find_module<tenant_module>("shop").tenants->routers;
   routers.at("pricing")->known.set(routers.at("echo")->versions());
   EXPECT_EQ(call_often(prices_, 1), (counts{{"bad_config", 1}}));
+}
+
+using a_source_of_versions = simulated_shop;
+
+TEST_F(a_source_of_versions, fails_a_rollout_with_the_exception_of_its_loader) {
+  const auto prices = node_.add<times<1>>("pricing");
+  auto& source = world_.find_module<version_source_handle>("shop");
+  source.attach("pricing", std::nullopt);
+  source.announce("pricing", {{"2.0", {}}});
+  pass(1s);
+  ASSERT_FALSE(rollouts().start("pricing", {"2.0"}));
+  pass(1s);
+  source.load_wanted("pricing", [](const std::string& version) -> result<loaded_model> {
+    throw std::runtime_error("no file for " + version);
+  });
+  pass(2s);
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "no file for 2.0", status().reason);
+  EXPECT_EQ(call_often(prices, 3), (counts{{"1", 3}}));
 }
 
 TEST(a_node, does_not_start_with_two_keepers_of_versions) {
