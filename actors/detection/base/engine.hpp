@@ -9,14 +9,14 @@ namespace troupe::detection {
 
 enum class threat : std::uint8_t { flood, scan, brute_force, beacon, tunnel, malware, anomaly };
 enum class severity : std::uint8_t { low, medium, high, critical };
-enum class engine_kind : std::uint8_t { rules, statistics, models, baseline };
+enum class engine_kind : std::uint8_t { rules, statistics, models, baseline, outside, indicators };
 
 inline constexpr std::array<std::string_view, 7> threat_names{
     "flood", "scan", "brute_force", "beacon", "tunnel", "malware", "anomaly"};
 inline constexpr std::array<std::string_view, 4> severity_names{"low", "medium", "high",
                                                                 "critical"};
-inline constexpr std::array<std::string_view, 4> engine_names{"rules", "statistics", "models",
-                                                              "baseline"};
+inline constexpr std::array<std::string_view, 6> engine_names{
+    "rules", "statistics", "models", "baseline", "outside", "indicators"};
 
 [[nodiscard]] constexpr std::string_view name_of(threat kind) {
   return threat_names[static_cast<std::size_t>(kind)];
@@ -68,6 +68,7 @@ struct evidence {
   std::string summary = {};   // for people; may have any bytes
   std::vector<measurement> measurements = {};
   std::function<model_explanation()> explain = {};  // is called only for alerts; may be empty
+  float score = 1;  // 1 at the detector's limit. Below that, the evidence is weak.
 };
 
 struct findings {

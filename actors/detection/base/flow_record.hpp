@@ -3,6 +3,7 @@
 #include <chrono>
 #include <functional>
 #include <limits>
+#include <memory>
 
 #include "actors/detection/base/address.hpp"
 
@@ -68,6 +69,17 @@ enum class record_kind : std::uint8_t {
   flow,          // a flow, or the first part of a long one
   continuation,  // a later part, with the counts since the part before it
   dns_message,   // a further question of a flow that has a record of its own, as in Zeek's dns.log
+  names,         // only the names of such a flow, as in Zeek's ssl.log and http.log
+  alert,         // no traffic, but what another engine says about it
+};
+
+/// An alert of Suricata or a notice of Zeek.
+struct outside_alert {
+  std::string engine = {};  // "suricata" or "zeek"
+  std::string id = {};      // of the signature, or the type of the notice
+  std::string text = {};
+  std::string category = {};
+  std::uint8_t priority = 0;  // 1 is the highest; 0 means unknown
 };
 
 /// A flow in the form that all inputs have in common.
@@ -85,6 +97,13 @@ struct flow_record {
   std::optional<dns_question> dns = {};
   std::string server_name = {};     // of TLS
   float rejected_logins = missing;  // in plain text, since the last accepted one
+  // One packet in so many was seen, and the counts are scaled. It is missing if the exporter seems to sample, but
+  // names no rate.
+  float sampling = 1;
+  bool is_denied = false;  // by a firewall
+  std::string http_host = {};
+  std::string url = {};  // the path and query of the first request, as they were sent
+  std::shared_ptr<const outside_alert> alert = {};
 };
 
 using record_sink = std::function<void(flow_record&&)>;
