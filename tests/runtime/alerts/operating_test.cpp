@@ -243,7 +243,7 @@ TEST(alert_limits, each_field_of_a_rule_takes_its_last_value_and_not_the_next) {
 // Reading the settings contacts nobody.
 TEST(alert_limits, each_field_of_a_channel_takes_its_last_value_and_not_the_next) {
   const test::temporary_folder folder;
-  auto with = [&, count = 0](const std::string& content) mutable {
+  auto file_with = [&, count = 0](const std::string& content) mutable {
     std::string name = folder / std::to_string(++count);
     std::ofstream(name) << content;
     return name;
@@ -252,17 +252,19 @@ TEST(alert_limits, each_field_of_a_channel_takes_its_last_value_and_not_the_next
   const std::string manager = "type: alertmanager, url: 'https://am.invalid', ";
   const std::string mail = "type: mail, url: 'smtps://mx.invalid', to: c@d, from: ";
   for (const auto& [start, last, next] : std::vector<std::array<std::string, 3>>{
-           {hook, with(std::string(24, 'k')), with("\xEF\xBB\xBF" + std::string(23, 'k'))},
-           {hook, with(std::string(2048, 'k')), with(std::string(2049, 'k'))},
-           {hook, with("whsec_" + std::string(32, 'A')),
-            with("whsec_" + std::string(31, 'A') + "=")},
-           {manager + "secret_file: ", with("k\n"), with("k\nk")},
-           {manager + "secret_file: ", with("\xEF\xBB\xBFk"), with("\n")},
-           {manager + "ca_file: ", with(""), folder / "none"},
+           {hook, file_with(std::string(24, 'k')),
+            file_with("\xEF\xBB\xBF" + std::string(23, 'k'))},
+           {hook, file_with(std::string(2048, 'k')), file_with(std::string(2049, 'k'))},
+           {hook, file_with("whsec_" + std::string(32, 'A')),
+            file_with("whsec_" + std::string(31, 'A') + "=")},
+           {manager + "secret_file: ", file_with("k\n"), file_with("k\nk")},
+           {manager + "secret_file: ", file_with("\xEF\xBB\xBFk"), file_with("\n")},
+           {manager + "ca_file: ", file_with(""), folder / "none"},
            {manager + "timeout: ", "25s", "25001ms"},
            {manager + "timeout: ", "100ms", "99ms"},
-           {manager, "enabled: true", "url_file: " + with("https://am.invalid")},
-           {"type: slack, url_file: ", with("http://localhost/a"), with("http://chat.invalid/a")},
+           {manager, "enabled: true", "url_file: " + file_with("https://am.invalid")},
+           {"type: slack, url_file: ", file_with("http://localhost/a"),
+            file_with("http://chat.invalid/a")},
            {"type: log, repeat: ", "168h", "10081m"},
            {"type: log, severities: ", "info", "grave"},
            {mail, std::string(252, 'a') + "@b", std::string(253, 'a') + "@b"},
@@ -270,7 +272,7 @@ TEST(alert_limits, each_field_of_a_channel_takes_its_last_value_and_not_the_next
            {mail, "a@b", "a@b@c"},
            {mail, "a@b", "'@b'"},
            {mail, "a@b", "a@"},
-           {mail + "a@b, user: u, ", "secret_file: " + with("k"), "tls: true"}}) {
+           {mail + "a@b, user: u, ", "secret_file: " + file_with("k"), "tls: true"}}) {
     EXPECT_TRUE(channels_in({.channels = fields_of(start + last)})) << start << last;
     EXPECT_FALSE(channels_in({.channels = fields_of(start + next)})) << start << next;
   }
