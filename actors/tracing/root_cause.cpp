@@ -109,7 +109,8 @@ void file_loss(const cluster_event& loss, const visit_log& log, evidence_by_serv
     std::erase_if(service.followers,
                   [&](const noted_origin* each) { return explained.contains(each); });
   }
-  service_evidence& service = services[name_of_loss(loss, use)];
+  const std::string_view name = name_of_loss(loss, use);
+  service_evidence& service = services[name];
   const bool is_minor = !service.loss.empty() || fails_elsewhere(service, loss, failures);
   for (const noted_origin* each : failures) service.attributions.push_back({each});
   service.is_cause = true;
@@ -117,7 +118,8 @@ void file_loss(const cluster_event& loss, const visit_log& log, evidence_by_serv
       service.was_in_use || !use.empty() || loss.type != cluster_event::kind::member_lost;
   if (is_minor) return service.remarks.push_back(concat({"on ", loss.node, " it ", loss.text}));
   service.lost_node = loss.node;
-  service.loss = loss.text;
+  service.loss =
+      name == loss.node && !loss.text_of_member.empty() ? loss.text_of_member : loss.text;
   service.loss_time = last_use > duration{0} ? std::min(loss.time, last_use) : loss.time;
 }
 
@@ -171,17 +173,27 @@ std::vector<suspect> rank(const evidence_by_service& services) {
   return out;
 }
 
+/// A cause says nothing about its node if another version of the service has run there without it.
+bool points_to_node(const suspect& found, const visit_log& log) {
+  const auto is_other_version = [&](const auto& entry) {
+    const site& where = entry.first;
+    return where.at.service == found.service && where.at.node == found.node &&
+           !where.version.empty() && where.version != found.version;
+  };
+  return found.is_cause && !found.node.empty() &&
+         (found.version.empty() || std::ranges::none_of(log.sites(), is_other_version));
+}
+
 /// Several causes on one of several nodes point to that node.
 void note_shared_nodes(std::vector<suspect>& suspects, const visit_log& log) {
   for (suspect& each : suspects) {
     const auto is_elsewhere = [&](const auto& entry) {
       return !entry.first.at.node.empty() && entry.first.at.node != each.node;
     };
-    if (!each.is_cause || each.node.empty() || std::ranges::none_of(log.sites(), is_elsewhere))
-      continue;
+    if (!points_to_node(each, log) || std::ranges::none_of(log.sites(), is_elsewhere)) continue;
     std::vector<std::string> others;
     for (const suspect& other : suspects) {
-      if (&other != &each && other.is_cause && other.node == each.node)
+      if (&other != &each && other.node == each.node && points_to_node(other, log))
         others.push_back(other.service);
     }
     if (!others.empty())

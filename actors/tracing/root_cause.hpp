@@ -18,6 +18,8 @@ struct cluster_event {
       {};                 // of the member, or the one that has crashed or is rolled out
   std::string text = {};  // of a member, what has become of its services: "was lost ..."
   duration time{0};       // since 1970
+  std::string text_of_member =
+      {};  // replaces `text` where the member goes by its own name: "is down"
 };
 
 /// Ranks the services by the failures and delays that begin there. `traces` are in the order of their start.

@@ -217,8 +217,9 @@ suspect service_evidence::describe(std::string_view service, bool is_first) cons
       out.version = common_text(
           own, [](const attribution& each) { return each.origin->place->where.version; });
   }
-  out.evidence = concat({service, out.node.empty() ? "" : " on ", out.node,
-                         out.version.empty() ? " " : ", version ", out.version,
+  const std::string place =
+      out.node.empty() || out.node == service ? "" : concat({" on ", out.node});
+  out.evidence = concat({service, place, out.version.empty() ? " " : ", version ", out.version,
                          out.version.empty() ? "" : ", ",
                          loss.empty() ? verb_of(main, largest_slowdown, is_first) : loss, "; ",
                          effects_of(out, main), remarks.empty() ? "" : "; ", join(remarks, "; ")});

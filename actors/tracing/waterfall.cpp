@@ -50,9 +50,12 @@ std::string event_note(const span_event& event) {
 void note_location(const tree_span& shown, const tree_span& outer,
                    std::vector<std::string>& notes) {
   const bool is_new_service = shown.service != outer.service;
-  if (is_new_service && shown.service != shown.data.name()) notes.emplace_back(shown.service);
-  if (!shown.node.empty() && shown.node != outer.node && shown.data.source->role != span_role::hop)
-    notes.push_back(concat({"on ", shown.node}));
+  const bool names_node =
+      !shown.node.empty() && shown.node != outer.node && shown.data.source->role != span_role::hop;
+  const bool is_named =
+      shown.service == shown.data.name() || (names_node && shown.service == shown.node);
+  if (is_new_service && !is_named) notes.emplace_back(shown.service);
+  if (names_node) notes.push_back(concat({"on ", shown.node}));
   if (!shown.version.empty() && (is_new_service || shown.version != outer.version))
     notes.push_back(concat({"version ", shown.version}));
 }

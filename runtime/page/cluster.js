@@ -2,6 +2,7 @@
 import { requestJson } from './api.js';
 import { badge, byId, muted, table, update } from './dom.js';
 import { rounded, someOf } from './numbers.js';
+import { hasView } from './page_address.js';
 
 const tones = { up: 'good', down: 'bad' };
 const size = bytes => bytes < 1 << 20 ? `${rounded(bytes / 1024)} KiB` : `${rounded(bytes / (1 << 20))} MiB`;
@@ -13,8 +14,9 @@ export const requestCluster = async () => !hasCluster ? undefined : requestJson(
   hasCluster = false;
 });
 
-/** Leaves out the services through which members ask each other for what the page shows. */
-export const servicesOfProgram = ({ services }) => services.filter(name => !['traces', 'anomalies/recent-past'].includes(name));
+/** Members ask each other through these services for what the page shows. */
+export const isInternal = name => name === 'anomalies/recent-past' || (name === 'traces' && hasView('traces'));
+export const servicesOfProgram = ({ services }) => services.filter(name => !isInternal(name));
 
 function linkText({ name, link }, self) {
   if (name === self) return muted('this node');

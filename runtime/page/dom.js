@@ -16,6 +16,9 @@ export const byId = id => document.getElementById(id);
 export const muted = text => element('span', { class: 'muted' }, text);
 export const needsOperator = (text = 'needs an operator') => element('span', { class: 'muted not-for-operators' }, text);
 
+/** The parts of a text, in which what stands between backticks is code. */
+export const withCode = text => text.split(/`([^`]+)`/).map((part, index) => index % 2 === 1 ? element('code', {}, part) : part).filter(Boolean);
+
 /** `tone` is good, warn or bad. */
 export const badge = (text, tone) => element('span', { class: `badge ${tone}` }, text.replaceAll('_', ' '));
 
@@ -31,7 +34,7 @@ export function table(headings, rows) {
 
 /**
  * Gives `parent` the children `wanted`, and changes only what differs. So the keyboard focus, the position of a screen
- * reader and the branches that the user has opened all survive an update.
+ * reader and the branches that the user has opened all survive an update. A branch opens once when it gets `data-opens`.
  */
 export function update(parent, ...wanted) {
   wanted.map(child => typeof child === 'string' ? new Text(child) : child).forEach((next, index) => {
@@ -45,6 +48,7 @@ export function update(parent, ...wanted) {
 }
 
 function updateElement(current, next) {
+  if (next.hasAttribute('data-opens') && !current.hasAttribute('data-opens')) current.open = true;
   for (const name of new Set([...current.getAttributeNames(), ...next.getAttributeNames()])) {
     if (name === 'open' || current.getAttribute(name) === next.getAttribute(name)) continue;
     if (next.hasAttribute(name)) current.setAttribute(name, next.getAttribute(name));

@@ -1,5 +1,5 @@
 // The address says what the page shows: #VIEW, or #VIEW?NAME=VALUE&... So each view can be bookmarked and sent.
-import { byId, element } from './dom.js';
+import { byId, element, update, withCode } from './dom.js';
 
 export const currentView = () => location.hash.slice(1).split('?')[0];
 export const viewParameters = () => Object.fromEntries(new URLSearchParams(location.hash.slice(currentView().length + 1)));
@@ -12,9 +12,9 @@ export const addressOf = (view, parameters = {}) => [`#${view}`, queryOf(paramet
 /** Returns false, which `element` leaves out, if the program lacks the module of this view. */
 export const linkTo = (view, parameters, text) => hasView(view) && element('a', { href: addressOf(view, parameters) }, text);
 
-/** The parts of a text, in which each "trace ID" is a link. */
+/** The parts of a text, in which each "trace ID" is a link, and commands are code. */
 export const withTraceLinks = text => text.split(/(trace [0-9a-f]{32})\b/)
-  .map((part, index) => index % 2 === 1 && linkTo('traces', { id: part.slice(-32) }, part) || part);
+  .flatMap((part, index) => index % 2 === 1 && linkTo('traces', { id: part.slice(-32) }, part) || withCode(part));
 
 /** Metrics call a service "services/pricing", and all views call it "pricing". */
 export const serviceOfAlert = ({ labels }) => labels.service?.replace(/^services\//, '');
@@ -30,7 +30,7 @@ export function followView(view, periodMs, refresh) {
     if (currentView() !== view || document.hidden) return;
     const { problem, isStale } = await refresh(viewParameters())
       .then(text => ({ problem: text, isStale: false }), error => ({ problem: `This view is not up to date: ${error.message}.`, isStale: true }));
-    byId(`${view}-problem`).textContent = problem ?? '';
+    update(byId(`${view}-problem`), ...withCode(problem || ''));
     byId(`${view}-view`).classList.toggle('stale', isStale);
   };
   // While the node is slow, many clicks must not become a queue of requests.

@@ -77,9 +77,13 @@ function showBreakers({ breakers }) {
   ])));
 }
 
-const queuesTable = samples => table(['Router', 'Waiting', 'At workers', 'Workers', 'Crashes'],
-  labelValues(samples, 'troupe_router_waiting', 'router').map(router =>
-    [router, ...['waiting', 'in_flight', 'workers', 'crashes_total'].map(name => sum(samples, `troupe_router_${name}`, { router }))])
+// A router counts only the crashes during a job. The tree also knows of workers that were idle when they ended.
+const queuesTable = (samples, entries) => table(['Router', 'Waiting', 'At workers', 'Workers', 'Restarts'],
+  labelValues(samples, 'troupe_router_waiting', 'router').map(router => {
+    const figure = name => sum(samples, `troupe_router_${name}`, { router });
+    const restarts = entries.filter(({ path }) => path.startsWith(`${router}/`)).reduce((total, entry) => total + entry.restarts, 0);
+    return [router, ...['waiting', 'in_flight', 'workers'].map(figure), Math.max(restarts, figure('crashes_total'))];
+  })
     .sort(([, firstWaiting], [, secondWaiting]) => secondWaiting - firstWaiting));
 
 export async function refreshStatus() {
@@ -94,7 +98,7 @@ export async function refreshStatus() {
     showTraffic(samples);
     showBreakers(breakers);
     update(byId('objectives'), objectivesTable(sla.objectives));
-    update(byId('queues'), queuesTable(samples));
+    update(byId('queues'), queuesTable(samples, tree.entries));
     update(byId('tree'), supervisionTree(tree.entries));
     update(byId('status-error'));
     byId('status-view').classList.remove('stale');

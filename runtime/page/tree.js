@@ -3,13 +3,16 @@ import { badge, element, muted } from './dom.js';
 import { counted } from './numbers.js';
 
 const withDescendants = actor => [actor, ...actor.children.flatMap(withDescendants)];
+const isDown = actor => !actor.running && actor.last_reason !== 'normal';
+const hasTrouble = actor => withDescendants(actor).some(member => member.restarts > 0 || isDown(member));
 
 function describe(actor) {
   const branch = withDescendants(actor);
   const total = count => branch.reduce((sum, member) => sum + count(member), 0);
-  const down = total(member => !member.running && member.last_reason !== 'normal');
+  const down = total(isDown);
   const restarts = total(member => member.restarts);
-  const waiting = total(member => member.mailbox_length);
+  // Supervisors take no requests. What waits there while the page asks would make an idle branch look busy.
+  const waiting = total(member => member.supervisor ? 0 : member.mailbox_length);
   return [
     actor.path.split('/').at(-1),
     actor.supervisor && muted(counted(branch.length - 1, 'actor')),
@@ -21,10 +24,11 @@ function describe(actor) {
 }
 
 function list(actors) {
-  const opens = actor => !actor.path.includes('/') && actor.children.length <= 6;
+  const isSmallRoot = actor => !actor.path.includes('/') && actor.children.length <= 6;
+  const folding = actor => hasTrouble(actor) ? { open: '', 'data-opens': '' } : { open: isSmallRoot(actor) ? '' : undefined };
   return element('ul', {}, actors.map(actor => element('li', {}, actor.children.length === 0
     ? element('div', { class: 'leaf' }, describe(actor))
-    : element('details', { open: opens(actor) ? '' : undefined }, element('summary', {}, describe(actor)), list(actor.children)))));
+    : element('details', folding(actor), element('summary', {}, describe(actor)), list(actor.children)))));
 }
 
 /** `entries` are those of /v1/tree, parents before their children. */

@@ -17,9 +17,12 @@ const memberProblems = members => members.filter(({ state }) => ['suspect', 'dow
 
 function alertProblem(alert) {
   const { rule, severity, labels, summary, detail } = alert;
-  const subject = serviceOfAlert(alert) ?? Object.values(labels)[0];
+  const { event, ...others } = labels;
+  const subject = serviceOfAlert(alert) ?? Object.values(others)[0] ?? (event !== rule && event);
+  // Only a node that runs again raises this event. If it is lost once more, its state as a member says so.
+  const isGrave = severity === 'critical' || (severity === 'error' && event !== 'restart_after_crash');
   const title = subject ? `${rule} of ${subject}` : rule;
-  return { ...problem(severity !== 'warning', title, ...withTraceLinks(detail || summary)), link: linkTo('alerts', { rule, service: serviceOfAlert(alert) }, title) };
+  return { ...problem(isGrave, title, ...withTraceLinks(detail || summary)), link: linkTo('alerts', { rule, service: serviceOfAlert(alert) }, title) };
 }
 
 /** Never fails: the status is of use without the alerts, but must not look healthy then. */
@@ -27,7 +30,8 @@ export async function requestAlertProblems() {
   if (!hasView('alerts')) return [];
   try {
     const { alerts, problem: storeProblem } = await requestJson('v1/alerts', { asksForToken: false });
-    return [...alerts.filter(each => each.state === 'firing' && each.severity !== 'info' && !each.muted_by).map(alertProblem),
+    return [...alerts.filter(each => each.state === 'firing' && each.severity !== 'info' && !each.muted_by)
+      .sort((first, second) => second.since_ms - first.since_ms).map(alertProblem),
       ...storeProblem ? [problem(false, 'the alerts of other members may be missing', storeProblem)] : []];
   } catch (error) {
     return error.status === 404 ? [] : [problem(false, 'the alerts are not known', error.message)];

@@ -227,10 +227,16 @@ class anomalies_module final : public node_module, public anomalies_handle {
   }
 
   void read(const std::vector<prometheus::MetricFamily>& metrics, const reading_visitor& visit) {
-    read_own_signals(metrics, visit);
+    const std::optional<cluster_view> cluster = node_.cluster();
+    // Members ask each other for spans through "traces". A look at the page must not raise an alert.
+    const bool shares_traces = tracing_ != nullptr && cluster;
+    const reading_visitor visit_own = [&](series_identity series, const reading& found) {
+      if (!shares_traces || series.service != "traces") visit(std::move(series), found);
+    };
+    read_own_signals(metrics, visit_own);
     if (const auto bytes = node_.simulated_memory_bytes())
       visit(identity_of(signal::memory), {.amount = static_cast<double>(*bytes)});
-    if (const auto cluster = node_.cluster()) read_cluster_signals(*cluster, visit);
+    if (cluster) read_cluster_signals(*cluster, visit_own);
     const auto names = names_.get();
     std::set<std::string> wanted = names->of_program;
     wanted.insert(names->of_settings.begin(), names->of_settings.end());

@@ -20,9 +20,10 @@ constexpr std::array<std::pair<const char*, float service_point::*>, 5> service_
      {"p99_seconds", &service_point::p99_seconds},
      {"queue", &service_point::queue}}};
 
-const char* mark_kind(node_change::kind type) {
-  if (type == node_change::kind::restart) return "restart";
-  return type == node_change::kind::reload ? "reload" : "rollout";
+const char* mark_kind(const node_change& change) {
+  if (change.type == node_change::kind::restart)
+    return change.subject.empty() ? "start" : "restart";
+  return change.type == node_change::kind::reload ? "reload" : "rollout";
 }
 
 // The library writes NaN as null.
@@ -70,7 +71,7 @@ void past_keeper::add(time_point clock, moment time, node_totals totals,
     };
     if (std::ranges::any_of(known_changes_, is_same)) continue;
     past_.add({.time = time - seconds(clock - change.time),
-               .kind = mark_kind(change.type),
+               .kind = mark_kind(change),
                .subject = change.subject,
                .text = change.text});
   }

@@ -38,7 +38,7 @@ constexpr const char* past_schema = R"({
     "marks": {"type": "array", "items": {
       "type": "object", "required": ["time", "kind", "subject", "text"],
       "properties": {
-        "time": {"type": "number"}, "kind": {"enum": ["restart", "reload", "rollout"]},
+        "time": {"type": "number"}, "kind": {"enum": ["start", "restart", "reload", "rollout"]},
         "subject": {"type": "string"}, "text": {"type": "string"}}}},
     "anomalies": {"type": "array", "description": "Of the process, and of the service that is named.",
       "items": {"type": "object", "required": ["since", "until", "open", "service", "text"]}},

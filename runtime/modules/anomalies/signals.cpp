@@ -54,6 +54,8 @@ std::string short_name(std::string_view path) {
   return clean_text(path.starts_with(root) ? path.substr(root.size()) : path);
 }
 
+// In a cluster, a service "discovery" passes requests on to discovery, which counts them again, and in other
+// buckets. So a later source replaces an earlier one.
 constexpr std::array<request_metrics, 3> request_sources{{
     {"troupe_service_requests_total", "troupe_service_seconds", "outcome", "failed",
      [](const ClientMetric& sample) { return short_name(label_of(sample, "service")); }},
@@ -71,13 +73,14 @@ std::span<const ClientMetric> samples_of(const std::vector<MetricFamily>& metric
   return found == metrics.end() ? std::span<const ClientMetric>() : found->metric;
 }
 
-void read_requests(const std::vector<MetricFamily>& metrics, const request_metrics& source,
-                   const reading_visitor& visit) {
-  struct totals {
-    reading failures{.type = form::quotient};
-    reading times{.type = form::quotient};
-  };
-  std::map<std::string, totals> services;
+struct request_readings {
+  reading failures{.type = form::quotient};
+  reading times{.type = form::quotient};
+};
+
+std::map<std::string, request_readings> readings_of(const std::vector<MetricFamily>& metrics,
+                                                    const request_metrics& source) {
+  std::map<std::string, request_readings> services;
   for (const ClientMetric& sample : samples_of(metrics, source.counter)) {
     reading& failures = services[source.service_of(sample)].failures;
     failures.count += sample.counter.value;
@@ -89,8 +92,17 @@ void read_requests(const std::vector<MetricFamily>& metrics, const request_metri
     times.amount += sample.histogram.sample_sum;
     times.count += static_cast<double>(sample.histogram.sample_count);
   }
+  return services;
+}
+
+void read_requests(const std::vector<MetricFamily>& metrics, const reading_visitor& visit) {
+  std::map<std::string, request_readings> services;
+  for (const request_metrics& source : request_sources) {
+    for (const auto& [service, sums] : readings_of(metrics, source)) {
+      if (sums.failures.count > 0) services[service] = sums;
+    }
+  }
   for (const auto& [service, sums] : services) {
-    if (sums.failures.count <= 0) continue;
     visit(identity_of(signal::rate, service), {form::rate, sums.failures.count});
     visit(identity_of(signal::errors, service), sums.failures);
     visit(identity_of(signal::latency, service), sums.times);
@@ -143,8 +155,6 @@ node_totals read_totals(const std::vector<MetricFamily>& metrics) {
     out.memory_bytes = sample.gauge.value;
   for (const ClientMetric& sample : samples_of(metrics, "process_cpu_seconds_total"))
     out.cpu_seconds = sample.counter.value;
-  // In a cluster, a service "discovery" passes requests on to discovery, which counts them again, and in other
-  // buckets. So a later source replaces an earlier one.
   for (const request_metrics& source : request_sources) {
     for (auto& [name, totals] : totals_of(metrics, source)) {
       if (totals.requests > 0 || !out.services.contains(name))
@@ -181,7 +191,7 @@ void read_own_signals(const std::vector<MetricFamily>& metrics, const reading_vi
     visit(identity_of(signal::cpu), {form::rate, sample.counter.value});
   for (const ClientMetric& sample : samples_of(metrics, "process_open_fds"))
     visit(identity_of(signal::open_files), {form::level, sample.gauge.value});
-  for (const request_metrics& source : request_sources) read_requests(metrics, source, visit);
+  read_requests(metrics, visit);
   read_routers(metrics, visit);
 }
 

@@ -20,7 +20,8 @@ void add_lost_members(const cluster_view& view, const std::vector<std::string>& 
                       .services = member.services,
                       .text = is_down ? "was lost with its node, which is down"
                                       : "was lost with its node, which is not heard",
-                      .time = now});
+                      .time = now,
+                      .text_of_member = is_down ? "is down" : "is not heard"});
     // Members ask each other through these, and no request of a caller needs them.
     std::erase_if(added.services, [](const std::string& name) {
       return name == traces_service || name.starts_with("anomalies/");
@@ -35,6 +36,7 @@ void add_change(const std::string& member, const otlp::Changes::Change& change, 
   if (!change.is_rollout()) {
     event.type = cluster_event::kind::process_restart;
     event.node = member;
+    event.text_of_member = concat({"was started again (", event.text, ")"});
     event.text = concat({"was started again with its node (", event.text, ")"});
   }
   const auto known = std::ranges::find_if(out, [&](const cluster_event& each) {

@@ -216,6 +216,28 @@ TEST_F(a_traced_shop, what_all_links_to_a_node_share_belongs_to_its_services) {
       << found.summary;
 }
 
+TEST_F(a_traced_shop, a_bad_version_does_not_point_to_its_node) {
+  const root_cause found = analyse([](planned_call& each) {
+    each.node = each.callee == "shop" ? "n1" : "n2";
+    slow("ads", 100, 300)(each);
+    if (each.callee != "cart") return;
+    each.version = each.request % 20 == 0 ? "2.0" : "1.0";
+    each.fails = each.version == "2.0";
+  });
+  ASSERT_EQ(found.suspects.size(), 2U);
+  for (const suspect& each : found.suspects) {
+    EXPECT_TRUE(each.is_cause && each.node == "n2") << each.evidence;
+    EXPECT_EQ(each.evidence.find("look at"), std::string::npos) << each.evidence;
+  }
+}
+
+TEST_F(a_traced_shop, a_lost_member_without_services_is_named_once) {
+  const cluster_event loss{
+      cluster_event::kind::member_lost, "spare", {}, "was lost", 2h, "is down"};
+  const root_cause found = analyse([](planned_call& /*unharmed*/) {}, {loss});
+  EXPECT_TRUE(found.summary.starts_with("spare is down; ")) << found.summary;
+}
+
 TEST_F(a_traced_shop, a_version_is_compared_with_the_others_and_named_with_its_rollout) {
   for (const bool fails : {false, true}) {
     const auto canary = [&](planned_call& each) {

@@ -1,5 +1,5 @@
 // `troupe demo` of an installed copy, with Chromium on the address that it prints. It leaves a picture of each tab in its
-// working directory. `./dev check demo` has the runs in which something goes wrong.
+// working directory, and the README's demo.png. `./dev check demo` has the runs in which something goes wrong.
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import test from 'node:test';
@@ -21,7 +21,11 @@ test('the demo passes, its page leads to the bad canary in three clicks, and Ctr
   await page.getByRole('link', { name: 'Cause and traces' }).click();
   await page.locator('#traces-list button').first().click();
   await page.locator('#traces-waterfall tr:has(.failed)').getByText('version 2.0').waitFor();
-  await page.screenshot({ path: 'demo-canary.png', fullPage: true });
+  await page.locator('#traces-map .cause').first().waitFor();
+  await page.evaluate(() => scrollTo(0, 0));
+  await page.screenshot({ path: 'demo.png' });
+  assert.match(await page.locator('#traces-waterfall').innerText(), /500, on n1/);
+  assert.equal((await page.locator('#traces-cause').innerText()).match(/pricing on n1, version 2\.0/g).length, 1);
 
   await says(/run on until Ctrl-C/);
   for (const tab of await page.getByRole('navigation').getByRole('link').all()) {
@@ -29,6 +33,16 @@ test('the demo passes, its page leads to the bad canary in three clicks, and Ctr
     await page.waitForResponse('**/health');
     await page.screenshot({ path: `demo-${(await tab.innerText()).toLowerCase()}.png`, fullPage: true });
   }
+  const shownAt = async (view, id, pattern) => {
+    await page.goto(new URL(view, address).href);
+    await eventually(async () => pattern.test(await page.locator(id).innerText()));
+    return page.locator('main').innerText();
+  };
+  await shownAt('#status', '#problems', /restart_after_crash of n2/);
+  await shownAt('#status', '#queues', /services\/pricing(\s+\d+){3}\s+[1-9]/);
+  await shownAt('#status', '#tree', /worker-\d\s*\d restart/);
+  assert.doesNotMatch(await shownAt('#past?service=checkout', '#past-marks', /rollout of pricing[^]*\sstart start of the node/), /^traces\s/m);
+  assert.doesNotMatch(await shownAt('#alerts', '#alerts-sections', /see rollout history/), /`/);
   demo.kill('SIGINT');
   assert.deepEqual(await demo.ended, [0, null], demo.output);
   console.log(demo.output);

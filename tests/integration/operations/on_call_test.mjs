@@ -114,7 +114,7 @@ test('a bad canary on three nodes', async context => {
     await page.getByRole('img', { name: /^Requests: at most [1-9]/ }).waitFor();
     stock.child.kill('SIGSTOP');
     await page.locator('#node-state').getByText('unknown').waitFor();
-    await page.locator('#past-view.stale').getByText('the node does not answer').waitFor();
+    await page.locator('#past-view.stale #past-problem').getByText('the node does not answer').waitFor();
   });
 });
 

@@ -180,8 +180,13 @@ TEST(the_totals_of_a_node, count_a_request_once_that_a_member_has_forwarded_to_d
   };
   const auto forwarded = family("troupe_service_requests_total", 2);
   for (const auto& [executed, expected] : {std::pair(5, 5), {0, 2}}) {
-    const node_totals totals = read_totals({forwarded, family("troupe_requests_total", executed)});
-    EXPECT_EQ(totals.services.at("discovery").requests, expected);
+    const std::vector metrics{forwarded, family("troupe_requests_total", executed)};
+    EXPECT_EQ(read_totals(metrics).services.at("discovery").requests, expected);
+    std::vector<double> rates;
+    read_own_signals(metrics, [&](const series_identity& series, const reading& found) {
+      if (series.kind == signal::rate) rates.push_back(found.amount);
+    });
+    EXPECT_EQ(rates, std::vector<double>(1, expected));
   }
 }
 

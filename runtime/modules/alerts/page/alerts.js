@@ -1,6 +1,6 @@
 // The tab "Alerts": what is pending and firing in the cluster, the silences, the channels, the history and the rules.
 import { requestJson, sendOrder } from './api.js';
-import { badge, byId, element, muted, needsOperator, table, update } from './dom.js';
+import { badge, byId, element, muted, needsOperator, table, update, withCode } from './dom.js';
 import { someOf } from './numbers.js';
 import { followView, linkTo, queryOf, serviceOfAlert, withTraceLinks } from './page_address.js';
 
@@ -45,7 +45,7 @@ const sections = ({ alerts, silences, channels, rules }, events) => [
   section('Alerts', 'No alert is pending or firing.', ['State', 'Rule', 'Reason', 'Since', 'See', 'Order'], alerts.map(each => [
     [marked(each.state), ' ', marked(each.severity), each.muted_by && remark(`muted by ${each.muted_by}`)],
     [element('strong', {}, each.rule), remark(labelsOf(each))],
-    [each.summary, remark(withTraceLinks(each.detail))],
+    [...withCode(each.summary), remark(withTraceLinks(each.detail))],
     [clock(each.since_ms), remark(`on ${someOf(each.nodes)}`)], leads(each),
     !each.muted_by && silenceButton(each)])),
   section('Silences', 'Nothing is silenced.', ['Id', 'Rule', 'Labels', 'Until', 'User', 'Reason', 'Order'], silences.map(each => [
@@ -53,11 +53,11 @@ const sections = ({ alerts, silences, channels, rules }, events) => [
     [element('button', { class: 'for-operators', 'aria-label': `End the silence of ${each.rule}`, onclick: () => endSilence(each.id) }, 'End'),
       needsOperator()]])),
   section('Channels', 'No channel is configured, so nobody is notified.', ['Channel', 'Type', 'Severities', 'Waiting', 'Problem'],
-    channels.map(each => [each.name, each.type, each.severities.join(', '), each.waiting, each.problem])),
+    channels.map(each => [each.name, each.type, each.severities.join(', '), each.waiting, withCode(each.problem)])),
   section('History', 'Nothing has happened.', ['Time', 'Event', 'Rule', 'Labels', 'Detail'], events.reverse().map(each => [
     clock(each.time_ms), marked(each.event), each.rule, labelsOf(each), withTraceLinks(each.detail)])),
   section('Rules', 'No rule is evaluated.', ['Rule', 'Severity', 'Condition', 'Note'], rules.map(each => [
-    each.name, each.severity, each.condition, muted(each.problem)])),
+    each.name, each.severity, each.condition, remark(withCode(each.problem))])),
 ];
 
 const refresh = followView('alerts', 2000, async ({ rule, service }) => {

@@ -73,10 +73,21 @@ export function courseOf(name, pasts) {
   return { times, points: figuresFrom(figure => sums.map(sum => sum[figure])) };
 }
 
-/** The marks of a service and of the nodes that have measured it, the latest first. The empty name gives only the latter. */
+/** The services whose rollout has begun, advanced or ended within two steps of errors of the service `name`. */
+function rolledOutAtErrorsOf(name, pasts) {
+  const hasErrorsAt = time => pasts.some(({ services, times, step_seconds: step }) => services.find(service => service.name === name)
+    ?.points?.errors.some((share, index) => share > 0 && Math.abs(times[index] - time) <= 2 * step));
+  return new Set(pasts.flatMap(past => past.marks).filter(({ kind, time }) => kind === 'rollout' && hasErrorsAt(time)).map(({ subject }) => subject));
+}
+
+/**
+ * The marks of a service, of the rollouts that may explain its errors, and of the nodes that have measured it, the latest first.
+ * The empty name gives only those of the nodes.
+ */
 export function marksOf(name, pasts) {
+  const suspects = rolledOutAtErrorsOf(name, pasts);
   const isAbout = subject => subject === name || ['/', '@'].some(sign => `${subject}/`.startsWith(`services/${name}${sign}`));
-  const marks = pasts.flatMap(past => past.marks.filter(({ kind, subject }) => subject !== '' ? isAbout(subject)
+  const marks = pasts.flatMap(past => past.marks.filter(({ kind, subject }) => subject !== '' ? isAbout(subject) || (kind === 'rollout' && suspects.has(subject))
     : name === '' || (kind !== 'anomaly' && past.services.some(service => service.name === name))));
   // Each member notes the same rollout.
   const isRepeat = (mark, index) => mark.kind === 'rollout' &&

@@ -1,7 +1,7 @@
 // The tab "Services": the last hour of each service in the whole cluster, and of each member.
 import { requestJson } from './api.js';
 import { mayOrder } from './caller.js';
-import { requestCluster, servicesOfProgram } from './cluster.js';
+import { isInternal, requestCluster, servicesOfProgram } from './cluster.js';
 import { courseOf, marksOf, pastsOf, servicesOf } from './cluster_past.js';
 import { badge, byId, element, muted, table, update } from './dom.js';
 import { clock, counted, duration, rounded, someOf } from './numbers.js';
@@ -9,7 +9,7 @@ import { followView, linkTo, queryOf, withTraceLinks } from './page_address.js';
 import { chartCard } from './time_chart.js';
 
 const maxListedMarks = 8;
-const tones = { rollout: 'rollout', anomaly: 'bad' };
+const tones = { start: 'start', rollout: 'rollout', anomaly: 'bad' };
 const scaled = (factor, unit) => value => Number.isFinite(value) ? `${rounded(value * factor)}${unit}` : '–';
 const [perSecond, inPercent, plain, mebibytes] = [scaled(1, '/s'), scaled(100, ' %'), scaled(1, ''), scaled(1, ' MiB')];
 const inMebibytes = bytes => Number.isFinite(bytes) ? bytes / 2 ** 20 : null;
@@ -67,7 +67,7 @@ let serviceRows = [];
 
 function showServices() {
   const rows = serviceRows.filter(({ name }) => name.toLowerCase().includes(byId('past-filter').value.toLowerCase()));
-  update(byId('past-services'), table(['Service', ...figureHeadings, 'Most errors in the hour', 'Highest p99', 'Members'],
+  update(byId('past-services'), table(['Service', ...figureHeadings, 'Highest errors', 'Highest p99', 'Members'],
     rows.map(({ name, latest, highest = {}, member, hosts }) => [
       linkTo('past', { service: name, member }, name), ...figureCells(latest), inPercent(highest.errors), duration(highest.p99_seconds), someOf(hosts)])));
 }
@@ -95,6 +95,8 @@ function gapsText({ pasts, missing }, member) {
   ].filter(Boolean).join(' ');
 }
 
+const listedServices = pasts => servicesOf(pasts).filter(({ name }) => !isInternal(name));
+
 let worstService = ''; // It seldom changes, so one request is enough most of the time.
 
 followView('past', 5000, async ({ service, member }) => {
@@ -105,12 +107,12 @@ followView('past', 5000, async ({ service, member }) => {
   };
   let name = service || worstService;
   let [found, cluster] = await Promise.all([requestPasts(name), requestCluster()]);
-  if (!service) worstService = servicesOf(found.pasts)[0]?.name ?? '';
+  if (!service) worstService = listedServices(found.pasts)[0]?.name ?? '';
   if (!service && name !== worstService) found = await requestPasts(name = worstService);
   const { all, self, pasts } = found;
   const members = cluster?.members ?? [];
   const hostsOf = wanted => members.filter(each => each.services.includes(wanted)).map(each => each.name);
-  const measured = servicesOf(pasts);
+  const measured = listedServices(pasts);
   const others = [...new Set(members.filter(each => !member || each.name === member).flatMap(servicesOfProgram))]
     .filter(other => !other.includes('@') && !measured.some(each => each.name === other)).sort(); // NAME@VERSION counts for NAME.
   serviceRows = [...measured, ...others.map(other => ({ name: other }))].map(row => ({ ...row, member, hosts: hostsOf(row.name) }));

@@ -21,7 +21,8 @@ function shareBar(versions) {
     return shape('rect', { x: `${end - share}%`, width: `${share}%`, height: '100%', class: role === 'primary' ? 'primary' : 'new' });
   });
   const label = serving.map(({ version, share }) => `${version}: ${share} %`).join(', ');
-  return shape('svg', { class: 'shares', role: 'img', 'aria-label': label }, parts);
+  return element('div', {}, muted(`Share of the calls by version: ${serving.map(({ version, share }) => `${version} has ${share} %`).join(', ') || 'none serves'}`),
+    shape('svg', { class: 'shares', role: 'img', 'aria-label': label }, parts));
 }
 
 /** A criterion is decided where its line reaches the top. The area is the share of the new versions. */

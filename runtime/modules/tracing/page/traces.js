@@ -8,10 +8,17 @@ const box = { width: 170, height: 40, stepX: 220, stepY: 54 };
 const ask = (path, parameters) => requestJson(`v1/traces${path}?${queryOf(parameters)}`, { timeoutMs: 15000 });
 const took = milliseconds => duration(milliseconds / 1000);
 
+// A lost or restarted member is a cause even if the others have taken its calls. Red is for what callers have felt.
+const hasHarmed = suspect => suspect.cause && suspect.failed_requests + suspect.slow_requests > 0;
+
+const suspectItem = (suspect, summary) => element('li', {},
+  element(suspect.evidence === summary ? 'strong' : 'span', {}, suspect.evidence), ' ',
+  hasHarmed(suspect) ? badge('cause', 'bad') : badge(suspect.cause ? 'no request harmed' : 'minor', 'warn'), ' ',
+  hasHarmed(suspect) && suspect.path.length > 1 && muted(`It spread as ${suspect.path.join(' → ')}.`));
+
 const causeParts = ({ summary, suspects }) => [
-  element('p', {}, element('strong', {}, summary)),
-  element('ol', {}, suspects.map(({ evidence, path, cause }) => element('li', {},
-    evidence, ' ', badge(cause ? 'cause' : 'minor', cause ? 'bad' : 'warn'), ' ', muted(path.join(' → ')))))];
+  ...suspects[0]?.evidence === summary ? [] : [element('p', {}, element('strong', {}, summary))],
+  element('ol', {}, suspects.map(suspect => suspectItem(suspect, summary)))];
 
 /** Each service stands to the right of its callers, as far as circles allow. */
 function layOut(links) {
@@ -106,7 +113,7 @@ const refresh = followView('traces', 10000, async ({ id, service, last, failed, 
   const cause = await ask('/why', { service, last });
   update(byId('traces-cause'), ...causeParts(cause));
   const { links } = await ask('/map', { service, last });
-  update(byId('traces-map'), serviceMap(links, cause.suspects.filter(suspect => suspect.cause).map(suspect => suspect.service)));
+  update(byId('traces-map'), serviceMap(links, cause.suspects.filter(hasHarmed).map(suspect => suspect.service)));
   const missing = cause.missing_members;
   return [traceProblem, missing.length > 0 && `The spans of ${missing.join(', ')} are missing.`].filter(Boolean).join(' ');
 });
