@@ -5,8 +5,10 @@
 #include <troupe/tables/saved_text.hpp>
 
 #include <csignal>
+#include <iostream>
 
 #include "runtime/cli/node_access.hpp"
+#include "runtime/http/tokens.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -36,6 +38,24 @@ name_list possible_inputs(const listed_command& entry) {
       paths.insert(paths.end(), {text, text.substr(text.find('=') + 1)});
   }
   return paths;
+}
+
+// The files that a command uses without an argument. It reports a bad configuration itself.
+name_list configured_files(const settings_request& request, const console& io) {
+  const result<options> settings = load_node_settings(request, io);
+  if (!settings) return {};
+  const std::string& token = settings->http.token_file;
+  options usual;
+  make_server(usual, io);
+  return {settings->store.file, token, http::hashes_file_of(token),
+          std::filesystem::path(usual.http.token_file).replace_filename("store.sqlite")};
+}
+
+// The reader of a pipe may leave early, as `head` does. Any other loss of output is a failure.
+bool has_lost_output(const console& io) {
+  std::error_code unknown;
+  const auto kind = std::filesystem::status("/dev/stdout", unknown);
+  return &io.out == &std::cout && !io.out && (is_regular_file(kind) || is_character_file(kind));
 }
 
 std::filesystem::path place_of(const std::string& path) {
@@ -78,6 +98,8 @@ exit_code invocation::run() {
   try {
     const std::string target = has_common("--output") ? value("--output") : "";
     target.empty() || target == "-" ? run_declared() : run_into(target);
+    if (status_ < exit_code::usage && !format().empty() && has_lost_output(io_))
+      throw_if(write_error("the standard output", "the disk may be full"));
   } catch (const command_failure& unwritable) {
     warn(unwritable.what());
     return exit_code::usage;
@@ -86,13 +108,14 @@ exit_code invocation::run() {
 }
 
 void invocation::run_into(const std::string& target) {
-  const name_list inputs = possible_inputs(entry_);
+  name_list inputs = possible_inputs(entry_);
+  std::ranges::copy(configured_files(requested_settings(), io_), std::back_inserter(inputs));
   // `output` knows the inputs that exist. The command may also be about to write this one.
   std::error_code unknown;
   if (!std::filesystem::exists(target, unknown) &&
       std::ranges::any_of(
           inputs, [&](const std::string& path) { return place_of(path) == place_of(target); }))
-    reject(concat({"--output ", target, " is also an argument: name another file"}));
+    reject(concat({"--output ", target, " is also an argument or a setting: name another file"}));
   const unsigned mode = entry_.declared.prints_secrets ? 0600 : 0666;
   const auto open = [&] { return value_or_throw(output::open(target, inputs, io_, mode)); };
   const auto stream_of = [&](output& file) -> std::ostream& {
@@ -101,12 +124,16 @@ void invocation::run_into(const std::string& target) {
   std::optional<output> file = open();  // before the command changes anything
   // A signal that ends the process at once would leave the temporary file behind.
   if (!entry_.declared.polls_signals && !std::filesystem::is_other(target, unknown)) file.reset();
+  const auto written = std::filesystem::last_write_time(target, unknown);
   std::ostringstream held;
   {
     const redirection into_file(io_, file ? stream_of(*file) : held);
     run_declared();
   }
   if (has_failed_ || (status_ >= exit_code::usage && status_ <= exit_code::too_late)) return;
+  if (std::filesystem::is_regular_file(target, unknown) &&
+      std::filesystem::last_write_time(target, unknown) != written)
+    throw_if(write_error(target, "the command, or another one, has just written it; it stays"));
   if (!file) stream_of(file.emplace(open())) << held.view();
   throw_if(file->close(true));
 }

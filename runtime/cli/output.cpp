@@ -19,6 +19,21 @@ fs::path resolved(const fs::path& path) {
   return missing ? path : found;
 }
 
+// `output_file` keeps the permissions of an earlier file. Where they let everybody in, a secret needs others.
+result<std::unique_ptr<output_file>> open_within_mode(const fs::path& path, unsigned mode) {
+  std::error_code failure;
+  const fs::file_status earlier = fs::status(path, failure);
+  const auto allowed = static_cast<fs::perms>(mode);
+  const auto is_public = [](fs::perms all) {
+    return (all & fs::perms::others_read) != fs::perms{};
+  };
+  if (fs::is_regular_file(earlier) && is_public(earlier.permissions()) && !is_public(allowed)) {
+    fs::permissions(path, allowed, failure);
+    if (failure) return write_error(path, failure.message());
+  }
+  return output_file::open(path, mode);
+}
+
 }  // namespace
 
 result<output> output::open(const std::string& target, const std::vector<std::string>& inputs,
@@ -43,7 +58,7 @@ result<output> output::open(const std::string& target, const std::vector<std::st
                                          *same_file + ": name another one"};
     }
   }
-  auto opened = output_file::open(path, mode);
+  auto opened = open_within_mode(path, mode);
   if (!opened) return opened.error();
   out.file_ = *std::move(opened);
   return out;
@@ -60,7 +75,7 @@ fs::path output::unused_path(const std::string& stem, const std::string& extensi
 
 std::ostream& output::stream_for(const std::string& stem, const std::string& extension) {
   if (folder_.empty()) return file_ ? file_->stream() : io_->out;
-  auto opened = output_file::open(unused_path(stem, extension), mode_);
+  auto opened = open_within_mode(unused_path(stem, extension), mode_);
   if (!opened) {
     if (!first_error_) first_error_ = opened.error();
     file_.reset();

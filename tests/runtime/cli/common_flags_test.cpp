@@ -51,6 +51,15 @@ TEST(common_flags, every_command_has_them_or_a_reason_not_to) {
   }
 }
 
+TEST(common_flags, a_result_that_a_full_device_has_not_taken_is_a_failure) {
+  const auto run_on_full_device = [] {
+    const std::array words{"troupe", "completion", "bash"};
+    if (std::freopen("/dev/full", "w", stdout) == nullptr) std::abort();
+    std::_Exit(run_program(app::troupe_program(), 3, words.data()));
+  };
+  EXPECT_EXIT(run_on_full_device(), testing::ExitedWithCode(2), "cannot write the standard output");
+}
+
 TEST(common_flags, the_reference_lists_the_commands_as_they_are_declared) {
   const std::string page = content_of(TROUPE_SOURCE_DIR "/docs/reference/command_line.md");
   EXPECT_TRUE(page.substr(page.find("\n### ")) == run_cli({"help", "--reference"}).out)
@@ -138,6 +147,24 @@ TEST_F(common_flags_at_work, never_write_over_an_argument) {
   EXPECT_TRUE(contains(backup.err, "is also an argument")) << backup.err;
 }
 
+TEST_F(common_flags_at_work, never_write_over_a_file_that_the_command_uses_or_makes) {
+  const auto code_of = [&](const name_list& words, const char* file) {
+    return run_cli(followed_by(words, {"-o", folder.path(file)}), world).code;
+  };
+  ASSERT_EQ(code_of({"store", "migrate"}, "report"), exit_code::done);
+  EXPECT_EQ(code_of({"audit", "verify"}, "store"), exit_code::usage);
+  EXPECT_TRUE(content_of(folder.path("store")).starts_with("SQLite"));
+  world.environment.erase("TROUPE__STORE__FILE");
+  EXPECT_TRUE(contains(
+      run_cli({"audit", "verify", "-o", folder.path("state/troupe/store.sqlite")}, world).err,
+      "or a setting"));
+  ASSERT_EQ(code_of({"token", "viewer", "anna"}, "token"), exit_code::done);
+  EXPECT_EQ(code_of({"token", "viewer", "ben"}, "state/troupe/token.hashes"), exit_code::usage);
+  EXPECT_TRUE(contains(content_of(folder.path("state/troupe/token.hashes")), "anna"));
+  EXPECT_EQ(code_of({"models", "keygen", folder.path("pair")}, "pair.key"), exit_code::usage);
+  EXPECT_TRUE(content_of(folder.path("pair.key")).starts_with("untrusted comment"));
+}
+
 TEST_F(common_flags_at_work, change_nothing_if_the_output_cannot_be_written) {
   EXPECT_EQ(run_cli({"store", "migrate", "-o", folder.path("no/folder")}, world).code,
             exit_code::usage);
@@ -150,6 +177,18 @@ TEST_F(common_flags_at_work, write_a_token_to_a_file_that_only_its_owner_can_rea
             exit_code::done);
   EXPECT_EQ(std::filesystem::status(folder.path("token")).permissions(),
             perms::owner_read | perms::owner_write);
+}
+
+TEST_F(common_flags_at_work, close_an_earlier_file_to_the_world_before_it_gets_a_token) {
+  using std::filesystem::perms;
+  const std::string file = folder.write("token.txt", "earlier");
+  for (const std::string& target : {file, folder.path("")}) {
+    for (const auto& [before, after] : {std::pair{0644, 0600}, {0640, 0640}}) {
+      std::filesystem::permissions(file, static_cast<perms>(before));
+      ASSERT_EQ(run_cli({"token", "viewer", "anna", "-o", target}, world).code, exit_code::done);
+      EXPECT_EQ(std::filesystem::status(file).permissions(), static_cast<perms>(after)) << target;
+    }
+  }
 }
 
 TEST(progress_bar, appears_after_a_second_and_only_on_a_terminal) {
