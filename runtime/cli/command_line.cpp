@@ -101,6 +101,26 @@ parameter_list common_options(const listed_command& entry) {
   return all;
 }
 
+bool is_number(std::string_view text) {
+  if (text.starts_with('+')) text.remove_prefix(1);
+  if (text.starts_with("0x") || text.starts_with("0X"))
+    return parse_number<std::uint64_t>(text.substr(2), 16).has_value();
+  return parse_number<double>(text).has_value();
+}
+
+// Tools such as `wc` pad their numbers. Any other text keeps its spaces, and so does one that `check` takes as it is.
+CLI::Validator validator_of(const decltype(command_parameter::check)& check) {
+  const auto check_padded = [check](std::string& text) {
+    std::string bare(trimmed(text));
+    const bool is_padded_number = bare != text && is_number(bare);
+    std::string problem = check(text);
+    if (problem.empty() || !is_padded_number) return problem;
+    text = std::move(bare);
+    return check(text);
+  };
+  return {check_padded, ""};
+}
+
 void add_parameter(CLI::App& target, const command_parameter& declared, name_list& texts) {
   using enum command_parameter::kind;
   const auto keep = [&texts](const std::string& text) { texts = {text}; };
@@ -121,7 +141,7 @@ void add_parameter(CLI::App& target, const command_parameter& declared, name_lis
   if (!declared.type.empty()) added->type_name(declared.type);
   if (!declared.default_value.empty()) added->default_str(declared.default_value);
   if (!declared.choices.empty()) added->check(CLI::IsMember(declared.choices));
-  if (declared.check) added->transform(CLI::Validator(declared.check, ""));
+  if (declared.check) added->transform(validator_of(declared.check));
   if (!declared.heading.empty()) added->group(declared.heading);
 }
 

@@ -141,7 +141,9 @@ TEST_F(a_program, gives_its_own_command_typed_options_formats_and_an_exit_code) 
                     .task = "Begin"}};
   EXPECT_EQ(run_shop({"count"}), "7 2 cups");
   EXPECT_EQ(run_shop({"count", "-c", "0x10", "--json"}), "7 {\"cups\":32}\n");
-  for (const char* wrong : {"0", "17", "1.5", "many"})
+  for (const char* padded : {" 7", "7 ", "\t+7\n", " 0x7 "})
+    EXPECT_EQ(run_shop({"count", "--cups", padded}), "7 14 cups") << padded;
+  for (const char* wrong : {"0", "17", "1.5", "many", " 17", "1 2"})
     EXPECT_TRUE(contains(run_shop({"count", "--cups", wrong}), "is no whole number from 1 to 16"));
   EXPECT_TRUE(contains(run_shop({"--help"}), "Subcommands:\n \n Begin:\n  count"));
 }
