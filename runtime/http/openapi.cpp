@@ -48,6 +48,14 @@ json parameter_of(const http_parameter& parameter) {
   return out;
 }
 
+json path_parameter_of(const http_route& route, const std::string& name) {
+  json out{{"name", name}, {"in", "path"}, {"required", true}, {"schema", {{"type", "string"}}}};
+  const auto declared =
+      std::ranges::find(route.parameters, concat({"{", name, "}"}), &http_parameter::name);
+  if (declared != route.parameters.end()) out["description"] = declared->description;
+  return out;
+}
+
 json security_of(http_access access) {
   auto alternatives = json::array();
   if (access == http_access::anybody) return alternatives;
@@ -61,12 +69,11 @@ json operation_of(const http_route& route) {
            {"tags", json::array({route.name})},
            {"security", security_of(route.access)},
            {"x-access", to_string(route.access)}};
-  for (const auto& parameter : route.parameters)
-    out["parameters"].push_back(parameter_of(parameter));
-  for (const auto& [name, part] : match_path(route.path, route.path).value_or(http_fields{})) {
-    out["parameters"].push_back(
-        {{"name", name}, {"in", "path"}, {"required", true}, {"schema", {{"type", "string"}}}});
+  for (const auto& parameter : route.parameters) {
+    if (!describes_path(parameter)) out["parameters"].push_back(parameter_of(parameter));
   }
+  for (const auto& [name, part] : match_path(route.path, route.path).value_or(http_fields{}))
+    out["parameters"].push_back(path_parameter_of(route, name));
   if (!route.request_body.empty()) {
     out["requestBody"] = {{"required", true}, {"content", content_of(route.request_body)}};
   }

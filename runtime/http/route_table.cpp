@@ -19,9 +19,17 @@ bool matches(const http_route& route, std::string_view path) {
 }
 
 std::string parameter_names(const http_route& route) {
-  if (route.parameters.empty()) return "none";
-  return join(route.parameters, ", ",
-              [](const http_parameter& parameter) { return parameter.name; });
+  std::vector<std::string> names;
+  for (const http_parameter& parameter : route.parameters) {
+    if (!describes_path(parameter)) names.push_back(parameter.name);
+  }
+  return names.empty() ? "none" : join(names, ", ");
+}
+
+auto find_in_query(const std::vector<http_parameter>& known, std::string_view name) {
+  return std::ranges::find_if(known, [name](const http_parameter& parameter) {
+    return parameter.name == name && !describes_path(parameter);
+  });
 }
 
 // Returns an empty text if the route is valid.
@@ -87,7 +95,7 @@ error check_parameters(const http_route& route, const http_request& request) {
   };
   const auto& known = route.parameters;
   for (const auto& [name, value] : request.parameters) {
-    const auto parameter = std::ranges::find(known, name, &http_parameter::name);
+    const auto parameter = find_in_query(known, name);
     // Monitors append parameters to get past caches.
     if (parameter == known.end() && route.method == "GET") continue;
     if (parameter == known.end()) {
@@ -99,7 +107,7 @@ error check_parameters(const http_route& route, const http_request& request) {
     }
   }
   for (const auto& parameter : known) {
-    if (parameter.required && !request.parameter(parameter.name)) {
+    if (parameter.required && !describes_path(parameter) && !request.parameter(parameter.name)) {
       return reject(parameter.name, "it is missing. " + parameter.description);
     }
   }

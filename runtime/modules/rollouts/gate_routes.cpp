@@ -200,6 +200,7 @@ std::vector<http_route> gate_routes(rollouts_module& module) {
   add("remove", action::remove, "Forgets what was ordered for a gate.", {});
   routes.push_back(flag_route(module.gates(), "/ofrep/v1/evaluate/flags/{key}",
                               "Evaluates one gate for an OpenFeature provider.", evaluate_flag));
+  routes.back().parameters.push_back({.name = "{key}", .description = "The name of the gate."});
   routes.push_back(flag_route(module.gates(), "/ofrep/v1/evaluate/flags",
                               "Evaluates all gates for an OpenFeature provider.", evaluate_flags));
   return routes;

@@ -95,6 +95,7 @@ test('docs/reference/http.md lists the paths of the document', async context => 
     '', '| path | parameter | values | meaning |', '|---|---|---|---|',
     ...operations.flatMap(operation => operation.parameters.map(({ name, required, schema, description }) =>
       `| \`${operation.target}\` | \`${name}\`${required ? ' (required)' : ''} | ${schema.enum?.join(', ') ?? schema.type} | ${description} |`))];
+  assert.deepEqual(lines.filter(line => line.endsWith('| undefined |')), [], 'each parameter needs a description');
   const page = readText(source('docs/reference/http.md'));
   const [before, , after] = page.split('<!-- routes -->');
   const expected = [before, `\n${lines.join('\n')}\n`, after].join('<!-- routes -->');

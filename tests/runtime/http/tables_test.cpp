@@ -151,5 +151,13 @@ TEST(http_route_table, a_required_parameter_must_be_there_and_each_value_must_be
             "parameter \"mode\": expected one of on");
 }
 
+TEST(http_route_table, the_description_of_a_part_of_the_path_is_no_parameter_of_the_query) {
+  auto route = route_at("POST", "/a/{id}");
+  route.parameters = {{.name = "{id}", .description = "The item.", .required = true}};
+  EXPECT_EQ(check_parameters(route, {}).text, "");
+  EXPECT_EQ(check_parameters(route, {.parameters = {{"{id}", "7"}}}).text,
+            "parameter \"{id}\": it is not known; there are none");
+}
+
 }  // namespace
 }  // namespace troupe::http
