@@ -26,6 +26,12 @@ const char* mark_kind(const node_change& change) {
   return change.type == node_change::kind::reload ? "reload" : "rollout";
 }
 
+// The reason of a crash may quote a request, so only the log has it.
+std::string mark_text(const node_change& change) {
+  const bool is_crash = change.type == node_change::kind::restart && !change.subject.empty();
+  return is_crash ? "restart of " + change.subject : change.text;
+}
+
 // The library writes NaN as null.
 json past_service_json(const std::string& name, const std::deque<service_point>& points,
                        std::optional<std::size_t> point_count) {
@@ -73,7 +79,7 @@ void past_keeper::add(time_point clock, moment time, node_totals totals,
     past_.add({.time = time - seconds(clock - change.time),
                .kind = mark_kind(change),
                .subject = change.subject,
-               .text = change.text});
+               .text = mark_text(change)});
   }
   known_changes_ = std::move(changes);
   past_.add(time, clock - read_time_.value_or(clock), std::move(totals));

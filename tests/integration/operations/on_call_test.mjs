@@ -71,6 +71,7 @@ test('a bad canary on three nodes', async context => {
     await page.getByRole('img', { name: /^Errors: at most [1-9]/ }).waitFor();
     await page.getByRole('img', { name: /^Resident memory: at most [1-9]/ }).waitFor();
     assert.match(await page.locator('#past-marks').innerText(), /rollout of stock to 3.0: rolled_back[^]*restart of services\/stock.* on node-2/);
+    assert.doesNotMatch(await page.locator('#past-marks').innerText(), /secret/);
     assert.match(await page.locator('#past-members').innerText(), /node-1\s+–.* MiB\s+node-2\s+[\d.]+\/s.* MiB\s+node-3\s+–.* MiB/);
     await page.screenshot({ path: 'services.png', fullPage: true });
     await page.goBack();
