@@ -130,5 +130,50 @@
   ROW(past, pair_usual_rejected_logins, "Most rejected logins in a row in earlier hours, on average") \
   ROW(past, domain_usual_names, "Distinct names below this domain in earlier hours, on average") \
   ROW(past, source_usual_steady_flows, "Most steady connections an hour to one rare target on this port, before the pair began") \
-  ROW(past, source_calm_hours, "Active hours in a row without steady connections, before the pair began")
+  ROW(past, source_calm_hours, "Active hours in a row without steady connections, before the pair began") \
+  ROW(network, is_inbound, "1 for a flow from outside into the home network") \
+  ROW(network, is_outbound, "1 for a flow from the home network to the outside") \
+  ROW(network, is_inner, "1 for a flow within the home network") \
+  ROW(network, source_is_resolver, "1 if the source has answered the DNS questions of three hosts") \
+  ROW(network, source_is_mail_server, "1 if the source has spoken SMTP with three clients") \
+  ROW(network, source_is_monitor, "1 if the source polls three inner hosts at steady intervals") \
+  ROW(network, source_is_server, "1 if the source has served three clients") \
+  ROW(network, target_is_resolver, "1 if the target has answered the DNS questions of three hosts") \
+  ROW(network, target_is_mail_server, "1 if the target has spoken SMTP with three clients") \
+  ROW(network, target_is_monitor, "1 if the target polls three inner hosts at steady intervals") \
+  ROW(network, target_is_server, "1 if the target has served three clients") \
+  ROW(network, is_sampled, "1 if the exporter saw only some of the packets") \
+  ROW(network, is_denied, "1 if a firewall denied the flow") \
+  ROW(network, is_retry, "1 if a client tries in vain, at a modest rate, a service that has served it") \
+  ROW(network, is_probe_sample, "1 for a sampled packet that is no part of an exchange, such as a bare SYN") \
+  ROW(network, target_retry_flows, "Flows with `is_retry` in the target's 10 seconds") \
+  ROW(network, target_retry_sources, "Distinct sources of these retries") \
+  ROW(network, target_retry_packets, "Packets of these retries") \
+  ROW(network, target_probe_samples, "Samples with `is_probe_sample` in the target's 10 seconds, without those of scans") \
+  ROW(network, target_probe_packets, "Packets that these samples stand for") \
+  ROW(network, target_usual_probe_packets, "The same in its earlier windows, on average") \
+  ROW(network, target_usual_packets, "Packets to the target in its earlier windows, on average") \
+  ROW(network, source_bulk_hosts, "Hosts on this port with which the source moved 100 kB in an hour") \
+  ROW(network, domain_lookups, "Distinct names that only put another address before a known zone, as for a block list") \
+  ROW(behaviour, source_watched_hours, "Earlier hours in which the source was active, since detection started") \
+  ROW(behaviour, source_open_hosts, "New hosts in an hour that accepted on this port, without an exchange") \
+  ROW(behaviour, source_login_hosts, "New hosts in an hour with a short, small session of this login service") \
+  ROW(behaviour, source_retried_hosts, "Those of them with a second such session") \
+  ROW(behaviour, source_rejecting_hosts, "Those of them that rejected the first login in plain text") \
+  ROW(behaviour, source_admin_hosts, "Rare inner hosts in an hour that it reached by SMB, RPC, WinRM, RDP or SSH for the first time") \
+  ROW(behaviour, source_peak_admin_hosts, "The most of them in an earlier hour") \
+  ROW(behaviour, source_upload_bytes, "Bytes uploaded to rare outer targets in an hour") \
+  ROW(behaviour, source_peak_upload_bytes, "The most of them in an earlier hour") \
+  ROW(behaviour, pair_directory_logins, "Sessions of Kerberos, LDAP or SMB in an hour") \
+  ROW(behaviour, pair_denied_logins, "Logins among them that were rejected, or got no ticket") \
+  ROW(behaviour, pair_stalled_flows, "Connections in 5 minutes that were held open without a response") \
+  ROW(behaviour, pair_echo_bytes, "Payload of echo requests and replies in an hour, beyond that of a usual ping") \
+  ROW(behaviour, pair_odd_echoes, "Echo replies in an hour that do not mirror their requests") \
+  ROW(behaviour, connection_seconds, "Age of a long, quiet connection to an outer target") \
+  ROW(behaviour, connection_polls, "Its small exchanges that are larger than a keep-alive") \
+  ROW(behaviour, connection_steady_ratio, "Fraction of its records with packets of the same size as in the record before") \
+  ROW(behaviour, client_domains, "Registered domains that the client asked for in an hour") \
+  ROW(behaviour, client_encoded_domains, "Those of them whose first name looks like encoded data") \
+  ROW(behaviour, client_missing_domains, "Those of them that do not exist") \
+  ROW(behaviour, client_random_domains, "Those of the missing ones that cannot be pronounced")
 // clang-format on

@@ -6,6 +6,7 @@
 
 #include "actors/detection/base/direction.hpp"
 #include "actors/detection/features/flow_features.hpp"
+#include "actors/detection/features/name_shape.hpp"
 
 namespace troupe::detection {
 namespace {
@@ -19,6 +20,17 @@ bool is_public_suffix(std::string_view labels) {
     if (letter == '\0') return false;
   }
   return psl_is_public_suffix2(psl_builtin(), name.c_str(), PSL_TYPE_ICANN) != 0;
+}
+
+// Returns what follows an address at the beginning of a name, or nothing. Block lists are asked so (RFC 5782).
+std::string_view zone_behind_address(std::string_view name) {
+  const bool is_v6 = name.size() > 64 && name[1] == '.' && name[63] == '.';
+  for (int labels = is_v6 ? 32 : 4; labels > 0; --labels) {
+    const std::size_t end = name.find_first_not_of(is_v6 ? "0123456789abcdef" : "0123456789");
+    if (end == 0 || end > (is_v6 ? 1U : 3U) || name[end] != '.') return {};
+    name.remove_prefix(end + 1);
+  }
+  return name;
 }
 
 }  // namespace
@@ -41,7 +53,7 @@ domain_history::domain_state* domain_history::admit(std::uint64_t key, const add
                                                     traffic_time time) {
   const std::uint64_t host = table_key(source);
   client_state& client = clients_.touch(host, host);
-  client.hour.admit(time, [&](std::monostate) { ++client.past_hours; });
+  client.hour.admit(time, [&](const domain_counts&) { ++client.past_hours; });
   domain_state& state = domains_.touch(key, host);
   if (!state.hour.has_begun()) state.usual_names.begin_after(client.past_hours);
   const auto learn = [&](const counts& past) { state.usual_names.learn(past.names); };
@@ -49,7 +61,7 @@ domain_history::domain_state* domain_history::admit(std::uint64_t key, const add
 }
 
 domain_history::domain_state* domain_history::add_question(const flow_record& record,
-                                                           const feature_row& row) {
+                                                           feature_row& row) {
   std::string name = record.dns->name;  // Resolvers vary the case of letters.
   for (char& letter : name)
     if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
@@ -65,17 +77,35 @@ domain_history::domain_state* domain_history::add_question(const flow_record& re
   domain_state* const state = admit(key, record.key.source, record.start);
   if (state == nullptr) return nullptr;
   counts& hour = state->hour.counts;
-  ++hour.questions;
+  if (++hour.questions == 1 && !is_cut) add_domain(record, name, domain, row);
   hour.responses += indicator(row[feature::dns_failed] >= 0);
   hour.failures += indicator(row[feature::dns_failed] == 1);
   window_mark& mark = names_.touch(fold_key(key, hash(name)), table_key(record.key.source));
   if (mark.is_new_in(state->hour.start)) {
     ++hour.names;
+    if (const std::string_view zone = zone_behind_address(name); !zone.empty()) {
+      window_mark& known = names_.touch(fold_key(key, ~hash(zone)), table_key(record.key.source));
+      hour.lookups += indicator(!known.is_new_in(state->hour.start));
+    }
     hour.name_bytes += row[feature::dns_name_bytes] - static_cast<float>(domain.size());
     hour.typed_names += indicator(row[feature::dns_data_type] >= 0);
     hour.data_names += indicator(row[feature::dns_data_type] == 1);
   }
   return state;
+}
+
+void domain_history::add_domain(const flow_record& record, std::string_view name,
+                                std::string_view domain, feature_row& row) {
+  // Browsers ask for random names of one label, to find resolvers that invent answers.
+  if (domain.find('.') == std::string_view::npos) return;
+  const std::uint64_t host = table_key(record.key.source);
+  domain_counts& hour = clients_.touch(host, host).hour.counts;
+  row[feature::client_domains] = ++hour.all;
+  if (looks_encoded(name, row)) row[feature::client_encoded_domains] = ++hour.encoded;
+  constexpr std::uint8_t no_such_name = 3;
+  if (record.dns->response_code != no_such_name || domain.ends_with(".local")) return;
+  row[feature::client_missing_domains] = ++hour.absent;
+  row[feature::client_random_domains] = hour.random += indicator(looks_random(domain));
 }
 
 // Queries so large that the name must be long count as distinct names.
@@ -104,6 +134,7 @@ void domain_history::measure(const flow_record& record, feature_row& row) {
   const counts& hour = latest_->hour.counts;
   row[feature::domain_questions] = hour.questions;
   row[feature::domain_names] = hour.names;
+  row[feature::domain_lookups] = hour.lookups;
   row[feature::domain_name_bytes] = quotient(hour.name_bytes, hour.names);
   row[feature::domain_data_ratio] = quotient(hour.data_names, hour.typed_names);
   row[feature::domain_failed_ratio] = quotient(hour.failures, hour.responses);

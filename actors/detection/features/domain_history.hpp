@@ -1,7 +1,5 @@
 #pragma once
 
-#include <variant>
-
 #include "actors/detection/base/feature.hpp"
 #include "actors/detection/features/count_window.hpp"
 #include "actors/detection/features/host_table.hpp"
@@ -30,10 +28,13 @@ class domain_history {
  private:
   struct counts {
     float questions = 0, names = 0, name_bytes = 0, typed_names = 0, data_names = 0, responses = 0,
-          failures = 0;
+          failures = 0, lookups = 0;
+  };
+  struct domain_counts {
+    float all = 0, encoded = 0, absent = 0, random = 0;
   };
   struct client_state {
-    count_window<std::monostate, 3600> hour;
+    count_window<domain_counts, 3600> hour;
     float past_hours = 0;
   };
   struct domain_state {
@@ -43,8 +44,11 @@ class domain_history {
 
   // They return null for a record that does not count.
   [[nodiscard]] domain_state* admit(std::uint64_t key, const address& source, traffic_time time);
-  [[nodiscard]] domain_state* add_question(const flow_record& record, const feature_row& row);
+  [[nodiscard]] domain_state* add_question(const flow_record& record, feature_row& row);
   [[nodiscard]] domain_state* add_unseen_questions(const flow_record& record);
+  /// For the first question of an hour below a domain.
+  void add_domain(const flow_record& record, std::string_view name, std::string_view domain,
+                  feature_row& row);
 
   host_table<client_state> clients_;
   host_table<domain_state> domains_;

@@ -23,6 +23,14 @@ std::pair<float, float> median_and_jitter(std::span<float> values) {
 
 }  // namespace
 
+bool is_short_session(const flow_record& record, const feature_row& row) {
+  // A key exchange with a few passwords stays below this, and servers end it within two minutes.
+  constexpr float max_login_bytes = 10'000;
+  return record.kind == record_kind::flow && row[feature::is_idle] == 0 &&
+         record.sent.bytes <= max_login_bytes && !(record.received.bytes > max_login_bytes) &&
+         row[feature::duration] <= 125;
+}
+
 void pair_history::remember(traffic_time start, float size) {
   auto& starts = details_->starts;
   if (details_->count >= kept_flows) std::shift_left(starts.begin(), starts.end(), 1);
@@ -55,12 +63,8 @@ void pair_history::measure_logins(const flow_record& record, feature_row& row) {
   };
   if (!details_->hour.admit(record.start, learn)) return;
   logins& hour = details_->hour.counts;
-  // A key exchange with a few passwords stays below this, and servers end it within two minutes.
-  constexpr float max_login_bytes = 10'000;
   const bool is_session = record.kind == record_kind::flow && row[feature::is_idle] == 0;
-  const bool is_small =
-      record.sent.bytes <= max_login_bytes && !(record.received.bytes > max_login_bytes);
-  hour.sessions += indicator(is_session && is_small && row[feature::duration] <= 125);
+  hour.sessions += indicator(is_short_session(record, row));
   row[feature::pair_sessions] = hour.sessions;
   row[feature::pair_usual_sessions] = details_->usual_sessions.value();
   if (std::isnan(record.rejected_logins)) return;

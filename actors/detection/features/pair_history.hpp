@@ -12,6 +12,9 @@ inline constexpr float min_steady_ratio = 0.7F;
 /// A target with no more clients than this is rare.
 inline constexpr float max_rare_clients = 3;
 
+/// Whether the flow is an exchange that is short and small enough for a failed login.
+[[nodiscard]] bool is_short_session(const flow_record& record, const feature_row& row);
+
 /// The past of one source with one port of one target. It sets the features of the group `pair`.
 class pair_history {
  public:

@@ -15,6 +15,11 @@ void expect_edge(const std::string& detector, int count, traffic_time gap,
   EXPECT_EQ(network.play(3 * count, gap, make), "") << "it stays one incident";
 }
 
+flow_record to_outside(flow_record record) {
+  record.key.target.bytes[12] = 11;
+  return record;
+}
+
 flow_record spoofed(int serial) { return attempt(serial, 2, 80); }
 
 TEST(a_flood, begins_at_200_idle_flows_of_many_sources_or_500_repetitions) {
@@ -111,8 +116,8 @@ TEST(requests_of_one_size, are_a_beacon_with_jitter_but_not_at_random_times) {
 }
 
 TEST(failed_connections, are_no_beacon_and_count_only_on_uncommon_ports) {
-  expect_edge("endless_retries", 100, 1min, [](int) { return attempt(1, 2, 4444); });
-  EXPECT_EQ(traffic().play(500, 1min, attempt(1, 2, 443)), "");
+  expect_edge("endless_retries", 100, 1min, [](int) { return to_outside(attempt(1, 2, 4444)); });
+  EXPECT_EQ(traffic().play(500, 1min, to_outside(attempt(1, 2, 443))), "");
 }
 
 /// Something that is an attack if a host does it `floor` times in one window.
@@ -205,18 +210,19 @@ TEST(a_tunnel, is_not_excused_by_another_domain_or_another_client) {
 TEST(a_beacon, must_be_five_times_as_long_as_the_usual_rhythms_of_its_host) {
   traffic network;
   for (const int target : {2, 3, 4}) {
-    EXPECT_EQ(network.play(13, 1min, session(1, target, 4444)), "");  // steady from the fourth on
+    // They are steady from the fourth on.
+    EXPECT_EQ(network.play(13, 1min, to_outside(session(1, target, 4444))), "");
     network.now += 2h;
   }
-  EXPECT_EQ(network.play(49, 10min, session(1, 5, 4444)), "");
-  ASSERT_EQ(network.play(1, 10min, session(1, 5, 4444)), "rhythm");
+  EXPECT_EQ(network.play(49, 10min, to_outside(session(1, 5, 4444))), "");
+  ASSERT_EQ(network.play(1, 10min, to_outside(session(1, 5, 4444))), "rhythm");
   EXPECT_EQ(usual_in_last_alert(network), 10);
 }
 
 TEST(a_beacon, excuses_neither_itself_nor_the_next) {
   traffic network;
   EXPECT_EQ(network.play(1000, 1min, session(1, 2, 4444)), "rhythm");
-  EXPECT_EQ(network.flows.counts().engines["statistics"].suspicions, 981U);
+  EXPECT_EQ(network.flows.counts().engines["statistics"].suspicions, 981U + 12) << "12 are weak";
   network.now += 25h;
   EXPECT_EQ(network.play(20, 1min, session(1, 3, 4444)), "rhythm");
 }
