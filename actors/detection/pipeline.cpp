@@ -1,6 +1,10 @@
 #include "actors/detection/pipeline.hpp"
 
+#include <algorithm>
+#include <deque>
+
 #include "actors/detection/features/traffic_history.hpp"
+#include "actors/detection/outside/alert_evidence.hpp"
 #include "actors/detection/statistics/statistics.hpp"
 #include "actors/detection/vote.hpp"
 
@@ -11,7 +15,7 @@ struct pipeline::state {
 
   explicit state(pipeline_options settings)
       : options(std::move(settings)),
-        history(options.max_tracked, suspected_threats),
+        history(options.max_tracked, suspected_threats, options.home),
         incidents(options) {}
 
   std::vector<evidence> evaluate(const engine& each, const batch_ptr& batch) {
@@ -27,10 +31,36 @@ struct pipeline::state {
     return std::move(found->suspicions);
   }
 
+  // An alert is no traffic, so the engines do not see it. It votes in its turn among the waiting flows.
+  struct waiting_alert {
+    std::size_t earlier_flows;
+    evidence reason;
+    flow_record record;
+  };
+
+  void add_alert(flow_record&& record) {
+    if (!record.alert || !options.needs_agreement) return;
+    const auto roles = history.roles_of(record.key.source);
+    evidence reason =
+        evaluate_alert(record, {.is_source_home = history.home().contains(record.key.source),
+                                .is_target_home = history.home().contains(record.key.target),
+                                .is_source_resolver = std::ranges::count(roles, "resolver") > 0});
+    ++counts.engines[std::string(name_of(reason.engine))].suspicions;
+    alerts.push_back({waiting.size(), std::move(reason), std::move(record)});
+  }
+
+  void count_alerts(std::size_t counted_flows) {
+    for (; !alerts.empty() && alerts.front().earlier_flows <= counted_flows; alerts.pop_front()) {
+      incidents.advance(alerts.front().record.start);
+      incidents.add(alerts.front().reason, {alerts.front().record, nullptr});
+    }
+  }
+
   pipeline_options options;
   traffic_history history;
   vote incidents;
   flow_batch waiting;
+  std::deque<waiting_alert> alerts;
   pipeline_counts counts;
 };
 
@@ -39,6 +69,11 @@ pipeline::pipeline(pipeline_options options)
 pipeline::~pipeline() = default;
 
 void pipeline::add(flow_record&& record) {
+  if (record.kind == record_kind::alert) {
+    state_->add_alert(std::move(record));
+    if (state_->alerts.size() == state::batch_flows) flush();
+    return;
+  }
   state_->waiting.reserve(state::batch_flows);
   measured_flow& flow = state_->waiting.emplace_back();
   flow.record = std::move(record);
@@ -58,7 +93,7 @@ void pipeline::add_evidence(const evidence& reason, const flow_record& record) {
 }
 
 void pipeline::flush() {
-  if (state_->waiting.empty()) return;
+  if (state_->waiting.empty()) return state_->count_alerts(state::batch_flows);
   const batch_ptr batch = std::make_shared<const flow_batch>(std::exchange(state_->waiting, {}));
   if (state_->options.on_batch) state_->options.on_batch(*batch);
   std::vector<std::vector<evidence>> found;
@@ -67,12 +102,14 @@ void pipeline::flush() {
   // The vote goes flow by flow, so that the ends of batches do not matter.
   std::vector<std::span<const evidence>> remaining(found.begin(), found.end());
   for (std::size_t i = 0; i < batch->size(); ++i) {
+    state_->count_alerts(i);
     const flow_record& record = (*batch)[i].record;
     state_->incidents.advance(record.start);
     for (std::span<const evidence>& reasons : remaining)
       for (; !reasons.empty() && reasons.front().flow <= i; reasons = reasons.subspan(1))
         state_->incidents.add(reasons.front(), {record, &(*batch)[i].features});
   }
+  state_->count_alerts(state::batch_flows);
 }
 
 void pipeline::finish() {
@@ -89,6 +126,9 @@ void pipeline::forget(const erasure& request) {
   std::erase_if(state_->waiting, [&](const measured_flow& flow) {
     return request.hosts.has_either(flow.record.key.source, flow.record.key.target);
   });
+  std::erase_if(state_->alerts, [&](const state::waiting_alert& each) {
+    return request.hosts.has_either(each.record.key.source, each.record.key.target);
+  });
   state_->history.forget(request.hosts);
   state_->incidents.forget(request);
 }
@@ -97,9 +137,21 @@ std::vector<measurement> pipeline::describe(const address& host) const {
   return state_->history.describe(host);
 }
 
+std::vector<std::string_view> pipeline::roles_of(const address& host) const {
+  return state_->history.roles_of(host);
+}
+
+bool pipeline::is_home(const address& host) const { return state_->history.home().contains(host); }
+
+network_past pipeline::past(std::uint64_t records) const { return state_->history.past(records); }
+
+void pipeline::restore(const network_past& past) { state_->history.restore(past); }
+
 std::vector<incident> pipeline::open_incidents() const {
   return state_->incidents.open_incidents();
 }
+
+const story_book& pipeline::stories() const { return state_->incidents.stories(); }
 
 pipeline_counts pipeline::counts() const {
   pipeline_counts totals = state_->counts;

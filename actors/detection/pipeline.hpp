@@ -6,6 +6,10 @@
 
 namespace troupe::detection {
 
+class story_book;
+
+struct network_past;
+
 struct pipeline_options {
   std::vector<engine> engines = {};
   std::vector<silence> silences = {};
@@ -18,6 +22,7 @@ struct pipeline_options {
   std::function<void(const incident&)> on_closed = {};
   /// Sees every flow with its features, before the engines do.
   std::function<void(const flow_batch&)> on_batch = {};
+  std::vector<network> home = {};  // empty means the private ranges
 };
 
 struct engine_counts {
@@ -60,7 +65,15 @@ class pipeline {
   void forget(const erasure& request);
   /// Sums up what is kept about a host. It is empty for an unknown one.
   [[nodiscard]] std::vector<measurement> describe(const address& host) const;
+  /// The roles that a host shows now, such as "resolver", "mail_server", "monitor" and "server".
+  [[nodiscard]] std::vector<std::string_view> roles_of(const address& host) const;
+  [[nodiscard]] bool is_home(const address& host) const;
+  /// What is worth knowing after a restart, as far as it has changed since a result with so many `records`.
+  [[nodiscard]] network_past past(std::uint64_t records = 0) const;
+  void restore(const network_past& past);
   [[nodiscard]] std::vector<incident> open_incidents() const;
+  /// The evidence about each host, also that which has raised no alert.
+  [[nodiscard]] const story_book& stories() const;
   [[nodiscard]] pipeline_counts counts() const;
 
  private:

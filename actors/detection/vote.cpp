@@ -21,29 +21,32 @@ bool has_ceased(const incident& alert, traffic_time now) {
   return now - quiet_time_of(alert.kind) > alert.last_seen;
 }
 
-const address& subject_of(threat kind, const flow_key& flow) {
-  return kind == threat::flood ? flow.target : flow.source;
-}
-
 std::uint64_t incident_key(threat kind, const flow_key& flow) {
   return table_key(static_cast<std::uint64_t>(is_infection(kind) ? threat::beacon : kind),
                    subject_of(kind, flow));
 }
 
+bool is_weak(const evidence& reason) { return reason.score < 1; }
+
 bool may_alert_alone(const evidence& reason) {
-  return reason.is_sure && reason.engine != engine_kind::models;
+  return reason.is_sure && !is_weak(reason) && reason.engine != engine_kind::models;
 }
 
-// An incident is announced only when it opens, so a mild one must not swallow a grave rule.
+bool is_summed(const incident& alert) { return alert.reasons.front().detector == sum_detector; }
+
+// An incident is announced only when it opens, so a mild one must not swallow a grave rule, signature or indicator.
 bool supersedes(const evidence& reason, const incident& alert) {
-  return reason.engine == engine_kind::rules && reason.is_sure && reason.level >= severity::high &&
-         reason.level > alert.level;
+  const bool is_exact = reason.engine == engine_kind::rules ||
+                        reason.engine == engine_kind::outside ||
+                        reason.engine == engine_kind::indicators;
+  return is_exact && reason.is_sure && reason.level >= severity::high && reason.level > alert.level;
 }
 
 // Keeps the strongest evidence of each detector.
 void keep_reason(incident& alert, const evidence& reason) {
   const auto strength = [](const evidence& each) {
-    return std::pair(each.is_sure, each.measurements.empty() ? 0 : each.measurements.front().value);
+    return std::tuple(std::min(each.score, 1.0F), each.is_sure,
+                      each.measurements.empty() ? 0 : each.measurements.front().value);
   };
   auto known = std::ranges::find_if(alert.reasons, [&](const evidence& each) {
     return each.engine == reason.engine && each.detector == reason.detector;
@@ -74,15 +77,23 @@ void extend_incident(incident& alert, const evidence& reason, const suspected_fl
       examples.back().start == record.start)
     return;
   ++alert.flows;
-  if (examples.size() == max_incident_examples) examples.pop_back();
+  if (examples.size() >= max_incident_examples) examples.pop_back();
   examples.push_back({record.key, record.start, record.protocol});
   if (flow.features != nullptr)
     examples.back().features = std::make_shared<const feature_row>(*flow.features);
 }
 
 std::string silence_for(const incident& alert) {
-  if (alert.kind == threat::flood) return "kind=flood target=" + alert.target.text();
+  if (is_about_target(alert.kind))
+    return fmt::format("kind={} target={}", name_of(alert.kind), alert.target.text());
   return fmt::format("kind={} source={}", name_of(alert.kind), alert.source.text());
+}
+
+// Evidence that alerts alone says more than the sum that came before it.
+void replace_sum(incident& alert) {
+  alert.reasons.erase(alert.reasons.begin());
+  std::stable_partition(alert.reasons.begin(), alert.reasons.end(), may_alert_alone);
+  alert.silence = silence_for(alert);
 }
 
 }  // namespace
@@ -92,7 +103,8 @@ vote::vote(const pipeline_options& options)
       open_{recent_table<open_incident>(options.max_incidents),
             recent_table<open_incident>(options.max_incidents)},
       suspected_(options.max_incidents),
-      scanned_(options.max_incidents) {}
+      scanned_(options.max_incidents),
+      stories_(options.max_incidents) {}
 
 recent_table<vote::open_incident>& vote::open_of(threat kind) {
   return open_[is_infection(kind) ? 1 : 0];
@@ -113,14 +125,14 @@ bool vote::passes(const incident& suspicion) const {
          });
 }
 
-bool vote::join(std::uint64_t key, const evidence& reason, const suspected_flow& flow) {
+const incident* vote::join(std::uint64_t key, const evidence& reason, const suspected_flow& flow) {
   const flow_record& record = flow.record;
   recent_table<open_incident>& table = open_of(reason.kind);
   open_incident* alert = table.find(key);
-  if (alert == nullptr) return false;
+  if (alert == nullptr) return nullptr;
   if (has_ceased(*alert, record.start) || supersedes(reason, *alert)) {
     close(table, key);
-    return false;
+    return nullptr;
   }
   const bool is_same_target = record.key.target == alert->target;
   // A model supports an incident, but neither widens nor prolongs it.
@@ -129,31 +141,31 @@ bool vote::join(std::uint64_t key, const evidence& reason, const suspected_flow&
   } else if (reason.is_sure || is_same_target || !options_.needs_agreement) {
     alert->heard = present();
     extend_incident(table.touch(key), reason, flow);
+    if (may_alert_alone(reason) && is_summed(*alert)) replace_sum(*alert);
   }
-  return true;
+  return alert;
 }
 
 // A public address is scanned all day. After a few scanners, small scans of it share one incident.
-bool vote::join_background(const evidence& reason, const suspected_flow& flow) {
+const incident* vote::join_background(const evidence& reason, const suspected_flow& flow) {
   const flow_record& record = flow.record;
   if (reason.kind != threat::scan || !may_alert_alone(reason) || reason.level > severity::medium)
-    return false;
+    return nullptr;
   const std::uint64_t key = table_key(record.key.target);
   scanned_target& target = scanned_.touch(key, key);
   if (record.start - std::exchange(target.last_seen, record.start) > 24h) target.scanners = 0;
   if (target.scanners < max_scanners_apart) {
     ++target.scanners;
-    return false;
+    return nullptr;
   }
   evidence background = reason;
   background.level = severity::low;
   background.summary = "one source after another scans this target";
-  if (join(key, background, flow)) return true;
+  if (const incident* known = join(key, background, flow)) return known;
   incident alert;
   extend_incident(alert, background, flow);
   alert.silence = "kind=scan target=" + alert.target.text();
-  open(key, std::move(alert));
-  return true;
+  return &open(key, std::move(alert));
 }
 
 // An outlier does not say what it is, so it is listed with any incident of its flow.
@@ -168,26 +180,52 @@ void vote::support_others(const evidence& reason, const flow_key& flow) {
 void vote::add(const evidence& reason, const suspected_flow& flow) {
   const flow_record& record = flow.record;
   if (is_silenced(reason, record.key)) {
-    ++silenced_;
+    if (!is_weak(reason)) ++silenced_;
     return;
   }
+  const incident* alert = is_weak(reason) ? nullptr : count_vote(reason, flow);
+  // Evidence that is not sure belongs to the incident only if it is about the same target.
+  if (alert != nullptr && !may_alert_alone(reason) && alert->target != record.key.target &&
+      options_.needs_agreement)
+    alert = nullptr;
+  if (stories_.add(reason, record, flow.features, alert)) add_up(reason, record);
+}
+
+void vote::add_up(const evidence& reason, const flow_record& record) {
+  for (std::size_t index = 0; index < threat_names.size(); ++index) {
+    const auto kind = static_cast<threat>(index);
+    incident* known = open_of(kind).find(incident_key(kind, record.key));
+    if (known != nullptr && is_summed(*known) && !has_ceased(*known, record.start))
+      return keep_reason(*known, reason);
+  }
+  std::optional<incident> alert = stories_.add_up(record.key.source, record.start);
+  if (!alert || is_silenced(alert->reasons.front(), alert->examples.front().key)) return;
+  const std::uint64_t key = incident_key(alert->kind, record.key);
+  if (open_of(alert->kind).find(key) == nullptr)
+    stories_.note_opened(open(key, *std::move(alert)), record.start);
+}
+
+const incident* vote::count_vote(const evidence& reason, const suspected_flow& flow) {
+  const flow_record& record = flow.record;
   if (reason.kind == threat::anomaly && reason.engine == engine_kind::models)
     support_others(reason, record.key);
   const std::uint64_t key = incident_key(reason.kind, record.key);
-  if (join(key, reason, flow) || join_background(reason, flow)) return;
+  if (const incident* known = join(key, reason, flow)) return known;
+  if (const incident* shared = join_background(reason, flow)) return shared;
   const std::uint64_t pair_key = fold_key(key, record.key.target);
   incident& suspicion = suspected_.touch(pair_key);
   if (record.start - suspicion.last_seen > 10min) suspicion = {};
   extend_incident(suspicion, reason, flow);
-  if (!passes(suspicion)) return;
+  if (!passes(suspicion)) return nullptr;
   if (reason.engine != engine_kind::models) suspicion.kind = reason.kind;
   std::stable_partition(suspicion.reasons.begin(), suspicion.reasons.end(), may_alert_alone);
   suspicion.silence = silence_for(suspicion);
-  open(key, std::move(suspicion));
+  const incident& opened = open(key, std::move(suspicion));
   suspected_.erase(pair_key);
+  return &opened;
 }
 
-void vote::open(std::uint64_t key, incident alert) {
+const incident& vote::open(std::uint64_t key, incident alert) {
   const std::uint64_t subject = fold_key(static_cast<std::uint64_t>(alert.kind),
                                          subject_of(alert.kind, alert.examples.front().key));
   alert.id = fmt::format("{:016x}",
@@ -199,6 +237,7 @@ void vote::open(std::uint64_t key, incident alert) {
   }
   const incident& opened = table.touch(key) = {std::move(alert), present()};
   if (options_.on_opened) options_.on_opened(opened);
+  return opened;
 }
 
 void vote::close(recent_table<open_incident>& table, std::uint64_t key) {
@@ -206,10 +245,24 @@ void vote::close(recent_table<open_incident>& table, std::uint64_t key) {
   table.erase(key);
 }
 
+// A sum ends with any of its signs. Its examples are their flows.
+bool vote::outlasts_silences(incident alert) const {
+  if (is_summed(alert))
+    return std::ranges::none_of(alert.examples, [&](const example_flow& flow) {
+      return std::ranges::any_of(
+          alert.reasons, [&](const evidence& reason) { return is_silenced(reason, flow.key); });
+    });
+  std::erase_if(alert.reasons, [&](const evidence& reason) {
+    return is_weak(reason) || is_silenced(reason, alert.examples.front().key);
+  });
+  return passes(alert);
+}
+
 // A sensor that is hours ahead of another must not close that one's incidents while they go on.
 void vote::advance(traffic_time now) {
   if (++records_ % clock_period_records == 0) latest_ = {traffic_time{0}, latest_[0]};
   latest_[0] = std::max(latest_[0], now);
+  if (now != traffic_time::max()) stories_.advance(now);
   const auto is_over = [&](const open_incident& alert) {
     return has_ceased(alert, now) &&
            std::chrono::abs(present() - alert.heard) > quiet_time_of(alert.kind);
@@ -219,15 +272,16 @@ void vote::advance(traffic_time now) {
 }
 
 void vote::close_silenced() {
+  stories_.erase_if([&](const sign& each) { return is_silenced(each.reason, each.flow.key); });
   for (recent_table<open_incident>& table : open_) {
     std::vector<std::uint64_t> keys;
-    table.for_each([&](std::uint64_t key, incident rest) {
-      std::erase_if(rest.reasons, [&](const evidence& reason) {
-        return is_silenced(reason, rest.examples.front().key);
-      });
-      if (!passes(rest)) keys.push_back(key);
+    table.for_each([&](std::uint64_t key, const incident& alert) {
+      if (!outlasts_silences(alert)) keys.push_back(key);
     });
-    for (const std::uint64_t key : keys) close(table, key);
+    for (const std::uint64_t key : keys) {
+      stories_.note_silenced(*table.find(key));
+      close(table, key);
+    }
   }
 }
 
@@ -235,6 +289,16 @@ void vote::forget(const erasure& request) {
   for (recent_table<open_incident>& table : open_) table.erase_if(request.removes);
   suspected_.erase_if(request.removes);
   scanned_.forget(request.hosts);
+  stories_.erase_if([&](sign& each) {
+    const flow_key& flow = each.flow.key;
+    incident alone{.source = flow.source,
+                   .target = flow.target,
+                   .reasons = {each.reason},
+                   .examples = {each.flow}};
+    if (request.hosts.has_either(flow.source, flow.target) || request.removes(alone)) return true;
+    each.reason = std::move(alone.reasons.front());
+    return false;
+  });
 }
 
 std::vector<incident> vote::open_incidents() const {

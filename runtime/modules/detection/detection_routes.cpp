@@ -1,11 +1,13 @@
 #include <nlohmann/json.hpp>
 #include <troupe/finding_reporter.hpp>
+#include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 
 #include "actors/detection/baseline/baseline_monitor.hpp"
 #include "runtime/modules/detection/detection_module.hpp"
 #include "runtime/modules/detection/feedback/alert_finding.hpp"
 #include "runtime/modules/detection/input/incident_json.hpp"
+#include "runtime/modules/detection/streams/stream_stories.hpp"
 
 namespace troupe::detection {
 namespace {
@@ -63,14 +65,16 @@ http_response detect_in_body(threats_module& module, const http_request& request
   for (const unused_input& each : report->unused) dropped[each.reason] = each.messages;
   std::vector<std::string> problems = module.problems();
   if (!report->problem.empty()) problems.push_back(report->problem);
-  return response_with({{"format", report->format},
-                        {"records", counts.records},
-                        {"messages", monitor ? monitor->counts().messages : 0},
-                        {"incident_count", incident_count},
-                        {"incidents", std::move(incidents)},
-                        {"engines", engines_json(counts.engines)},
-                        {"dropped", dropped},
-                        {"problems", problems}});
+  return response_with(
+      {{"format", report->format},
+       {"records", counts.records},
+       {"messages", monitor ? monitor->counts().messages : 0},
+       {"incident_count", incident_count},
+       {"incidents", std::move(incidents)},
+       {"stories", route_json::parse(hunt_line(detector.stories().hunt({}), "request"))},
+       {"engines", engines_json(counts.engines)},
+       {"dropped", dropped},
+       {"problems", problems}});
 }
 
 http_response list_threats(const threats_module& module, const http_request& request) {
@@ -99,6 +103,24 @@ http_response list_threats(const threats_module& module, const http_request& req
                         {"waiting_sets", counts.waiting_sets},
                         {"last_rejection", counts.last_problem},
                         {"problems", module.problems()}});
+}
+
+http_response list_stories(const threats_module& module, const http_request& request) {
+  hunt_query query{.is_below_alert = request.parameter("below_alert") == "true",
+                   .is_present = true};
+  if (const auto host = request.parameter("host")) {
+    query.host = address::parse(*host);
+    if (!query.host)
+      return error_response({errc::bad_input, "host is no IP address; write one such as 10.0.0.5"});
+  }
+  if (const auto top = request.parameter("top")) {
+    query.limit = parse_number<std::size_t>(*top).value_or(0);
+    if (query.limit == 0 || query.limit > hunt_query::max_limit)
+      return error_response({errc::bad_input, "top is a number from 1 to 1000"});
+  }
+  const result<hunt_result> found = hunt_in(*module.streams().running, query);
+  if (!found) return error_response(found.error());
+  return {.body = hunt_line(*found, join(module.inputs(), " and ")) + '\n'};
 }
 
 http_response export_forest(const threats_module& module, const http_request& request) {
@@ -142,6 +164,23 @@ std::vector<http_route> detection_routes(threats_module& module) {
        .handler = [&module](
                       const http_request& request,
                       const http_responder& respond) { respond(export_forest(module, request)); }},
+      {.path = "/v1/threats/hosts",
+       .name = "threats_hosts",
+       .description = "Ranks the hosts in the inputs of this node, and tells the story of each.",
+       .access = http_access::local,
+       .parameters = {{.name = "host",
+                       .description = "Returns only the story of this address.",
+                       .example = "10.0.0.5"},
+                      {.name = "top",
+                       .description = "How many hosts and pairs: 1 to 1000, by default 20.",
+                       .type = "integer",
+                       .example = "20"},
+                      {.name = "below_alert",
+                       .description = "Leaves out what has an alert.",
+                       .choices = {"false", "true"}}},
+       .handler = [&module](
+                      const http_request& request,
+                      const http_responder& respond) { respond(list_stories(module, request)); }},
       {.path = "/v1/threats",
        .name = "threats",
        .description =

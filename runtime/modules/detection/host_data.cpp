@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 #include <troupe/support/text.hpp>
 
+#include "actors/detection/story_book.hpp"
 #include "runtime/modules/detection/input/incident_json.hpp"
 #include "runtime/modules/detection/streams/flow_stream.hpp"
 
@@ -10,6 +11,7 @@ namespace troupe::detection {
 namespace {
 
 constexpr const char* kept_incidents = "incidents of detection";
+constexpr const char* kept_stories = "stories of hosts";
 constexpr const char* kept_pasts = "past of hosts";
 
 host_filter hosts_of(const data_subject& subject) {
@@ -22,6 +24,19 @@ bool involves(const incident& alert, const host_filter& hosts) {
   return std::ranges::any_of(alert.examples, [&](const example_flow& flow) {
     return hosts.has_either(flow.key.source, flow.key.target);
   });
+}
+
+hunt_result stories_about(const data_subject& subject, const story_book& stories) {
+  const host_filter hosts = hosts_of(subject);
+  const auto is_about_others = [&](const sign& each) {
+    return !hosts.has_either(each.host(), each.peer()) && !subject.occurs_in(each.reason.summary);
+  };
+  hunt_result told = stories.hunt({.limit = pipeline_options{}.max_incidents});
+  told.pairs.clear();
+  for (story& each : told.hosts) std::erase_if(each.signs, is_about_others);
+  std::erase_if(told.hosts, [](const story& each) { return each.signs.empty(); });
+  told.host_count = told.hosts.size();
+  return told;
 }
 
 std::string past_text(const std::string& input, const std::vector<measurement>& past) {
@@ -38,9 +53,13 @@ std::vector<data_declaration> host_data_declarations() {
            .medium = data_medium::memory,
            .holds = "addresses, ports and times of suspected flows",
            .kept = "while they are open or among the latest 1,000"},
+          {.name = kept_stories,
+           .medium = data_medium::memory,
+           .holds = "addresses, names and times of suspected flows, also below the alert",
+           .kept = "for 10,000 hosts of each input, until newer ones take their place"},
           {.name = kept_pasts,
            .medium = data_medium::memory,
-           .holds = "counts of flows, by hashes of addresses",
+           .holds = "counts of flows, roles, and the addresses of clients and their servers",
            .kept = "until newer hosts fill detection.max_tracked"},
           {.name = "inputs and topics of detection",
            .medium = data_medium::unreachable,
@@ -61,6 +80,8 @@ result<std::vector<personal_record>> export_host_data(const stream_parts& stream
   };
   const auto add_stream = [&](const std::string& input, const pipeline& flows) {
     for (const incident& alert : flows.open_incidents()) add(alert, input);
+    const hunt_result told = stories_about(subject, flows.stories());
+    if (!told.hosts.empty()) out.push_back({kept_stories, hunt_line(told, input)});
     if (!hosts.host) return;
     const std::vector<measurement> past = flows.describe(*hosts.host);
     if (!past.empty()) out.push_back({kept_pasts, past_text(input, past)});

@@ -23,7 +23,8 @@ TEST_F(the_vote, lets_a_model_alert_only_with_a_second_engine_on_the_same_pair) 
   EXPECT_EQ(suspect(engine_kind::models, threat::malware, true), 0U);
   EXPECT_EQ(suspect(engine_kind::models, threat::beacon, true), 0U);
   EXPECT_EQ(suspect(engine_kind::statistics, threat::beacon, false, 1, 3), 0U);
-  EXPECT_EQ(suspect(engine_kind::statistics, threat::scan, false), 0U);
+  EXPECT_EQ(suspect(engine_kind::models, threat::malware, true, 4), 0U);
+  EXPECT_EQ(suspect(engine_kind::statistics, threat::scan, false, 4), 0U);
   EXPECT_EQ(suspect(engine_kind::statistics, threat::beacon, false), 1U);
 }
 

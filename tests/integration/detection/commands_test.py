@@ -37,6 +37,17 @@ class Commands(unittest.TestCase):
         self.assertEqual(alerts(self.scan, "--config", self.save("quiet.yaml", line.encode())), [])
         self.assertEqual(len(alerts("--silence", "source=10.0.0.9", self.scan)), 1)
 
+    def test_hunt_ranks_a_host_below_the_alert_and_tells_the_story_of_one(self):
+        path = self.save("log", log(NAMES, *probes(0, "10.0.0.1"), *probes(0, "10.0.0.3")[:12]))
+        hosts = json.loads(troupe("hunt", "--json", path).stdout)["hosts"]
+        self.assertEqual([(each["host"], each["alert"]) for each in hosts], [("10.0.0.1", True), ("10.0.0.3", False)])
+        self.assertEqual(hosts[0]["signs"][0]["incident"], alerts(path)[0]["id"])
+        self.assertRegex(troupe("detect", path).stdout, r"(?s)story of each host.*10.0.0.1  score.*ranks 1 host with signs")
+        self.assertRegex(troupe("hunt", path, "--below-alert").stdout, r"(?s)1 host with.*source_failed_ports 12, limit 15")
+        self.assertRegex(troupe("hunt", path, "--host", "10.0.0.2").stdout, r"(?s)scan from 10.0.0.1.*scan from 10.0.0.3")
+        self.assertIn("No sign of", troupe("hunt", path, "--host", "10.0.0.3", "--silence", "source=10.0.0.3").stdout)
+        self.assertIn("one IP address", troupe("hunt", path, "--host", "printer", code=2).stderr)
+
     def test_eve_has_the_community_id_that_tshark_computes(self):
         pings = [ip(SERVER + 99, SERVER + i, 1, b"\x08" + bytes(7)) for i in range(25)]
         for packets in SCAN[:15], pings:

@@ -55,14 +55,24 @@ test('the tab of threats shows a scan in a log, the entry that silences it, and 
     ts: port, 'id.orig_h': '10.0.0.1', 'id.orig_p': 40000, 'id.resp_h': '10.0.0.2', 'id.resp_p': port, proto: 'tcp', conn_state: 'REJ',
     orig_pkts: 1, resp_pkts: 1,
   }));
+  lines.push(JSON.stringify({
+    timestamp: '1970-01-01T00:01:00.000000+0000', event_type: 'alert', src_ip: '10.0.0.1', src_port: 40000, dest_ip: '192.0.2.7', dest_port: 80,
+    proto: 'TCP', alert: { signature_id: 1, signature: '<b>odd</b> agent', severity: 3 },
+  }));
   await page.goto(`${node.url}/#threats`);
   await page.getByText('This node has no input').waitFor();
   await page.setInputFiles('#threats-file', { name: '<b>conn.log', mimeType: 'text/plain', buffer: Buffer.from(lines.join('\n')) });
   await page.getByText('40 records of <b>conn.log: 1.').waitFor();
   await page.getByText('from 10.0.0.1 to 10.0.0.2').click();
   await page.getByText('kind=scan source=10.0.0.1').waitFor();
+  await page.locator('.story li').last().getByText('<b>odd</b> agent').waitFor();
   await page.screenshot({ path: 'threats.png' });
   await assertAccessible(page);
+  await page.locator('.story').getByRole('link', { name: '10.0.0.2' }).click();
+  await page.waitForURL('**/#threats?host=10.0.0.2');
+  await page.locator('.story li').getByText('scan from 10.0.0.1').waitFor();
+  await page.goto(`${node.url}/#threats?host=<b>x`);
+  await page.getByText('The story of <b>x').waitFor();
   await eventually(async () => JSON.parse((await node.call('/v1/findings')).text).total > 0);
   await page.getByRole('link', { name: 'Findings' }).click();
   await page.locator('#finding-details').getByText(/found by port_scan \(\w+ [\d.]+, threshold \d/).waitFor();

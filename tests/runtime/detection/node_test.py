@@ -4,10 +4,11 @@ import gzip
 import json
 import pathlib
 import re
+import subprocess
 
 from made_up_traffic import connection, scan, scan_capture
 from netflow_exporter import send_netflow
-from running_node import Node, eventually, main, run
+from running_node import PROGRAM, Node, eventually, main, run, within
 
 MODELS = pathlib.Path(__file__).resolve().parents[3] / 'config/models'
 SCAN = b'\n'.join(scan(0, '10.1.0.1'))
@@ -58,6 +59,33 @@ def test_changed_rules_apply_and_broken_ones_leave_the_earlier(folder):
         assert 'six_bytes' in node.request('/v1/discover?deadline_ms=50000&level=enterprise', capture)[1]
 
 
+def test_a_changed_list_applies_and_a_broken_one_leaves_the_earlier(folder):
+    def report():
+        return node.request('/v1/detect', connection(0, '10.0.0.1', '192.0.2.9', 443))[1]
+
+    with Node(folder, {'detection.indicators': '[c2.txt]'}) as node:
+        assert 'without this list' in node.health() and 'listed' not in report()
+        (folder / 'c2.txt').write_text('0.0.0.0/0\n192.0.2[.]9\n')
+        eventually(lambda: 'listed in c2.txt, line 2' in report())
+        (folder / 'c2.txt').write_text('<html>Not found')
+        eventually(lambda: 'earlier entries hold' in node.health())
+        assert 'line 2' in report()
+
+
+def test_a_command_goes_on_without_a_suricata_that_is_missing_fails_or_hangs(folder):
+    (folder / 'a; b.pcap').write_bytes(scan_capture('10.1.0.1', '10.0.0.9'))
+    (folder / 'own.rules').touch()
+    for script, message in [(None, 'no program suricata'), ('echo "E: bad yaml"; exit 3', 'exit code 3 (E: bad yaml)'),
+                            ('exec /bin/sleep 600', 'ended after 1 s'), ('exit 0', 'no eve.json')]:
+        if script:
+            (folder / 'suricata').write_text(f'#!/bin/sh\n{script}\n')
+            (folder / 'suricata').chmod(0o755)
+        result = subprocess.run([PROGRAM, 'detect', 'a; b.pcap', '--suricata', 'own.rules', '--suricata-timeout', '1'],
+                                cwd=folder, env={**within(folder)['env'], 'PATH': str(folder)},
+                                capture_output=True, text=True)
+        assert result.returncode == 1 and message in result.stderr and 'port_scan' in result.stdout, result
+
+
 def test_without_a_model_the_node_is_degraded_and_goes_on_until_the_registry_has_one(folder):
     def order(*words):
         return run(folder, *words, '--node', node.url)
@@ -104,7 +132,12 @@ def test_an_erased_host_loses_its_incident_and_its_past_and_another_keeps_them(f
         assert probe(range(1, 16)) == {'10.1.0.1': 1, '10.1.0.2': 1}
         exported = eventually(lambda: 'port_scan' in (text := privacy('export')) and text)
         assert 'source_hour_flows 15' in exported and '10.1.0.2' not in exported
+        assert 'stories of hosts' in exported
+        assert len(node.json('/v1/threats/hosts')['hosts']) == 2
+        assert node.json('/v1/threats/hosts?host=10.2.0.1')['hosts'][0]['signs'][0]['source'] == '10.1.0.1'
+        assert node.request('/v1/threats/hosts?host=printer')[0] == node.request('/v1/threats/hosts?top=0')[0] == 400
         privacy('erase')
+        assert '10.1.0.1' not in node.request('/v1/threats/hosts')[1]
         assert not re.search('port_scan|source_hour_flows', privacy('export'))
         assert probe(range(16, 30)) == {'10.1.0.2': 15}
 

@@ -1,4 +1,4 @@
-// The options and the help of `troupe detect`, `troupe features` and `troupe train forest`.
+// The options and the help of `troupe detect`, `troupe hunt`, `troupe features` and `troupe train forest`.
 #include <troupe/detection.hpp>
 
 #include "runtime/cli/kept_findings.hpp"
@@ -16,24 +16,85 @@ cli::parameter_list with_traffic(const cli::parameter_list& own) {
   return cli::joined(
       {{cli::argument(
             "file", "FILE",
-            "Captures, Zeek's logs, Suricata's EVE, NetFlow or IPFIX; - is the standard input")
+            "Captures, logs, tables or exports of flows, or folders; - is the standard input")
             .repeated()},
        cli::input_parameters(),
-       {flag("--together", "The files are parts of one recording, oldest first")},
+       {option("--home", "NETWORKS",
+               "Your own networks, with commas; by default the private ranges")
+            .overriding([](const std::string& text) {
+              return cli::name_list{"detection.home=[\"" + text + "\"]"};
+            })},
+       {flag("--together", "The files are parts of one recording")},
        own});
 }
 
-cli::exit_code detect_threats(cli::invocation& call, cli::console& io) {
+// What `detect` and `hunt` have in common.
+cli::parameter_list with_engines(const cli::parameter_list& own) {
+  const cli::name_list inputs{"file", "--interface"};
+  const cli::parameter_list shared{
+      cli::project_option(),
+      option("--kafka", "BROKERS", "Read flow records from Kafka")
+          .setting("kafka.brokers")
+          .excluding(inputs),
+      option("--topic", "NAME", "The topic of the records")
+          .setting("detection.topic")
+          .excluding(inputs),
+      option("--group", "NAME", "The group of consumers")
+          .setting("detection.group")
+          .excluding(inputs),
+      option("--netflow", "[ADDRESS:]PORT", "Listen for NetFlow and IPFIX")
+          .setting("detection.netflow")
+          .excluding(inputs),
+      option("--rules", "FILE", "Own rules, beside the shipped ones").setting("detection.rules"),
+      option("--indicators", "FILE", "A list of addresses, domains and URLs; may be repeated")
+          .repeated(),
+      option("--suricata", "RULES", "Run the installed Suricata with these rules on each capture")
+          .excluding({"--interface", "--kafka", "--netflow"}),
+      option("--suricata-config", "FILE", "Its suricata.yaml, if that is not the installed one"),
+      option("--suricata-timeout", "SECONDS", "How long it may take for one capture")
+          .between(1U, 86'400U)
+          .or_else("600"),
+      option("--baseline", "FILE", "Learn formats from this clean recording")
+          .setting("detection.baseline"),
+      option("--silence", "CONDITIONS", "Raise no such alert; may be repeated").repeated(),
+      cli::color_option(),
+      option("--only", "", "All that one engine suspects, without the vote")
+          .among({"rules", "statistics", "ddos", "malware", "forest", "indicators"})};
+  return with_traffic(cli::joined({shared, own}));
+}
+
+detect_request request_with_engines(const cli::invocation& call) {
   detect_request request = request_of(call);
   request.color = call.value("--color");
   request.only_engine = call.value("--only");
   request.silences = call.values("--silence");
+  request.indicators = call.values("--indicators");
+  request.suricata = {call.value("--suricata"), call.value("--suricata-config"),
+                      std::chrono::seconds(call.number<unsigned>("--suricata-timeout"))};
+  if (call.has("--suricata") ? request.files.empty() : call.has("--suricata-config"))
+    call.reject("Suricata needs --suricata RULES and the file of a capture");
+  return request;
+}
+
+cli::exit_code hunt_threats(cli::invocation& call, cli::console& io) {
+  detect_request request = request_with_engines(call);
+  hunt_query query{.limit = call.number<std::size_t>("--top"),
+                   .is_below_alert = call.has("--below-alert")};
+  if (call.has("--host")) {
+    query.host = address::parse(call.value("--host"));
+    if (!query.host) call.reject("--host takes one IP address, such as 10.0.0.5");
+  }
+  request.hunt = query;
+  return run_detect(request, io);
+}
+
+cli::exit_code detect_threats(cli::invocation& call, cli::console& io) {
+  detect_request request = request_with_engines(call);
   request.explains = call.has("--explain");
   return run_detect(request, io);
 }
 
 void add_detect_command(cli::command_table& program) {
-  const cli::name_list inputs{"file", "--interface"};
   program.add(
       {.notes = "Exit codes: 0 done, with or without incidents, 1 done but for what the error\n"
                 "stream names, 2 usage or configuration, 3 no input could be used.",
@@ -45,30 +106,27 @@ void add_detect_command(cli::command_table& program) {
       "  troupe detect capture.pcap --silence 'kind=scan source=10.0.0.9'\n"
       "  troupe detect today.pcap --baseline clean.pcap\n"
       "  troupe detect --kafka localhost:9092 --topic flows",
-      with_traffic(
-          {cli::project_option(),
-           option("--kafka", "BROKERS", "Read flow records from Kafka")
-               .setting("kafka.brokers")
-               .excluding(inputs),
-           option("--topic", "NAME", "The topic of the records")
-               .setting("detection.topic")
-               .excluding(inputs),
-           option("--group", "NAME", "The group of consumers")
-               .setting("detection.group")
-               .excluding(inputs),
-           option("--netflow", "[ADDRESS:]PORT", "Listen for NetFlow and IPFIX")
-               .setting("detection.netflow")
-               .excluding(inputs),
-           option("--rules", "FILE", "Own rules, beside the shipped ones")
-               .setting("detection.rules"),
-           option("--baseline", "FILE", "Learn formats from this clean recording")
-               .setting("detection.baseline"),
-           option("--silence", "CONDITIONS", "Raise no such alert; may be repeated").repeated(),
-           cli::color_option(),
-           option("--only", "", "All that one engine suspects, without the vote")
-               .among({"rules", "statistics", "ddos", "malware", "forest"}),
-           flag("--explain", "Explain the vote, and what the models looked at")}),
+      with_engines({flag("--explain", "Explain the vote, and what the models looked at")}),
       detect_threats);
+}
+
+void add_hunt_command(cli::command_table& program) {
+  program.add(
+      {.notes = "Weak signs of several kinds add up to an alert at a score of 1. A live input is\n"
+                "ranked at Ctrl-C. The exit codes are those of `troupe detect`.",
+       .formats = {"text", "jsonl"},
+       .reads_settings = true},
+      "hunt", "Rank suspicious hosts, and tell the story of each",
+      "  troupe hunt conn.log.gz\n"
+      "  troupe hunt capture.pcap --below-alert --top 5\n"
+      "  troupe hunt eve.json --host 10.0.0.5 --json",
+      with_engines(
+          {option("--host", "ADDRESS", "Only the story of this host").excluding({"--below-alert"}),
+           option("--top", "N", "How many hosts and pairs")
+               .between(std::size_t{1}, hunt_query::max_limit)
+               .or_else("10"),
+           flag("--below-alert", "Leave out what has an alert")}),
+      hunt_threats);
 }
 
 void add_features_command(cli::command_table& program) {
@@ -117,6 +175,7 @@ detect_request request_of(const cli::invocation& call) {
 
 void troupe::detection_commands(cli::command_table& program) {
   detection::add_detect_command(program);
+  detection::add_hunt_command(program);
   detection::add_features_command(program);
   detection::add_predict_command(program);
   detection::add_train_detector_command(program);

@@ -1,12 +1,14 @@
 #pragma once
 
 #include <troupe/discovery/capture.hpp>
+#include "actors/detection/story.hpp"
 #include "runtime/cli/invocation.hpp"
+#include "runtime/modules/detection/cli/suricata_run.hpp"
 #include "runtime/modules/discovery/cli/session.hpp"
 
 namespace troupe::detection {
 
-/// The command line of `detect`, `features` or `train forest`.
+/// The command line of `detect`, `hunt`, `features` or `train forest`.
 struct detect_request {
   std::vector<std::string> files;
   cli::live_source live;
@@ -16,11 +18,14 @@ struct detect_request {
   std::string color = "auto";
   std::string only_engine;
   std::vector<std::string> silences;
+  std::vector<std::string> indicators;
+  suricata_request suricata;
   bool is_one_recording = false;
   bool explains = false;
+  std::optional<hunt_query> hunt;  // The stories of hosts are printed in place of incidents.
 };
 
-/// With the members that all three commands have.
+/// With the members that all these commands have.
 [[nodiscard]] detect_request request_of(const cli::invocation& call);
 
 [[nodiscard]] cli::exit_code run_detect(const detect_request& request, cli::console& io);

@@ -20,21 +20,8 @@ cli::ink severity_ink(severity level) {
   return level >= severity::high ? cli::ink::bad : cli::ink::doubtful;
 }
 
-std::string long_span(traffic_time span) {
-  const float hours = in_seconds(span) / 3600;
-  return hours < 1 ? cli::time_span(span) : fmt::format("{:.1f} h", hours);
-}
-
 std::string measured_number(float value) {
   return std::abs(value) >= 100 ? fmt::format("{:.0f}", value) : fmt::format("{:.3g}", value);
-}
-
-std::string measurement_text(const measurement& each) {
-  std::string text = fmt::format("{} {}", each.name,
-                                 std::isnan(each.value) ? "unknown" : measured_number(each.value));
-  if (!std::isnan(each.threshold)) text += ", limit " + measured_number(each.threshold);
-  if (!std::isnan(each.usual)) text += ", usually " + measured_number(each.usual);
-  return text;
 }
 
 using line_adder = std::function<void(std::string_view label, const std::string& content)>;
@@ -91,6 +78,19 @@ std::string example_text(const example_flow& flow) {
 
 }  // namespace
 
+std::string long_span(traffic_time span) {
+  const float hours = in_seconds(span) / 3600;
+  return hours < 1 ? cli::time_span(span) : fmt::format("{:.1f} h", hours);
+}
+
+std::string measurement_text(const measurement& each) {
+  std::string text = fmt::format("{} {}", each.name,
+                                 std::isnan(each.value) ? "unknown" : measured_number(each.value));
+  if (!std::isnan(each.threshold)) text += ", limit " + measured_number(each.threshold);
+  if (!std::isnan(each.usual)) text += ", usually " + measured_number(each.usual);
+  return text;
+}
+
 std::string time_line_text(std::span<const incident> alerts, const pipeline_counts& counts,
                            const cli::style& style) {
   if (alerts.empty()) return {};
@@ -118,7 +118,7 @@ std::string time_line_text(std::span<const incident> alerts, const pipeline_coun
   for (const incident& alert : alerts) {
     const std::size_t first = column_of(alert.first_seen);
     const std::size_t last = std::max(first, column_of(alert.last_seen));
-    const address& host = alert.kind == threat::flood ? alert.target : alert.source;
+    const address& host = is_about_target(alert.kind) ? alert.target : alert.source;
     text += fmt::format("  {:12}{} {}{}{}\n", name_of(alert.kind), cli::fitted(host.text(), 15),
                         repeated(dot, first),
                         paint(style, severity_ink(alert.level),

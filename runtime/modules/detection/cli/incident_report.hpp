@@ -6,6 +6,10 @@
 
 namespace troupe::detection {
 
+[[nodiscard]] std::string long_span(traffic_time span);
+/// For example "source_failed_ports 40, limit 24".
+[[nodiscard]] std::string measurement_text(const measurement& each);
+
 /// Returns a line for each incident, with a bar from its first to its last evidence.
 [[nodiscard]] std::string time_line_text(std::span<const incident> alerts,
                                          const pipeline_counts& counts, const cli::style& style);

@@ -14,8 +14,11 @@
 #include "runtime/cli/kept_findings.hpp"
 #include "runtime/modules/detection/cli/incident_report.hpp"
 #include "runtime/modules/detection/cli/input_session.hpp"
+#include "runtime/modules/detection/cli/story_report.hpp"
 #include "runtime/modules/detection/feedback/alert_finding.hpp"
 #include "runtime/modules/detection/input/incident_json.hpp"
+#include "runtime/modules/detection/live_indicators.hpp"
+#include "runtime/modules/detection/streams/stream_stories.hpp"
 #include "runtime/modules/detection/streams/watch_streams.hpp"
 #include "runtime/modules/discovery/cli/report/formatting.hpp"
 #include "runtime/modules/discovery/models.hpp"
@@ -23,7 +26,7 @@
 namespace troupe::detection {
 namespace {
 
-/// One run of `troupe detect`. The engines are called directly, without a node.
+/// One run of `troupe detect` or `troupe hunt`. The engines are called directly, without a node.
 class detect_run {
  public:
   detect_run(const detect_request& request, cli::console& io)
@@ -33,8 +36,8 @@ class detect_run {
         style_(cli::style_for(io, request.color)) {}
 
   cli::exit_code run() {
-    for (const auto step :
-         {&detect_run::load_settings, &detect_run::load_engines, &detect_run::load_baseline})
+    for (const auto step : {&detect_run::load_settings, &detect_run::load_engines,
+                            &detect_run::load_indicators, &detect_run::load_baseline})
       if (const error problem = (this->*step)()) return fail(problem);
     return cli::with_findings(session_.settings(), io_, [this](const auto& report) {
       report_finding_ = report;
@@ -64,6 +67,7 @@ class detect_run {
   error load_settings() {
     if (error problem = session_.load(true)) return problem;
     common_.max_tracked = keys().max_tracked;
+    common_.home = session_.home();
     common_.needs_agreement = request_.only_engine.empty();
     for (const auto* texts : {&keys().silences, &request_.silences})
       for (const std::string& text : *texts) {
@@ -86,6 +90,32 @@ class detect_run {
     if (error problem = load_model("ddos", keys().ddos_model)) return problem;
     if (error problem = load_model("malware", keys().malware_model)) return problem;
     return load_model("forest", keys().forest_model);
+  }
+
+  error load_indicators() {
+    std::vector<std::string> paths = keys().indicators;
+    paths.insert(paths.end(), request_.indicators.begin(), request_.indicators.end());
+    if (paths.empty()) return {};
+    const auto on_loaded = [this](const indicator_list& list) {
+      if (has_lists_) note(fmt::format("{} was loaded again", list.name()));
+    };
+    const auto say = std::bind_front(&detect_run::note, this);
+    const auto lists =
+        std::make_shared<live_indicators>(live_indicators::listener{on_loaded, say, say});
+    if (error problem = lists->follow(paths)) return problem;
+    has_lists_ = true;
+    if (!lists->problems().empty()) session_.note_failure();
+    // All of a recording is checked against the same entries.
+    const bool is_live = request_.files.empty() || request_.files.front() == "-";
+    auto evaluate = [lists, is_live, due = time_point()](const batch_ptr& batch) mutable {
+      if (const time_point now = std::chrono::steady_clock::now(); is_live && now >= due) {
+        due = now + std::chrono::seconds(1);
+        lists->refresh();
+      }
+      return lists->evaluate(*batch);
+    };
+    common_.engines.push_back({"indicators", std::move(evaluate)});
+    return {};
   }
 
   [[nodiscard]] result<engine> tree_engine(const std::string& name, result<flow_model> model) {
@@ -149,6 +179,7 @@ class detect_run {
   }
 
   void print(const incident& alert, const std::string& input) {
+    if (request_.hunt) return;
     const std::scoped_lock guard(output_lock_);
     if (request_.format == "text") io_.out << incident_text(alert, style_, request_.explains);
     if (request_.format != "text")
@@ -173,7 +204,18 @@ class detect_run {
     if (shown_.size() > max_shown) shown_.pop_back();
   }
 
-  void print_report(const std::string& title, const pipeline_counts& counts, bool has_details) {
+  void print_hunt(const std::string& input, const std::string& title, const hunt_result& found,
+                  std::uint64_t records) {
+    if (request_.format != "text") {
+      io_.out << hunt_line(found, input) << '\n';
+      return;
+    }
+    io_.out << paint(style_, cli::ink::heading, clean_text(title)) << '\n'
+            << hunt_text(found, request_.hunt.value_or(hunt_query{}), records, style_) << '\n';
+  }
+
+  void print_report(const std::string& title, const pipeline_counts& counts, bool has_details,
+                    const story_book* stories = nullptr) {
     if (request_.format != "text") return;
     std::ranges::stable_sort(shown_, {}, &incident::first_seen);
     io_.out << paint(style_, cli::ink::heading, clean_text(title)) << '\n'
@@ -186,6 +228,7 @@ class detect_run {
     io_.out << '\n' << time_line_text(shown_, counts, style_);
     for (const incident& alert : shown_)
       if (has_details) io_.out << incident_text(alert, style_, request_.explains);
+    if (stories != nullptr) io_.out << alerted_stories_text(*stories, style_);
     io_.out << engines_text(counts, style_) << '\n';
   }
 
@@ -228,9 +271,12 @@ class detect_run {
     if (counts.late_records > 0)
       note(fmt::format("{}: too late for their windows: {}", name,
                        cli::counted(counts.late_records, "record")));
-    print_report(
-        fmt::format("{}{} ({})", name, names.size() > 1 ? " and others" : "", report->format),
-        counts, !is_live);
+    if (request_.format == "text") io_.out << shortfall_text(*report);
+    const std::string title =
+        fmt::format("{}{} ({})", name, names.size() > 1 ? " and others" : "", report->format);
+    if (request_.hunt)
+      return print_hunt(name, title, flows.stories().hunt(*request_.hunt), counts.records);
+    print_report(title, counts, !is_live, &flows.stories());
   }
 
   cli::exit_code watch() {
@@ -247,13 +293,23 @@ class detect_run {
       return watch_streams(session_.settings(), parts, std::bind_front(&detect_run::note, this),
                            stop.get_token());
     });
-    while (ended.wait_for(std::chrono::milliseconds(50)) != std::future_status::ready)
-      if (io_.poll_signal()) stop.request_stop();
+    result<hunt_result> hunted = hunt_result{};
+    while (ended.wait_for(std::chrono::milliseconds(50)) != std::future_status::ready) {
+      if (!io_.poll_signal() || stop.stop_requested()) continue;
+      // The stories end with their streams.
+      if (request_.hunt) hunted = hunt_in(*parts.running, *request_.hunt);
+      stop.request_stop();
+    }
+    if (!hunted) return fail(hunted.error());
     if (const error problem = ended.get()) return fail(problem);
     const stream_counts counts = parts.board->counts();
     for (std::size_t i = 0; i < counts.losses.size(); ++i)
       if (counts.losses[i] > 0)
         note(fmt::format("not used: {} x {}", counts.losses[i], stream_loss_names[i]));
+    if (request_.hunt) {
+      print_hunt("", "since the start", *hunted, counts.records);
+      return cli::exit_code::done;
+    }
     for (const listed_incident& entry : parts.board->incidents()) keep_for_report(entry.content);
     print_report("since the start", {.records = counts.records, .engines = counts.engines}, false);
     return cli::exit_code::done;
@@ -267,6 +323,7 @@ class detect_run {
   std::shared_ptr<const baseline> baseline_;
   std::vector<incident> shown_;  // the most severe
   std::uint64_t incident_count_ = 0;
+  bool has_lists_ = false;                       // of indicators, after their first loading
   std::function<void(finding)> report_finding_;  // empty unless findings are kept
   std::mutex output_lock_;                       // Streams have threads of their own.
 };

@@ -9,6 +9,8 @@
 #include <cmath>
 #include <set>
 
+#include "actors/detection/story.hpp"
+
 namespace troupe::explanation {
 namespace {
 
@@ -22,12 +24,13 @@ std::string measured_text(double value) {
 }
 
 std::string detector_text(const evidence& reason) {
-  constexpr std::array<std::string_view, 4> nouns{"rule", "statistic", "model", "baseline's check"};
+  constexpr std::array<std::string_view, detection::engine_names.size()> nouns{
+      "rule", "statistic", "model", "baseline's check", "outside alert", "list of indicators"};
   return fmt::format("{} {}", nouns.at(static_cast<std::size_t>(reason.engine)), reason.detector);
 }
 
 bool alerts_alone(const evidence& reason) {
-  return reason.is_sure && reason.engine != engine_kind::models;
+  return reason.is_sure && reason.score >= 1 && reason.engine != engine_kind::models;
 }
 
 // The vote lists an outlier with any incident of its flow, but counts it only for an anomaly.
@@ -38,11 +41,13 @@ bool is_counted(const incident& alert, const evidence& reason) {
 std::vector<std::string> counted_engines(const incident& alert) {
   std::set<std::string> names;
   for (const evidence& reason : alert.reasons)
-    if (is_counted(alert, reason)) names.emplace(name_of(reason.engine));
+    if (reason.score >= 1 && is_counted(alert, reason)) names.emplace(name_of(reason.engine));
   return {names.begin(), names.end()};
 }
 
 std::string ground_of_vote(const incident& alert) {
+  if (alert.reasons.front().detector == detection::sum_detector)
+    return alert.reasons.front().summary;
   const auto sure = std::ranges::find_if(alert.reasons, alerts_alone);
   if (sure != alert.reasons.end())
     return fmt::format("the {} is sure, and needs no second engine", detector_text(*sure));
@@ -63,7 +68,9 @@ std::string_view role_of_models(const incident& alert) {
 
 path_step step_of_engine(const incident& alert, const evidence& reason) {
   std::string passed(name_of(reason.kind));
-  if (!is_counted(alert, reason)) {
+  if (reason.score < 1) {
+    passed += fmt::format(", weak with a score of {:.2f}", reason.score);
+  } else if (!is_counted(alert, reason)) {
     passed += ", without a vote";
   } else {
     passed += alerts_alone(reason) ? ", sure" : ", needs a second engine";

@@ -34,10 +34,38 @@ nlohmann::ordered_json evidence_object(const evidence& reason) {
                             {"value", four_decimals(each.value)},
                             {"threshold", four_decimals(each.threshold)},
                             {"usual", four_decimals(each.usual)}});
-  return {{"engine", name_of(reason.engine)},
-          {"detector", clean_text(reason.detector)},
-          {"summary", clean_text(reason.summary)},
-          {"measurements", measurements}};
+  return {{"engine", name_of(reason.engine)},      {"detector", clean_text(reason.detector)},
+          {"summary", clean_text(reason.summary)}, {"measurements", measurements},
+          {"kind", name_of(reason.kind)},          {"score", four_decimals(reason.score)}};
+}
+
+nlohmann::ordered_json sign_object(const sign& each) {
+  nlohmann::ordered_json object{{"first_seen", epoch_seconds(each.first_seen)},
+                                {"last_seen", epoch_seconds(each.last_seen)},
+                                {"host", each.host().text()},
+                                {"source", each.flow.key.source.text()},
+                                {"target", each.flow.key.target.text()},
+                                {"target_port", each.flow.key.target_port},
+                                {"more_peers", each.has_more_peers},
+                                {"points", four_decimals(each.points)},
+                                {"incident", nullptr}};
+  if (!each.incident_id.empty()) object["incident"] = each.incident_id;
+  object.update(evidence_object(each.reason));
+  return object;
+}
+
+nlohmann::ordered_json story_objects(const std::vector<story>& stories) {
+  auto objects = nlohmann::ordered_json::array();
+  for (const story& told : stories) {
+    nlohmann::ordered_json object{{"host", told.host.text()}};
+    if (told.peer) object["peer"] = told.peer->text();
+    object["score"] = four_decimals(told.score);
+    object["alert"] = told.has_alert;
+    object["summary"] = clean_text(summary_of(told));
+    for (const sign& each : told.signs) object["signs"].push_back(sign_object(each));
+    objects.push_back(std::move(object));
+  }
+  return objects;
 }
 
 nlohmann::ordered_json incident_object(const incident& alert, std::string_view input) {
@@ -144,6 +172,15 @@ std::string to_eve_line(const incident& alert, std::string_view input) {
 std::string incident_line(const incident& alert, std::string_view input, line_form form) {
   auto object = form.explains ? explained_object(alert, input) : incident_object(alert, input);
   return form.is_eve ? eve_line_with(alert, std::move(object)) : object.dump();
+}
+
+std::string hunt_line(const hunt_result& found, std::string_view input) {
+  return nlohmann::ordered_json{{"version", 1},
+                                {"file", clean_text(input)},
+                                {"host_count", found.host_count},
+                                {"hosts", story_objects(found.hosts)},
+                                {"pairs", story_objects(found.pairs)}}
+      .dump();
 }
 
 std::string community_id(flow_key flow) {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/detection/base/incident.hpp"
+#include "actors/detection/story.hpp"
 
 namespace troupe::detection {
 
@@ -16,6 +16,9 @@ struct line_form {
 /// Either of the two.
 [[nodiscard]] std::string incident_line(const incident& alert, std::string_view input,
                                         line_form form);
+
+/// The same for the ranking of `troupe hunt`.
+[[nodiscard]] std::string hunt_line(const hunt_result& found, std::string_view input);
 
 /// Returns version 1 of the Community ID, with the seed 0.
 [[nodiscard]] std::string community_id(flow_key flow);

@@ -1,8 +1,8 @@
-// The tab "Threats": the incidents in the node's inputs, and those in a recording.
+// The tab "Threats": the incidents and the stories of hosts in the node's inputs, and those in a recording.
 import { requestJson } from './api.js';
 import { badge, byId, element, muted, shape, table, update } from './dom.js';
 import { rounded } from './numbers.js';
-import { followView } from './page_address.js';
+import { followView, linkTo, queryOf, viewParameters } from './page_address.js';
 
 const maxShown = 200;
 const utc = seconds => new Date(1000 * seconds).toISOString().slice(0, 19).replace('T', ' ');
@@ -61,6 +61,47 @@ function incidentView(incident, position, expanded) {
     element('p', {}, 'To silence it, add this to detection.silences: ', element('code', {}, incident.silence)));
 }
 
+function signView(sign, subject) {
+  const isSource = sign.source === subject;
+  const peer = isSource ? sign.target : sign.source;
+  return element('li', { class: sign.incident ? 'alerts' : undefined },
+    element('div', {}, muted(utc(sign.first_seen)), ' ', element('strong', {}, sign.kind.replace('_', ' ')), isSource ? ' to ' : ' from ',
+      linkTo('threats', { host: peer }, peer), sign.more_peers && sign.host === subject && ' and others',
+      utc(sign.last_seen) !== utc(sign.first_seen) && muted(`, until ${utc(sign.last_seen)}`), ' ', sign.incident !== null && badge('in an alert', 'bad')),
+    element('div', {}, sign.summary),
+    element('div', { class: 'muted' }, `${sign.engine} ${sign.detector}`,
+      sign.measurements.slice(0, 1).map(({ name, value, threshold }) => `: ${name} ${value ?? 'unknown'}${threshold === null ? '' : `, limit ${threshold}`}`),
+      sign.points > 0 && `; adds ${sign.points.toFixed(2)}`));
+}
+
+const storyView = (story, isOpen) => element('details', { class: 'story', ...isOpen && { open: '', 'data-opens': '' } },
+  element('summary', {}, badge(story.alert ? 'alert' : 'no alert', story.alert ? 'bad' : 'warn'), ' ', element('strong', {}, story.host),
+    ` score ${story.score.toFixed(2)} `, muted([...new Set(story.signs.filter(each => each.points > 0).map(each => each.kind.replace('_', ' ')))].join(', '))),
+  element('ol', {}, story.signs.map(each => signView(each, story.host))),
+  element('p', {}, linkTo('threats', { host: story.host }, `Only the story of ${story.host}`)));
+
+/** `chosen` is the host that the address names, if any. */
+function showStories(parent, { hosts, host_count: count }, chosen) {
+  update(parent, element('h3', {}, chosen ? `The story of ${chosen}` : 'The story of each host'),
+    element('p', {}, chosen ? linkTo('threats', {}, 'All hosts')
+      : `Hosts with signs: ${count}${count > hosts.length ? `, of which the first ${hosts.length} are shown` : ''}. Times are UTC.`),
+    ...hosts.map((each, rank) => storyView(each, rank < 3)),
+    ...chosen && hosts.length === 0 ? [muted('No story of it is at hand.')] : []);
+}
+
+let recordedStories;
+
+// The response has the first hosts of a recording. Of any other, it has what these did to it.
+function showRecordedStories() {
+  if (!recordedStories) return update(byId('threats-found-hosts'));
+  const { host: chosen } = viewParameters();
+  const { hosts } = recordedStories;
+  const signs = hosts.flatMap(each => each.signs.filter(sign => sign.host === each.host && [sign.source, sign.target].includes(chosen)))
+    .map(sign => ({ ...sign, points: 0 })).sort((left, right) => left.first_seen - right.first_seen);
+  const told = hosts.find(each => each.host === chosen) ?? (signs.length > 0 && { host: chosen, score: 0, signs });
+  showStories(byId('threats-found-hosts'), chosen ? { hosts: told ? [told] : [] } : recordedStories, chosen);
+}
+
 function show(parent, origin, report) {
   const incidents = report.incidents.slice(0, maxShown);
   const count = report.incident_count ?? report.incidents.length;
@@ -78,10 +119,12 @@ function show(parent, origin, report) {
       each.name, each.suspicions, each.abstentions]))));
 }
 
-const refresh = followView('threats', 2000, async () => {
+const refresh = followView('threats', 2000, async ({ host: chosen }) => {
+  showRecordedStories();
   const report = await requestJson(`v1/threats${query()}`);
-  if (report.inputs.length > 0) show(byId('threats-live'), report.inputs.join(' and '), report);
-  else update(byId('threats-live'), muted('This node has no input. Set detection.netflow or detection.topic.'));
+  if (report.inputs.length === 0) return update(byId('threats-live'), muted('This node has no input. Set detection.logs, detection.netflow, detection.logs or detection.topic.'));
+  show(byId('threats-live'), report.inputs.join(' and '), report);
+  showStories(byId('threats-live-hosts'), await requestJson(`v1/threats/hosts?${queryOf({ host: chosen })}`), chosen);
 });
 
 async function detect() {
@@ -90,14 +133,18 @@ async function detect() {
   if (!file) return;
   input.disabled = byId('threats-explain').disabled = true;
   update(byId('threats-found'));
+  recordedStories = undefined;
   byId('threats-progress').textContent = `Reading ${file.name} ...`;
   try {
     const headers = { 'Content-Type': 'application/octet-stream' };
-    show(byId('threats-found'), file.name, await requestJson(`v1/detect${query()}`, { method: 'POST', headers, body: file, timeoutMs: 120000 }));
+    const report = await requestJson(`v1/detect${query()}`, { method: 'POST', headers, body: file, timeoutMs: 120000 });
+    show(byId('threats-found'), file.name, report);
+    recordedStories = report.stories;
     byId('threats-progress').textContent = '';
   } catch (error) {
     byId('threats-progress').textContent = error.message;
   }
+  showRecordedStories();
   byId('threats-file').disabled = byId('threats-explain').disabled = false;
 }
 
