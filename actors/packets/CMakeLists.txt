@@ -5,4 +5,4 @@ troupe_core_library(packets
   SOURCES byte_source.cpp unpacking.cpp pcap_file.cpp pcapng_file.cpp btsnoop_file.cpp interface_capture.cpp
           link_type.cpp link_layer.cpp ip_layer.cpp tunnels.cpp device_links.cpp bluetooth.cpp duplicate_filter.cpp
           packet_decoder.cpp fragments.cpp tcp_stream.cpp service.cpp
-  LIBRARIES troupe_core_address troupe_tables troupe_pcap ZLIB::ZLIB troupe_zstd troupe_lzma)
+  LIBRARIES troupe_core_address troupe_tables troupe_pcap ZLIB::ZLIB troupe_zstd troupe_lzma troupe_xxhash)

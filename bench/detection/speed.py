@@ -46,23 +46,51 @@ def spoofed(count: int) -> Iterator[bytes]:
         yield packet(i, (0x0A000002 + i, 0x0A000001, 40000, 80), 2)
 
 
-def measure(title: str, count: int, command: list[str]) -> None:
+def indicators(count: int) -> Iterator[bytes]:
+    """Addresses, ports, networks, domains and URLs in equal parts, which none of the records has."""
+    for i in range(count):
+        host = f"{11 + (i >> 16)}.{i >> 8 & 255}.{i & 255}"
+        forms = f"{host}.1", f"{host}.1:443", f"{host}.0/24", f"name-{i}.example", f"http://host-{i}.example/files/{i}.exe"
+        yield f"{forms[i % 5]}\n".encode()
+
+
+def usage_of(command: list[str]) -> tuple[float, float]:
+    """Returns processor seconds and peak megabytes."""
     with subprocess.Popen(command, stdout=subprocess.DEVNULL) as process:
         _, status, usage = os.wait4(process.pid, 0)
     if status != 0:
         raise SystemExit(f"{command} failed")
-    print(f"{title}: {count / (usage.ru_utime + usage.ru_stime):,.0f} a second, {usage.ru_maxrss * 1024 / 1e6:.0f} MB")
+    return usage.ru_utime + usage.ru_stime, usage.ru_maxrss * 1024 / 1e6
+
+
+def measure(title: str, count: int, command: list[str], setup_seconds: float = 0) -> None:
+    seconds, megabytes = usage_of(command)
+    print(f"{title}: {count / (seconds - setup_seconds):,.0f} a second, {megabytes:.0f} MB")
+
+
+def measure_indicators(count: int, troupe: str, log: str) -> None:
+    with tempfile.NamedTemporaryFile() as listed, tempfile.NamedTemporaryFile() as one_record:
+        for file, lines in (listed, indicators(1_000_000)), (one_record, records(1)):
+            file.writelines(lines)
+            file.flush()
+        bare = usage_of([troupe, "detect", one_record.name])
+        loaded = usage_of([troupe, "detect", one_record.name, "--indicators", listed.name])
+        print(f"  loading a million indicators: {loaded[0] - bare[0]:.1f} s, {loaded[1] - bare[1]:.0f} MB")
+        measure("  with them, after loading", count, [troupe, "detect", log, "--indicators", listed.name],
+                loaded[0] - bare[0])
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--sources", type=int, default=1_000_000)
+    troupe = os.environ.get("TROUPE", "build/release/bin/troupe")
     for make, count in (sessions, 2_000_000), (records, 400_000), (spoofed, parser.parse_args().sources):
         with tempfile.NamedTemporaryFile() as file:
             file.writelines(make(count))
             file.flush()
-            measure(f"{make.__name__} ({count:,})", count,
-                    [os.environ.get("TROUPE", "build/release/bin/troupe"), "detect", file.name])
+            measure(f"{make.__name__} ({count:,})", count, [troupe, "detect", file.name])
+            if make is records:
+                measure_indicators(count, troupe, file.name)
             if make is sessions and shutil.which("ndpiReader"):
                 measure("  ndpiReader", count, ["ndpiReader", "-q", "-i", file.name])
 

@@ -15,7 +15,7 @@ check_fuzz() {
 fuzz_one() { # TARGET SECONDS: runs one target on its seeds, keeps what it learnt in build/fuzz/corpus
   local target=$1 seconds=$2 folder=$root/build/fuzz seeds=("$root/tests/captures")
   [[ $target == *_connection ]] && seeds=("$root/tests/fuzz/seeds/connections")
-  [[ $target =~ _(log|dump|table|json|tunnels|links|btsnoop|text|names|traces|records|series|rules|calendar|backup|trees|package)$ ]] && seeds=()
+  [[ $target =~ _(log|dump|table|json|tunnels|links|btsnoop|text|names|traces|records|series|rules|lists|calendar|backup|trees|package)$ ]] && seeds=()
   [[ $target == *config* ]] && seeds=("$root/config")
   [[ -d $root/tests/fuzz/seeds/$target ]] && seeds+=("$root/tests/fuzz/seeds/$target")
   mkdir -p "$folder/corpus/$target" "$folder/found"

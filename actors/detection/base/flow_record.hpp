@@ -80,6 +80,9 @@ struct outside_alert {
   std::string text = {};
   std::string category = {};
   std::uint8_t priority = 0;  // 1 is the highest; 0 means unknown
+  bool is_informational = false;
+  bool is_response = false;              // The flow's target has sent what matched.
+  std::optional<address> attacker = {};  // if the rule says which side that is
 };
 
 /// A flow in the form that all inputs have in common.

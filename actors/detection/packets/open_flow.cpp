@@ -24,6 +24,14 @@ std::optional<dns_question> question_in(const flow_key& key, std::string_view qu
 
 }  // namespace
 
+// Names may lie beyond the opening that is kept.
+void open_flow::payloads::read_names(std::string_view request) {
+  constexpr std::size_t max_url_bytes = 2048;
+  server_name = read_server_name(request);
+  url = read_http_target(request).substr(0, max_url_bytes);
+  if (!url.empty()) http_host = read_http_host(request);
+}
+
 void open_flow::moments::add(float value, std::uint32_t count) {
   min = count == 1 ? value : std::min(min, value);
   max = std::max(max, value);
@@ -105,7 +113,7 @@ void open_flow::add_payload(const flow_packet& packet, std::size_t sender,
   if (opening_bytes == 0) counts.is_opening_complete = true;
   if (counts.is_opening_complete) return;
   if (!payloads_) payloads_ = std::make_unique<payloads>();
-  if (is_first && sender == 0) payloads_->server_name = read_server_name(packet.payload);
+  if (is_first && sender == 0) payloads_->read_names(packet.payload);
   std::string& opening = payloads_->openings[sender];
   const std::string_view kept = packet.payload.substr(0, opening_bytes - opening.size());
   opening += kept;
@@ -127,6 +135,13 @@ flow_record open_flow::take_record() {
     record.dns =
         question_in(key_, kept->openings[0], sides_[0].first_payload_bytes, kept->openings[1]);
     if (record.dns) record.protocol = "dns";
+    // The head of a request may come in several packets.
+    if (kept->http_host.empty() && !read_http_target(kept->openings[0]).empty()) {
+      kept->http_host = read_http_host(kept->openings[0]);
+      if (!kept->http_host.empty()) kept->url = read_http_target(kept->openings[0]);
+    }
+    record.http_host = std::move(kept->http_host);
+    record.url = std::move(kept->url);
     record.sent.opening = std::move(kept->openings[0]);
     record.received.opening = std::move(kept->openings[1]);
     record.server_name = std::move(kept->server_name);
@@ -155,7 +170,7 @@ bool open_flow::is_closed() const {
 std::size_t open_flow::kept_bytes() const {
   if (!payloads_) return 0;
   return sizeof(payloads) + payloads_->openings[0].capacity() + payloads_->openings[1].capacity() +
-         payloads_->server_name.capacity();
+         payloads_->server_name.capacity() + payloads_->http_host.size() + payloads_->url.size();
 }
 
 }  // namespace troupe::detection

@@ -58,8 +58,11 @@ class open_flow {
     bool is_opening_complete = false;
   };
   struct payloads {
+    void read_names(std::string_view request);
     std::array<std::string, 2> openings;
     std::string server_name;
+    std::string http_host;
+    std::string url;
   };
 
   [[nodiscard]] std::size_t sender_of(const flow_packet& packet) const;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "actors/detection/packets/directory_replies.hpp"
+
 namespace troupe::detection {
 namespace {
 
@@ -61,7 +63,34 @@ std::string_view read_server_name(std::string_view payload) {
   return {};
 }
 
+std::string_view read_http_target(std::string_view payload) {
+  const std::size_t space = payload.substr(0, 12).find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+  if (space < 3 || space == std::string_view::npos || payload[space] != ' ') return {};
+  payload.remove_prefix(space + 1);
+  const std::string_view target = payload.substr(0, payload.find_first_of(" \r\n"));
+  const std::string_view rest = payload.substr(target.size());
+  // A long target fills the packet.
+  return rest.starts_with(" HTTP/1.") || (rest.empty() && target.starts_with('/')) ? target : "";
+}
+
+std::string_view read_http_host(std::string_view request) {
+  for (std::size_t end = request.find('\n'); end != std::string_view::npos;
+       end = request.find('\n')) {
+    std::string_view line = request.substr(0, end);
+    request.remove_prefix(end + 1);
+    if (line.ends_with('\r')) line.remove_suffix(1);
+    if (line.empty()) break;
+    const auto lower = [](char c) { return static_cast<char>(c | ' '); };
+    if (!std::ranges::equal(line.substr(0, 5), std::string_view("host:"), {}, lower)) continue;
+    line.remove_prefix(std::min(line.find_first_not_of(" \t", 5), line.size()));
+    return line.substr(0, std::min(line.find_first_of(" \t"), max_host_name_bytes));
+  }
+  return {};
+}
+
 login_reply read_login_reply(std::string_view payload) {
+  if (payload.starts_with('\0')) return read_smb_reply(payload);
+  if (payload.starts_with('\x30')) return read_ldap_reply(payload);
   const std::string_view head = payload.substr(0, 48);
   const auto has = [&](std::string_view part) { return head.find(part) != std::string_view::npos; };
   if (head.starts_with("HTTP/1.") || head.starts_with("SIP/2.0 ")) {

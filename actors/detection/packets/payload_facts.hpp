@@ -14,6 +14,11 @@ void read_dns_response(std::string_view query, std::string_view response, dns_qu
 /// Returns the server name of a TLS ClientHello (RFC 6066, 3), or an empty text.
 [[nodiscard]] std::string_view read_server_name(std::string_view payload);
 
+/// Returns the target of an HTTP/1 request as it was sent, or an empty text.
+[[nodiscard]] std::string_view read_http_target(std::string_view payload);
+/// Returns the value of its header Host if all of it is there, or an empty text.
+[[nodiscard]] std::string_view read_http_host(std::string_view request);
+
 enum class login_reply : std::uint8_t { none, rejected, accepted };
 
 /// Recognises the replies of FTP, SMTP, POP3, IMAP, Telnet, HTTP, SIP, MySQL and PostgreSQL.

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <map>
 
+#include "actors/detection/base/direction.hpp"
+
 namespace troupe::detection {
 namespace {
 
@@ -97,10 +99,67 @@ void read_zeek_question(log_fields& line, flow_record& flow) {
     flow.dns->answers = static_cast<float>(std::ranges::count(line.text("answers"), ',') + 1);
 }
 
+// A client of a proxy asks for a whole URL.
+void read_logged_names(std::string_view server, std::string_view host, std::string_view url,
+                       flow_record& flow) {
+  constexpr std::size_t max_url_bytes = 2048;
+  flow.kind = record_kind::names;
+  flow.protocol = server.empty() ? "http" : "tls";
+  flow.end = flow.start;
+  flow.server_name = logged_dns_name(server);
+  flow.http_host = logged_dns_name(host);
+  if (url.starts_with("http://")) url.remove_prefix(std::min(url.size(), url.find('/', 7)));
+  flow.url = url.substr(0, max_url_bytes);
+}
+
+bool read_zeek_names(log_fields& line, flow_record& flow) {
+  // The logs of SIP, SMB and others have members of these names as well.
+  const bool is_http = line.has("uri") && !line.text("uri").starts_with("sip");
+  if (!line.has("id.orig_h") || (!is_http && !line.has("server_name"))) return false;
+  flow.start = line.time("ts");
+  flow.key = {.source = line.host("id.orig_h"),
+              .target = line.host("id.resp_h"),
+              .source_port = line.word("id.orig_p"),
+              .target_port = line.word("id.resp_p"),
+              .transport = ip_tcp};
+  read_logged_names(line.text("server_name"), is_http ? line.text("host") : "", line.text("uri"),
+                    flow);
+  return true;
+}
+
+void set_alert(flow_record& flow, outside_alert alert) {
+  constexpr std::size_t max_alert_text_bytes = 300;
+  for (std::string* text : {&alert.id, &alert.text, &alert.category})
+    text->resize(std::min(text->size(), max_alert_text_bytes));
+  flow.kind = record_kind::alert;
+  flow.end = flow.start;
+  flow.alert = std::make_shared<const outside_alert>(std::move(alert));
+}
+
+// A notice may have a connection, only the host that it is about, or no host at all.
+bool read_zeek_notice(log_fields& line, flow_record& flow) {
+  if (!line.has("src") && !line.has("id.orig_h")) return false;
+  flow.start = line.time("ts");
+  if (line.has("id.orig_h")) {
+    flow.key = {.source = line.host("id.orig_h"),
+                .target = line.host("id.resp_h"),
+                .source_port = line.word("id.orig_p"),
+                .target_port = line.word("id.resp_p")};
+  } else if (line.has("dst")) {
+    flow.key.target = line.host("dst");
+  }
+  if (line.has("src") && line.host("src") == flow.key.target) flow.key = opposite_of(flow.key);
+  if (line.has("src")) flow.key.source = line.host("src");
+  if (line.has("proto")) flow.key.transport = logged_transport(line, flow.key.source);
+  set_alert(flow, {"zeek", std::string(line.text("note")), std::string(line.text("msg"))});
+  return true;
+}
+
 bool read_zeek_record(log_fields& line, flow_record& flow) {
+  if (line.has("note")) return read_zeek_notice(line, flow);
   const bool is_connection =
       line.has("conn_state") || line.has("orig_pkts") || line.has("orig_bytes");
-  if (!is_connection && !line.has("query")) return false;
+  if (!is_connection && !line.has("query")) return read_zeek_names(line, flow);
   flow.start = line.time("ts");
   flow.key = {.source = line.host("id.orig_h"),
               .target = line.host("id.resp_h"),
@@ -141,22 +200,78 @@ void read_eve_question(log_fields& line, flow_record& flow) {
       types.contains(type) ? types.at(type) : parse_number<std::uint16_t>(type).value_or(0)};
 }
 
+bool read_eve_names(log_fields& line, flow_record& flow) {
+  const std::string_view type = line.text("event_type");
+  if ((type != "tls" || !line.has("tls.sni")) && (type != "http" || !line.has("http.url")))
+    return false;
+  flow.start = line.time("timestamp");
+  flow.key = {.source = line.host("src_ip"),
+              .target = line.host("dest_ip"),
+              .source_port = line.word("src_port"),
+              .target_port = line.word("dest_port"),
+              .transport = ip_tcp};
+  read_logged_names(line.text("tls.sni"), line.text("http.hostname"), line.text("http.url"), flow);
+  return true;
+}
+
+// An alert has the addresses of the packet that has matched. Before version 7 it does not say who began the flow.
+void read_eve_alert(log_fields& line, flow_record& flow) {
+  const std::string_view text = line.text("alert.signature");
+  outside_alert alert{
+      .engine = "suricata",
+      .id = std::string(line.text("alert.signature_id")),
+      .text = std::string(text),
+      .category = std::string(line.text("alert.category")),
+      .priority = line.byte("alert.severity").value_or(0),
+      .is_informational = line.text("alert.metadata.signature_severity") == "Informational" ||
+                          text.starts_with("ET INFO ") || text.starts_with("ET POLICY "),
+      .is_response = line.has("direction") ? line.text("direction") == "to_client"
+                                           : looks_like_response(flow.key)};
+  if (line.has("alert.source.ip")) alert.attacker = line.host("alert.source.ip");
+  if (alert.is_response) flow.key = opposite_of(flow.key);
+  flow.start = line.time("timestamp");
+  flow.protocol = logged_protocol(line.text("app_proto"));
+  set_alert(flow, std::move(alert));
+}
+
 bool read_eve_record(log_fields& line, flow_record& flow) {
   const bool is_question = line.text("event_type") == "dns" &&
                            (line.text("dns.type") == "query" || line.text("dns.type") == "request");
-  if (!is_question && line.text("event_type") != "flow") return false;
+  // An alert on a broken frame has no addresses. Troupe's own would come back for ever.
+  const bool is_alert = line.text("event_type") == "alert" && line.has("src_ip") &&
+                        !line.text("alert.signature").starts_with("TROUPE ");
+  if (!is_question && !is_alert && line.text("event_type") != "flow")
+    return read_eve_names(line, flow);
   const bool is_icmp = line.has("icmp_type");
   flow.key = {.source = line.host("src_ip"),
               .target = line.host("dest_ip"),
               .source_port = is_icmp ? line.word("icmp_type") : line.word("src_port"),
               .target_port = is_icmp ? line.word("icmp_code") : line.word("dest_port")};
   flow.key.transport = logged_transport(line, flow.key.source);
-  (is_question ? read_eve_question : read_eve_flow)(line, flow);
+  const auto read_traffic = is_question ? read_eve_question : read_eve_flow;
+  (is_alert ? read_eve_alert : read_traffic)(line, flow);
   return true;
 }
 
 std::string_view without_byte_order_mark(std::string_view text) {
   return text.starts_with("\xef\xbb\xbf") ? text.substr(3) : text;
+}
+
+// syslog puts a time, a host and a tag in front of the object.
+std::string_view without_syslog_header(std::string_view line) {
+  if (line.starts_with('{') || !line.ends_with('}')) return line;
+  const std::size_t start = line.find_first_of("{\t");
+  return start != std::string_view::npos && line[start] == '{' ? line.substr(start) : line;
+}
+
+// The line that a shipper has kept is preferred, because its own fields are rounded or renamed.
+bool wraps_a_line(const log_fields& line) {
+  const std::string_view message = line.text("message");
+  if (message.empty()) return false;
+  const bool has_own = line.has("id.orig_h") || line.has("event_type");
+  return !has_own ||
+         (message.ends_with('}') && (message.find("orig_h\"") != std::string_view::npos ||
+                                     message.find("\"event_type\"") != std::string_view::npos));
 }
 
 error check_log_layout(std::string_view line) {
@@ -177,23 +292,36 @@ std::string_view flow_log::sniff(std::string_view head) {
   const auto has = [&](std::string_view part) { return head.find(part) != std::string_view::npos; };
   // Such text may also be the payload in a capture.
   if (!head.starts_with('{') && head.find('\0') != std::string_view::npos) return {};
+  if (has("\"note\":") && has("\"ts\":") && has("::")) return "Zeek log";
   if (has("orig_h\"") || has("\tid.orig_h\t")) return "Zeek log";
+  if (head.starts_with('{') &&
+      (has("orig_h\\\"") || has("\\tid.orig_h\\t") || (has("\"zeek") && has("\"@timestamp\""))))
+    return "Zeek log";
+  if (head.starts_with('{') && has("\\\"event_type\\\"") && has("dest_ip")) return "Suricata EVE";
   return has("\"event_type\"") && (has("\"dest_ip\"") || has("\"stats\"")) ? "Suricata EVE" : "";
 }
 
 result<flow_log::line_kind> flow_log::read_line(std::string_view line, const record_sink& sink) {
+  return read_content(line, sink, false);
+}
+
+result<flow_log::line_kind> flow_log::read_content(std::string_view line, const record_sink& sink,
+                                                   bool is_unwrapped) {
   if (error problem = check_log_layout(trimmed(without_byte_order_mark(line)))) return problem;
   if (line.size() > max_line_bytes) return error{errc::too_large, "the line has more than 1 MiB"};
   line = without_byte_order_mark(line);
   while (line.ends_with('\r') || line.ends_with(' ')) line.remove_suffix(1);
-  const std::string_view content = trimmed(line);
+  const std::string_view content = without_syslog_header(trimmed(line));
   if (content.empty() || content.starts_with('#') || content.starts_with("ts\t")) {
     read_header(content);
     return line_kind::header;
   }
   fields_.clear();
-  if (error problem = content.starts_with('{') ? fields_.read_json(line) : read_columns(line))
+  if (error problem = content.starts_with('{') ? fields_.read_json(content) : read_columns(line))
     return problem;
+  if (!is_unwrapped && wraps_a_line(fields_))
+    return read_content(std::string(fields_.text("message")), sink, true);
+  fields_.adopt_shipped_times();
   const bool is_eve = fields_.has("event_type");
   if (!is_eve && !fields_.has("ts"))
     return error{errc::bad_input, "it has neither Zeek's ts nor Suricata's event_type"};

@@ -23,7 +23,8 @@ std::optional<double> seconds_since_1970(std::string_view text) {
   // Zeek can be set to write milliseconds.
   if (const auto number = parse_number<double>(text))
     return *number > 1e11 ? *number / 1e3 : *number;
-  if (text.size() < 19 || text.size() > 40 || text[4] != '-') return std::nullopt;
+  if (text.size() < 19 || text.size() > 40 || (text[4] != '-' && text[4] != '/'))
+    return std::nullopt;
   const auto written = tables::read_written_time(text);
   if (!written || !written->clock) return std::nullopt;
   const auto day = written->date(tables::date_order::year_first, 1970);
@@ -47,7 +48,7 @@ class json_field_collector {
     constexpr std::size_t max_name_bytes = 64;
     if (const auto index =
             path_.size() < max_name_bytes ? log_fields::index_of(path_) : std::nullopt)
-      values_[*index].append(values_[*index].empty() ? "" : ",").append(text);
+      add(values_[*index], text);
     return true;
   }
 
@@ -65,8 +66,14 @@ class json_field_collector {
     parents_.pop_back();
     return true;
   }
-  bool start_array(std::size_t size) { return start_object(size); }
-  bool end_array() { return end_object(); }
+  bool start_array(std::size_t size) {
+    ++arrays_;
+    return start_object(size);
+  }
+  bool end_array() {
+    --arrays_;
+    return end_object();
+  }
   bool parse_error(std::size_t position, const std::string& /*token*/,
                    const std::exception& /*reason*/) {
     problem = concat({"the JSON is invalid at byte ", std::to_string(position)});
@@ -76,7 +83,13 @@ class json_field_collector {
   std::string problem;
 
  private:
+  // A shipper may keep a value under its old name and its new one.
+  void add(std::string& value, const std::string& text) const {
+    if (arrays_ > 0 || value != text) value.append(value.empty() ? "" : ",").append(text);
+  }
+
   std::span<std::string> values_;
+  int arrays_ = 0;  // that are open
   std::string path_;
   std::vector<std::size_t> parents_;  // the sizes of their paths
 };
@@ -136,17 +149,60 @@ class flat_json_reader {
   std::string_view rest_;
 };
 
+struct other_log_name {
+  std::string_view name;
+  log_field_id field;
+};
+
+// The names that Elastic's integrations give to the values of Zeek and Suricata, and those under which shippers
+// keep a whole line.
+std::vector<other_log_name> other_log_names() {
+  // clang-format off
+  return {{"dns.queries.rrname", "dns.rrname"}, {"dns.queries.rrtype", "dns.rrtype"},
+          {"source.ip", "id.orig_h"}, {"source.port", "id.orig_p"}, {"destination.ip", "id.resp_h"},
+          {"destination.port", "id.resp_p"}, {"zeek.connection.icmp.type", "id.orig_p"},
+          {"zeek.connection.icmp.code", "id.resp_p"}, {"network.transport", "proto"},
+          {"network.protocol", "service"}, {"network.application", "service"},
+          {"source.packets", "orig_pkts"}, {"destination.packets", "resp_pkts"},
+          {"source.bytes", "orig_ip_bytes"}, {"destination.bytes", "resp_ip_bytes"},
+          {"zeek.connection.state", "conn_state"}, {"zeek.connection.history", "history"},
+          {"zeek.dns.query", "query"}, {"zeek.dns.qtype", "qtype"}, {"zeek.dns.rcode", "rcode"},
+          {"zeek.dns.answers", "answers"}, {"zeek.dns.rtt", "rtt"}, {"zeek.ssl.server.name", "server_name"},
+          {"zeek.ssl.server_name", "server_name"}, {"url.domain", "host"}, {"url.original", "uri"},
+          {"zeek.notice.note", "note"}, {"zeek.notice.msg", "msg"},
+          {"_raw", "message"}, {"event", "message"}, {"event.original", "message"}};
+  // clang-format on
+}
+
 }  // namespace
 
-// Zeek can be set to write id_orig_h, and its plugin for Kafka to wrap a record in the name of its log.
+std::optional<traffic_time> parse_log_time(std::string_view text) {
+  const double seconds = seconds_since_1970(text).value_or(-1);
+  if (seconds >= 0 && seconds <= max_log_seconds) return from_log_seconds(seconds);
+  return std::nullopt;
+}
+
+std::optional<traffic_time> parse_log_interval(std::string_view text) {
+  const double seconds = text.empty() ? 0 : parse_number<double>(text).value_or(-1);
+  // Packets that were captured out of order give a little less than 0.
+  if (seconds > -1 && seconds <= max_log_seconds) return from_log_seconds(std::max(seconds, 0.0));
+  return std::nullopt;
+}
+
+// Zeek can be set to write id_orig_h, and its plugin for Kafka to wrap a record in the name of its log. Splunk
+// wraps it in "result" or "event", and Elasticsearch in "_source".
 std::optional<std::size_t> log_fields::index_of(const std::string& name) {
   static const auto indices = [] {
-    std::unordered_map<std::string, std::size_t> all{
-        {"dns.queries.rrname", log_field_id("dns.rrname").index},
-        {"dns.queries.rrtype", log_field_id("dns.rrtype").index}};
+    std::unordered_map<std::string, std::size_t> all;
+    for (std::size_t index = 0; index < log_field_names.size(); ++index)
+      all.emplace(log_field_names[index], index);
+    for (const auto& [other, field] : other_log_names())
+      for (const char* wrapper : {"", "result.", "_source."})
+        all.emplace(concat({wrapper, other}), field.index);
     for (std::size_t index = 0; index < log_field_names.size(); ++index) {
       const std::string_view known = log_field_names[index];
-      for (const char* wrapper : {"", "conn.", "dns."}) {
+      for (const char* wrapper :
+           {"", "conn.", "dns.", "ssl.", "http.", "notice.", "result.", "event.", "_source."}) {
         all.emplace(concat({wrapper, known}), index);
         if (known.starts_with("id.")) all.emplace(concat({wrapper, "id_", known.substr(3)}), index);
       }
@@ -171,6 +227,18 @@ error log_fields::read_json(std::string_view line) {
           collector.problem.empty() ? "the JSON has more than 32 levels" : collector.problem};
 }
 
+void log_fields::adopt_shipped_times() {
+  const std::size_t duration_index = log_field_id("duration").index;
+  if (has("ts")) {
+    // This is Zeek's own duration, inside an event of Splunk.
+    if (!has("duration")) set(duration_index, text("event.duration"));
+  } else if (has("id.orig_h")) {
+    set(log_field_id("ts").index, has("event.start") ? text("event.start") : text("@timestamp"));
+    const auto nanoseconds = parse_number<double>(text("event.duration"));
+    set(duration_index, nanoseconds ? exact_number(*nanoseconds / 1e9) : text("event.duration"));
+  }
+}
+
 void log_fields::reject(log_field_id field, std::string_view expected) {
   if (problem_) return;
   problem_ = {errc::bad_input,
@@ -185,16 +253,13 @@ address log_fields::host(log_field_id field) {
 }
 
 traffic_time log_fields::time(log_field_id field) {
-  const double seconds = seconds_since_1970(text(field)).value_or(-1);
-  if (seconds >= 0 && seconds <= max_log_seconds) return from_log_seconds(seconds);
+  if (const auto value = parse_log_time(text(field))) return *value;
   reject(field, "seconds since 1970 or a time in ISO 8601");
   return {};
 }
 
 traffic_time log_fields::interval(log_field_id field) {
-  const double seconds = has(field) ? parse_number<double>(text(field)).value_or(-1) : 0;
-  // Packets that were captured out of order give a little less than 0.
-  if (seconds > -1 && seconds <= max_log_seconds) return from_log_seconds(std::max(seconds, 0.0));
+  if (const auto value = parse_log_interval(text(field))) return *value;
   reject(field, "a number of seconds");
   return {};
 }

@@ -7,48 +7,70 @@
 namespace troupe::detection {
 
 /// The names that Zeek and Suricata give to the values that we use.
-inline constexpr auto log_field_names = std::to_array<std::string_view>({"ts",
-                                                                         "id.orig_h",
-                                                                         "id.orig_p",
-                                                                         "id.resp_h",
-                                                                         "id.resp_p",
-                                                                         "proto",
-                                                                         "ip_proto",
-                                                                         "service",
-                                                                         "duration",
-                                                                         "orig_bytes",
-                                                                         "resp_bytes",
-                                                                         "conn_state",
-                                                                         "history",
-                                                                         "orig_pkts",
-                                                                         "resp_pkts",
-                                                                         "orig_ip_bytes",
-                                                                         "resp_ip_bytes",
-                                                                         "query",
-                                                                         "qtype",
-                                                                         "rcode",
-                                                                         "answers",
-                                                                         "rtt",
-                                                                         "event_type",
-                                                                         "timestamp",
-                                                                         "src_ip",
-                                                                         "src_port",
-                                                                         "dest_ip",
-                                                                         "dest_port",
-                                                                         "icmp_type",
-                                                                         "icmp_code",
-                                                                         "app_proto",
-                                                                         "flow.start",
-                                                                         "flow.end",
-                                                                         "flow.pkts_toserver",
-                                                                         "flow.pkts_toclient",
-                                                                         "flow.bytes_toserver",
-                                                                         "flow.bytes_toclient",
-                                                                         "tcp.tcp_flags_ts",
-                                                                         "tcp.tcp_flags_tc",
-                                                                         "dns.type",
-                                                                         "dns.rrname",
-                                                                         "dns.rrtype"});
+inline constexpr auto log_field_names =
+    std::to_array<std::string_view>({"ts",
+                                     "id.orig_h",
+                                     "id.orig_p",
+                                     "id.resp_h",
+                                     "id.resp_p",
+                                     "proto",
+                                     "ip_proto",
+                                     "service",
+                                     "duration",
+                                     "orig_bytes",
+                                     "resp_bytes",
+                                     "conn_state",
+                                     "history",
+                                     "orig_pkts",
+                                     "resp_pkts",
+                                     "orig_ip_bytes",
+                                     "resp_ip_bytes",
+                                     "query",
+                                     "qtype",
+                                     "rcode",
+                                     "answers",
+                                     "rtt",
+                                     "event_type",
+                                     "timestamp",
+                                     "src_ip",
+                                     "src_port",
+                                     "dest_ip",
+                                     "dest_port",
+                                     "icmp_type",
+                                     "icmp_code",
+                                     "app_proto",
+                                     "flow.start",
+                                     "flow.end",
+                                     "flow.pkts_toserver",
+                                     "flow.pkts_toclient",
+                                     "flow.bytes_toserver",
+                                     "flow.bytes_toclient",
+                                     "tcp.tcp_flags_ts",
+                                     "tcp.tcp_flags_tc",
+                                     "dns.type",
+                                     "dns.rrname",
+                                     "dns.rrtype",
+                                     "server_name",
+                                     "host",
+                                     "uri",
+                                     "tls.sni",
+                                     "http.hostname",
+                                     "http.url",
+                                     "@timestamp",
+                                     "event.start",
+                                     "event.duration",
+                                     "message",
+                                     "direction",
+                                     "alert.signature_id",
+                                     "alert.signature",
+                                     "alert.category",
+                                     "alert.severity",
+                                     "alert.source.ip",
+                                     "alert.metadata.signature_severity",
+                                     "note",
+                                     "msg",
+                                     "src",
+                                     "dst"});
 
 /// One of these names. Any other does not compile.
 struct log_field_id {
@@ -60,6 +82,11 @@ struct log_field_id {
   std::size_t index = 0;
 };
 
+/// Reads seconds or milliseconds since 1970, or a date with the year first and a time. No zone means UTC.
+[[nodiscard]] std::optional<traffic_time> parse_log_time(std::string_view text);
+/// Reads seconds. An empty text is 0.
+[[nodiscard]] std::optional<traffic_time> parse_log_interval(std::string_view text);
+
 /// The values of one line of a log, whether it has tabs or is JSON. An absent value is an empty text. The
 /// functions that convert a value remember the first that is invalid.
 class log_fields {
@@ -68,6 +95,8 @@ class log_fields {
 
   void clear();
   void set(std::size_t index, std::string_view value) { values_.at(index) = value; }
+  /// Takes the time and the duration from the fields of a shipper, if the record has none of its own.
+  void adopt_shipped_times();
   /// Nested names are joined by dots, and the items of an array by commas.
   [[nodiscard]] error read_json(std::string_view line);
 

@@ -192,6 +192,15 @@ truth find_pattern(const RE2& pattern, std::span<const std::string_view> texts,
   return found;
 }
 
+truth find_decoded(const RE2& pattern, const rule_input& input) {
+  for (const std::string_view request : input.decoded_requests) {
+    if (find_pattern(pattern, {&request, 1}, input.details) != truth::yes) continue;
+    if (input.details != nullptr) input.details->offset = 0;
+    return truth::yes;
+  }
+  return truth::no;
+}
+
 void check_complete(const comparison& test) {
   const std::string_view operations = operations_of(test.subject);
   if (operations.empty())
@@ -329,14 +338,19 @@ condition condition_parser::parse_pattern(const comparison& test) {
   const bool is_payload = !tables::is_among(test.subject, "protocol domain");
   const auto pattern = compiled_pattern(test.operation, without_quotes(test.operand), is_payload);
   const text_subject texts = find_text_subject(test.subject);
-  return {[=](const rule_input& input) {
-            return find_pattern(*pattern, texts(input.flow.record), input.details);
-          },
-          is_payload};
+  const bool reads_request = is_payload && test.subject != "response";
+  const auto evaluate = [=](const rule_input& input) {
+    const truth found = find_pattern(*pattern, texts(input.flow.record), input.details);
+    // An exception is not decoded, so that decoding never takes a match away.
+    if (found != truth::no || !reads_request || input.is_negated) return found;
+    return find_decoded(*pattern, input);
+  };
+  return {evaluate, is_payload};
 }
 
 condition negated(condition part) {
-  return {[evaluate = std::move(part.evaluate)](const rule_input& input) {
+  return {[evaluate = std::move(part.evaluate)](rule_input input) {
+            input.is_negated = !input.is_negated;
             const truth value = evaluate(input);
             return value == truth::unknown ? value : truth_of(value == truth::no);
           },

@@ -23,6 +23,8 @@ struct rule_input {
   const measured_flow& flow;
   bool has_addresses = true;
   match_details* details = nullptr;
+  std::span<const std::string> decoded_requests = {};  // further forms in which a pattern is sought
+  bool is_negated = false;
 };
 
 struct condition {

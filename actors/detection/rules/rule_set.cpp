@@ -4,8 +4,32 @@
 #include <troupe/support/text.hpp>
 #include <troupe/tables/saved_text.hpp>
 
+#include <algorithm>
+
+#include "actors/detection/base/url_text.hpp"
+
 namespace troupe::detection {
 namespace {
+
+// A request of HTTP as its server reads it: decoded once, and twice for servers that do it again.
+std::vector<std::string> decoded_forms(std::string_view request) {
+  const std::size_t space = request.substr(0, 12).find(' ');
+  if (space == std::string_view::npos || space < 3) return {};
+  const std::string_view target = request.substr(space + 1);
+  if (!target.starts_with('/') && !target.starts_with("http")) return {};
+  if (request.find('%') == std::string_view::npos && request.find('+') == std::string_view::npos)
+    return {};
+  std::string text(request);
+  const auto target_end =
+      std::find(text.begin() + static_cast<std::ptrdiff_t>(space) + 1, text.end(), ' ');
+  std::replace(std::find(text.begin(), target_end, '?'), target_end, '+', ' ');
+  std::vector<std::string> forms;
+  for (int round = 0; round < 2; ++round) {
+    text = percent_decoded(text);
+    if (text != (forms.empty() ? request : forms.back())) forms.push_back(text);
+  }
+  return forms;
+}
 
 // Details cost allocations, so they are collected in a second pass for a rule that has matched.
 match_details details_of(const flow_rule& rule, rule_input input) {
@@ -34,11 +58,13 @@ findings rule_set::evaluate(const flow_batch& batch) const {
   findings found;
   for (std::size_t index = 0; index < batch.size(); ++index) {
     bool is_decided = false;
+    const std::vector<std::string> decoded = decoded_forms(batch[index].record.sent.opening);
+    const rule_input input{.flow = batch[index], .decoded_requests = decoded};
     for (const flow_rule& rule : rules) {
-      const truth value = rule.test.evaluate({batch[index]});
+      const truth value = rule.test.evaluate(input);
       is_decided = is_decided || value != truth::unknown;
       if (value != truth::yes) continue;
-      match_details details = details_of(rule, {batch[index]});
+      match_details details = details_of(rule, input);
       evidence& reason = found.suspicions.emplace_back(rule.reason);
       reason.flow = index;
       reason.measurements = std::move(details.measurements);
@@ -53,7 +79,8 @@ findings rule_set::evaluate(const flow_batch& batch) const {
 std::shared_ptr<const message_rules> message_rules_of(const rule_set_ptr& rules) {
   const auto check = [rules](const traffic_group& group, const message& item) {
     const measured_flow flow = flow_of_message(group, item);
-    const rule_input input{.flow = flow, .has_addresses = false};
+    const std::vector<std::string> decoded = decoded_forms(flow.record.sent.opening);
+    const rule_input input{.flow = flow, .has_addresses = false, .decoded_requests = decoded};
     std::vector<violation> broken;
     for (const flow_rule& rule : rules->rules) {
       if (!rule.test.reads_payload || rule.test.evaluate(input) != truth::yes) continue;

@@ -35,6 +35,7 @@ rules:
       - any: [target_idle_sources >= 1000, target_idle_repeats >= 2000]
       - sent_syn == 1
       - established == 0
+      - is_retry == 0
 
   - name: many_rejected_logins
     kind: brute_force

@@ -38,6 +38,9 @@ struct detection_settings {
   duration replay = std::chrono::hours(1);  // of traffic that a partition's next owner reads again
   bool explain = false;  // Live incidents keep the inputs of their models, for explanations.
   std::string forest_model = {};  // as `ddos_model`, but empty means that each input fits its own
+  std::vector<std::string> home = {};  // the user's own networks; empty means the private ranges
+  std::vector<std::string> indicators = {};  // files with addresses, domains and URLs
+  std::vector<std::string> logs = {};        // files of flow records that grow and are rotated
 };
 
 /// The module "detection". It uses "store", "models", "discovery", "alerts" and "kafka" if they are present. A node

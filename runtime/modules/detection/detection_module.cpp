@@ -7,6 +7,7 @@
 #include <troupe/support/text.hpp>
 
 #include "actors/detection/baseline/baseline_monitor.hpp"
+#include "actors/detection/network/home_network.hpp"
 #include "actors/discovery/pipeline/grammar/registry_version.hpp"
 #include "runtime/modules/detection/feedback/alert_finding.hpp"
 #include "runtime/modules/detection/feedback/tree_trainer.hpp"
@@ -21,8 +22,9 @@ std::map<std::string_view, std::string_view> page_files();
 namespace {
 
 bool is_configured(const detection_settings& settings) {
-  return settings.enabled || !settings.rules.empty() || !settings.baseline.empty() ||
-         !settings.netflow.empty() || !settings.topic.empty();
+  return settings.enabled || !settings.indicators.empty() || !settings.rules.empty() ||
+         !settings.baseline.empty() || !settings.netflow.empty() || !settings.logs.empty() ||
+         !settings.topic.empty();
 }
 
 silence_list silence_list_of(const detection_settings& settings) {
@@ -33,6 +35,19 @@ silence_list silence_list_of(const detection_settings& settings) {
     out->push_back(*entry);
   }
   return out;
+}
+
+live_indicators::listener logging_listener(const logger& log) {
+  return {[log](const indicator_list& list) {
+            log.info("indicators_loaded",
+                     {{"list", list.name()}, {"entries", std::to_string(list.size())}});
+          },
+          [log](const std::string& text) {
+            log.warn("indicators_left_out", {{"reason", text}});
+          },
+          [log](const std::string& text) {
+            log.error("indicators_rejected", {{"reason", text}});
+          }};
 }
 
 result<grammar::grammar_model> configured_grammar(const options& settings) {
@@ -96,7 +111,8 @@ void add_stream_metrics(metric_registry& metrics, const stream_board& board) {
         value([index](const stream_counts& all) { return all.losses[index]; }),
         {{"reason", std::string(stream_loss_names[index])}});
   }
-  for (const char* name : {"rules", "statistics", "ddos", "malware", "forest"}) {
+  for (const char* name :
+       {"rules", "statistics", "ddos", "malware", "forest", "outside", "indicators"}) {
     metrics.observable_counter(
         "troupe_detection_suspicions_total", "Pieces of evidence, before the vote",
         value([name](stream_counts all) { return all.engines[name].suspicions; }),
@@ -121,15 +137,26 @@ threats_module::threats_module(const module_context& node)
       alerts_(node.find_if_present<alerts_handle>()),
       learning_(node.find_if_present<learning_handle>()),
       kafka_(node.find_if_present<kafka::feeds_module>()),
+      store_(node.find_if_present<durable_store>()),
       silences_(silence_list_of(settings_)),
       rules_(std::make_shared<live_rules>(
           is_configured(settings_) ? node.find_if_present<validator_hook>() : nullptr, parts_.log)),
+      indicators_(std::make_shared<live_indicators>(logging_listener(parts_.log))),
+      indicator_paths_(settings_.indicators),
       forests_(node.find_if_present<durable_store>(), parts_.settings.node.name, parts_.log) {
   if (!settings_.topic.empty() && kafka_ == nullptr)
     throw std::runtime_error("detection.topic needs kafka_module() among the modules of the node");
   if (node.settings<model_settings>().use_registry && registry_ == nullptr)
     throw std::runtime_error(
         "models.use_registry needs models_module() among the modules of the node");
+  result<std::vector<network>> home = home_network::parse(settings_.home);
+  if (!home) throw std::runtime_error(home.error().text);
+  home_ = *std::move(home);
+  if (const durable_store* store = node.find_if_present<durable_store>()) {
+    past_ = std::make_shared<stored_past>(*store, parts_.settings.node.name, parts_.log);
+    streams_.on_begin = std::bind_front(&stored_past::begin, past_);
+    streams_.on_end = std::bind_front(&stored_past::end, past_);
+  }
   streams_.make_options = [this](const std::string& input) {
     return options_until(stop_.get_token(), settings_.explain, forests_.learner_for(input));
   };
@@ -167,8 +194,15 @@ void threats_module::add_services(group& services) {
     kafka_->add_feed(feed_options_of(settings_), topic_streams(settings_, streams_));
     inputs_.push_back(fmt::format("the topic {}", settings_.topic));
   }
+  if (!settings_.logs.empty()) {
+    logs_.emplace(settings_.logs, store_, parts_.settings.node.name, streams_);
+    services.every(std::chrono::seconds(1), "detection_logs",
+                   [this] { logs_->read(stop_.get_token()); });
+    inputs_.push_back(fmt::format("the logs {}", join(settings_.logs, ", ")));
+  }
   if (inputs_.empty()) return;
   services.every(std::chrono::seconds(5), "detection_forests", [this] { forests_.save(); });
+  if (past_) services.every(std::chrono::minutes(1), "detection_past", [this] { past_->save(); });
   add_stream_metrics(*parts_.node_metrics, board());
   parts_.log.info("detection_started", {{"inputs", join(inputs_, ", ")}});
   const http_section& server = parts_.settings.http;
@@ -195,6 +229,8 @@ error threats_module::start() {
 void threats_module::start_engines() {
   if (const error problem = rules_->follow(settings_.rules))
     throw std::runtime_error(fmt::format("detection.rules: {}", problem.text));
+  if (const error problem = indicators_->follow(indicator_paths_))
+    throw std::runtime_error(problem.text);
   const result<classifier_ptr> configured = configured_classifier(parts_.settings);
   if (!configured) parts_.log.warn("flows_stay_unnamed", {{"reason", configured.error().text}});
   const classifier_ptr model = configured ? *configured : nullptr;
@@ -204,6 +240,8 @@ void threats_module::start_engines() {
   if (!settings_.baseline.empty()) streams_.learned = learn_configured_baseline(parts_, registry_);
   engines_.emplace(services_.value(), parts_.settings,
                    std::bind_front(&live_rules::current, rules_), registry_, rollouts_);
+  services_->every(std::chrono::seconds(1), "detection_indicator_files",
+                   std::bind_front(&live_indicators::refresh, indicators_));
   if (!settings_.rules.empty())
     services_->every(std::chrono::seconds(1), "detection_rule_file",
                      std::bind_front(&live_rules::refresh, rules_));
@@ -211,14 +249,23 @@ void threats_module::start_engines() {
 
 pipeline_options threats_module::options_until(const std::stop_token& stop, bool explains,
                                                forest_learner learner) {
-  return {.engines = engines_->engines(stop, explains, std::move(learner)),
+  std::vector<engine> engines = engines_->engines(stop, explains, std::move(learner));
+  engines.push_back({"indicators", [lists = indicators_](const batch_ptr& batch) {
+                       return lists->evaluate(*batch);
+                     }});
+  return {.engines = std::move(engines),
           .silences = *silences(),
-          .max_tracked = settings_.max_tracked};
+          .max_tracked = settings_.max_tracked,
+          .home = home_};
 }
 
 void threats_module::reload(const options& settings) {
   silences_.set(silence_list_of(settings.of<detection_settings>()));
+  const std::lock_guard hold(start_lock_);
+  indicator_paths_ = settings.of<detection_settings>().indicators;
   if (!has_started_) return;
+  if (const error problem = indicators_->follow(indicator_paths_))
+    throw std::runtime_error(problem.text);
   if (const error problem = rules_->follow(settings_.rules)) throw std::runtime_error(problem.text);
 }
 
@@ -230,7 +277,7 @@ void threats_module::raise(const incident& alert, const std::string& input) cons
       {.name = "threat",
        .level = levels.at(static_cast<std::size_t>(alert.level)),
        .labels = {{"kind", std::string(name_of(alert.kind))},
-                  {"host", (alert.kind == threat::flood ? alert.target : alert.source).text()}},
+                  {"host", (is_about_target(alert.kind) ? alert.target : alert.source).text()}},
        .detail =
            fmt::format("{:.250} (incident {} in {}; to silence it, add '{}' to detection.silences)",
                        clean_text(alert.reasons.front().summary), alert.id, input, alert.silence)});
@@ -241,8 +288,11 @@ void threats_module::raise(const incident& alert, const std::string& input) cons
 std::vector<std::string> threats_module::problems() const {
   if (!has_started_) return {};
   std::vector<std::string> out = forests_.problems();
+  if (logs_) std::ranges::copy(logs_->problems(), std::back_inserter(out));
+  if (past_) std::ranges::copy(past_->problems(), std::back_inserter(out));
   if (const error problem = rules_->problem())
     out.push_back(fmt::format("the earlier rules hold: {}", problem.text));
+  std::ranges::copy(indicators_->problems(), std::back_inserter(out));
   if (const auto names = classifier_ ? classifier_->get() : nullptr;
       names && !names->problem.empty())
     out.push_back(fmt::format("classifier {} names the flows: {}", names->version, names->problem));
@@ -267,7 +317,9 @@ void threats_module::prepare_stop(time_point /*until*/) {
 troupe::module_definition troupe::detection_module() {
   auto module = define_module<detection::threats_module>("detection")
                     .settings(detection::detection_keys())
-                    .keeps({{.name = detection::own_forests::table}})
+                    .keeps({{.name = detection::own_forests::table},
+                            {.name = detection::followed_logs::table},
+                            detection::stored_past::declaration()})
                     .keeps(detection::host_data_declarations())
                     .uses("store")
                     .uses("rollouts")
@@ -291,8 +343,11 @@ troupe::module_definition troupe::detection_module() {
                              {"inhibited_by", "threat_critical"},
                              {"resolved_by", "person"}}});
   // `tables` would make the store a need.
-  module.declaration().tables = {detection::own_forests::table};
+  module.declaration().tables = {detection::own_forests::table, detection::stored_past::table,
+                                 detection::followed_logs::table};
   module.declaration().migrations = detection::own_forests::migrations();
+  module.declaration().migrations.push_back(detection::stored_past::table_step());
+  module.declaration().migrations.push_back(detection::followed_logs::table_step());
   module.declaration().uses_store_on_demand = true;
   return module;
 }

@@ -7,9 +7,12 @@
 
 #include "runtime/modules/detection/active_classifier.hpp"
 #include "runtime/modules/detection/engine_services.hpp"
+#include "runtime/modules/detection/followed_logs.hpp"
 #include "runtime/modules/detection/host_data.hpp"
+#include "runtime/modules/detection/live_indicators.hpp"
 #include "runtime/modules/detection/live_rules.hpp"
 #include "runtime/modules/detection/own_forests.hpp"
+#include "runtime/modules/detection/stored_past.hpp"
 #include "runtime/modules/detection/streams/netflow_listener.hpp"
 #include "runtime/modules/kafka/kafka_module.hpp"
 
@@ -25,15 +28,22 @@ class threats_module final : public node_module, public personal_data_holder {
   void reload(const options& settings) override;
   [[nodiscard]] std::vector<component_health> health_report() const override;
   void prepare_stop(time_point until) override;
-  void save(bool /*was_ready*/) override { forests_.save(); }
-  void release() override { services_.reset(); }
+  void save(bool /*was_ready*/) override {
+    forests_.save();
+    if (past_) past_->save();
+  }
+  void release() override {
+    services_.reset();
+    if (logs_) logs_->close();
+  }
 
   [[nodiscard]] result<std::vector<personal_record>> export_data(
       const data_subject& subject) override {
     return export_host_data(streams_, subject);
   }
   [[nodiscard]] error erase_data(const data_subject& subject) override {
-    return erase_host_data(streams_, subject);
+    const auto erase = [&] { return erase_host_data(streams_, subject); };
+    return past_ ? past_->between_transfers(erase) : erase();
   }
 
   /// Starts the engines unless they run. Blocks. The next two functions need it.
@@ -61,6 +71,7 @@ class threats_module final : public node_module, public personal_data_holder {
   alerts_handle* alerts_;
   learning_handle* learning_;
   kafka::feeds_module* kafka_;
+  const durable_store* store_;
 
   std::optional<group> services_;
   // A lock, because the first requests add the services that are needed, so no worker is there yet.
@@ -71,11 +82,16 @@ class threats_module final : public node_module, public personal_data_holder {
   published<silence_list> silences_;
   followed_classifier classifier_;  // null without `models.use_registry`
   std::shared_ptr<live_rules> rules_;
+  std::shared_ptr<live_indicators> indicators_;
+  std::vector<std::string> indicator_paths_;  // under `start_lock_`
   own_forests forests_;
+  std::vector<network> home_;
+  std::shared_ptr<stored_past> past_;  // null without a store
   std::optional<engine_services> engines_;
   stream_parts streams_;
   std::vector<std::string> inputs_;
   std::optional<netflow_listener> listener_;
+  std::optional<followed_logs> logs_;
 };
 
 [[nodiscard]] std::vector<config_key> detection_keys();

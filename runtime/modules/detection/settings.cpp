@@ -10,9 +10,14 @@ std::vector<troupe::config_key> troupe::detection::detection_keys() {
            "whether the engines start with the node, as with rules, a baseline or an input"),
       text("detection.rules", &own::rules,
            "a file of further rules; changes of its content act within 2 s"),
+      text("detection.indicators", &own::indicators,
+           "files with addresses, domains and URLs; changes of their content act within 2 s")
+          .reloadable(),
       text("detection.silences", &own::silences,
            "what raises no alert, also in open incidents; each alert shows its entry")
           .reloadable(),
+      text("detection.home", &own::home,
+           "your own networks, and the word private for the private ranges; empty means those"),
       text("detection.ddos_model", &own::ddos_model,
            "file of the model ddos; a relative path starts at models/ beside default.yaml; empty "
            "means none"),
@@ -27,7 +32,9 @@ std::vector<troupe::config_key> troupe::detection::detection_keys() {
       flag("detection.explain", &own::explain,
            "whether live incidents keep the inputs of their models, for explanations"),
       text("detection.netflow", &own::netflow,
-           "ADDRESS:PORT for NetFlow and IPFIX over UDP, or a port on loopback"),
+           "ADDRESS:PORT for NetFlow, IPFIX and sFlow over UDP, or a port on loopback"),
+      text("detection.logs", &own::logs,
+           "up to 32 logs of Zeek or Suricata, or tables of flows, which the node follows"),
       text("detection.topic", &own::topic, "the topic of Kafka with flow records or messages"),
       text("detection.group", &own::group, "the consumer group; its nodes share the partitions"),
       text("detection.alerts_topic", &own::alerts_topic,

@@ -118,6 +118,20 @@ def test_repeated_records_count_once_and_unreadable_ones_say_why(folder):
         assert node.stop() == 0
 
 
+def test_each_alert_of_suricata_on_one_packet_counts_in_a_topic_and_in_a_followed_log(folder):
+    def alerts(host):
+        return [json.dumps({'timestamp': '2026-01-05T08:00:00.000000+0000', 'event_type': 'alert', 'proto': 'TCP',
+                            'src_ip': host, 'src_port': 50000, 'dest_ip': '192.0.2.1', 'dest_port': 80,
+                            'alert': {'signature_id': severity, 'severity': severity}}).encode() for severity in (3, 1)]
+
+    (folder / 'eve.json').touch()
+    with MockCluster(TOPICS) as cluster, node_on(cluster, folder, logs='[eve.json]') as node:
+        cluster.produce('flows', alerts('10.1.0.1'))
+        assert b'suricata:1' in eventually(lambda: cluster.records('troupe-alerts'))[0].value
+        (folder / 'eve.json').write_bytes(b'\n'.join([*alerts('10.1.0.2'), b'']))
+        node.wait_for(r'threat_detected.*10\.1\.0\.2.*suricata:1')
+
+
 def test_messages_are_checked_against_the_baseline(folder):
     def message(number, kind):
         content = struct.pack('>HBBH', 0xa55a, kind, 2, number * 37 % 500)

@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <bit>
 
-#include "actors/detection/records/flow_log.hpp"
+#include "actors/detection/records/flow_columns.hpp"
 #include "actors/packets/capture_file.hpp"
 
 namespace troupe::detection {
@@ -28,18 +28,16 @@ std::uint64_t fingerprint_of(const flow_record& flow) {
            key.target_port, key.transport, static_cast<std::uint64_t>(flow.start.count()),
            static_cast<std::uint64_t>(flow.end.count()),
            std::bit_cast<std::uint32_t>(flow.sent.bytes), hash(flow.sent.opening),
-           hash(flow.received.opening), flow.dns ? hash(flow.dns->name) + flow.dns->type : 0})
+           hash(flow.received.opening), flow.dns ? hash(flow.dns->name) + flow.dns->type : 0,
+           hash(flow.server_name), hash(flow.http_host), hash(flow.url),
+           flow.alert ? hash(flow.alert->id) : 0})
     out = mix(out ^ part);
   return out;
 }
 
 bool has_packets(std::string_view value) {
-  constexpr std::array capture_heads{"\xd4\xc3\xb2\xa1", "\xa1\xb2\xc3\xd4", "\x4d\x3c\xb2\xa1",
-                                     "\xa1\xb2\x3c\x4d", "\n\r\r\n"};
-  return std::ranges::any_of(capture_heads,
-                             [&](const char* head) { return value.starts_with(head); }) ||
-         (value.starts_with('{') && flow_log::sniff(value).empty() &&
-          value.find("\"hex\"") != std::string_view::npos);
+  return begins_like_capture(value) || (value.starts_with('{') && flow_log::sniff(value).empty() &&
+                                        value.find("\"hex\"") != std::string_view::npos);
 }
 
 }  // namespace
@@ -50,11 +48,12 @@ flow_stream::flow_stream(stream_parts parts, std::string input,
       input_(std::move(input)),
       on_flow_(std::move(on_flow)),
       pipeline_(own_options()),
-      netflow_(std::bind_front(&flow_stream::add, this)),
+      records_(std::bind_front(&flow_stream::add, this), input_order::arrival),
       recent_flows_(fingerprint_buckets * bucket_fingerprints) {
   if (parts_.learned)
     monitor_.emplace(*parts_.learned, std::bind_front(&pipeline::add_evidence, &pipeline_));
   parts_.running->add(*this);
+  if (parts_.on_begin) parts_.on_begin(*this);
 }
 
 flow_stream::~flow_stream() {
@@ -62,6 +61,7 @@ flow_stream::~flow_stream() {
     const std::lock_guard hold(lock_);
     report(false);
   }
+  if (parts_.on_end) parts_.on_end(*this);
   parts_.running->remove(*this);
 }
 
@@ -79,6 +79,10 @@ error flow_stream::forget(const erasure& request) {
     counts_.last_problem = reported_.last_problem = "";
     if (monitor_) monitor_->forget(request.hosts);
   });
+}
+
+error flow_stream::restore(const network_past& past) {
+  return inspect([&](const pipeline&) { pipeline_.restore(past); });
 }
 
 pipeline_options flow_stream::own_options() {
@@ -115,25 +119,36 @@ error flow_stream::counted(error problem) {
   return problem;
 }
 
-error flow_stream::read_netflow(byte_view message, const std::string& exporter) {
+error flow_stream::read_netflow(byte_view message, const std::string& exporter,
+                                std::optional<traffic_time> arrival) {
   const std::lock_guard hold(lock_);
-  return counted(netflow_.read(message, exporter));
+  return counted(records_.exports().read(message, exporter, arrival));
 }
 
-error flow_stream::read_any(std::string_view value, const std::string& exporter) {
-  if (netflow_reader::has_version(as_bytes(value))) return read_netflow(as_bytes(value), exporter);
+error flow_stream::read_any(std::string_view value, const std::string& exporter,
+                            std::optional<traffic_time> arrival) {
+  if (netflow_reader::has_version(as_bytes(value)))
+    return read_netflow(as_bytes(value), exporter, arrival);
   const std::lock_guard hold(lock_);
   return counted(has_packets(value) ? read_packets(as_bytes(value)) : read_lines(value));
 }
 
+void flow_stream::read_logs(std::span<flow_record> flows, const stream_counts& losses) {
+  const std::lock_guard hold(lock_);
+  for (flow_record& flow : flows) records_.add({.flow = std::move(flow)});
+  for (std::size_t index = 0; index < losses.losses.size(); ++index)
+    counts_.losses[index] += losses.losses[index];
+  if (!losses.last_problem.empty()) counts_.last_problem = losses.last_problem;
+}
+
 // A header holds only within its value, because the next owner of the partition would not see it.
 error flow_stream::read_lines(std::string_view text) {
-  flow_log log;
+  flow_lines log;
   error first_problem;
   for (std::size_t number = 1; !text.empty(); ++number) {
     const std::string_view line = text.substr(0, text.find('\n'));
     text.remove_prefix(std::min(text.size(), line.size() + 1));
-    const auto kind = log.read_line(line, [this](flow_record&& flow) { add(std::move(flow)); });
+    const auto kind = log.read(line, std::bind_front(&record_order::add, &records_));
     if (kind && *kind == flow_log::line_kind::other_event) ++counts_[stream_loss::other_event];
     if (!kind && !first_problem)
       first_problem = {errc::bad_input, fmt::format("line {}: {}", number, kind.error().text)};
@@ -165,7 +180,7 @@ error flow_stream::read_packets(byte_view bytes) {
 std::vector<incident> flow_stream::evaluate(time_point now, bool is_last) {
   const std::lock_guard hold(lock_);
   if (!quiet_since_) quiet_since_ = now;
-  if (is_last || now - *quiet_since_ >= quiet_time) netflow_.flush();
+  if (is_last || now - *quiet_since_ >= quiet_time) records_.flush();
   if (parts_.silences && parts_.silences() != silences_) {
     silences_ = parts_.silences();
     pipeline_.set_silences(*silences_);
@@ -189,16 +204,21 @@ void flow_stream::report(bool is_open) {
       parts_.on_growth(each, input_);
   }
   const pipeline_counts measured = pipeline_.counts();
-  const netflow_losses& lost = netflow_.losses();
+  const netflow_losses& lost = records_.exports().losses();
   stream_counts now = counts_;
   now.records = measured.records;
   now.messages = monitor_ ? monitor_->counts().messages : 0;
   now.engines = measured.engines;
+  now[stream_loss::repeated] += records_.copies();
+  if (const auto warning = records_.clock_warning(); warning && !std::exchange(has_warned_, true)) {
+    parts_.log.warn("sensor_clocks_differ", {{"input", input_}, {"reason", *warning}});
+    now.last_problem = counts_.last_problem = fmt::format("{}: {}", input_, *warning);
+  }
   now[stream_loss::late] = measured.late_records;
   now[stream_loss::evicted] = measured.evicted + lost.evicted_templates;
   now[stream_loss::unreadable] += lost.unusable_records;
   now[stream_loss::no_template] = lost.sets_without_template;
-  (is_open ? now.waiting_sets : now[stream_loss::no_template]) += netflow_.waiting_sets();
+  (is_open ? now.waiting_sets : now[stream_loss::no_template]) += records_.exports().waiting_sets();
   parts_.board->add_counts(std::exchange(reported_, now), now);
 }
 

@@ -49,6 +49,17 @@ TEST(rule_file, conditions_hold_up_to_their_exact_edges) {
     EXPECT_EQ(rule_outcome(test), "no") << test;
 }
 
+TEST(rule_file, a_pattern_sees_a_url_as_it_was_sent_and_decoded) {
+  const flow_batch flow = ruled_flow("GET /a+b/%2e%2E/%252f?q=union+select%201%zz HTTP/1.1");
+  for (const char* test :
+       {"request contains /a+b/../", "payload contains union select 1%zz",
+        "request contains %2e%2E", "request contains ..//", "request contains ../%2f",
+        "request contains %2e and request not contains /../"})
+    EXPECT_EQ(rule_outcome(test, flow), "yes") << test;
+  EXPECT_EQ(rule_outcome("request contains a b", flow), "no");
+  EXPECT_EQ(rule_outcome("request contains ..", ruled_flow("USER %2e%2e")), "no");
+}
+
 TEST(rule_file, a_protocol_is_also_the_transport) {
   for (const char* test :
        {"protocol == TCP", "protocol == 6", "protocol != udp", "protocol in udp, http"})

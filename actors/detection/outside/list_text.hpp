@@ -1,0 +1,48 @@
+#pragma once
+
+#include <troupe/error.hpp>
+
+#include <cstdint>
+#include <istream>
+#include <optional>
+#include <string_view>
+
+namespace troupe::detection {
+
+/// The text of a list, read in pieces, since the file may be far larger than what is kept of it.
+class list_text {
+ public:
+  static constexpr std::size_t max_line_bytes = 1U << 16U;
+
+  /// `input` must outlive it.
+  explicit list_text(std::istream& input);
+
+  /// What is buffered. At first that is the beginning of the text.
+  [[nodiscard]] std::string_view buffered() const { return rest_; }
+  /// Returns the next line without its end, valid until the next call. A longer one than `max_line_bytes` is cut
+  /// behind one byte more.
+  [[nodiscard]] std::optional<std::string_view> take_line();
+  [[nodiscard]] bool has_more() { return !rest_.empty() || read_more(); }
+  /// Needs `has_more`.
+  char take_byte();
+
+  /// Of what was taken last, from 1.
+  [[nodiscard]] std::uint32_t line() const { return line_; }
+  /// Why the text has ended early.
+  [[nodiscard]] const error& problem() const { return problem_; }
+
+ private:
+  bool read_more();
+  void decode_whole();
+
+  std::istream& input_;
+  std::string buffer_;
+  std::string_view rest_;  // of `buffer_`
+  std::string line_text_;
+  std::uint64_t bytes_ = 0;
+  std::uint32_t line_ = 0;
+  char previous_ = '\n';
+  error problem_;
+};
+
+}  // namespace troupe::detection

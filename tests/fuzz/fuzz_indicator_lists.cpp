@@ -1,0 +1,27 @@
+// Reads any bytes as a list of indicators, and looks up a flow with the same bytes.
+
+#include <troupe/support/text.hpp>
+
+#include <sstream>
+
+#include "actors/detection/outside/indicator_engine.hpp"
+#include "actors/detection/outside/list_file.hpp"
+#include "actors/detection/packets/payload_facts.hpp"
+#include "tests/fuzz/must.hpp"
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  using namespace troupe;
+  const std::string text(as_text({data, size}));
+  std::istringstream input(text);
+  const auto list = detection::read_indicators(input, "list");
+  fuzz::must(list || list.error().text.starts_with("list: "));
+  if (!list) return 0;
+  fuzz::must((*list)->warnings().size() < 20 && (*list)->find_name("com") == 0 &&
+             (*list)->find_address({}, 80) == 0);
+  detection::flow_batch batch(2);
+  batch[0].record.server_name = batch[0].record.url = text;
+  batch[1].record.url = detection::read_http_target(text);
+  batch[1].record.http_host = detection::read_http_host(text);
+  fuzz::must(detection::evaluate_indicators({*list}, batch).suspicions.size() <= 2);
+  return 0;
+}
