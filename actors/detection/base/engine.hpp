@@ -7,16 +7,30 @@
 
 namespace troupe::detection {
 
-enum class threat : std::uint8_t { flood, scan, brute_force, beacon, tunnel, malware, anomaly };
+enum class threat : std::uint8_t {
+  flood,
+  scan,
+  brute_force,
+  beacon,
+  tunnel,
+  malware,
+  anomaly,
+  outage  // no attack, though it looks like a flood
+};
 enum class severity : std::uint8_t { low, medium, high, critical };
 enum class engine_kind : std::uint8_t { rules, statistics, models, baseline, outside, indicators };
 
-inline constexpr std::array<std::string_view, 7> threat_names{
-    "flood", "scan", "brute_force", "beacon", "tunnel", "malware", "anomaly"};
+inline constexpr std::array<std::string_view, 8> threat_names{
+    "flood", "scan", "brute_force", "beacon", "tunnel", "malware", "anomaly", "outage"};
 inline constexpr std::array<std::string_view, 4> severity_names{"low", "medium", "high",
                                                                 "critical"};
 inline constexpr std::array<std::string_view, 6> engine_names{
     "rules", "statistics", "models", "baseline", "outside", "indicators"};
+
+/// Whether an incident of this kind is about the target of its flows, and not about their source.
+[[nodiscard]] constexpr bool is_about_target(threat kind) {
+  return kind == threat::flood || kind == threat::outage;
+}
 
 [[nodiscard]] constexpr std::string_view name_of(threat kind) {
   return threat_names[static_cast<std::size_t>(kind)];

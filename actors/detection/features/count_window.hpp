@@ -23,6 +23,12 @@ class usual_count {
   void begin_after(float host_windows) {
     if (host_windows >= min_past_windows) windows_ = min_past_windows;
   }
+  /// Goes on from an earlier `value`, which may be missing.
+  void restore(float mean) {
+    if (!(mean >= 0)) return;
+    mean_ = mean;
+    windows_ = min_past_windows;
+  }
   [[nodiscard]] float value() const { return windows_ >= min_past_windows ? mean_ : missing; }
 
  private:

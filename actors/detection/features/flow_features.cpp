@@ -217,7 +217,7 @@ void measure_flow(const flow_record& record, feature_row& row) {
   row[feature::is_continuation] = indicator(record.kind != record_kind::flow);
   measure_content(record, row);
   if (record.dns) measure_question(*record.dns, row);
-  if (record.kind == record_kind::dns_message) return;
+  if (record.kind != record_kind::flow && record.kind != record_kind::continuation) return;
   measure_volume(record, row);
   measure_outcome(record, row);
 }

@@ -22,6 +22,11 @@ class host_table {
     return found == nullptr ? nullptr : &found->value;
   }
 
+  /// Goes from the oldest entry to the newest.
+  template <class Visitor>
+  void for_each(const Visitor& visit) const {
+    entries_.for_each([&](std::uint64_t, const entry& each) { visit(each.value); });
+  }
   [[nodiscard]] float count(const address& host) const {
     float sum = 0;
     entries_.for_each(

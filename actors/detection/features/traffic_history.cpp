@@ -4,6 +4,7 @@
 
 #include "actors/detection/base/direction.hpp"
 #include "actors/detection/features/flow_features.hpp"
+#include "actors/detection/network/partial_records.hpp"
 
 namespace troupe::detection {
 namespace {
@@ -42,6 +43,14 @@ void traffic_history::correct_outcome(const flow_context& flow) {
     flow.source.is_one_sided = true;
   if (flow.source.is_one_sided && row[feature::is_udp] == 1)
     row[feature::failed] = row[feature::is_idle] = row[feature::is_reflection] = missing;
+  correct_partial_record(flow.record, !flow.contact.is_known, row);
+  // Samples cannot show an exchange, but a packet in the midst of a connection is near enough.
+  if (row[feature::is_idle] == 0 ? !flow.record.key.target.is_group()
+                                 : row[feature::is_sampled] == 1 && row[feature::failed] == 0) {
+    flow.pair.path = flow.record.key;
+    flow.pair.served_record = records_;
+    flow.pair.last_served = std::max({flow.pair.last_served, flow.record.start, traffic_time{1}});
+  }
   if (row[feature::is_reflection] != 1) {
     flow.contact.has_asked = true;
     return;
@@ -99,7 +108,8 @@ void traffic_history::measure_attempts(const flow_context& flow) {
     if (mark.is_new_in(window.start)) {
       ++window.counts.tried;
       // A service that has worked before is down, and not being looked for.
-      window.counts.failed += indicator(!flow.pair.history.has_succeeded());
+      window.counts.failed +=
+          indicator(!flow.pair.history.has_succeeded() && flow.pair.last_served == traffic_time{0});
     }
     row[tried] = window.counts.tried;
     row[failed] = window.counts.failed;
@@ -116,6 +126,9 @@ void traffic_history::measure_attempts(const flow_context& flow) {
                         [&](const attempts& past) { sweep.usual_failed.learn(past.failed); }))
     add(sweep.hosts, flow.pair.as_host, feature::source_hosts, feature::source_failed_hosts);
   row[feature::source_usual_failed_hosts] = sweep.usual_failed.value();
+  if (row[feature::is_idle] == 0 && row[feature::sent_bytes] + row[feature::received_bytes] >= 1e5F)
+    sweep.hosts.counts.bulk += indicator(flow.pair.as_bulk_host.is_new_in(sweep.hosts.start));
+  row[feature::source_bulk_hosts] = sweep.hosts.counts.bulk;
 }
 
 void traffic_history::measure_target(const flow_context& flow) {
@@ -124,6 +137,8 @@ void traffic_history::measure_target(const flow_context& flow) {
   row[feature::target_clients] = target.clients += indicator(!flow.contact.is_known);
   const auto learn = [&](const load& past) {
     target.usual_flows.learn(past.flows);
+    target.usual_packets.learn(past.packets);
+    target.usual_probe_packets.learn(past.probe_packets);
     target.usual_idle_flows.learn(past.idle_flows);
     target.usual_idle_packets.learn(past.idle_packets);
   };
@@ -139,7 +154,10 @@ void traffic_history::measure_target(const flow_context& flow) {
     row[feature::target_bytes] = counts.bytes += row[feature::sent_bytes] * fraction;
   row[feature::target_packet_bytes] = quotient(row[feature::target_bytes], counts.packets);
   row[feature::target_usual_flows] = target.usual_flows.value();
+  row[feature::target_usual_packets] = target.usual_packets.value();
+  if (row[feature::is_sampled] == 1) measure_samples(flow, packets);
   if (std::isnan(row[feature::is_idle])) return;
+  const float earlier_idle_packets = counts.idle_packets;
   if (row[feature::is_idle] == 1) {
     // A scan tries each port a few times at most.
     const bool is_repeat =
@@ -159,6 +177,41 @@ void traffic_history::measure_target(const flow_context& flow) {
   row[feature::target_reflection_ratio] = counts.reflections / counts.flows;
   row[feature::target_usual_idle_flows] = target.usual_idle_flows.value();
   row[feature::target_usual_idle_packets] = target.usual_idle_packets.value();
+  measure_retries(flow, counts.idle_packets - earlier_idle_packets);
+}
+
+// A client that has been served gains only a few attempts by that. With more, it floods like any other.
+void traffic_history::measure_retries(const flow_context& flow, float packets) {
+  constexpr float max_retries = 30;  // in a window; a browser opens six connections at a time
+  constexpr float max_retry_packets = 10;
+  feature_row& row = flow.row;
+  load& counts = flow.target.window.counts;
+  row[feature::is_retry] = 0;
+  if (row[feature::failed] == 1 && flow.pair.last_served > traffic_time{0} &&
+      !(row[feature::sent_packets] > max_retry_packets) && !carries_bulk(row)) {
+    if (flow.contact.as_retry_source.is_new_in(flow.target.window.start)) {
+      flow.contact.retries = 0;
+      ++counts.retry_sources;
+    }
+    row[feature::is_retry] = indicator(++flow.contact.retries <= max_retries);
+    counts.retry_flows += row[feature::is_retry];
+    counts.retry_packets += row[feature::is_retry] * packets;
+  }
+  row[feature::target_retry_flows] = counts.retry_flows;
+  row[feature::target_retry_sources] = counts.retry_sources;
+  row[feature::target_retry_packets] = counts.retry_packets;
+}
+
+void traffic_history::measure_samples(const flow_context& flow, float packets) {
+  feature_row& row = flow.row;
+  load& counts = flow.target.window.counts;
+  const float rate = std::isnan(flow.record.sampling) ? 1 : flow.record.sampling;
+  // A scan goes from one port to the next.
+  const bool is_scan = row[feature::source_failed_ports] >= 15 && row[feature::pair_flows] <= 10;
+  const float probes = is_scan ? 0 : row[feature::is_probe_sample] * packets;
+  row[feature::target_probe_samples] = counts.probe_samples += probes / rate;
+  row[feature::target_probe_packets] = counts.probe_packets += probes;
+  row[feature::target_usual_probe_packets] = flow.target.usual_probe_packets.value();
 }
 
 void traffic_history::measure_rhythms(const flow_context& flow) {
@@ -181,10 +234,26 @@ void traffic_history::measure_rhythms(const flow_context& flow) {
 }
 
 void traffic_history::mark_suspect(const flow_context& flow, threat_set kinds) {
-  if (kinds.has(threat::flood)) flow.target.window.is_suspect = true;
+  if (kinds.has(threat::flood) || kinds.has(threat::outage)) flow.target.window.is_suspect = true;
   if (kinds.has(threat::scan)) flow.contact.ports.is_suspect = flow.sweep.hosts.is_suspect = true;
   if (kinds.has(threat::brute_force)) flow.pair.history.mark_suspect();
   if (kinds.has(threat::beacon)) flow.sweep.max_steady_flows.is_suspect = true;
+}
+
+traffic_history::flow_context traffic_history::context_of(const flow_record& record,
+                                                          feature_row& row) {
+  const flow_key& key = record.key;
+  const std::uint64_t service = service_of(key);
+  const std::uint64_t source = table_key(key.source);
+  const std::uint64_t target = table_key(key.target);
+  const std::uint64_t contact = table_key(key.source, key.target);
+  return {.record = record,
+          .row = row,
+          .source = sources_.touch(source, source),
+          .target = targets_.touch(target, target),
+          .contact = contacts_.touch(contact, source, target),
+          .sweep = sweeps_.touch(fold_key(source, service), source),
+          .pair = pairs_.touch(fold_key(contact, service), source, target)};
 }
 
 void traffic_history::measure(measured_flow& measured) {
@@ -192,33 +261,35 @@ void traffic_history::measure(measured_flow& measured) {
   feature_row& row = measured.features;
   record.start = std::clamp(record.start, traffic_time{0}, max_traffic_time);
   record.end = std::clamp(record.end, record.start, max_traffic_time);
-  if (record.sent.packets == 0 && record.received.packets > 0) {
+  home_.measure(record.key, row);
+  if (record.kind == record_kind::alert || record.kind == record_kind::names) {
+    measure_flow(record, row);
+    roles_.measure(record, row, false);
+    return;
+  }
+  now_ = record.start;
+  ++records_;
+  if ((record.sent.packets == 0 && record.received.packets > 0) ||
+      (row[feature::is_inner] != 1 && has_only_amplified_responses(record))) {
     record.key = opposite_of(record.key);
     std::swap(record.sent, record.received);
+    home_.measure(record.key, row);
   }
   measure_flow(record, row);
+  if (record.dns || record.kind == record_kind::dns_message) roles_.measure(record, row, false);
   domains_.measure(record, row);
   if (row[feature::domain_names] > 0 && suspects_(measured).has(threat::tunnel))
     domains_.mark_suspect();
   if (record.kind == record_kind::dns_message) return;
-  const flow_key& key = record.key;
-  const std::uint64_t service = key.target_port * 256U + key.transport;
-  const std::uint64_t source = table_key(key.source);
-  const std::uint64_t target = table_key(key.target);
-  const std::uint64_t contact = table_key(key.source, key.target);
-  const flow_context flow{.record = record,
-                          .row = row,
-                          .source = sources_.touch(source, source),
-                          .target = targets_.touch(target, target),
-                          .contact = contacts_.touch(contact, source, target),
-                          .sweep = sweeps_.touch(fold_key(source, service), source),
-                          .pair = pairs_.touch(fold_key(contact, service), source, target)};
+  const flow_context flow = context_of(record, row);
   correct_outcome(flow);
   measure_source(flow);
   flow.pair.history.measure(record, row, flow.source.past_hours);
   if (tries_service(record, row)) measure_attempts(flow);
   measure_target(flow);
   measure_rhythms(flow);
+  roles_.measure(record, row, keeps_rhythm(row));
+  behaviours_.measure(record, row, flow.source.past_hours);
   mark_suspect(flow, suspects_(measured));
   flow.contact.is_known = flow.sweep.is_known = true;
 }
@@ -236,22 +307,25 @@ std::vector<measurement> traffic_history::describe(const address& host) {
     out.push_back({"target_clients", target->clients});
     out.push_back({"target_usual_flows", target->usual_flows.value()});
   }
+  for (const std::string_view role : roles_of(host)) out.push_back({std::string(role), 1});
   std::erase_if(out, [](const measurement& each) { return !(each.value > 0); });
   return out;
 }
 
 void traffic_history::forget(const host_filter& hosts) {
+  roles_.forget(hosts);
   sources_.forget(hosts);
   targets_.forget(hosts);
   contacts_.forget(hosts);
   sweeps_.forget(hosts);
   pairs_.forget(hosts);
   domains_.forget(hosts);
+  behaviours_.forget(hosts);
 }
 
 std::uint64_t traffic_history::evicted() const {
-  return sources_.evicted() + targets_.evicted() + contacts_.evicted() + sweeps_.evicted() +
-         pairs_.evicted() + domains_.evicted();
+  return roles_.evicted() + sources_.evicted() + targets_.evicted() + contacts_.evicted() +
+         sweeps_.evicted() + pairs_.evicted() + domains_.evicted() + behaviours_.evicted();
 }
 
 }  // namespace troupe::detection

@@ -1,8 +1,11 @@
 #pragma once
 
 #include "actors/detection/base/threat_set.hpp"
+#include "actors/detection/features/behaviour_history.hpp"
 #include "actors/detection/features/domain_history.hpp"
 #include "actors/detection/features/pair_history.hpp"
+#include "actors/detection/network/home_network.hpp"
+#include "actors/detection/network/network_past.hpp"
 
 namespace troupe::detection {
 
@@ -13,20 +16,29 @@ class traffic_history {
   using threat_test = threat_set (*)(const measured_flow&);
 
   /// A window in which `suspects` finds a threat does not enter what is usual for that kind of threat.
-  traffic_history(std::size_t capacity, threat_test suspects)
+  traffic_history(std::size_t capacity, threat_test suspects, std::vector<network> home = {})
       : suspects_(suspects),
+        home_(std::move(home)),
+        roles_(capacity),
         sources_(capacity),
         targets_(capacity),
         contacts_(capacity),
         sweeps_(capacity),
         pairs_(capacity),
-        domains_(capacity) {}
+        domains_(capacity),
+        behaviours_(capacity) {}
 
-  /// Turns the record round if only its target has sent something.
+  /// Turns the record round if only its target has sent something. Alerts and names enter no table.
   void measure(measured_flow& measured);
   /// Sums up what is kept about a host. It is empty for an unknown one.
   [[nodiscard]] std::vector<measurement> describe(const address& host);
   void forget(const host_filter& hosts);
+  [[nodiscard]] std::vector<std::string_view> roles_of(const address& host) {
+    return roles_.names_of(host, now_);
+  }
+  [[nodiscard]] const home_network& home() const { return home_; }
+  [[nodiscard]] network_past past(std::uint64_t records);
+  void restore(const network_past& past);
 
   [[nodiscard]] std::uint64_t evicted() const;
   [[nodiscard]] std::uint64_t late_records() const { return late_records_; }
@@ -39,9 +51,11 @@ class traffic_history {
   struct load {
     float flows = 0, packets = 0, bytes = 0, sources = 0, reflections = 0;
     float idle_flows = 0, idle_sources = 0, idle_repeats = 0, idle_packets = 0;
+    float retry_flows = 0, retry_sources = 0, retry_packets = 0;
+    float probe_samples = 0, probe_packets = 0;
   };
   struct attempts {
-    float tried = 0, failed = 0;
+    float tried = 0, failed = 0, bulk = 0;
   };
   struct source_state {
     count_window<activity, 60> minute;
@@ -53,13 +67,15 @@ class traffic_history {
   };
   struct target_state {
     count_window<load, 10> window;
-    usual_count usual_flows, usual_idle_flows, usual_idle_packets;
+    usual_count usual_flows, usual_packets, usual_idle_flows, usual_idle_packets,
+        usual_probe_packets;
     float clients = 0;
   };
   struct contact_state {  // of a source with a target
     count_window<attempts, 3600> ports;
     usual_count usual_failed;
-    window_mark as_source, as_idle_source;
+    window_mark as_source, as_idle_source, as_retry_source;
+    float retries = 0;  // in the window of `as_retry_source`
     bool is_known = false;
     bool has_asked = false;
   };
@@ -71,7 +87,11 @@ class traffic_history {
   };
   struct pair_state {
     pair_history history;
-    window_mark as_port, as_host, as_rhythm;
+    // These are set once the target has served the source.
+    flow_key path;
+    traffic_time last_served{0};
+    std::uint64_t served_record = 0;  // the value of `records_` then
+    window_mark as_port, as_host, as_bulk_host, as_rhythm;
     float steady_flows = 0;  // in the hour of `as_rhythm`
     // The source's past when the pair began. A slow beacon takes hours, and must not excuse itself.
     float usual_steady_flows = missing, calm_hours = missing;
@@ -86,21 +106,33 @@ class traffic_history {
     pair_state& pair;
   };
 
+  [[nodiscard]] static std::uint64_t service_of(const flow_key& key) {
+    return key.target_port * 256U + key.transport;
+  }
+  [[nodiscard]] flow_context context_of(const flow_record& record, feature_row& row);
+  [[nodiscard]] known_host past_of(const address& host);
   void correct_outcome(const flow_context& flow);
   void measure_source(const flow_context& flow);
   static void measure_attempts(const flow_context& flow);
   static void measure_target(const flow_context& flow);
+  static void measure_retries(const flow_context& flow, float packets);
+  static void measure_samples(const flow_context& flow, float packets);
   static void measure_rhythms(const flow_context& flow);
   static void mark_suspect(const flow_context& flow, threat_set kinds);
 
   threat_test suspects_;
+  home_network home_;
+  host_roles roles_;
   host_table<source_state> sources_;
   host_table<target_state> targets_;
   host_table<contact_state> contacts_;
   host_table<sweep_state> sweeps_;
   host_table<pair_state> pairs_;
   domain_history domains_;
+  behaviour_history behaviours_;
   std::uint64_t late_records_ = 0;
+  std::uint64_t records_ = 0;
+  traffic_time now_{0};  // of the last record, so that one wrong time is forgotten
 };
 
 }  // namespace troupe::detection

@@ -19,9 +19,8 @@ std::vector<migration> own_forests::migrations() {
            .keeps_older_programs = true}};
 }
 
-// A partition moves between nodes, and a socket does not.
 std::string own_forests::key_of(const std::string& input) const {
-  return input == netflow_input ? fmt::format("{}@{}", input, node_) : input;
+  return stored_name_of(input, node_);
 }
 
 result<forest_ptr> own_forests::read(const std::string& input) const {

@@ -107,5 +107,30 @@ def test_the_fit_of_a_node_survives_a_kill_and_a_damaged_one_is_replaced(folder)
     assert execute('SELECT forest FROM detection_forests') == stored
 
 
+def test_the_roles_of_hosts_survive_a_restart_until_they_are_erased(folder):
+    def execute(statement):
+        with contextlib.closing(sqlite3.connect(folder / 'troupe/store.sqlite', timeout=60)) as store, store:
+            return store.execute(statement).fetchall()
+
+    def export():
+        return run(folder, 'privacy', 'export', '192.0.2.25', '--node', node.url).stdout
+
+    settings = {'detection.netflow': 0, 'detection.home': '[private, 192.0.2.0/24]'}
+    with Node(folder, settings) as node:
+        send_netflow(node, [(client, '192.0.2.25', 25) for client in ('10.5.0.1', '10.5.0.2', '198.51.100.3')])
+        assert node.stop() == 0
+    assert execute('SELECT host, peer FROM detection_past ORDER BY 1, 2') == [
+        ('10.5.0.1', ''), ('10.5.0.1', '192.0.2.25'), ('10.5.0.2', ''), ('10.5.0.2', '192.0.2.25'), ('192.0.2.25', '')]
+    execute("UPDATE detection_past SET format = 2 WHERE host = '10.5.0.2'")
+    with Node(folder, settings) as node:
+        in_memory_and_store = export()
+        assert 'target_clients 1, mail_server 1' in in_memory_and_store and 'mail_server=' in in_memory_and_store
+        send_netflow(node, [('10.5.0.2', '192.0.2.25', 25)])
+        assert run(folder, 'privacy', 'erase', '192.0.2.25', '--node', node.url).returncode == 0
+        assert 'mail_server' not in export()
+        assert node.stop() == 0
+    assert execute('SELECT host, peer, format FROM detection_past ORDER BY 1') == [('10.5.0.1', '', 1), ('10.5.0.2', '', 2)]
+
+
 if __name__ == '__main__':
     main(globals())

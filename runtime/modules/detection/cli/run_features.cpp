@@ -80,7 +80,8 @@ cli::exit_code run_features(cli::invocation& call, cli::console& io) {
   };
   for (const std::vector<std::string>& names : session.recordings()) {
     pipeline flows({.max_tracked = session.settings().of<detection_settings>().max_tracked,
-                    .on_batch = print});
+                    .on_batch = print,
+                    .home = session.home()});
     if (session.read(names, flows)) print({});
     flows.finish();
   }

@@ -61,7 +61,8 @@ error train_forest(const detect_request& request, input_session& session, cli::i
   forest_training training{rng(call.number<std::uint32_t>("--seed"))};
   for (const std::vector<std::string>& names : session.recordings()) {
     pipeline flows({.max_tracked = session.settings().of<detection_settings>().max_tracked,
-                    .on_batch = std::bind_front(&forest_training::add, &training)});
+                    .on_batch = std::bind_front(&forest_training::add, &training),
+                    .home = session.home()});
     session.read(names, flows);
     flows.finish();
   }

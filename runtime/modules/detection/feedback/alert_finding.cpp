@@ -77,7 +77,7 @@ finding finding_of(const incident& alert, std::string_view input) {
       .category = std::string(name_of(alert.kind)),
       .severity = levels.at(static_cast<std::size_t>(alert.level)),
       .summary = summary_without_payload(first),
-      .source = alert.has_more_sources || alert.kind == threat::flood ? "" : alert.source.text(),
+      .source = alert.has_more_sources || is_about_target(alert.kind) ? "" : alert.source.text(),
       .target = alert.has_more_targets || scans_hosts ? "" : alert.target.text(),
       .port = has_one_port && !scans_ports ? port : std::uint16_t{0},
       .help = "troupe help detection",

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/detection/baseline/baseline_monitor.hpp"
-#include "actors/detection/records/netflow_reader.hpp"
+#include "actors/detection/records/record_order.hpp"
 #include "runtime/modules/detection/streams/stream_parts.hpp"
 
 namespace troupe::detection {
@@ -16,10 +16,14 @@ class flow_stream {
   flow_stream& operator=(const flow_stream&) = delete;
   ~flow_stream();
 
-  // An error is counted as well. The readable parts of such a value are used.
-  [[nodiscard]] error read_netflow(byte_view message, const std::string& exporter);
+  // sFlow has no date, and gets `arrival`. An error is counted as well. The readable parts of such a value are used.
+  [[nodiscard]] error read_netflow(byte_view message, const std::string& exporter,
+                                   std::optional<traffic_time> arrival);
   /// NetFlow, lines of a flow log, messages as JSONL, or a capture.
-  [[nodiscard]] error read_any(std::string_view value, const std::string& exporter);
+  [[nodiscard]] error read_any(std::string_view value, const std::string& exporter,
+                               std::optional<traffic_time> arrival);
+  /// Takes the flows of followed logs, and what could not be used of them.
+  void read_logs(std::span<flow_record> flows, const stream_counts& losses);
   void set_overruns(std::uint64_t datagrams) { counts_[stream_loss::overrun] = datagrams; }
 
   /// Returns the incidents that have opened since the last call. Call it at least once a second.
@@ -28,9 +32,10 @@ class flow_stream {
   void alert(const incident& opened) const;
   [[nodiscard]] const std::string& input() const noexcept { return input_; }
 
-  // Any thread may call these two. They return `unavailable` if the stream stays busy for 3 s.
+  // Any thread may call these three. They return `unavailable` if the stream stays busy for 3 s.
   [[nodiscard]] error inspect(const std::function<void(const pipeline&)>& look);
   [[nodiscard]] error forget(const erasure& request);
+  [[nodiscard]] error restore(const network_past& past);
 
  private:
   [[nodiscard]] pipeline_options own_options();
@@ -46,7 +51,7 @@ class flow_stream {
   std::string input_;
   std::function<void(traffic_time)> on_flow_;
   pipeline pipeline_;
-  netflow_reader netflow_;
+  record_order records_;
   std::optional<baseline_monitor> monitor_;
   silence_list silences_;
   std::vector<std::uint64_t>
@@ -54,6 +59,7 @@ class flow_stream {
   std::vector<incident> opened_;
   stream_counts counts_;
   stream_counts reported_;
+  bool has_warned_ = false;  // of clocks that differ
   time_point last_report_;
   std::optional<time_point> quiet_since_;
 };

@@ -12,6 +12,14 @@ struct baseline;
 
 /// The name of a listener's input. A partition is "TOPIC/NUMBER".
 inline constexpr const char* netflow_input = "netflow";
+/// The name of the input that all followed logs are together.
+inline constexpr const char* logs_input = "logs";
+
+/// The name under which the store keeps what an input has learned. A partition moves between nodes, and a socket
+/// or a file does not.
+[[nodiscard]] inline std::string stored_name_of(const std::string& input, const std::string& node) {
+  return input == netflow_input || input == logs_input ? input + '@' + node : input;
+}
 
 using silence_list = std::shared_ptr<const std::vector<silence>>;
 using alert_sink = std::function<void(const incident&, const std::string& input)>;
@@ -30,6 +38,9 @@ struct stream_parts {
   std::shared_ptr<stream_board> board = std::make_shared<stream_board>();
   std::shared_ptr<stream_list> running = std::make_shared<stream_list>();
   logger log = {};
+  // They are called before a stream's first record and after its last.
+  std::function<void(flow_stream&)> on_begin = {};
+  std::function<void(flow_stream&)> on_end = {};
 };
 
 }  // namespace troupe::detection

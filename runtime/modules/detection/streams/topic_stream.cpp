@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "actors/detection/base/direction.hpp"
 #include "runtime/modules/detection/input/incident_json.hpp"
 #include "runtime/modules/detection/streams/flow_stream.hpp"
 #include "runtime/modules/detection/streams/replay_window.hpp"
@@ -24,7 +25,10 @@ class topic_stream final : public kafka::partition_handler {
     kafka::outcome out;
     for (const kafka_record& record : batch) {
       window_.begin_record(record.offset);
-      if (const error problem = stream_.read_any(record.value, record.key.substr(0, 100)))
+      std::optional<traffic_time> arrival;
+      if (record.time_ms >= 0 && record.time_ms < max_traffic_time / std::chrono::milliseconds(1))
+        arrival = std::chrono::milliseconds(record.time_ms);
+      if (const error problem = stream_.read_any(record.value, record.key.substr(0, 100), arrival))
         out.rejected.push_back({out.done, problem.text});
       ++out.done;
     }
@@ -44,7 +48,7 @@ class topic_stream final : public kafka::partition_handler {
   [[nodiscard]] kafka::output output_of(const incident& opened) const {
     using std::chrono::seconds;
     constexpr std::int64_t margin_seconds = 900;
-    const std::string host = (opened.kind == threat::flood ? opened.target : opened.source).text();
+    const std::string host = (is_about_target(opened.kind) ? opened.target : opened.source).text();
     // A grave rule is no repeat of the milder incident that it has ended.
     const bool is_grave_rule =
         opened.level >= severity::high && opened.reasons.front().engine == engine_kind::rules;
