@@ -1,4 +1,5 @@
-# Flow records that other programs have written: Zeek, Suricata, NetFlow and IPFIX.
+# Flow records that other programs have written: Zeek, Suricata, NetFlow, IPFIX, sFlow and tables.
 troupe_core_library(detection_records
   SOURCES log_fields.cpp flow_log.cpp flow_pairing.cpp netflow_record.cpp netflow_reader.cpp record_file.cpp
-  LIBRARIES troupe_core_detection_base troupe_tables nlohmann_json::nlohmann_json)
+          copy_filter.cpp flow_columns.cpp log_follower.cpp packed_flow.cpp packet_sample.cpp record_order.cpp
+  LIBRARIES troupe_core_detection_base troupe_core_packets troupe_tables nlohmann_json::nlohmann_json)

@@ -8,7 +8,8 @@
 
 namespace troupe::detection {
 
-/// Reads the lines of Zeek's conn.log and dns.log, with tabs or as JSON, and of Suricata's EVE log.
+/// Reads the lines of Zeek's logs, with tabs or as JSON, and of Suricata's EVE log, also as Elastic, Splunk and
+/// syslog wrap them.
 class flow_log {
  public:
   static constexpr std::size_t max_line_bytes = 1U << 20U;
@@ -22,6 +23,8 @@ class flow_log {
   [[nodiscard]] result<line_kind> read_line(std::string_view line, const record_sink& sink);
 
  private:
+  [[nodiscard]] result<line_kind> read_content(std::string_view line, const record_sink& sink,
+                                               bool is_unwrapped);
   void read_header(std::string_view line);
   [[nodiscard]] error read_columns(std::string_view line);
 

@@ -1,47 +1,68 @@
 #pragma once
 
 #include <deque>
-#include <map>
-#include <set>
+#include <unordered_map>
 
-#include "actors/detection/base/flow_record.hpp"
+#include "actors/detection/records/copy_filter.hpp"
 
 namespace troupe::detection {
 
-/// Joins the two directions of a flow, which NetFlow exports as two records, and decides who began it.
-/// Flows leave in the order in which they came. One that stays alone counts as unanswered only if its exporter
-/// has shown both directions of another flow and does not sample.
+enum class input_order : std::uint8_t {
+  arrival,  // A direction waits by the time of its export, and the flows of logs pass it.
+  start,    // It waits from its end, and the order is kept.
+};
+
+/// Turns what sensors wrote into one record for each flow. It drops copies, joins the two directions, which
+/// NetFlow exports as two records, adds up the samples of packets, and decides who began the flow.
+/// One that stays alone counts as unanswered only if its exporter has shown both directions of another flow
+/// and does not sample.
 class flow_pairing {
  public:
   static constexpr traffic_time max_wait = std::chrono::seconds(15);
   static constexpr std::size_t max_waiting = 65'536;
 
-  struct origin {
-    std::string exporter;
-    traffic_time export_time{0};
-    bool is_sampled = false;
-  };
+  explicit flow_pairing(record_sink sink, input_order order)
+      : sink_(std::move(sink)), order_(order) {}
 
-  explicit flow_pairing(record_sink sink) : sink_(std::move(sink)) {}
-
-  /// `flow.received` is missing, unless the exporter has joined the directions itself.
-  void add(flow_record flow, const origin& from);
+  void add(sensed_flow&& sensed);
   /// Waits for no partner any longer.
   void flush();
 
+  [[nodiscard]] std::uint64_t copies() const noexcept { return copies_; }
+  /// Returns a sentence if the clocks of two sensors seem to differ too much for copies to be found.
+  [[nodiscard]] std::optional<std::string> clock_warning() const;
+  /// Sentences about the sensors, for people.
+  [[nodiscard]] std::vector<std::string> notes() const;
+
  private:
-  using pairing_key = std::tuple<address, address, std::uint16_t, std::uint16_t, std::uint8_t>;
-  struct waiting_flow {
-    flow_record flow;
-    origin from;
+  /// What the records of an exporter say about it.
+  struct exporter_habits {
+    bool is_two_way = false;
+    bool sees_all = false;  // It stays so, or a flood of ACKs would pass for sampling.
+    std::uint64_t whole_connections = 0;
+    std::uint64_t lone_packets = 0;  // from the middle of a connection
+    std::uint64_t lone_pushes = 0;   // those of them with data
+
+    void learn(const flow_side& side);
+    [[nodiscard]] bool seems_to_sample() const;
   };
 
+  void add_direction(sensed_flow&& sensed);
+  [[nodiscard]] sensed_flow* waiting_for(std::uint64_t key, const sensed_flow& next);
+  [[nodiscard]] bool has_expired(const sensed_flow& waiting, const sensed_flow& next) const;
+  [[nodiscard]] bool is_oldest_due(const sensed_flow& next);
   void release_oldest();
+  void deliver(sensed_flow&& sensed);
 
   record_sink sink_;
-  std::deque<waiting_flow> waiting_;
-  std::map<pairing_key, waiting_flow*> unpaired_;
-  std::set<std::string> two_way_exporters_;
+  input_order order_;
+  std::deque<sensed_flow> waiting_;
+  std::unordered_map<std::uint64_t, sensed_flow*> unpaired_;
+  recent_table<exporter_habits> exporters_{4096};
+  copy_filter directions_;
+  copy_filter flows_;
+  std::uint64_t copies_ = 0;
+  std::uint64_t guessed_samples_ = 0;
 };
 
 }  // namespace troupe::detection

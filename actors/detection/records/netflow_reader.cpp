@@ -1,8 +1,11 @@
 #include "actors/detection/records/netflow_reader.hpp"
 
+#include <troupe/support/mix.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+
+#include "actors/detection/records/packet_sample.hpp"
 
 namespace troupe::detection {
 namespace {
@@ -22,19 +25,31 @@ netflow_field read_field_specifier(netflow_cursor& cursor, bool is_ipfix) {
   const bool is_reverse =
       is_ipfix && element >= enterprise_bit && cursor.number(4) == reverse_enterprise;
   if (is_reverse) element -= enterprise_bit;
+  constexpr std::uint64_t early_asa_event = 40'005, firewall_event = 233;
+  if (!is_ipfix && element == early_asa_event) element = firewall_event;
   if (element >= netflow_field::reverse) return {0, size};
   return {static_cast<std::uint16_t>(is_reverse ? element + netflow_field::reverse : element),
           size};
+}
+
+// A sample does not show that nothing came back.
+void scale_counts(flow_record& flow, float sampling) {
+  flow.sampling = sampling;
+  if (sampling != 1 && flow.received.packets == 0) flow.received = {};
+  if (!(sampling > 1)) return;
+  for (flow_side* side : {&flow.sent, &flow.received})
+    for (float* count : {&side->packets, &side->bytes, &side->payload_bytes}) *count *= sampling;
 }
 
 }  // namespace
 
 bool netflow_reader::has_version(byte_view bytes) {
   const std::uint64_t version = netflow_cursor{bytes}.number(2);
-  return version == 5 || version == 9 || version == ipfix_version;
+  return version == 5 || version == 9 || version == ipfix_version || is_sflow(bytes);
 }
 
 std::size_t netflow_reader::message_size(byte_view bytes) {
+  if (is_sflow(bytes)) return sflow_size(bytes);
   netflow_cursor cursor{bytes};
   const std::uint64_t version = cursor.number(2);
   if (version == 5) return v5_header_bytes + v5_record_bytes * cursor.number(2);
@@ -46,8 +61,27 @@ std::size_t netflow_reader::message_size(byte_view bytes) {
   return size;
 }
 
-error netflow_reader::read(byte_view message, const std::string& exporter) {
-  if (!has_version(message)) return {errc::bad_input, "it is not NetFlow 5, NetFlow 9 or IPFIX"};
+bool netflow_reader::is_message(byte_view datagram) {
+  if (datagram.size() <= v5_header_bytes || !has_version(datagram) ||
+      message_size(datagram) != datagram.size())
+    return false;
+  if (datagram[1] != 9) return true;
+  const std::uint64_t first_set = netflow_cursor{datagram.subspan(v9_header_bytes)}.number(4);
+  return (first_set & 0xffffU) > set_header_bytes &&
+         (first_set >> 16U <= 1 || first_set >> 16U >= first_data_set);
+}
+
+error netflow_reader::read(byte_view message, const std::string& exporter,
+                           std::optional<traffic_time> arrival) {
+  if (!has_version(message))
+    return {errc::bad_input, "it is not NetFlow 5, NetFlow 9, IPFIX or sFlow 5"};
+  if (is_sflow(message)) {
+    const result<sflow_losses> lost = read_sflow(message, arrival, sink_);
+    if (!lost) return lost.error();
+    losses_.unusable_records += lost->samples;
+    losses_.bytes += lost->bytes;
+    return {};
+  }
   netflow_cursor cursor{message};
   const std::uint64_t version = cursor.number(2);
   cursor.take(2);  // count or length
@@ -56,7 +90,7 @@ error netflow_reader::read(byte_view message, const std::string& exporter) {
   head.clock.export_time = std::chrono::seconds(cursor.number(4));
   if (version == 5) head.clock.export_time += traffic_time(cursor.number(4));
   if (!head.is_ipfix) head.clock.boot_time = head.clock.export_time - uptime;
-  cursor.take(4);  // sequence number
+  head.sequence = cursor.number(4);
   const std::uint64_t domain = cursor.number(4);
   head.domain = concat({exporter, "/", std::to_string(version << 32U | domain)});
   if (cursor.is_cut || (version != 9 && message_size(message) != message.size())) {
@@ -149,6 +183,7 @@ void netflow_reader::read_data_set(std::uint64_t id, byte_view bytes, const mess
     return read_records({bytes}, layout->second, head, options_[head.domain]);
   waiting_.push_back({head, id, {bytes.begin(), bytes.end()}});
   if (waiting_.size() <= max_waiting_sets) return;
+  losses_.bytes += waiting_.front().bytes.size();
   waiting_.pop_front();
   ++losses_.sets_without_template;
 }
@@ -156,26 +191,67 @@ void netflow_reader::read_data_set(std::uint64_t id, byte_view bytes, const mess
 void netflow_reader::read_records(netflow_cursor cursor, const data_layout& layout,
                                   const message_head& head, domain_options& options) {
   while (cursor.rest.size() >= layout.min_bytes) {
+    const byte_view before = cursor.rest;
     record_.read(layout.fields, cursor);
+    const byte_view bytes = before.first(before.size() - cursor.rest.size());
     if (const auto boot_time = record_.boot_time()) options.boot_time = boot_time;
-    const float sampling = record_.sampling().value_or(options.sampling);
     if (layout.is_options) {
-      options.sampling = sampling;
+      read_options(head, options);
       continue;
     }
     std::optional<flow_record> flow = record_.flow(
-        {head.clock.export_time, head.is_ipfix ? options.boot_time : head.clock.boot_time},
-        sampling);
-    if (flow && !cursor.is_cut) {
-      pairing_.add(*std::move(flow), {head.domain, head.clock.export_time, sampling > 1});
-    } else {
+        {head.clock.export_time, head.is_ipfix ? options.boot_time : head.clock.boot_time});
+    if (!flow || cursor.is_cut) {
       ++losses_.unusable_records;
+      losses_.bytes += bytes.size();
+      continue;
     }
+    sensed_flow sensed{*std::move(flow), sampler_of_record(head), head.clock.export_time};
+    scale_counts(sensed.flow, rate_of_record(sensed.exporter, options));
+    sensed.awaits_rate =
+        !(sensed.flow.sampling > 1) && !record_.sampling() && !rates_.contains(sensed.exporter);
+    if (record_.is_packet_sample())
+      sensed.sample = exporter_id(as_text(bytes)) ^ mix(head.sequence << 16U | before.size()) << 1U;
+    sink_(std::move(sensed));
   }
 }
 
+// Each sampler counts as an exporter of its own.
+std::uint64_t netflow_reader::sampler_of_record(const message_head& head) const {
+  const std::uint64_t domain = exporter_id(head.domain);
+  const std::optional<std::uint64_t> sampler = record_.sampler();
+  return sampler ? mix(domain ^ *sampler) | 1U : domain;
+}
+
+void netflow_reader::read_options(const message_head& head, domain_options& options) {
+  const std::optional<float> rate = record_.sampling();
+  if (!rate) return;
+  options.sampling = *rate;
+  options.has_one_rate = !record_.sampler();
+  for (const std::uint64_t sampler : {exporter_id(head.domain), sampler_of_record(head)}) {
+    if (rates_.size() >= max_templates && !rates_.contains(sampler)) rates_.erase(rates_.begin());
+    rates_.try_emplace(sampler, sampler_rates{*rate, *rate}).first->second.latest = *rate;
+  }
+}
+
+// Exporters name the sampler 0 for an interface without one.
+float netflow_reader::rate_of_record(std::uint64_t sampler, const domain_options& options) const {
+  if (const std::optional<float> own = record_.sampling()) return *own;
+  const std::optional<std::uint64_t> number = record_.sampler();
+  if (!number) return options.sampling;
+  if (const auto known = rates_.find(sampler); known != rates_.end()) return known->second.latest;
+  if (options.has_one_rate) return options.sampling;
+  return *number == 0 ? 1 : missing;
+}
+
+void netflow_reader::apply_late_rate(sensed_flow& sensed) const {
+  if (!sensed.awaits_rate) return;
+  if (const auto known = rates_.find(sensed.exporter); known != rates_.end())
+    scale_counts(sensed.flow, known->second.first);
+}
+
 void netflow_reader::finish() {
-  flush();
+  for (const waiting_set& set : waiting_) losses_.bytes += set.bytes.size();
   losses_.sets_without_template += waiting_.size();
   waiting_.clear();
 }

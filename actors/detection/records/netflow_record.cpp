@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "actors/detection/records/packet_sample.hpp"
+
 namespace troupe::detection {
 namespace {
 
@@ -21,6 +23,8 @@ constexpr int start_delta_us = 158, boot_ms = 160, observation_ms = 323;
 constexpr int sampling_interval = 34, sampler_interval = 50, sampled_packets = 305,
               skipped_packets = 306;
 constexpr int sample_size = 309, sample_population = 310;
+constexpr int sampler_id = 48, selector_id = 302, ip_section = 313, frame_section = 315;
+constexpr int forwarding_status = 89, firewall_event = 233;
 constexpr int reverse = netflow_field::reverse;
 }  // namespace ipfix
 
@@ -88,6 +92,14 @@ std::optional<float> netflow_record::sampling() const {
   return interval > 0 ? std::optional(interval) : std::nullopt;
 }
 
+std::optional<std::uint64_t> netflow_record::sampler() const {
+  return number({ipfix::sampler_id, ipfix::selector_id});
+}
+
+bool netflow_record::is_packet_sample() const {
+  return (!bytes(ipfix::frame_section).empty() || !bytes(ipfix::ip_section).empty()) && !key();
+}
+
 std::optional<traffic_time> netflow_record::boot_time() const {
   return from_export_ms(number({ipfix::boot_ms}));
 }
@@ -134,17 +146,30 @@ std::optional<flow_key> netflow_record::key() const {
   return out;
 }
 
-std::optional<flow_record> netflow_record::flow(const netflow_clock& clock, float sampling) const {
+std::optional<flow_record> netflow_record::flow(const netflow_clock& clock) const {
+  const byte_view frame = bytes(ipfix::frame_section);
+  std::optional<flow_record> out =
+      is_packet_sample()
+          ? flow_of_header(frame.empty() ? bytes(ipfix::ip_section) : frame, !frame.empty(), 1)
+          : counts();
+  if (!out) return std::nullopt;
+  const traffic_time end = time(1, clock).value_or(clock.export_time);
+  out->start = std::max(time(0, clock).value_or(end), traffic_time(0));
+  out->end = std::max(out->start, end);
+  // The event 3 is "flow denied", and the states 129 and 130 are drops by an access list (RFC 7270).
+  const std::uint64_t status = number({ipfix::forwarding_status}).value_or(0);
+  out->is_denied = number({ipfix::firewall_event}) == 3U || status == 129 || status == 130;
+  return out;
+}
+
+std::optional<flow_record> netflow_record::counts() const {
   const std::optional<flow_key> endpoints = key();
   if (!endpoints) return std::nullopt;
   const auto count = [&](std::initializer_list<int> elements) {
     const auto value = number(elements);
-    return value ? static_cast<float>(*value) * sampling : missing;
+    return value ? static_cast<float>(*value) : missing;
   };
   flow_record out{.key = *endpoints};
-  const traffic_time end = time(1, clock).value_or(clock.export_time);
-  out.start = std::max(time(0, clock).value_or(end), traffic_time(0));
-  out.end = std::max(out.start, end);
   out.sent = {
       count({ipfix::packets, ipfix::total_packets, ipfix::initiator_packets, ipfix::out_packets}),
       count({ipfix::octets, ipfix::total_octets, ipfix::out_octets}),
@@ -153,11 +178,7 @@ std::optional<flow_record> netflow_record::flow(const netflow_clock& clock, floa
                          ipfix::responder_packets}),
                   count({ipfix::reverse + ipfix::octets, ipfix::reverse + ipfix::total_octets}),
                   count({ipfix::responder_octets})};
-  // A sample shows neither all flags nor that nothing came back. Exporters that see no flags write 0.
-  if (sampling > 1) {
-    if (out.received.packets == 0) out.received = {};
-    return out;
-  }
+  // Exporters that see no flags write 0.
   const std::uint64_t flags = number({ipfix::tcp_flags}).value_or(0);
   const auto reverse_flags = number({ipfix::reverse + ipfix::tcp_flags});
   if (out.key.transport != ip_tcp || (flags | reverse_flags.value_or(0)) == 0) return out;

@@ -39,15 +39,21 @@ class netflow_record {
 
   /// One of how many packets was counted.
   [[nodiscard]] std::optional<float> sampling() const;
+  /// The number of the sampler that a record names, or that options describe.
+  [[nodiscard]] std::optional<std::uint64_t> sampler() const;
   [[nodiscard]] std::optional<traffic_time> boot_time() const;
-  /// Returns `nullopt` if the record lacks an address, as those of options and of other layers do.
-  [[nodiscard]] std::optional<flow_record> flow(const netflow_clock& clock, float sampling) const;
+  /// Whether it has the first bytes of one packet in place of addresses.
+  [[nodiscard]] bool is_packet_sample() const;
+  /// Returns `nullopt` if the record lacks an address, as those of options and of other layers do. The counts
+  /// are not scaled.
+  [[nodiscard]] std::optional<flow_record> flow(const netflow_clock& clock) const;
 
  private:
   /// The value of the first of these elements that the record has.
   [[nodiscard]] std::optional<std::uint64_t> number(std::initializer_list<int> elements) const;
   [[nodiscard]] byte_view bytes(int element) const;
   [[nodiscard]] std::optional<flow_key> key() const;
+  [[nodiscard]] std::optional<flow_record> counts() const;
   /// `edge` is 0 for the start and 1 for the end.
   [[nodiscard]] std::optional<traffic_time> time(int edge, const netflow_clock& clock) const;
 

@@ -97,10 +97,25 @@ finding from_suricata(const json_record& event) {
           .last_seen = (event["timestamp"] | event["ts"]).time()};
 }
 
+// Zeek grades no notice. Its shippers write id_orig_h for id.orig_h.
+finding from_zeek_notice(const json_record& notice) {
+  const std::string type = notice["note"].text();
+  return {.origin = "zeek",
+          .rule = type,
+          .category = type.substr(0, type.find("::")),
+          .level = severity::medium,
+          .summary = notice["msg"].text(type),
+          .source = (notice["src"] | notice["id.orig_h"] | notice["id_orig_h"]).address(),
+          .target = (notice["dst"] | notice["id.resp_h"] | notice["id_resp_h"]).address(),
+          .port = (notice["p"] | notice["id.resp_p"] | notice["id_resp_p"]).port(),
+          .last_seen = notice["ts"].time()};
+}
+
 std::optional<finding> from_single_record(const json_record& record, const member_visitor& note) {
   if (record["troupe"]["kind"]) return from_detection(record["troupe"]);
   if (equal_ignoring_case(trimmed(record["event_type"].text()), "alert"))
     return from_suricata(record);
+  if (!record["rule"] && record["note"] && record["ts"]) return from_zeek_notice(record);
   if (!record["rule"] && record["event_type"]) return std::nullopt;
   if (!record["rule"] && record["evidence"].is_array()) return from_detection(record);
   for (const std::string_view name : record.names()) {

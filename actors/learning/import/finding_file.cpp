@@ -123,6 +123,10 @@ class finding_stream {
           fmt::format("line {}: this is no text; unpack an archive first, and read a capture "
                       "with `troupe detect --format jsonl`",
                       line));
+    if (text.starts_with("#separator"))
+      return reject(fmt::format(
+          "line {}: this log of Zeek has tabs; let Zeek write JSON with LogAscii::use_json=T",
+          line));
     const std::string_view before = text.substr(0, byte - 1);
     line += static_cast<std::uint64_t>(std::ranges::count(before, '\n'));
     if (byte > text.size())

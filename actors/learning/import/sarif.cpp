@@ -40,10 +40,18 @@ bool is_sarif_problem(const json_record& entry) {
          !tables::is_among(entry["kind"].text(), "pass notApplicable informational");
 }
 
+// The standard asks for a text, but some tools wrap it in an object.
+std::string sarif_fingerprint_part(const json_record& part) {
+  if (part.names().empty()) return part.text();
+  return part["value"]
+             ? part["value"].text()
+             : join(part.items(), ":", [](const json_record& each) { return each.text(); });
+}
+
 // Some tools give all results a placeholder such as "requires login", which counts as none.
 std::string sarif_fingerprint(const json_record& entry) {
   std::string stated = join((entry["fingerprints"] | entry["partialFingerprints"]).items(), ",",
-                            [](const json_record& each) { return each.text(); });
+                            sarif_fingerprint_part);
   if (stated.find(' ') != std::string::npos) stated.clear();
   return stated;
 }

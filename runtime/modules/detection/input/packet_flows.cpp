@@ -28,6 +28,7 @@ void packet_flows::add_decoded(const ingest::decoded_packet& packet) {
   last_decoded_ = packet.origin.packet;
   const transport l4 = packet.service.l4;
   if ((!has_ports(l4) && l4 != transport::raw_ip) || !packet.tunnel_protocol.empty()) return;
+  if (exports_ != nullptr && takes_export(packet)) return;
   flow_packet plain{.key = {.source = packet.source.host.ip_host(),
                             .target = packet.destination.host.ip_host(),
                             .source_port = packet.source.port,
@@ -52,6 +53,32 @@ void packet_flows::add_decoded(const ingest::decoded_packet& packet) {
     plain.payload_bytes -= 8;
   }
   flows_.add(plain);
+}
+
+bool packet_flows::takes_export(const ingest::decoded_packet& packet) {
+  const bool is_export =
+      packet.service.l4 == transport::udp && netflow_reader::is_message(packet.payload);
+  if (!has_exports_) has_exports_ = is_export;
+  if (!is_export) return false;
+  if (!has_exports()) {
+    ++passed_exports_;
+    export_port_ = packet.destination.port;
+    return false;
+  }
+  const std::string exporter = ingest::to_text(packet.source.host, packet.source.port);
+  if (const error problem = exports_->read(packet.payload, exporter, packet.origin.time))
+    rejected_.add("export that cannot be read", 1, packet.payload.size(),
+                  concat({"packet ", std::to_string(packet.origin.packet), ": ", problem.text}));
+  return true;
+}
+
+std::string packet_flows::export_hint() const {
+  constexpr std::uint64_t min_exports = 3;  // Other datagrams look so by chance.
+  if (passed_exports_ < min_exports) return {};
+  return concat({std::to_string(passed_exports_),
+                 " datagrams of NetFlow, IPFIX or sFlow count as traffic; to read the flows in "
+                 "them, cut them out: tcpdump -r FILE -w exports.pcap udp dst port ",
+                 std::to_string(export_port_)});
 }
 
 // The decoder drops fragments whose datagram never began. A flood may have no others, so they count as a

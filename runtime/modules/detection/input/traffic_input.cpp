@@ -8,13 +8,25 @@
 namespace troupe::detection {
 namespace {
 
+void add_unused(const std::vector<unused_records>& all, input_report& report) {
+  for (const unused_records& unused : all) {
+    report.unused.push_back({unused.reason, unused.count, 0, {}});
+    report.unused_bytes += unused.bytes;
+  }
+}
+
 /// Reads one input to its end.
 class traffic_reading {
  public:
-  explicit traffic_reading(const input_options& options)
-      : options_(options), flows_(options.max_open_flows, [this](flow_record&& record) {
+  traffic_reading(const input_options& options, input_order order)
+      : options_(options),
+        own_order_([this](flow_record&& record) { deliver(std::move(record)); }, order),
+        order_(options.recording != nullptr ? *options.recording : own_order_),
+        flows_(options.max_open_flows, [this](flow_record&& record) {
           if (options_.name_protocol) options_.name_protocol(record);
-          deliver(std::move(record));
+          if ((options_.recording == nullptr || options_.on_packet) && !flows_.has_exports())
+            return deliver(std::move(record));
+          order_.add({.flow = std::move(record)});
         }) {}
 
   result<input_report> read(std::unique_ptr<ingest::byte_source> source, const std::string& name) {
@@ -27,11 +39,17 @@ class traffic_reading {
       report_.format = concat({input.encodings, format});
       return read_records(*input.reader, name);
     }
+    const bool is_whole = input.reader->problem().empty();
+    const bool is_capture = begins_like_capture(as_text(input.reader->buffered()));
+    if (options_.skips_other_files && is_whole && !is_capture && !options_.on_packet)
+      return input_report{.is_skipped = true};
     result<ingest::packet_input> packets =
         ingest::recognise_input(std::move(input), name, options_.log);
+    flows_.pass_exports_to(order_.exports());
     if (packets) return with_use(read_packets(*packets, name), name);
     packets.error().text +=
-        ". Flows are also read from Zeek's logs, Suricata's EVE, NetFlow and IPFIX";
+        ". Flows are also read from Zeek's logs, Suricata's EVE, NetFlow, IPFIX, sFlow, and the "
+        "tables of nfdump, Argus and AWS VPC";
     return packets.error();
   }
 
@@ -64,7 +82,8 @@ class traffic_reading {
     return error{
         errc::bad_input,
         concat({name, ": it has no flows of IP (read as ", report->format,
-                "). A log of Zeek needs its line #fields; other messages need a baseline"})};
+                "). A log of Zeek needs its line #fields, and a table comes from nfdump -o csv or "
+                "ra -n -u -c ,; other messages need a baseline"})};
   }
 
   void deliver(flow_record&& record) {
@@ -77,16 +96,24 @@ class traffic_reading {
   }
 
   result<input_report> read_records(ingest::byte_reader& reader, const std::string& name) {
-    record_file file([this](flow_record&& record) { deliver(std::move(record)); });
+    record_file file(order_);
     do {
       file.feed(reader.buffered());
       reader.skip(reader.buffered().size());
       notify_if_idle(reader);
     } while (!options_.stop.stop_requested() && reader.read_more());
-    for (const unused_records& unused : file.finish())
-      report_.unused.push_back({unused.reason, unused.count, 0, {}});
+    add_unused(file.finish(), report_);
     report_.problem = reader.problem();
-    return outcome(report_.records, name);
+    report_.bytes = reader.position();
+    if (report_.format.ends_with("sFlow"))
+      report_.notes.emplace_back(
+          "sFlow has no date, so its times count from the start of each agent; a capture of the "
+          "datagrams has true times");
+    const std::uint64_t usable = close_input();
+    // Such are the other logs of Zeek.
+    report_.is_skipped = options_.skips_other_files && usable == 0 && !file.has_rejections() &&
+                         report_.problem.empty() && !report_.unused.empty();
+    return report_.is_skipped ? input_report{.is_skipped = true} : outcome(usable, name);
   }
 
   result<input_report> read_packets(const ingest::packet_input& input, const std::string& name) {
@@ -102,7 +129,25 @@ class traffic_reading {
     report_.problem = std::move(summary.problem);
     report_.unused = flows_.finish();
     std::ranges::move(summary.rejected, std::back_inserter(report_.unused));
+    report_.bytes = input.reader ? input.reader->position() : 0;
+    for (const unused_input& each : report_.unused)
+      report_.unused_bytes +=
+          report_.bytes / std::max<std::uint64_t>(report_.packets, 1) * each.messages;
+    if (flows_.has_exports()) report_.format += ", exported flows";
+    if (std::string hint = flows_.export_hint(); !hint.empty())
+      report_.notes.push_back(std::move(hint));
+    close_input();
     return outcome(report_.packets, name);
+  }
+
+  /// Returns the number of records. For a part of a recording, that is before they are joined.
+  std::uint64_t close_input() {
+    if (options_.recording == nullptr) {
+      finish_recording(order_, options_, report_);
+    } else {
+      report_.records += order_.added() - added_before_;
+    }
+    return report_.records;
   }
 
   result<input_report> outcome(std::uint64_t usable, const std::string& name) {
@@ -117,26 +162,46 @@ class traffic_reading {
   }
 
   const input_options& options_;
+  record_order own_order_;
+  record_order& order_;
+  std::uint64_t added_before_ = order_.added();
   packet_flows flows_;
   input_report report_;
 };
 
 }  // namespace
 
+bool begins_like_capture(std::string_view bytes) {
+  constexpr std::array heads{"\xd4\xc3\xb2\xa1", "\xa1\xb2\xc3\xd4", "\x4d\x3c\xb2\xa1",
+                             "\xa1\xb2\x3c\x4d", "\n\r\r\n"};
+  return std::ranges::any_of(heads, [&](const char* head) { return bytes.starts_with(head); });
+}
+
+void finish_recording(record_order& recording, const input_options& options, input_report& report) {
+  add_unused(recording.finish([&] {
+    if (options.on_idle) options.on_idle();
+    return !options.stop.stop_requested();
+  }),
+             report);
+  std::ranges::move(recording.notes(), std::back_inserter(report.notes));
+  if (report.problem.empty()) report.problem = recording.problem();
+}
+
 result<input_report> read_traffic(const std::string& path, const input_options& options) {
   auto source = ingest::open_file(path, options.on_progress, options.stop);
   if (!source) return source.error();
-  return traffic_reading(options).read(*std::move(source), path == "-" ? "standard input" : path);
+  return traffic_reading(options, path == "-" ? input_order::arrival : input_order::start)
+      .read(*std::move(source), path == "-" ? "standard input" : path);
 }
 
 result<input_report> read_traffic(byte_view bytes, const std::string& name,
                                   const input_options& options) {
-  return traffic_reading(options).read(ingest::open_memory(bytes), name);
+  return traffic_reading(options, input_order::start).read(ingest::open_memory(bytes), name);
 }
 
 result<input_report> watch_interface(const std::string& name, const std::string& filter,
                                      const input_options& options) {
-  return traffic_reading(options).watch(name, filter);
+  return traffic_reading(options, input_order::arrival).watch(name, filter);
 }
 
 }  // namespace troupe::detection

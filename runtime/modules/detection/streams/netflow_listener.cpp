@@ -98,8 +98,9 @@ void netflow_listener::receive(flow_stream& stream) const {
     const ssize_t size =
         ::recvfrom(socket_, datagram.data(), datagram.size(), 0, sender.raw(), &sender.size);
     if (size < 0) break;
-    if (const error problem = stream.read_netflow(
-            byte_view(datagram).first(static_cast<std::size_t>(size)), sender.text()))
+    if (const error problem =
+            stream.read_netflow(byte_view(datagram).first(static_cast<std::size_t>(size)),
+                                sender.text(), std::chrono::system_clock::now().time_since_epoch()))
       parts_.log.debug("netflow_rejected", {{"exporter", sender.text()}, {"reason", problem.text}});
   }
   std::array<std::uint32_t, SK_MEMINFO_VARS> usage{};

@@ -64,6 +64,15 @@ TEST_F(an_import, keeps_results_apart_that_a_tool_gave_one_fingerprint) {
   EXPECT_NE(fingerprint(found.at(1)), fingerprint(found.at(2)));
 }
 
+TEST_F(an_import, takes_a_fingerprint_inside_an_object_and_a_notice_of_zeek) {
+  ASSERT_TRUE(
+      read(R"({"runs": [{"results": [{"ruleId": "r", "fingerprints": {"v1": {"value": "f"}}}]}]}
+    {"ts": 1709640000.5, "note": "Scan::Port_Scan", "msg": "m", "src": "10.0.0.1", "id.resp_p": 22})"));
+  EXPECT_EQ(found.at(0).identity, "f");
+  EXPECT_EQ(std::tie(found.at(1).rule, found.at(1).source, found.at(1).port, found.at(1).last_seen),
+            std::tuple("Scan::Port_Scan", "10.0.0.1", 22, noon));
+}
+
 TEST_F(an_import, keeps_the_results_of_a_failed_run_and_says_that_it_failed) {
   const import_report report = *read(R"({"runs": [{"results": [{"ruleId": "r"}],
     "invocations": [{"executionSuccessful": true}, {"executionSuccessful": false}]}]})");

@@ -1,0 +1,99 @@
+"""Recordings in any order and in folders, exports inside a capture, and logs that a node follows."""
+
+import gzip
+import json
+import random
+import socket
+import struct
+
+from made_up_traffic import ACK, RST, START, SYN, connection, scan
+from netflow_exporter import record
+from running_node import Node, eventually, main, run
+
+
+def lines_of(records):
+    return b''.join(line + b'\n' for line in records)
+
+
+def incidents(folder, name):
+    result = run(folder, 'detect', name, '--format', 'jsonl')
+    assert result.returncode == 0 and 'too late' not in result.stderr, result.stderr
+    return [{**json.loads(line), 'file': ''} for line in result.stdout.splitlines()]
+
+
+def test_shuffling_doubling_and_splitting_into_hours_change_no_incident(folder):
+    seed = random.randrange(2**32)
+    print('seed', seed)
+    rng = random.Random(seed)
+    records = [connection(rng.randrange(10800), f'10.3.0.{rng.randrange(9)}', f'10.4.0.{rng.randrange(9)}', 443)
+               for _ in range(500)]
+    records += scan(3599.8, '10.1.0.1') + scan(rng.randrange(10800), '10.1.0.2')
+    records += [connection(300 * index, '10.5.0.1', '203.0.113.5', 4455) for index in range(36)]
+    records.sort(key=lambda line: json.loads(line)['ts'])
+    (folder / 'sorted').write_bytes(lines_of(records))
+    expected = incidents(folder, 'sorted')
+    assert {'10.1.0.1', '10.1.0.2'} <= {each['source'] for each in expected}
+    (folder / 'hours').mkdir()
+    for hour in range(4):
+        part = [line for line in records if (json.loads(line)['ts'] - START) // 3600 == hour]
+        if part:
+            (folder / 'hours' / f'conn.{9 - hour}.log.gz').write_bytes(gzip.compress(lines_of(part)))
+    (folder / 'hours' / 'README').write_text('The logs of one morning.\n')
+    (folder / 'shuffled').write_bytes(lines_of(rng.sample(records, len(records))))
+    (folder / 'doubled').write_bytes(lines_of(records * 2))
+    for name in ('shuffled', 'doubled', 'hours'):
+        assert incidents(folder, name) == expected, (name, seed)
+
+
+def test_a_report_begins_with_what_was_not_used_if_that_is_more_than_a_hundredth(folder):
+    good = [connection(100 + second, '10.0.0.1', '10.0.0.2', 443) for second in range(99)]
+    for extra, beginning in ((0, 'log ('), (1, '1.0 % of the input was not used')):
+        (folder / 'log').write_bytes(lines_of([*good, b'x' * (len(good[0]) + extra)]))
+        assert run(folder, 'detect', 'log').stdout.startswith(beginning)
+    (folder / 'empty').mkdir()
+    result = run(folder, 'detect', 'empty')
+    assert result.returncode == 3 and 'no file in it has flows' in result.stderr
+
+
+def test_only_a_capture_that_begins_with_an_export_is_read_as_exports(folder):
+    def packet(payload):
+        addresses = socket.inet_aton('10.9.0.1') + socket.inet_aton('10.9.0.2')
+        size = 28 + len(payload)
+        frame = struct.pack('>HHIBBH8s4H', 0x4500, size, 0, 64, 17, 0, addresses, 5000, 2055, size - 20, 0)
+        return struct.pack('<4I', START, 0, size, size) + frame + payload
+
+    header = struct.pack('<IHH4I', 0xa1b2c3d4, 2, 4, 0, 0, 65535, 101)
+    exports = b''.join(packet(struct.pack('>HH4I4x', 5, 2, 2000, START, 0, port) +
+                              record('10.1.0.1', '10.2.0.1', (40000, port), SYN) +
+                              record('10.2.0.1', '10.1.0.1', (port, 40000), RST | ACK)) for port in range(1, 41))
+    (folder / 'exports').write_bytes(header + exports)
+    assert [each['source'] for each in incidents(folder, 'exports')] == ['10.1.0.1']
+    (folder / 'traffic').write_bytes(header + packet(b'hello') + exports)
+    result = run(folder, 'detect', 'traffic', '--format', 'jsonl')
+    assert '10.1.0.1' not in result.stdout and 'udp dst port 2055' in result.stderr
+
+
+def test_a_node_follows_a_log_through_a_rotation_and_a_restart(folder):
+    def append(records):
+        with open(folder / 'conn.log', 'ab') as log:
+            log.write(lines_of(records))
+
+    def scanners(node):
+        return {each['source'] for each in node.json('/v1/threats')['incidents']}
+
+    settings = {'detection.logs': '[conn.log]'}
+    with Node(folder, settings) as node:
+        eventually(lambda: 'the log conn.log: it is missing' in node.health())
+        append(scan(0, '10.1.0.1'))
+        eventually(lambda: scanners(node) == {'10.1.0.1'} and 'conn.log' not in node.health())
+        assert node.stop() == 0
+    append(scan(10, '10.1.0.2'))
+    (folder / 'conn.log').rename(folder / 'conn.log.1')
+    append(scan(20, '10.1.0.3'))
+    with Node(folder, settings) as node:
+        eventually(lambda: node.metric('troupe_detection_records_total') >= 80 and len(scanners(node)) >= 2)
+        assert scanners(node) == {'10.1.0.2', '10.1.0.3'} and node.metric('troupe_detection_records_total') == 80
+
+
+if __name__ == '__main__':
+    main(globals())
