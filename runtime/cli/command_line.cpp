@@ -53,7 +53,7 @@ std::string task_of(const command& declared) {
   if (!declared.task.empty()) return declared.task;
   const std::map<std::string, std::string_view> tasks{
       {"Understand a protocol", "discover checksum locate compare diff classify messages"},
-      {"Find threats and weaknesses", "detect features assess"},
+      {"Find threats and weaknesses", "detect hunt features assess"},
       {"Judge findings", "findings feedback insights"},
       {"Train and apply models", "train predict models"},
       {"Change a running service", "rollout gate cache"},

@@ -168,8 +168,13 @@ std::string refanged(std::string_view text) {
   return plain;
 }
 
+// Servers take several slashes in a path for one. In a query they stay.
 std::string comparable_path(std::string_view path) {
-  return concat({path.starts_with('/') ? "" : "/", tables::lower_case(percent_decoded(path))});
+  std::string text = concat({"/", tables::lower_case(percent_decoded(path))});
+  const auto query = std::ranges::find(text, '?');
+  const auto is_doubled = [](char first, char second) { return first == '/' && second == '/'; };
+  text.erase(std::unique(text.begin(), query, is_doubled), query);
+  return text;
 }
 
 bool is_special_address(const address& host) {

@@ -96,6 +96,14 @@ TEST(indicators, match_a_url_and_not_the_rest_of_its_host) {
   EXPECT_EQ(listed_line(text, played::question("a.test")), "");
 }
 
+TEST(indicators, take_several_slashes_for_one_in_a_path_but_not_in_a_query) {
+  const std::string text = "http://a.test/x.php\nhttp://a.test//kit//\nhttp://a.test/q?to=/b\n";
+  EXPECT_EQ(listed_line(text, http_request("a.test", "//x.php?id=1")), "1");
+  EXPECT_EQ(listed_line(text, http_request("a.test", "/kit/a")), "2");
+  EXPECT_EQ(listed_line(text, http_request("a.test", "///q?to=/b")), "3");
+  EXPECT_EQ(listed_line(text, http_request("a.test", "/q?to=//b")), "");
+}
+
 TEST(indicators, are_read_from_each_format) {
   for (const std::string& text : std::initializer_list<std::string>{
            "# x\r\nbad[.]test # why\r\n", "\xef\xbb\xbf! x\r||bad.test^\r",
