@@ -35,6 +35,12 @@ bool is_echo_request(const flow_key& key) {
   return is_icmp_flow(key) && key.source_port == (key.transport == ip_icmp ? 8 : 128);
 }
 
+// Proxies and games ping the servers that they use, to measure the way. The ping is one of the ports.
+bool is_searching_ping(const flow_key& key, const feature_row& row) {
+  const bool knows_target = row[feature::source_ports] - row[feature::source_failed_ports] > 1;
+  return is_echo_request(key) && !knows_target;
+}
+
 // A monitor that reads the banner of SSH sends less than a key exchange.
 bool may_be_login(const flow_record& record, const feature_row& row) {
   if (row[feature::is_tcp] != 1 || (row[feature::is_login] != 1 && !is_administration(record)))
@@ -92,7 +98,7 @@ void behaviour_history::measure_sweep(const flow_record& record, feature_row& ro
   if (row[feature::pair_age] >= 3600) return;
   const bool is_open = row[feature::pair_flows] == 1 && row[feature::is_idle] == 1 &&
                        row[feature::failed] == 0 &&
-                       (row[feature::sent_syn] == 1 || is_echo_request(record.key));
+                       (row[feature::sent_syn] == 1 || is_searching_ping(record.key, row));
   const float session = row[feature::pair_sessions];
   const bool is_login = session <= 2 && may_be_login(record, row);
   if (!is_open && !is_login) return;
@@ -186,8 +192,9 @@ void behaviour_history::measure_upload(const flow_record& record, feature_row& r
              row[feature::source_peak_upload_bytes]);
 }
 
-void behaviour_history::measure(const flow_record& record, feature_row& row, float source_hours) {
-  // These tables begin empty after a restart, even if the source has a stored past.
+void behaviour_history::measure(const flow_record& record, feature_row& row, float source_hours,
+                                bool is_restored) {
+  // The stored past lacks the pairs without an exchange, such as those of health checks.
   first_seen_ = std::min(first_seen_, record.start);
   row[feature::source_watched_hours] =
       std::min(source_hours, std::floor(in_seconds(record.start - first_seen_) / 3600));
@@ -200,11 +207,34 @@ void behaviour_history::measure(const flow_record& record, feature_row& row, flo
     if (row[feature::is_tcp] == 1) measure_connection(record, row);
   }
   if (record.kind != record_kind::flow) return;
-  measure_sweep(record, row);
+  if (!is_restored) measure_sweep(record, row);
   if (is_stalled(record, row)) measure_stall(record, row);
   if (has_exchange && is_directory(record.key)) measure_directory(record, row);
   if (has_exchange && row[feature::is_inner] == 1 && is_administration(record))
     measure_admin_path(record, row);
+}
+
+void behaviour_history::add_past(known_host& known) {
+  const auto peak_in = [&](host_table<hourly_peak>& table) {
+    const hourly_peak* found = table.find(fold_key(table_key(known.host), 0));
+    return found == nullptr ? missing : std::max(found->peak, found->hour.counts);
+  };
+  known.source_peak_upload_bytes = peak_in(uploads_);
+  known.source_peak_admin_hosts = peak_in(admins_);
+}
+
+void behaviour_history::restore(const known_host& known) {
+  const auto restore_in = [&](host_table<hourly_peak>& table, float stored) {
+    if (!(stored > 0)) return;
+    float& peak = touch_source(table, {.source = known.host}).peak;
+    peak = std::max(peak, stored);
+  };
+  restore_in(uploads_, known.source_peak_upload_bytes);
+  restore_in(admins_, known.source_peak_admin_hosts);
+}
+
+void behaviour_history::restore(const known_path& path) {
+  if (is_administration({.key = path.key})) touch_pair(admin_paths_, path.key, 0) = true;
 }
 
 void behaviour_history::forget(const host_filter& hosts) {

@@ -3,6 +3,7 @@
 #include "actors/detection/base/feature.hpp"
 #include "actors/detection/features/count_window.hpp"
 #include "actors/detection/features/host_table.hpp"
+#include "actors/detection/network/network_past.hpp"
 
 namespace troupe::detection {
 
@@ -27,7 +28,11 @@ class behaviour_history {
         uploads_(capacity) {}
 
   /// The row has all other features. `source_hours` counts the earlier hours in which the source was active.
-  void measure(const flow_record& record, feature_row& row, float source_hours);
+  /// `is_restored` says that the pair is older than its `pair_age`.
+  void measure(const flow_record& record, feature_row& row, float source_hours, bool is_restored);
+  void add_past(known_host& known);
+  void restore(const known_host& known);
+  void restore(const known_path& path);
   void forget(const host_filter& hosts);
   [[nodiscard]] std::uint64_t evicted() const;
 

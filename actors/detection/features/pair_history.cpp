@@ -75,6 +75,19 @@ void pair_history::measure_logins(const flow_record& record, feature_row& row) {
   row[feature::pair_usual_rejected_logins] = details_->usual_rejected.value();
 }
 
+void pair_history::add_past(known_path& path) const {
+  if (!details_) return;
+  path.usual_sessions = details_->usual_sessions.value();
+  path.usual_rejected_logins = details_->usual_rejected.value();
+}
+
+void pair_history::restore(const known_path& path) {
+  if (std::isnan(path.usual_sessions)) return;
+  if (!details_) details_ = std::make_unique<details>();
+  details_->usual_sessions.restore(path.usual_sessions);
+  details_->usual_rejected.restore(path.usual_rejected_logins);
+}
+
 void pair_history::measure(const flow_record& record, feature_row& row, float source_hours) {
   if (!details_ && (flows_ > 0 || row[feature::is_idle] == 0)) {
     details_ = std::make_unique<details>();

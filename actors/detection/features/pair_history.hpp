@@ -4,6 +4,7 @@
 
 #include "actors/detection/base/feature.hpp"
 #include "actors/detection/features/count_window.hpp"
+#include "actors/detection/network/network_past.hpp"
 
 namespace troupe::detection {
 
@@ -24,6 +25,9 @@ class pair_history {
   void mark_suspect() {
     if (details_) details_->hour.is_suspect = true;
   }
+
+  void add_past(known_path& path) const;
+  void restore(const known_path& path);
 
   [[nodiscard]] float flows() const { return flows_; }
   [[nodiscard]] bool has_succeeded() const { return outcomes_ > failures_; }

@@ -289,7 +289,7 @@ void traffic_history::measure(measured_flow& measured) {
   measure_target(flow);
   measure_rhythms(flow);
   roles_.measure(record, row, keeps_rhythm(row));
-  behaviours_.measure(record, row, flow.source.past_hours);
+  behaviours_.measure(record, row, flow.source.past_hours, flow.pair.is_restored);
   mark_suspect(flow, suspects_(measured));
   flow.contact.is_known = flow.sweep.is_known = true;
 }

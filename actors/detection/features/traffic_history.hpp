@@ -91,6 +91,7 @@ class traffic_history {
     flow_key path;
     traffic_time last_served{0};
     std::uint64_t served_record = 0;  // the value of `records_` then
+    bool is_restored = false;
     window_mark as_port, as_host, as_bulk_host, as_rhythm;
     float steady_flows = 0;  // in the hour of `as_rhythm`
     // The source's past when the pair began. A slow beacon takes hours, and must not excuse itself.

@@ -20,6 +20,7 @@ known_host traffic_history::past_of(const address& host) {
     out.target_usual_idle_packets = target->usual_idle_packets.value();
     out.target_usual_probe_packets = target->usual_probe_packets.value();
   }
+  behaviours_.add_past(out);
   return out;
 }
 
@@ -36,6 +37,7 @@ network_past traffic_history::past(std::uint64_t records) {
                          .last_seen = pair.last_served,
                          .earlier_steady_flows = pair.usual_steady_flows,
                          .earlier_calm_hours = pair.calm_hours});
+    pair.history.add_past(out.paths.back());
   });
   for (known_path& path : out.paths) {
     const flow_key& key = path.key;
@@ -60,6 +62,9 @@ void traffic_history::restore(const network_past& past) {
     flow.contact.usual_failed.restore(path.usual_failed_ports);
     flow.sweep.usual_failed.restore(path.usual_failed_hosts);
     flow.sweep.usual_steady_flows.restore(path.usual_steady_flows);
+    flow.pair.history.restore(path);
+    behaviours_.restore(path);
+    flow.pair.is_restored = true;
     flow.pair.path = path.key;
     flow.pair.last_served = std::max(flow.pair.last_served, path.last_seen);
     flow.pair.usual_steady_flows = path.earlier_steady_flows;
@@ -69,6 +74,7 @@ void traffic_history::restore(const network_past& past) {
   for (const known_host& known : past.hosts) {
     const std::uint64_t key = table_key(known.host);
     roles_.restore(known.host, known.roles);
+    behaviours_.restore(known);
     source_state& source = sources_.touch(key, key);
     source.past_hours = known.past_hours;
     source.calm_hours = known.calm_hours;

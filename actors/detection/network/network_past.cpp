@@ -22,6 +22,8 @@ void visit_facts(known_host& host, const auto& visit) {
   visit("target_usual_idle_flows", host.target_usual_idle_flows);
   visit("target_usual_idle_packets", host.target_usual_idle_packets);
   visit("target_usual_probe_packets", host.target_usual_probe_packets);
+  visit("source_peak_upload_bytes", host.source_peak_upload_bytes);
+  visit("source_peak_admin_hosts", host.source_peak_admin_hosts);
 }
 
 void visit_facts(known_path& path, const auto& visit) {
@@ -31,6 +33,8 @@ void visit_facts(known_path& path, const auto& visit) {
   visit("usual_steady_flows", path.usual_steady_flows);
   visit("earlier_steady_flows", path.earlier_steady_flows);
   visit("earlier_calm_hours", path.earlier_calm_hours);
+  visit("usual_sessions", path.usual_sessions);
+  visit("usual_rejected_logins", path.usual_rejected_logins);
 }
 
 std::string fact_text(float count) { return std::isfinite(count) ? fmt::format("{}", count) : ""; }

@@ -16,6 +16,8 @@ struct known_host {
   float target_usual_idle_flows = missing;
   float target_usual_idle_packets = missing;
   float target_usual_probe_packets = missing;
+  float source_peak_upload_bytes = missing;
+  float source_peak_admin_hosts = missing;
 };
 
 /// A service that has served a client.
@@ -28,6 +30,8 @@ struct known_path {
   // The source's past when the pair began.
   float earlier_steady_flows = missing;
   float earlier_calm_hours = missing;
+  float usual_sessions = missing;
+  float usual_rejected_logins = missing;
 };
 
 /// A host or a path as text. A host has no peer and no service.

@@ -19,7 +19,8 @@ bool test_guessing(flow_tests& flow) {
                      up_to(feature::pair_period, 45), up_to(feature::pair_size_jitter, 0.15F)}));
 }
 
-// An administrator's loop over hosts needs one login on each. A monitor comes back, so it must not count.
+// An administrator's loop over hosts needs one login on each. The role of a monitor excuses nothing, since any
+// host can take it.
 bool test_spraying(flow_tests& flow) {
   const auto label = [](std::string_view summary, float max_score) {
     return statistic_label{
@@ -28,9 +29,8 @@ bool test_spraying(flow_tests& flow) {
   const float hosts = flow[feature::source_login_hosts];
   return flow.test(label("one host after another rejects its login", 1),
                    {{feature::source_rejecting_hosts, std::max(10.0F, hosts / 2)}}) ||
-         (!flow.is(feature::source_is_monitor) &&
-          flow.test(label("it repeats short logins on many new hosts", 1),
-                    {{feature::source_retried_hosts, std::max(20.0F, 0.3F * hosts)}})) ||
+         flow.test(label("it repeats short logins on many new hosts", 1),
+                   {{feature::source_retried_hosts, std::max(20.0F, 0.3F * hosts)}}) ||
          flow.test(label("it has one short login on each of many new hosts", 0.6F),
                    {{feature::source_login_hosts, 20}});
 }

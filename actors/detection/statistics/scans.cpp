@@ -42,7 +42,7 @@ bool test_sweep(flow_tests& flow) {
   statistic_label label{threat::scan, severity::medium, "open_sweep",
                         "it tries many new hosts on one port, and uses none of those that accept"};
   if (flow.test(label, {open, absent})) return true;
-  label.max_score = flow.is(feature::source_is_monitor) ? 0 : flow.score_after(24);
+  label.max_score = flow.is(feature::source_is_monitor) ? 0.6F : flow.score_after(24);
   return flow.test(label, {open});
 }
 

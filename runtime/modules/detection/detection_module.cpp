@@ -152,8 +152,8 @@ threats_module::threats_module(const module_context& node)
   result<std::vector<network>> home = home_network::parse(settings_.home);
   if (!home) throw std::runtime_error(home.error().text);
   home_ = *std::move(home);
-  if (const durable_store* store = node.find_if_present<durable_store>()) {
-    past_ = std::make_shared<stored_past>(*store, parts_.settings.node.name, parts_.log);
+  if (store_ != nullptr) {
+    past_ = std::make_shared<stored_past>(*store_, parts_.settings.node.name, parts_.log);
     streams_.on_begin = std::bind_front(&stored_past::begin, past_);
     streams_.on_end = std::bind_front(&stored_past::end, past_);
   }
@@ -170,7 +170,7 @@ threats_module::threats_module(const module_context& node)
                                         {"summary", clean_text(alert.reasons.front().summary)}});
     raise(alert, input);
     // The module counts what it drops.
-    if (learning_ != nullptr && learning_->is_enabled())
+    if (learning_ != nullptr && learning_->is_enabled() && is_threat(alert))
       (void)learning_->report(finding_of(alert, input));
   };
   streams_.on_growth = std::bind_front(&threats_module::raise, this);
@@ -270,7 +270,7 @@ void threats_module::reload(const options& settings) {
 }
 
 void threats_module::raise(const incident& alert, const std::string& input) const {
-  if (alerts_ == nullptr) return;
+  if (alerts_ == nullptr || !is_threat(alert)) return;
   constexpr std::array levels{event_level::low, event_level::medium, event_level::high,
                               event_level::critical};
   const error problem = alerts_->raise(

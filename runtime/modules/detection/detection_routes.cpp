@@ -40,7 +40,7 @@ http_response detect_in_body(threats_module& module, const http_request& request
   pipeline_options options =
       module.options_until(request.stop, request.parameter("explain") == "true");
   options.on_closed = [&](const incident& closed) {
-    if (keep) keep(finding_of(closed, "a request"));
+    if (keep && is_threat(closed)) keep(finding_of(closed, "a request"));
     if (++incident_count <= stream_board::max_incidents)
       incidents.push_back(route_json::parse(incident_line(closed, "request", form)));
   };

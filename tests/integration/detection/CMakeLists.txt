@@ -3,6 +3,8 @@ add_test(NAME detect.commands COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/com
 add_test(NAME detect.busy_server COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/busy_server_test.py)
 add_test(NAME detect.shift
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/shift_test.py ${PROJECT_SOURCE_DIR}/../shared/data/threats)
-set_tests_properties(detect.commands detect.busy_server detect.shift PROPERTIES
+add_test(NAME detect.reported_flows
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/reported_flows_test.py ${PROJECT_SOURCE_DIR}/../shared/data/reports/flows)
+set_tests_properties(detect.commands detect.busy_server detect.shift detect.reported_flows PROPERTIES
   LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77 ENVIRONMENT TROUPE=$<TARGET_FILE:troupe>)
-set_tests_properties(detect.shift PROPERTIES LABELS data)
+set_tests_properties(detect.shift detect.reported_flows PROPERTIES LABELS data)

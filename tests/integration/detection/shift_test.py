@@ -2,6 +2,7 @@
 
 The argument is a folder of *.pcap.gz and *.conn.log.gz. Without TROUPE_ALL_RECORDINGS every fifth is used.
 """
+import functools
 import gzip
 import ipaddress
 import os
@@ -14,13 +15,25 @@ from pathlib import Path
 from captures import alerts, troupe
 
 SECONDS = 12_345_677
+HOME = [ipaddress.ip_network(text) for text in
+        ("10.0.0.0/8", "192.168.0.0/16", "172.16.0.0/12", "100.64.0.0/10", "169.254.0.0/16", "127.0.0.0/8")]
+HOME_BOUNDS = [(int(each[0]), int(each[-1])) for each in HOME]
 
 
+def is_home(number):
+    return any(first <= number <= last for first, last in HOME_BOUNDS)
+
+
+@functools.cache
 def shifted_address(raw):
-    """Maps unicast addresses of IPv4 one to one. Private ones become public, and neighbours part."""
+    """Maps unicast addresses of IPv4 one to one. Neighbours part, but each stays in the home network or outside."""
     if len(raw) != 4 or raw[0] >= 224:
         return raw
-    return ((int.from_bytes(raw, "big") * 1_000_003 + 77) % (224 << 24)).to_bytes(4, "big")
+    number = int.from_bytes(raw, "big")
+    side = is_home(number)
+    while is_home(number := (number * 1_000_003 + 77) % (224 << 24)) != side:
+        pass
+    return number.to_bytes(4, "big")
 
 
 def shifted_text(address):
@@ -49,7 +62,7 @@ def shifted_capture(content):
         offset += 16 + size
         if header + 20 <= offset and data[header] >> 4 == 4:
             for start in header + 12, header + 16:
-                data[start:start + 4] = shifted_address(data[start:start + 4])
+                data[start:start + 4] = shifted_address(bytes(data[start:start + 4]))
             data[header + 10:header + 12] = bytes(2)
     return data
 

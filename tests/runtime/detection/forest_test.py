@@ -1,10 +1,14 @@
 """The isolation forest: fitted by a command or by a node, stored, shadowed and rolled out."""
 
 import contextlib
+import glob
 import json
+import os
 import random
 import re
+import shutil
 import sqlite3
+import subprocess
 import urllib.request
 
 from made_up_traffic import connection, scan
@@ -16,6 +20,7 @@ def office(count):
     rng = random.Random(count)
     for second in range(count):
         flow = json.loads(connection(second, f'10.5.0.{rng.randrange(50)}', f'10.6.0.{rng.randrange(50)}', 443))
+        flow['id.orig_p'] += second  # The same ports within 2 s would be a second sensor's copy.
         for name in 'duration', 'orig_pkts', 'resp_pkts', 'orig_ip_bytes', 'resp_ip_bytes':
             flow[name] *= round(rng.gauss(20, 3))
         yield json.dumps(flow).encode()
@@ -130,6 +135,42 @@ def test_the_roles_of_hosts_survive_a_restart_until_they_are_erased(folder):
         assert 'mail_server' not in export()
         assert node.stop() == 0
     assert execute('SELECT host, peer, format FROM detection_past ORDER BY 1') == [('10.5.0.1', '', 1), ('10.5.0.2', '', 2)]
+
+
+def test_on_postgresql_the_past_keeps_its_newest_rows_until_they_expire(folder):
+    tools, options = max(glob.glob('/usr/lib/postgresql/*/bin')), {'cwd': folder, 'text': True}
+    if os.getuid() == 0:  # PostgreSQL does not run as root.
+        shutil.chown(folder, 'nobody')
+        options['user'] = 'nobody'
+
+    def call(tool, *words):
+        return subprocess.check_output([f'{tools}/{tool}', *words], **options).strip()
+
+    def execute(statement):
+        return call('psql', '-XAt', '-d', settings['store.postgresql'], '-c', statement)
+
+    settings = {'detection.netflow': 0, 'store.postgresql': f'user=troupe dbname=postgres host={folder}',
+                'store.timeout': '60s'}
+    call('initdb', '--no-sync', '--no-locale', '-E', 'UTF8', '--auth=trust', '-U', 'troupe', 'data')
+    call('pg_ctl', '-D', 'data', '-l', 'log', '-o', f"-F -h '' -k {folder}", 'start')
+    try:
+        with Node(folder, settings) as node:
+            send_netflow(node, [(f'10.5.0.{client}', '10.6.0.25', 25) for client in (1, 2, 3)])
+            assert node.stop() == 0
+        with Node(folder, settings) as node:
+            assert 'mail_server 1' in run(folder, 'privacy', 'export', '10.6.0.25', '--node', node.url).stdout
+            execute("INSERT INTO detection_past SELECT input, age::text, '', '', '', 1, time_ms - age FROM detection_past, "
+                    "generate_series(1, 100000) age WHERE host = '10.6.0.25'")
+            send_netflow(node, [('10.5.0.4', '10.6.0.25', 25)])
+            assert node.stop() == 0
+        assert execute("SELECT count(*), count(*) FILTER (WHERE host LIKE '10.%') FROM detection_past") == '100000|9'
+        execute("DELETE FROM detection_past WHERE host NOT LIKE '10.5.%'; UPDATE detection_past "
+                "SET time_ms = time_ms - 86400000::bigint * CASE host WHEN '10.5.0.1' THEN 29 ELSE 31 END")
+        with Node(folder, settings) as node:
+            assert run(folder, 'jobs', 'run', 'retention', '--node', node.url).returncode == 0
+            eventually(lambda: execute('SELECT DISTINCT host FROM detection_past') == '10.5.0.1')
+    finally:
+        call('pg_ctl', '-D', 'data', '-m', 'immediate', 'stop')
 
 
 if __name__ == '__main__':

@@ -72,6 +72,22 @@ def test_a_changed_list_applies_and_a_broken_one_leaves_the_earlier(folder):
         assert 'line 2' in report()
 
 
+def test_an_outage_is_listed_but_becomes_no_finding(folder):
+    def categories():
+        return {each['category'] for each in json.loads(run(folder, 'findings', 'list', '--json').stdout)}
+
+    tries = [connection(second, f'10.3.0.{client}', '10.4.0.1', 443, state)
+             for second, state in ((0, 'SF'), (60, 'REJ')) for client in range(1, 13)]
+    log = b'\n'.join([*tries, *scan(100, '10.1.0.1'), b''])
+    (folder / 'conn.log').write_bytes(log)
+    assert 'outage' in run(folder, 'detect', 'conn.log', '--set', 'learning.enabled=true').stdout
+    with Node(folder, {'detection.logs': '[conn.log]', 'learning.enabled': 'true'}) as node:
+        assert node.json('/v1/detect', log)['incident_count'] == 2
+        eventually(lambda: len(node.json('/v1/threats')['incidents']) == 2)
+        assert node.stop() == 0
+    assert categories() == {'scan'}
+
+
 def test_a_command_goes_on_without_a_suricata_that_is_missing_fails_or_hangs(folder):
     (folder / 'a; b.pcap').write_bytes(scan_capture('10.1.0.1', '10.0.0.9'))
     (folder / 'own.rules').touch()

@@ -189,7 +189,8 @@ class detect_run {
 
   // What one engine suspects without the vote is no alert.
   void keep_finding(const incident& alert, const std::string& input) const {
-    if (report_finding_ && common_.needs_agreement) report_finding_(finding_of(alert, input));
+    if (report_finding_ && common_.needs_agreement && is_threat(alert))
+      report_finding_(finding_of(alert, input));
   }
 
   void announce(const incident& alert, const std::string& input) {

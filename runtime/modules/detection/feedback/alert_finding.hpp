@@ -6,6 +6,9 @@
 
 namespace troupe::detection {
 
+/// An outage is listed, but it becomes no finding and pages nobody as a threat.
+[[nodiscard]] inline bool is_threat(const incident& alert) { return alert.kind != threat::outage; }
+
 /// A flood has an example for the model "ddos", and a beacon or malware one for "malware".
 [[nodiscard]] finding finding_of(const incident& alert, std::string_view input);
 

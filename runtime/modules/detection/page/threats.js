@@ -122,7 +122,7 @@ function show(parent, origin, report) {
 const refresh = followView('threats', 2000, async ({ host: chosen }) => {
   showRecordedStories();
   const report = await requestJson(`v1/threats${query()}`);
-  if (report.inputs.length === 0) return update(byId('threats-live'), muted('This node has no input. Set detection.logs, detection.netflow, detection.logs or detection.topic.'));
+  if (report.inputs.length === 0) return update(byId('threats-live'), muted('This node has no input. Set detection.netflow, detection.logs or detection.topic.'));
   show(byId('threats-live'), report.inputs.join(' and '), report);
   showStories(byId('threats-live-hosts'), await requestJson(`v1/threats/hosts?${queryOf({ host: chosen })}`), chosen);
 });

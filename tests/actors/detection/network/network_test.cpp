@@ -4,6 +4,7 @@
 
 #include "actors/detection/network/home_network.hpp"
 #include "actors/detection/network/network_past.hpp"
+#include "actors/detection/story_book.hpp"
 #include "tests/actors/detection/played_flows.hpp"
 
 namespace troupe::detection::played {
@@ -119,6 +120,21 @@ TEST(a_monitor, may_poll_inner_hosts_but_not_the_outside) {
   EXPECT_EQ(site.play(20, 1min, outbound(session(1, 9, 9001))), "rhythm");
   EXPECT_EQ(traffic().play(40, 30s, [](int serial) { return session(1, 5 + serial % 2, 9000); }),
             "rhythm");
+}
+
+TEST(a_monitor, hides_neither_spraying_nor_a_sweep) {
+  traffic site;
+  site.play(60, 20s, [](int serial) { return session(1, 5 + serial % 3, 9000); });
+  ASSERT_EQ(site.flows.roles_of(host(1)), role_list{"monitor"});
+  site.play(25, 1s, [](int serial) {
+    flow_record record = session(1, serial, 8000);
+    record.sent.payload_bytes = record.received.payload_bytes = 0;
+    return record;
+  });
+  EXPECT_NE(summary_of(site.flows.stories().hunt({}).hosts.at(0)).find("uses none of those"),
+            std::string::npos);
+  EXPECT_EQ(site.play(42, 1s, [](int serial) { return session(1, serial / 2, 22, "ssh"); }),
+            "spraying");
 }
 
 TEST(questions_to_a_block_list, are_no_tunnel_up_to_a_limit_that_is_higher_for_a_mail_server) {
@@ -259,6 +275,27 @@ TEST(the_past, gives_a_new_pipeline_the_roles_and_the_known_clients) {
   EXPECT_EQ(before.flows.past(written.records).rows().size(), 2U);
   before.flows.forget({{.host = stranger(8)}, [](incident&) { return false; }});
   EXPECT_TRUE(before.flows.past(written.records).rows().empty());
+}
+
+TEST(the_past, has_the_usual_logins_uploads_and_paths_of_administration) {
+  const auto login = [](int serial) { return session(1, 5 + serial % 20, 22, "ssh"); };
+  flow_record upload = outbound(session(1, 2, 443));
+  upload.sent.bytes = 3e6F;
+  traffic before;
+  before.play(100, 3min + 1s, login);
+  before.play(1, 1s, upload);
+  network_past read;
+  for (const past_row& row : before.flows.past().rows()) ASSERT_TRUE(read.add(row)) << row.facts;
+  traffic after;
+  after.now = before.now + 2h;
+  after.flows.restore(read);
+  EXPECT_EQ(after.play(40, 1s, login), "") << "known hosts are not sprayed";
+  EXPECT_EQ(after.row[feature::pair_usual_sessions], 1);
+  after.play(1, 1s, session(1, 99, 22, "ssh"));
+  EXPECT_EQ(after.row[feature::source_admin_hosts], 1);
+  EXPECT_EQ(after.row[feature::source_peak_admin_hosts], 20);
+  after.play(1, 1s, upload);
+  EXPECT_EQ(after.row[feature::source_peak_upload_bytes], 3e6F);
 }
 
 TEST(the_past, rejects_damaged_rows_and_skips_unknown_facts) {
