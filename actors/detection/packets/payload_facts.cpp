@@ -89,8 +89,9 @@ std::string_view read_http_host(std::string_view request) {
 }
 
 login_reply read_login_reply(std::string_view payload) {
-  if (payload.starts_with('\0')) return read_smb_reply(payload);
-  if (payload.starts_with('\x30')) return read_ldap_reply(payload);
+  // A tag of IMAP may begin with the byte of LDAP.
+  const auto read_binary = payload.starts_with('\0') ? read_smb_reply : read_ldap_reply;
+  if (const login_reply reply = read_binary(payload); reply != login_reply::none) return reply;
   const std::string_view head = payload.substr(0, 48);
   const auto has = [&](std::string_view part) { return head.find(part) != std::string_view::npos; };
   if (head.starts_with("HTTP/1.") || head.starts_with("SIP/2.0 ")) {

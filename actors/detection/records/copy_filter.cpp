@@ -47,6 +47,8 @@ bool copy_filter::is_copy(const sensed_flow& sensed) {
   const std::uint32_t near_records = is_known && is_near ? earlier.near_records + 1 : 1;
   if (near_records > 1 && near_records <= 1 + max_copies) {
     earlier.near_records = near_records;
+    // The row goes on from this record, or a steady flood would begin a new one with every third.
+    if (sensed.exporter == earlier.exporter) earlier.start = flow.start;
     return true;
   }
   const bool is_echo = is_connection && is_same_size && !is_near;

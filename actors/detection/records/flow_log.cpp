@@ -269,6 +269,9 @@ bool wraps_a_line(const log_fields& line) {
   const std::string_view message = line.text("message");
   if (message.empty()) return false;
   const bool has_own = line.has("id.orig_h") || line.has("event_type");
+  // Zeek has messages of its own, and anybody on the network can write those of its syslog.log.
+  const bool is_unshipped = line.has("ts") && !line.has("host") && !line.has("@timestamp");
+  if (is_unshipped && (has_own || !message.ends_with('}'))) return false;
   return !has_own ||
          (message.ends_with('}') && (message.find("orig_h\"") != std::string_view::npos ||
                                      message.find("\"event_type\"") != std::string_view::npos));

@@ -48,7 +48,7 @@ class json_field_collector {
     constexpr std::size_t max_name_bytes = 64;
     if (const auto index =
             path_.size() < max_name_bytes ? log_fields::index_of(path_) : std::nullopt)
-      add(values_[*index], text);
+      add(*index, text);
     return true;
   }
 
@@ -83,9 +83,16 @@ class json_field_collector {
   std::string problem;
 
  private:
-  // A shipper may keep a value under its old name and its new one.
-  void add(std::string& value, const std::string& text) const {
-    if (arrays_ > 0 || value != text) value.append(value.empty() ? "" : ",").append(text);
+  // A shipper may keep a value under its old name and its new one. Its own host and message give way.
+  void add(std::size_t index, const std::string& text) const {
+    std::string& value = values_[index];
+    if (index == log_field_id("host").index || index == log_field_id("message").index) {
+      const bool is_sensors = path_.find("event.") != std::string::npos ||
+                              path_.ends_with("url.domain") || path_.ends_with("_raw");
+      if (value.empty() || is_sensors) value = text;
+    } else if (arrays_ > 0 || value != text) {
+      value.append(value.empty() ? "" : ",").append(text);
+    }
   }
 
   std::span<std::string> values_;

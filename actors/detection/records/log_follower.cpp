@@ -45,6 +45,17 @@ auto change_time_of(std::FILE* file) {
   return std::pair(time.tv_sec, time.tv_nsec);
 }
 
+// Such as conn.log.1, conn.log-20260105 and conn.2026-01-05-08-00-00.log for conn.log, but not conn-dmz.log.
+bool is_rotated_name(std::string_view name, const std::filesystem::path& log) {
+  const std::string own = log.filename();
+  const std::string stem = log.stem();
+  if (name.size() < stem.size() + 2 || !name.starts_with(stem) || name == own) return false;
+  const char next = name[stem.size() + 1];
+  const bool has_date =
+      (name[stem.size()] == '.' || name[stem.size()] == '-') && next >= '0' && next <= '9';
+  return has_date || name.starts_with(own + '.') || name.starts_with(own + '-');
+}
+
 void ignore_flow(sensed_flow&& /*flow*/) {}
 
 }  // namespace
@@ -57,7 +68,6 @@ log_follower::open_log log_follower::open(const std::filesystem::path& path) {
       std::fclose};
 }
 
-// Such as conn.log.1, conn.log-20260105 and conn.2026-01-05-08-00-00.log for conn.log.
 std::vector<std::filesystem::path> log_follower::rotated_files() const {
   std::vector<std::filesystem::path> found;
   std::error_code problem;
@@ -65,12 +75,9 @@ std::vector<std::filesystem::path> log_follower::rotated_files() const {
            path_.has_parent_path() ? path_.parent_path() : ".", problem);
        !problem && entry != std::filesystem::directory_iterator(); entry.increment(problem)) {
     const std::string name = entry->path().filename();
-    const std::string stem = path_.stem();
     const bool is_packed = name.ends_with(".gz") || name.ends_with(".xz") ||
                            name.ends_with(".zst") || name.ends_with(".bz2");
-    if (name != path_.filename() && !is_packed &&
-        (name.starts_with(stem + '.') || name.starts_with(stem + '-')))
-      found.push_back(entry->path());
+    if (!is_packed && is_rotated_name(name, path_)) found.push_back(entry->path());
   }
   return found;
 }

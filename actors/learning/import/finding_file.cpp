@@ -7,6 +7,7 @@
 #include <troupe/support/text.hpp>
 #include <troupe/tables/saved_text.hpp>
 
+#include <algorithm>
 #include <set>
 #include <system_error>
 
@@ -49,6 +50,28 @@ void read_array(std::string_view text, const record_visitor& visit, const member
   }
 }
 
+std::vector<std::string> cells_of_zeek(std::string_view line) {
+  std::vector<std::string> cells;
+  while (!line.empty()) {
+    cells.emplace_back(line.substr(0, line.find('\t')));
+    line.remove_prefix(std::min(line.size(), cells.back().size() + 1));
+  }
+  return cells;
+}
+
+nlohmann::json object_of_zeek(const std::vector<std::string>& names, std::string_view line) {
+  const std::vector<std::string> cells = cells_of_zeek(line);
+  if (cells.size() != names.size())
+    throw record_error(
+        fmt::format("it has {} columns, and #fields names {}", cells.size(), names.size()));
+  if (std::ranges::count(names, "note") == 0)
+    throw record_error("this log of Zeek has no column note; import its notice.log");
+  nlohmann::json object = nlohmann::json::object();
+  for (std::size_t index = 0; index < cells.size(); ++index)
+    if (cells[index] != "-" && cells[index] != "(empty)") object[names[index]] = cells[index];
+  return object;
+}
+
 class finding_stream {
  public:
   finding_stream(unix_seconds now, const finding_sink& sink) : now_(now), sink_(sink) {}
@@ -89,8 +112,11 @@ class finding_stream {
  private:
   void read_value(std::string_view bytes, std::uint64_t line) {
     const std::string text = tables::to_utf8(bytes);
+    const bool is_row = splitter_.is_in_table();
+    if (is_row && text.starts_with('#')) return read_header(text);
     try {
-      if (const error excess = check_json_limits(text, import_limits))
+      if (const error excess =
+              is_row ? check_row_size(text) : check_json_limits(text, import_limits))
         throw record_error(excess.text);
       const record_visitor visit = [&](std::string_view position, const record_reader& read) {
         read_record(line, position, read);
@@ -99,7 +125,8 @@ class finding_stream {
         note_member(line, name, known);
       };
       if (text.starts_with('[')) return read_array(text, visit, note);
-      const nlohmann::json value = nlohmann::json::parse(text);
+      const nlohmann::json value =
+          is_row ? object_of_zeek(columns_, text) : nlohmann::json::parse(text);
       read_document({value, ""}, visit, note);
     } catch (const nlohmann::json::parse_error& problem) {
       reject_syntax(text, line, problem.byte);
@@ -108,6 +135,17 @@ class finding_stream {
     } catch (const record_error& problem) {
       reject(fmt::format("line {}: {}", line, problem.what()));
     }
+  }
+
+  // Each cell takes many times the memory of its tab.
+  static error check_row_size(std::string_view text) {
+    if (text.size() <= 1U << 20U) return {};
+    return {errc::too_large, "a line of a log of Zeek has at most 1 MiB"};
+  }
+
+  void read_header(std::string_view text) {
+    if (!text.starts_with("#fields\t")) return;
+    columns_ = cells_of_zeek(check_row_size(text) ? "" : text.substr(8));
   }
 
   void note_member(std::uint64_t line, std::string_view name, std::string_view known) {
@@ -123,10 +161,6 @@ class finding_stream {
           fmt::format("line {}: this is no text; unpack an archive first, and read a capture "
                       "with `troupe detect --format jsonl`",
                       line));
-    if (text.starts_with("#separator"))
-      return reject(fmt::format(
-          "line {}: this log of Zeek has tabs; let Zeek write JSON with LogAscii::use_json=T",
-          line));
     const std::string_view before = text.substr(0, byte - 1);
     line += static_cast<std::uint64_t>(std::ranges::count(before, '\n'));
     if (byte > text.size())
@@ -165,7 +199,8 @@ class finding_stream {
   json_splitter splitter_{
       [this](std::string_view text, std::uint64_t line) { read_value(text, line); }};
   std::optional<tables::text_encoding> encoding_;
-  std::string wide_text_;  // all of a file that is not in UTF-8
+  std::string wide_text_;             // all of a file that is not in UTF-8
+  std::vector<std::string> columns_;  // of a log of Zeek with tabs
   import_report report_;
   std::set<std::string> noted_;
   error failure_;

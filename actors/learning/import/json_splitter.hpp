@@ -21,6 +21,8 @@ class json_splitter {
 
   [[nodiscard]] std::size_t buffered_bytes() const { return value_.size() + line_.size(); }
   [[nodiscard]] std::uint64_t lines() const { return lines_; }
+  /// Whether the present text is a line of a log of Zeek with tabs, in which brackets mean nothing.
+  [[nodiscard]] bool is_in_table() const { return is_in_table_; }
 
  private:
   void end_line();
@@ -33,6 +35,7 @@ class json_splitter {
   std::uint64_t first_line_ = 0;
   std::int64_t depth_ = 0;
   char previous_ = 0;
+  bool is_in_table_ = false;
 };
 
 }  // namespace troupe::learning

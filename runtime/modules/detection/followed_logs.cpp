@@ -3,6 +3,8 @@
 #include <fmt/core.h>
 #include <troupe/support/number_text.hpp>
 
+#include <algorithm>
+
 namespace troupe::detection {
 
 migration followed_logs::table_step() {
@@ -64,11 +66,15 @@ error followed_logs::save() {
 bool followed_logs::read_round(flow_stream& stream, std::vector<std::string>& problems) {
   std::vector<flow_record> flows;
   record_order order([&](flow_record&& flow) { flows.push_back(std::move(flow)); });
+  // Only single directions are joined here. A filter of copies for each round would thin out a flood.
+  const sensed_sink take = [&](sensed_flow&& sensed) {
+    if (sensed.exporter != 0) return order.add(std::move(sensed));
+    flows.push_back(std::move(sensed.flow));
+  };
   stream_counts losses;
   bool has_more = false;
   for (followed& log : logs_) {
-    const log_follower::progress read =
-        log.follower.read(std::bind_front(&record_order::add, &order));
+    const log_follower::progress read = log.follower.read(take);
     has_more |= read.has_more;
     losses[stream_loss::unreadable] += read.unreadable;
     losses[stream_loss::other_event] += read.other_events;
@@ -80,6 +86,7 @@ bool followed_logs::read_round(flow_stream& stream, std::vector<std::string>& pr
       problems.push_back(fmt::format("the log {}: {}", log.path, read.problem));
   }
   order.finish();
+  std::ranges::stable_sort(flows, {}, &flow_record::start);
   losses[stream_loss::repeated] = order.copies();
   stream.read_logs(flows, losses);
   rounds_ += std::chrono::seconds(1);

@@ -84,6 +84,12 @@ class Sensors(unittest.TestCase):
     def test_troupe_runs_suricata_on_it(self):
         self.assert_alert_joins_story('own.pcap', *self.suricata)
 
+    def test_troupe_runs_suricata_on_each_capture_of_a_folder(self):
+        (self.folder / 'taps').mkdir()
+        for name in 'one.pcap', 'two.pcap':
+            os.link(self.folder / 'own.pcap', self.folder / 'taps' / name)
+        self.assert_alert_joins_story('taps', *self.suricata)
+
     def test_a_rule_that_suricata_rejects_is_reported(self):
         (self.folder / 'own.rules').write_text(RULES + 'alert tcp any any -> any any (nonsense; sid:7;)\n')
         done = self.run_tool(os.environ['TROUPE'], 'detect', 'own.pcap', *self.suricata, code=1)

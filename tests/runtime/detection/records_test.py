@@ -55,6 +55,13 @@ def test_a_report_begins_with_what_was_not_used_if_that_is_more_than_a_hundredth
     assert result.returncode == 3 and 'no file in it has flows' in result.stderr
 
 
+def test_the_remarks_of_zeek_in_its_folder_are_no_failure(folder):
+    (folder / 'logs').mkdir()
+    (folder / 'logs/conn.log').write_bytes(lines_of(scan(0, '10.1.0.1')))
+    (folder / 'logs/reporter.log').write_text('#fields\tts\tlevel\tmessage\n5\tReporter::INFO\tthe end\n')
+    assert [each['source'] for each in incidents(folder, 'logs')] == ['10.1.0.1']
+
+
 def test_only_a_capture_that_begins_with_an_export_is_read_as_exports(folder):
     def packet(payload):
         addresses = socket.inet_aton('10.9.0.1') + socket.inet_aton('10.9.0.2')
@@ -93,6 +100,9 @@ def test_a_node_follows_a_log_through_a_rotation_and_a_restart(folder):
     with Node(folder, settings) as node:
         eventually(lambda: node.metric('troupe_detection_records_total') >= 80 and len(scanners(node)) >= 2)
         assert scanners(node) == {'10.1.0.2', '10.1.0.3'} and node.metric('troupe_detection_records_total') == 80
+        for second in 30, 31:  # A flood from one port loses three records in all, and not in each round.
+            append(connection(second + index / 10, '10.1.0.4', '10.2.0.4', 80, 'S0') for index in range(10))
+            eventually(lambda: node.metric('troupe_detection_records_total') == 87 + 10 * (second - 30))
 
 
 if __name__ == '__main__':

@@ -20,12 +20,14 @@ namespace troupe::detection {
 namespace {
 
 // One that has failed was reported already.
-void count_unused_file(const std::string& name, bool is_skipped, input_report& report) {
+void count_unused_file(const std::string& name, const result<input_report>& file,
+                       input_report& report) {
+  if (file && !file->is_skipped) return;
   std::error_code problem;
   const std::uintmax_t bytes = std::filesystem::file_size(name, problem);
   report.bytes += problem ? 0 : bytes;
   report.unused_bytes += problem ? 0 : bytes;
-  if (!is_skipped) return;
+  if (!file) return;
   if (report.unused.empty()) report.unused.push_back({"files without flows", 0, 0, name});
   ++report.unused.front().messages;
 }
@@ -69,7 +71,7 @@ result<input_report> input_session::read_input(const std::string& name, pipeline
   cli::progress_line progress(io_, std::chrono::steady_clock::now());
   const auto catch_up = [&] {
     flows.flush();
-    if (io_.poll_signal() || !io_.out) stop_.request_stop();
+    look_for_signal();
   };
   const bool prints_meanwhile = io_.out_is_terminal && (request_.format != "text" || name == "-");
   const auto show_progress = [&](std::uint64_t done, std::uint64_t total) {
@@ -110,7 +112,7 @@ void input_session::ask_suricata(const std::string& name, bool is_in_folder) {
     return;
   }
   result<suricata_outcome> outcome = run_suricata(request_.suricata, name, [this] {
-    if (io_.poll_signal()) stop_.request_stop();
+    look_for_signal();
     return stop_.stop_requested();
   });
   if (!outcome)
@@ -173,6 +175,7 @@ void input_session::add_input(const std::string& name, const result<input_report
     has_failure_ = true;
     return;
   }
+  if (report->is_skipped) return;
   report_losses(name, *report);
   if (report->records == 0 && needs_flows)
     cli::print_error(
@@ -188,9 +191,9 @@ void input_session::add_input(const std::string& name, const result<input_report
   has_result_ = true;
 }
 
-std::optional<input_report> input_session::read(const std::vector<std::string>& names,
-                                                pipeline& flows, const packet_sink& on_packet) {
-  std::vector<std::pair<std::string, bool>> files;  // and whether it was found in a folder
+std::vector<std::pair<std::string, bool>> input_session::files_of(
+    const std::vector<std::string>& names) {
+  std::vector<std::pair<std::string, bool>> files;
   for (const std::string& name : names) {
     std::error_code ignored;
     if (request_.files.empty() || !std::filesystem::is_directory(name, ignored)) {
@@ -199,22 +202,33 @@ std::optional<input_report> input_session::read(const std::vector<std::string>& 
       for (std::string& file : files_in(name)) files.emplace_back(std::move(file), true);
     }
   }
+  return files;
+}
+
+void input_session::look_for_signal() {
+  if (io_.poll_signal() || !io_.out) stop_.request_stop();
+}
+
+std::optional<input_report> input_session::read(const std::vector<std::string>& names,
+                                                pipeline& flows, const packet_sink& on_packet) {
+  const std::vector<std::pair<std::string, bool>> files = files_of(names);
   record_order recording([&](flow_record&& record) { pass_on(std::move(record), flows); });
   std::optional<input_report> sums;
   input_report rest;  // about the recording as a whole
+  record_order* shared = files.size() > 1 ? &recording : nullptr;
   for (const auto& [name, is_found] : files) {
     if (stop_.stop_requested()) break;
     ask_suricata(name, is_found);
-    const result<input_report> report = read_input(
-        name, flows, on_packet,
-        {.recording = files.size() > 1 ? &recording : nullptr, .skips_other_files = is_found});
-    if (!report || report->is_skipped) count_unused_file(name, static_cast<bool>(report), rest);
-    if (!report || !report->is_skipped) add_input(name, report, !on_packet && !is_found, sums);
+    // The alerts of all captures would not fit into memory. With a baseline, flows are not sorted.
+    for (; shared != nullptr && !on_packet && !alerts_.empty(); alerts_.pop_back())
+      recording.add({.flow = std::move(alerts_.back())});
+    const result<input_report> report =
+        read_input(name, flows, on_packet, {.recording = shared, .skips_other_files = is_found});
+    count_unused_file(name, report, rest);
+    add_input(name, report, !on_packet && !is_found, sums);
   }
-  const auto look_for_signal = [this] {
-    if (io_.poll_signal() || !io_.out) stop_.request_stop();
-  };
-  finish_recording(recording, {.on_idle = look_for_signal, .stop = stop_.get_token()}, rest);
+  finish_recording(recording, {.on_idle = [this] { look_for_signal(); }, .stop = stop_.get_token()},
+                   rest);
   pass_on_alerts(traffic_time::max(), flows);
   if (sums) {
     add_input(names.front(), rest, false, sums);

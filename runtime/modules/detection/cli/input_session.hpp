@@ -37,6 +37,10 @@ class input_session {
                                                 const packet_sink& on_packet,
                                                 const input_options& part);
   [[nodiscard]] std::vector<std::string> files_in(const std::string& name);
+  /// Returns each file, and whether it was found in a folder.
+  [[nodiscard]] std::vector<std::pair<std::string, bool>> files_of(
+      const std::vector<std::string>& names);
+  void look_for_signal();
   void add_input(const std::string& name, const result<input_report>& report, bool needs_flows,
                  std::optional<input_report>& sums);
   void ask_suricata(const std::string& name, bool is_in_folder);

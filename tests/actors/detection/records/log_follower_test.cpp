@@ -73,7 +73,10 @@ TEST_P(followed_log, a_renamed_file_is_read_until_its_writer_moves_on) {
   append(header + row(4));
   fs::rename(log, folder / "conn.log-later");
   append(header + row(5));
-  EXPECT_EQ(read(), "345");
+  fs::rename(log, folder / "conn.2026-01-05.log");
+  append(header + row(9), "conn-dmz.log");
+  append(header + row(6));
+  EXPECT_EQ(read(), "3456");
   EXPECT_EQ(read(), "");
 }
 

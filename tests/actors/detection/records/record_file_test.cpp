@@ -117,6 +117,21 @@ TEST(record_file, the_logs_of_tls_and_http_give_only_names) {
   EXPECT_EQ(join(names, " "), "a.example| |b.example/x?y c.example| |d.example/");
 }
 
+TEST(record_file, the_host_and_message_of_a_shipper_do_not_spoil_those_of_the_sensor) {
+  const std::string request = zeek_json(R"("ts":2,"host":"b.example","uri":"/")");
+  for (const std::string& text :
+       {concat({R"({"host":"tap","event":)", request, "}"}),
+        concat({R"({"event":)", request, R"(,"host":"tap"})"}),
+        concat({R"({"event":{"original":)", json_string(request), R"(},"message":"GET"})"})})
+    EXPECT_EQ(content_of(text).flows.at(0).http_host, "b.example") << text;
+}
+
+TEST(record_file, a_message_that_zeek_has_seen_on_the_network_is_no_record) {
+  const std::string forged = json_string(zeek_json(R"("ts":1,"conn_state":"S0")"));
+  EXPECT_EQ(content_of(zeek_json(concat({R"("ts":1,"message":)", forged}))).unused,
+            "1 events that are neither flows nor DNS questions");
+}
+
 TEST(record_file, each_table_gives_the_same_connection) {
   for (const std::string_view text :
        {"ts,te,td,sa,da,sp,dp,pr,flg,ipkt,ibyt\n"

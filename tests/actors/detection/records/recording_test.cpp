@@ -104,11 +104,13 @@ TEST(copy_filter, a_copy_may_lack_a_quarter_of_the_packets) {
 }
 
 TEST(copy_filter, a_flood_from_one_port_loses_only_three_records) {
-  std::vector<sensed_flow> flood;
-  flood.reserve(1000);
-  for (int index = 0; index < 1000; ++index)
-    flood.push_back(logged_connection(2000, 1ms * index, 1));
-  EXPECT_EQ(ordered(flood).flows.size(), 997U);
+  for (const auto gap : {1ms, 100ms, 250ms}) {
+    std::vector<sensed_flow> flood;
+    flood.reserve(1000);
+    for (int index = 0; index < 1000; ++index)
+      flood.push_back(logged_connection(2000, gap * index, 1));
+    EXPECT_EQ(ordered(flood).flows.size(), 997U) << gap.count();
+  }
 }
 
 TEST(copy_filter, clocks_that_differ_much_are_named_and_a_client_with_a_fixed_port_is_not) {

@@ -73,6 +73,20 @@ TEST_F(an_import, takes_a_fingerprint_inside_an_object_and_a_notice_of_zeek) {
             std::tuple("Scan::Port_Scan", "10.0.0.1", 22, noon));
 }
 
+TEST_F(an_import, takes_the_notices_of_zeek_with_tabs_and_names_a_cut_row_and_another_log) {
+  const import_report report = *read(
+      "#separator \\x09\n#fields\tts\tnote\tmsg\tsrc\tdst\tp\n#types\ttime\n"
+      "1709640000.500000\tA::B\tan open { [ \"\t10.0.0.1\t-\t22\n1\tA::Cut\n"
+      "2\tA::C\t(empty)\t-\t-\t-\n#close\tx\n{\"rule\": \"r\"}\n#fields\tts\tuid\n1\tx\n");
+  ASSERT_EQ(rules(), "A::B medium;A::C medium;r medium;");
+  EXPECT_EQ(std::tie(found[0].source, found[0].target, found[0].port, found[0].last_seen),
+            std::tuple("10.0.0.1", "", 22, noon));
+  EXPECT_EQ(report.problems,
+            (std::vector<std::string>{
+                "line 5: it has 2 columns, and #fields names 6",
+                "line 10: this log of Zeek has no column note; import its notice.log"}));
+}
+
 TEST_F(an_import, keeps_the_results_of_a_failed_run_and_says_that_it_failed) {
   const import_report report = *read(R"({"runs": [{"results": [{"ruleId": "r"}],
     "invocations": [{"executionSuccessful": true}, {"executionSuccessful": false}]}]})");
