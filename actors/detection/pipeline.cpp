@@ -75,8 +75,7 @@ void pipeline::add(flow_record&& record) {
     return;
   }
   state_->waiting.reserve(state::batch_flows);
-  measured_flow& flow = state_->waiting.emplace_back();
-  flow.record = std::move(record);
+  measured_flow& flow = state_->waiting.emplace_back(std::move(record));
   state_->history.measure(flow);
   pipeline_counts& counts = state_->counts;
   counts.first_seen =

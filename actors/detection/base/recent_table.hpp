@@ -1,12 +1,12 @@
 #pragma once
 
 #include <cstring>
-#include <deque>
 #include <utility>
 #include <vector>
 
 #include <troupe/support/mix.hpp>
 #include "actors/detection/base/address.hpp"
+#include "actors/detection/base/table_memory.hpp"
 
 namespace troupe::detection {
 
@@ -38,13 +38,16 @@ class recent_table {
   explicit recent_table(std::size_t capacity) : capacity_(std::max<std::size_t>(capacity, 1)) {}
 
   [[nodiscard]] Value* find(std::uint64_t key) {
-    const std::uint32_t index = index_of(key);
+    const std::uint32_t index = slots_[place_of(key)].index;
     return index == 0 ? nullptr : &nodes_[index].value;
   }
 
+  /// Begins to fetch from memory what a look-up of `key` reads first.
+  void prefetch(std::uint64_t key) const { __builtin_prefetch(&slots_[wrapped(tag_of(key))]); }
+
   /// Finds or adds an entry, and makes it the newest.
   Value& touch(std::uint64_t key) {
-    std::uint32_t index = index_of(key);
+    std::uint32_t index = slots_[place_of(key)].index;
     if (index != 0) unlink(index);
     if (index == 0) index = insert(key);
     node& entry = nodes_[index];
@@ -56,13 +59,12 @@ class recent_table {
   }
 
   void erase(std::uint64_t key) {
-    std::uint32_t* link = &bucket(key);
-    while (*link != 0 && nodes_[*link].key != key) link = &nodes_[*link].chain;
-    const std::uint32_t index = *link;
+    const std::size_t place = place_of(key);
+    const std::uint32_t index = slots_[place].index;
     if (index == 0) return;
-    *link = nodes_[index].chain;
+    vacate(place);
     unlink(index);
-    nodes_[index] = {.chain = free_};
+    nodes_[index] = {.newer = free_};
     free_ = index;
     --size_;
   }
@@ -92,18 +94,45 @@ class recent_table {
  private:
   struct node {
     std::uint64_t key = 0;
-    std::uint32_t chain = 0;  // the next in its bucket, or among the free nodes
     std::uint32_t older = 0;
-    std::uint32_t newer = 0;
+    std::uint32_t newer = 0;  // or the next among the free nodes
     Value value = {};
   };
+  // Slots are probed in a row, and at most half are used. The tag spares the visits to other keys' nodes.
+  struct slot {
+    std::uint32_t tag = 0;
+    std::uint32_t index = 0;  // 0 means empty
+  };
 
-  std::uint32_t& bucket(std::uint64_t key) { return buckets_[key & (buckets_.size() - 1)]; }
+  // Not every key is a hash.
+  [[nodiscard]] static std::uint32_t tag_of(std::uint64_t key) {
+    return static_cast<std::uint32_t>(key * 0x9e3779b97f4a7c15U >> 32U);
+  }
+  [[nodiscard]] std::size_t wrapped(std::size_t place) const { return place & (slots_.size() - 1); }
 
-  std::uint32_t index_of(std::uint64_t key) {
-    std::uint32_t index = bucket(key);
-    while (index != 0 && nodes_[index].key != key) index = nodes_[index].chain;
-    return index;
+  /// Returns the place of the key's slot, or else of an empty one.
+  [[nodiscard]] std::size_t place_of(std::uint64_t key) const {
+    const std::uint32_t tag = tag_of(key);
+    for (std::size_t place = wrapped(tag);; place = wrapped(place + 1)) {
+      const slot& each = slots_[place];
+      if (each.index == 0 || (each.tag == tag && nodes_[each.index].key == key)) return place;
+    }
+  }
+
+  void occupy(slot added) {
+    std::size_t place = wrapped(added.tag);
+    while (slots_[place].index != 0) place = wrapped(place + 1);
+    slots_[place] = added;
+  }
+
+  /// Moves later slots into the gap if their probes pass it.
+  void vacate(std::size_t gap) {
+    for (std::size_t next = wrapped(gap + 1); slots_[next].index != 0; next = wrapped(next + 1)) {
+      if (wrapped(next - slots_[next].tag) < wrapped(next - gap)) continue;
+      slots_[gap] = slots_[next];
+      gap = next;
+    }
+    slots_[gap] = {};
   }
 
   void unlink(std::uint32_t index) {
@@ -112,23 +141,26 @@ class recent_table {
     nodes_[entry.newer].older = entry.older;
   }
 
+  void evict() {
+    erase(oldest_key());
+    ++evicted_;
+    // A table that is full stays so, and the next eviction needs these.
+    const node& next = nodes_[nodes_[0].newer];
+    prefetch(next.key);
+    __builtin_prefetch(&nodes_[next.newer]);
+  }
+
   std::uint32_t insert(std::uint64_t key) {
-    if (is_full()) {
-      erase(oldest_key());
-      ++evicted_;
+    if (is_full()) evict();
+    if (2 * ++size_ > slots_.size()) {
+      const auto earlier = std::exchange(slots_, table_vector<slot>(2 * slots_.size()));
+      for (const slot& each : earlier)
+        if (each.index != 0) occupy(each);
     }
-    if (2 * ++size_ > buckets_.size()) {
-      buckets_.assign(2 * buckets_.size(), 0);
-      for (std::uint32_t index = nodes_[0].newer; index != 0; index = nodes_[index].newer)
-        nodes_[index].chain = std::exchange(bucket(nodes_[index].key), index);
-    }
-    if (free_ == 0) {
-      free_ = static_cast<std::uint32_t>(nodes_.size());
-      nodes_.emplace_back();
-    }
-    const std::uint32_t index = std::exchange(free_, nodes_[free_].chain);
+    if (free_ == 0) free_ = nodes_.grow();
+    const std::uint32_t index = std::exchange(free_, nodes_[free_].newer);
     nodes_[index].key = key;
-    nodes_[index].chain = std::exchange(bucket(key), index);
+    occupy({tag_of(key), index});
     return index;
   }
 
@@ -136,8 +168,8 @@ class recent_table {
   std::size_t size_ = 0;
   std::uint64_t evicted_ = 0;
   std::uint32_t free_ = 0;
-  std::deque<node> nodes_ = std::deque<node>(1);  // Node 0 joins both ends of the order.
-  std::vector<std::uint32_t> buckets_ = std::vector<std::uint32_t>(16);
+  stable_array<node> nodes_;  // Node 0 joins both ends of the order.
+  table_vector<slot> slots_ = table_vector<slot>(16);
 };
 
 }  // namespace troupe::detection

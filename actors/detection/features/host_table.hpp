@@ -22,6 +22,8 @@ class host_table {
     return found == nullptr ? nullptr : &found->value;
   }
 
+  void prefetch(std::uint64_t key) const { entries_.prefetch(key); }
+
   /// Goes from the oldest entry to the newest.
   template <class Visitor>
   void for_each(const Visitor& visit) const {

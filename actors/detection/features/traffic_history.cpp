@@ -275,6 +275,10 @@ void traffic_history::measure(measured_flow& measured) {
     std::swap(record.sent, record.received);
     home_.measure(record.key, row);
   }
+  // The largest tables are in no cache, so their slots come while the flow itself is measured.
+  const std::uint64_t contact = table_key(record.key.source, record.key.target);
+  contacts_.prefetch(contact);
+  pairs_.prefetch(fold_key(contact, service_of(record.key)));
   measure_flow(record, row);
   if (record.dns || record.kind == record_kind::dns_message) roles_.measure(record, row, false);
   domains_.measure(record, row);

@@ -103,6 +103,13 @@ float flow_forest::score(const forest_point& flow) const {
 }
 
 std::optional<evidence> flow_forest::suspect(const forest_point& flow) const {
+  // An ordinary flow's paths are long enough well before the last tree. The margin covers rounding.
+  double rest =
+      -std::log2(threshold_) * 1.001 * tree_count * anomalies::mean_path_length(tree_rows);
+  for (const auto& each : trees_) {
+    rest -= each.path_length(flow);
+    if (rest < 0) return std::nullopt;
+  }
   const float value = score(flow);
   if (value <= threshold_) return std::nullopt;
   const auto distance = [&](std::size_t axis) {

@@ -29,6 +29,19 @@ TEST(a_recent_table, behaves_like_a_bounded_list) {
   }
 }
 
+TEST(a_recent_table, moves_no_entry_while_it_or_its_copy_grows_to_huge_pages) {
+  constexpr std::uint64_t capacity = 200'000;
+  recent_table<std::uint64_t> original(capacity);
+  original.touch(0) = 7;
+  recent_table<std::uint64_t> table = original;
+  const std::uint64_t* first = table.find(0);
+  for (std::uint64_t key = 1; key < capacity; ++key) table.touch(key) = key;
+  ASSERT_EQ(table.find(0), first);
+  EXPECT_EQ(*first, 7U);
+  EXPECT_EQ(original.find(1), nullptr);
+  for (std::uint64_t key = 1; key < capacity; ++key) ASSERT_EQ(*table.find(key), key);
+}
+
 TEST(a_silence, covers_what_meets_all_its_conditions) {
   const silence entry = *silence::parse(" kind=scan  source=10.0.0.0/23 port=22");
   EXPECT_TRUE(entry.covers({.kind = threat::scan}, attempt(511, 2, 22).key));
