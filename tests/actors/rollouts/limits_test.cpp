@@ -1,5 +1,7 @@
 #include <gtest/gtest.h>
 
+#include <cmath>
+
 #include "actors/rollouts/judge.hpp"
 #include "tests/actors/rollouts/played_rollout.hpp"
 

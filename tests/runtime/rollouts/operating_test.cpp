@@ -54,7 +54,7 @@ TEST(the_parameters_of_a_rollout, are_named_when_they_are_wrong) {
                                                {"objectives", ""},
                                                {"alerts", ""}}) {
     const result<rollout_options> read = options_of({{name, value}});
-    EXPECT_PRED2(contains, read ? "" : read.error().text, name + ": '" + value + "' is not");
+    EXPECT_PRED2(contains, read ? "" : read.error().text, concat({name, ": '", value, "' is not"}));
   }
   EXPECT_FALSE(options_of({{"shadow", "true"}, {"ab", "50"}}));
 }

@@ -72,7 +72,8 @@ class backups : public testing::Test {
     if (!loaded) return loaded.error().text;
     std::vector<std::string> texts = loaded->carried.notes;
     for (const auto& warning : loaded->carried.warnings) texts.push_back(warning.substr(0, 22));
-    for (const auto& [table, reason] : loaded->skipped) texts.push_back(table + ": " + reason);
+    for (const auto& [table, reason] : loaded->skipped)
+      texts.push_back(concat({table, ": ", reason}));
     return join(texts, " | ");
   }
   [[nodiscard]] std::string problems() const {

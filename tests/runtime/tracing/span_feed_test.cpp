@@ -16,7 +16,7 @@ struct own_exporter : node_module {
         feed(open_span_feed(node.parts)),
         tiny_feed(open_span_feed(node.parts, {.max_bytes = 1})) {}
 
-  trace_id record(std::string_view name) const {
+  [[nodiscard]] trace_id record(std::string_view name) const {
     trace_id trace{7, 9};
     trace_span span = start_span(parts.traces, name, trace);
     span.set("shop.items", 3);
@@ -41,7 +41,7 @@ TEST(a_span_feed, samples_and_gets_each_span_once_without_the_module_for_tracing
   settings.log.level = "off";
   node host(settings, {module_of<own_exporter>()});
   const auto& exporter = host.find_module<own_exporter>();
-  exporter.record("checkout");
+  (void)exporter.record("checkout");
   EXPECT_TRUE(exporter.take("checkout").empty());
   exporter.feed->set_sampling({sampler_kind::all});
   const trace_id trace = exporter.record("checkout");
@@ -64,7 +64,7 @@ TEST(a_span_feed, shares_the_spans_with_the_module_for_tracing_whoever_takes_the
   EXPECT_EQ(exporter.feed->node_name(), "n");
   const trace_id trace = exporter.record("packing");
   EXPECT_EQ(exporter.take("packing").size(), 1U);
-  exporter.record("shipping");
+  (void)exporter.record("shipping");
   const std::string shown = *traces.show(trace);
   EXPECT_PRED_FORMAT2(testing::IsSubstring, "packing", shown);
   EXPECT_PRED_FORMAT2(testing::IsSubstring, "shipping", shown);

@@ -98,6 +98,7 @@ function gapsText({ pasts, missing }, member) {
 const listedServices = pasts => servicesOf(pasts).filter(({ name }) => !isInternal(name));
 
 let worstService = ''; // It seldom changes, so one request is enough most of the time.
+const rememberWorst = pasts => { worstService = listedServices(pasts)[0]?.name ?? ''; };
 
 followView('past', 5000, async ({ service, member }) => {
   const requestPasts = async name => {
@@ -107,7 +108,7 @@ followView('past', 5000, async ({ service, member }) => {
   };
   let name = service || worstService;
   let [found, cluster] = await Promise.all([requestPasts(name), requestCluster()]);
-  if (!service) worstService = listedServices(found.pasts)[0]?.name ?? '';
+  if (!service) rememberWorst(found.pasts);
   if (!service && name !== worstService) found = await requestPasts(name = worstService);
   const { all, self, pasts } = found;
   const members = cluster?.members ?? [];
