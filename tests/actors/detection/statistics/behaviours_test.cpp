@@ -128,6 +128,7 @@ TEST(a_login_reply, of_ldap_or_smb_is_read_at_any_length) {
       {smb + "\x6d\0\0\xc0\1\0"s, login_reply::rejected},
       {smb + "\0\0\0\0\1\0"s, login_reply::accepted},
       {smb + "\0\0\0\0\5\0"s, login_reply::none},
+      {"001 NO [AUTHENTICATIONFAILED]"s, login_reply::rejected},
       {"\0\0\0\x23\xffSMB\x73\x6d\0\0\xc0\0\0\0\0\0"s, login_reply::rejected}};
   for (const auto& [bytes, reply] : replies) {
     EXPECT_EQ(read_login_reply(bytes), reply);
@@ -150,6 +151,21 @@ TEST(a_sweep, meets_absent_hosts_unlike_health_checks_and_uses_none_unlike_an_in
     return serial % 3 ? session(1, serial, 9100) : attempt(1, serial, 9100);
   };
   EXPECT_EQ(scores().play("open_sweep", 200, 10ms, inventory), 0);
+}
+
+TEST(a_sweep, pings_strangers_unlike_a_proxy_that_measures_the_way_to_its_servers) {
+  const auto pings_after = [](flow_record (*contact)(int)) {
+    return scores().play("open_sweep", 200, 10ms, [&](int serial) {
+      const int target = (serial + 1) / 2;
+      if (serial % 2 == 1) return contact(target);
+      const float replies = target % 3 == 0 ? 0 : 1;
+      return flow_record{.key = {host(1), host(target), 8, 0, ip_icmp},
+                         .sent = {.packets = 1, .bytes = 84},
+                         .received = {.packets = replies, .bytes = 84 * replies}};
+    });
+  };
+  EXPECT_EQ(pings_after([](int target) { return attempt(1, target, 443); }), 1);
+  EXPECT_EQ(pings_after([](int target) { return session(1, target, 443); }), 0);
 }
 
 TEST(held_connections, get_no_response_unlike_a_pool_and_never_did_unlike_a_proxy) {
