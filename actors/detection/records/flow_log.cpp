@@ -34,10 +34,17 @@ std::uint8_t logged_transport(log_fields& line, const address& source) {
       .value_or(unknown_transport);
 }
 
+// Zeek lists the methods of a login beside the protocol that carries them, as in "gssapi,smb,krb".
 std::string logged_protocol(std::string_view names) {
+  static const std::map<std::string_view, std::string_view> own_names{
+      {"ssl", "tls"},       {"dce_rpc", "dcerpc"}, {"krb", "kerberos"}, {"krb_tcp", "kerberos"},
+      {"krb5", "kerberos"}, {"ldap_tcp", "ldap"},  {"ldap_udp", "ldap"}};
+  while (names.starts_with("gssapi,") || names.starts_with("ntlm,") || names.starts_with("krb,"))
+    names.remove_prefix(names.find(',') + 1);
   const std::string_view first = names.substr(0, std::min<std::size_t>(names.find(','), 32));
   if (first == "failed" || first == "unknown" || first.starts_with('-')) return {};
-  return std::string(first == "ssl" ? "tls" : first);
+  const auto known = own_names.find(first);
+  return std::string(known == own_names.end() ? first : known->second);
 }
 
 // Zeek writes a byte that is no text as \xNN.
@@ -277,6 +284,12 @@ bool wraps_a_line(const log_fields& line) {
                                      message.find("\"event_type\"") != std::string_view::npos));
 }
 
+bool is_splunk_csv_header(std::string_view line) {
+  std::string names = concat({",", line, ","});
+  std::erase(names, '"');
+  return names.find(",_raw,") != std::string::npos || names.find(",_time,") != std::string::npos;
+}
+
 error check_log_layout(std::string_view line) {
   if (line.starts_with('['))
     return {errc::bad_input, "it begins a JSON array; write one object a line with jq -c '.[]'"};
@@ -297,10 +310,17 @@ std::string_view flow_log::sniff(std::string_view head) {
   if (!head.starts_with('{') && head.find('\0') != std::string_view::npos) return {};
   if (has("\"note\":") && has("\"ts\":") && has("::")) return "Zeek log";
   if (has("orig_h\"") || has("\tid.orig_h\t")) return "Zeek log";
-  if (head.starts_with('{') &&
+  // Arrays and Splunk's CSV are recognised so that the reader can name the remedy.
+  const bool is_json =
+      head.substr(std::min(head.size(), head.find_first_not_of("[ \t\r\n"))).starts_with('{');
+  if (is_json &&
       (has("orig_h\\\"") || has("\\tid.orig_h\\t") || (has("\"zeek") && has("\"@timestamp\""))))
     return "Zeek log";
-  if (head.starts_with('{') && has("\\\"event_type\\\"") && has("dest_ip")) return "Suricata EVE";
+  if (!is_json && is_splunk_csv_header(head.substr(0, head.find_first_of("\r\n")))) {
+    if (has("orig_h") || has("zeek") || has("bro:") || has("bro_")) return "Zeek log";
+    if (has("event_type") || has("suricata")) return "Suricata EVE";
+  }
+  if (is_json && has("\\\"event_type\\\"") && has("dest_ip")) return "Suricata EVE";
   return has("\"event_type\"") && (has("\"dest_ip\"") || has("\"stats\"")) ? "Suricata EVE" : "";
 }
 
@@ -346,6 +366,8 @@ void flow_log::read_header(std::string_view line) {
 }
 
 error flow_log::read_columns(std::string_view line) {
+  if (columns_.empty() && is_splunk_csv_header(line))
+    return {errc::bad_input, "it is the header of Splunk's CSV; export the search as JSON"};
   if (columns_.empty())
     return {errc::bad_input, "it is no JSON object, and no line #fields with tabs comes before it"};
   const auto cells = static_cast<std::size_t>(std::ranges::count(line, '\t')) + 1;

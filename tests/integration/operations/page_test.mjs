@@ -48,6 +48,20 @@ test('the tab of alerts shows what fires, and texts as texts', async context => 
   await assertAccessible(page);
 });
 
+test('the tab of threats says that it begins with the start of the node, and counts one flow as one', async context => {
+  const node = await startNode(context, 'learning: {enabled: true}\ndetection: {logs: [absent.log]}');
+  const page = await newPage(context);
+  await page.goto(`${node.url}/#threats`);
+  await page.getByText("since this node's start. For earlier ones, see Findings and Alerts.").waitFor();
+  assert.doesNotMatch(await page.locator('#threats-live').innerText(), /There are none/);
+  const line = JSON.stringify({
+    timestamp: '2024-01-01T00:00:00.000000+0000', event_type: 'alert', src_ip: '10.0.0.1', src_port: 40000, dest_ip: '192.0.2.7', dest_port: 80,
+    proto: 'TCP', alert: { signature_id: 1, signature: 'a call home', category: 'A Network Trojan was detected', severity: 1 },
+  });
+  await page.setInputFiles('#threats-file', { name: 'eve.json', mimeType: 'text/plain', buffer: Buffer.from(line) });
+  await page.getByText(/UTC, 1 flow$/).waitFor();
+});
+
 test('the tab of threats shows a scan in a log, the entry that silences it, and its evidence where it is judged', async context => {
   const node = await startNode(context, 'learning: {enabled: true}');
   const page = await newPage(context);

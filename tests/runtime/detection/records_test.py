@@ -55,6 +55,53 @@ def test_a_report_begins_with_what_was_not_used_if_that_is_more_than_a_hundredth
     assert result.returncode == 3 and 'no file in it has flows' in result.stderr
 
 
+def test_only_what_should_have_been_read_counts_as_not_used(folder):
+    logs = folder / 'logs'
+    logs.mkdir()
+    (logs / 'x509.log').write_text('#fields\tts\tfingerprint\n' + '5\tabcdef\n' * 5000)
+    (logs / 'README').write_text('The logs of one morning.\n' * 500)
+    result = run(folder, 'detect', 'logs')
+    assert result.returncode == 3 and 'no file in it has flows' in result.stderr
+    stats = [b'{"timestamp":"2024-01-01T00:00:00Z","event_type":"stats","stats":{}}'] * 5000
+    (logs / 'mixed').write_bytes(lines_of(stats))
+    result = run(folder, 'detect', 'logs/mixed')
+    assert result.returncode == 3 and 'nothing could be used' in result.stderr
+    (logs / 'mixed').write_bytes(lines_of(stats + scan(0, '10.1.0.1')))
+    result = run(folder, 'detect', 'logs')
+    assert 'not used' not in result.stdout + result.stderr
+    assert 'passed over: 5000 x events' in result.stderr and 'passed over: 2 x files' in result.stderr
+    (logs / 'headless.log').write_text('5\tC1\t10.0.0.1\t40000\t10.0.0.2\t80\ttcp\n' * 10)
+    result = run(folder, 'detect', 'logs')
+    assert '% of the input was not used' in result.stdout and 'not used: 1 x tables of addresses' in result.stderr
+    (logs / 'mixed').write_bytes(lines_of(stats + scan(0, '10.1.0.1') + [b'x' * 500]))
+    assert '% of the input was not used' in run(folder, 'detect', 'logs/mixed').stdout
+
+
+def test_arrays_and_the_csv_of_splunk_are_rejected_with_the_remedy(folder):
+    shipped = [{'@timestamp': '2024-01-01T00:00:00Z', 'zeek': {'session_id': 'C1'}, 'source': {'ip': '10.0.0.1'}}]
+    line = connection(0, '10.0.0.1', '10.0.0.2', 80).decode()
+    quoted = line.replace('"', '""')
+    for text, remedy in ((json.dumps(shipped), 'jq -c'), (json.dumps(shipped, indent=4), 'jq -c'),
+                         (json.dumps([{'_raw': line}]), 'jq -c'), (f'_time,_raw\n5,"{quoted}"\n', 'search as JSON'),
+                         ('"_raw",sourcetype\r\n"5\tC1\t10.0.0.1",zeek:conn\r\n', 'search as JSON')):
+        (folder / 'log').write_text(text)
+        for command in 'detect', 'features':
+            result = run(folder, command, 'log')
+            assert result.returncode == 3 and remedy in result.stderr, (text, result.stderr)
+
+
+def test_the_routine_of_a_windows_domain_is_known_by_the_names_that_sensors_give_it(folder):
+    def signs(service, port):
+        visits = [json.loads(connection(900 * index, '10.5.0.1', '10.5.0.2', port)) for index in range(40)]
+        (folder / 'log').write_bytes(lines_of(json.dumps({**each, 'service': service}).encode() for each in visits))
+        return run(folder, 'hunt', 'log').stdout
+
+    for service, port in (('gssapi,smb,krb', 445), ('krb,ntlm,gssapi,smb', 445), ('gssapi,dce_rpc', 49155),
+                          ('krb_tcp', 88), ('krb5', 88), ('ldap_tcp', 3268)):
+        assert 'beacon' not in signs(service, port), service
+    assert 'beacon' in signs('irc', 445)
+
+
 def test_the_remarks_of_zeek_in_its_folder_are_no_failure(folder):
     (folder / 'logs').mkdir()
     (folder / 'logs/conn.log').write_bytes(lines_of(scan(0, '10.1.0.1')))

@@ -19,17 +19,26 @@
 namespace troupe::detection {
 namespace {
 
-// One that has failed was reported already.
+constexpr std::string_view flowless_files = "files without flows";
+
+bool is_without_flows(const unused_input& unused) {
+  return unused.reason == flowless_files || unused.reason.starts_with("events that are neither");
+}
+
+// One that has failed was reported already. One that was skipped is a loss only if it has a problem.
 void count_unused_file(const std::string& name, const result<input_report>& file,
                        input_report& report) {
   if (file && !file->is_skipped) return;
+  const bool is_loss = !file || !file->problem.empty();
   std::error_code problem;
-  const std::uintmax_t bytes = std::filesystem::file_size(name, problem);
+  const std::uintmax_t bytes = is_loss ? std::filesystem::file_size(name, problem) : 0;
   report.bytes += problem ? 0 : bytes;
   report.unused_bytes += problem ? 0 : bytes;
   if (!file) return;
-  if (report.unused.empty()) report.unused.push_back({"files without flows", 0, 0, name});
-  ++report.unused.front().messages;
+  const std::string reason = is_loss ? file->problem : std::string(flowless_files);
+  const auto known = std::ranges::find(report.unused, reason, &unused_input::reason);
+  if (known == report.unused.end()) return report.unused.push_back({reason, 1, 0, name});
+  ++known->messages;
 }
 
 }  // namespace
@@ -135,7 +144,9 @@ void input_session::pass_on(flow_record&& record, pipeline& flows) {
 
 void input_session::report_losses(const std::string& name, const input_report& report) {
   for (const unused_input& unused : report.unused)
-    cli::print_error(io_, fmt::format("{}: not used: {}", name, cli::unused_text(unused)));
+    cli::print_error(
+        io_, fmt::format("{}: {}: {}", name, is_without_flows(unused) ? "passed over" : "not used",
+                         cli::unused_text(unused)));
   for (const std::string& note : report.notes)
     cli::print_error(io_, fmt::format("{}: {}", name, note));
   if (report.problem.empty()) return;

@@ -11,8 +11,34 @@ namespace {
 void add_unused(const std::vector<unused_records>& all, input_report& report) {
   for (const unused_records& unused : all) {
     report.unused.push_back({unused.reason, unused.count, 0, {}});
-    report.unused_bytes += unused.bytes;
+    // Events without flows are no loss, and must not hide one by their bulk.
+    if (unused.reason.starts_with("events that are neither")) {
+      report.bytes -= std::min(report.bytes, unused.bytes);
+    } else {
+      report.unused_bytes += unused.bytes;
+    }
   }
+}
+
+bool has_two_address_cells(std::string_view line) {
+  int count = 0;
+  while (!line.empty()) {
+    const std::string_view cell = line.substr(0, line.find_first_of("\t,;|\"\r"));
+    line.remove_prefix(std::min(line.size(), cell.size() + 1));
+    if (address::parse(trimmed(cell))) ++count;
+  }
+  return count >= 2;
+}
+
+// A table with pairs of addresses, such as a conn.log without its header, was meant to be read.
+input_report skipped_file_report(std::string_view head) {
+  input_report report{.is_skipped = true};
+  while (!head.empty() && !head.starts_with('{') && report.problem.empty()) {
+    const std::string_view line = head.substr(0, head.find('\n'));
+    head.remove_prefix(std::min(head.size(), line.size() + 1));
+    if (has_two_address_cells(line)) report.problem = "tables of addresses in an unknown form";
+  }
+  return report;
 }
 
 /// Reads one input to its end.
@@ -42,7 +68,7 @@ class traffic_reading {
     const bool is_whole = input.reader->problem().empty();
     const bool is_capture = begins_like_capture(as_text(input.reader->buffered()));
     if (options_.skips_other_files && is_whole && !is_capture && !options_.on_packet)
-      return input_report{.is_skipped = true};
+      return skipped_file_report(as_text(head_of(*input.reader)));
     result<ingest::packet_input> packets =
         ingest::recognise_input(std::move(input), name, options_.log);
     flows_.pass_exports_to(order_.exports());
@@ -102,9 +128,9 @@ class traffic_reading {
       reader.skip(reader.buffered().size());
       notify_if_idle(reader);
     } while (!options_.stop.stop_requested() && reader.read_more());
+    report_.bytes = reader.position();
     add_unused(file.finish(), report_);
     report_.problem = reader.problem();
-    report_.bytes = reader.position();
     if (report_.format.ends_with("sFlow"))
       report_.notes.emplace_back(
           "sFlow has no date, so its times count from the start of each agent; a capture of the "

@@ -1,7 +1,7 @@
 // The tab "Threats": the incidents and the stories of hosts in the node's inputs, and those in a recording.
 import { requestJson } from './api.js';
 import { badge, byId, element, muted, shape, table, update } from './dom.js';
-import { rounded } from './numbers.js';
+import { counted, rounded } from './numbers.js';
 import { followView, linkTo, queryOf, viewParameters } from './page_address.js';
 
 const maxShown = 200;
@@ -50,7 +50,7 @@ function incidentView(incident, position, expanded) {
       badge(incident.severity, ['high', 'critical'].includes(incident.severity) ? 'bad' : 'warn'), ' ',
       element('strong', {}, incident.kind.replace('_', ' ')),
       ` from ${host(incident.source, incident.more_sources)} to ${host(incident.target, incident.more_targets)} `,
-      muted(`${utc(incident.first_seen)} to ${utc(incident.last_seen)} UTC, ${incident.flows} flows${incident.open ? ', open' : ''}`),
+      muted(`${utc(incident.first_seen)} to ${utc(incident.last_seen)} UTC, ${counted(incident.flows, 'flow')}${incident.open ? ', open' : ''}`),
       shape('svg', { 'aria-hidden': 'true' }, shape('rect', { x: `${start}%`, width: `${position(incident.last_seen) - start + 1}%`, height: '100%' }))),
     scrolling('Evidence', table(['Engine', 'Detector', 'Finding', 'Measured'], incident.evidence.map(each => [
       each.engine, each.detector, each.summary, each.measurements.map(measured)]))),
@@ -102,28 +102,35 @@ function showRecordedStories() {
   showStories(byId('threats-found-hosts'), chosen ? { hosts: told ? [told] : [] } : recordedStories, chosen);
 }
 
-function show(parent, origin, report) {
+function sinceStartNote() {
+  const links = [linkTo('findings', {}, 'Findings'), linkTo('alerts', {}, 'Alerts')].filter(Boolean);
+  return element('p', { class: 'muted' }, "This tab shows the incidents since this node's start.",
+    links.flatMap((link, index) => [index === 0 ? ' For earlier ones, see ' : ' and ', link]), links.length > 0 && '.');
+}
+
+function show(parent, origin, report, ...notes) {
   const incidents = report.incidents.slice(0, maxShown);
   const count = report.incident_count ?? report.incidents.length;
   const first = Math.min(...incidents.map(each => each.first_seen));
   const length = Math.max(1, ...incidents.map(each => each.last_seen - first));
   const expanded = new Set([...parent.querySelectorAll('details[open]')].map(each => each.dataset.key));
   const dropped = Object.entries(report.dropped).filter(([, number]) => number > 0).map(([reason, number]) => `${reason}: ${number}`);
-  const waiting = report.waiting_sets > 0 && `${report.waiting_sets} sets wait for their template`;
+  const waiting = report.waiting_sets > 0 && `${counted(report.waiting_sets, 'set')} waiting for a template`;
   update(parent,
-    element('p', {}, `Incidents in ${report.records} records of ${origin}: ${count}${count > maxShown ? `, of which ${maxShown} are shown` : ''}.`),
+    element('p', {}, `Incidents in ${counted(report.records, 'record')} of ${origin}: ${count}${count > maxShown ? `, of which ${maxShown} are shown` : ''}.`),
+    ...notes,
     element('p', { class: 'notice' }, report.problems.join('; ') || undefined),
     element('p', { class: 'muted' }, [...dropped, waiting, report.last_rejection].filter(Boolean).join('; ')),
     ...incidents.map(each => incidentView(each, time => 99 * (time - first) / length, expanded)),
-    scrolling(`Engines for ${origin}`, table(['Engine', 'Suspicions', 'Abstentions'], report.engines.map(each => [
-      each.name, each.suspicions, each.abstentions]))));
+    ...report.engines.length === 0 ? [] : [scrolling(`Engines for ${origin}`, table(['Engine', 'Suspicions', 'Abstentions'],
+      report.engines.map(each => [each.name, each.suspicions, each.abstentions])))]);
 }
 
 const refresh = followView('threats', 2000, async ({ host: chosen }) => {
   showRecordedStories();
   const report = await requestJson(`v1/threats${query()}`);
   if (report.inputs.length === 0) return update(byId('threats-live'), muted('This node has no input. Set detection.netflow, detection.logs or detection.topic.'));
-  show(byId('threats-live'), report.inputs.join(' and '), report);
+  show(byId('threats-live'), report.inputs.join(' and '), report, sinceStartNote());
   showStories(byId('threats-live-hosts'), await requestJson(`v1/threats/hosts?${queryOf({ host: chosen })}`), chosen);
 });
 
