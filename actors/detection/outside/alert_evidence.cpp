@@ -84,6 +84,12 @@ alert_class class_of_alert(const outside_alert& alert) {
   return found;
 }
 
+// Suricata's second priority is for single packets that ordinary clients send too, such as a rejected login.
+// Zeek has counted before it writes a notice.
+bool needs_second_engine(const outside_alert& alert, threat kind) {
+  return alert.engine != "zeek" && alert.priority != 1 && kind != threat::malware;
+}
+
 bool is_about_responder(const flow_record& record, threat kind, const alert_context& context) {
   const outside_alert& alert = *record.alert;
   const bool is_inbound = context.is_target_home && !context.is_source_home;
@@ -103,18 +109,19 @@ evidence evaluate_alert(flow_record& record, const alert_context& context) {
   // A resolver only passes on the question of a client.
   if (context.is_source_resolver && record.key.target_port == dns_port)
     found.score = std::min(found.score, informational_score);
-  const bool is_sure = found.score >= 1;
+  const bool is_vote = found.score >= 1;
+  const bool is_sure = is_vote && !needs_second_engine(alert, found.kind);
   const bool is_outer_caller = context.is_target_home && !context.is_source_home;
   if (found.kind == threat::malware && is_outer_caller && !alert.is_response)
     found.kind = threat::anomaly;
   // A remark on a response is of use in the story of the inner host.
-  if ((is_sure || !context.is_source_home) && is_about_responder(record, found.kind, context))
+  if ((is_vote || !context.is_source_home) && is_about_responder(record, found.kind, context))
     record.key = opposite_of(record.key);
   const bool is_grave = alert.priority == 1 || found.kind == threat::malware;
-  const severity sure_level = is_grave ? severity::high : severity::medium;
+  const severity vote_level = is_grave ? severity::high : severity::medium;
   evidence reason{.engine = engine_kind::outside,
                   .kind = found.kind,
-                  .level = is_sure ? sure_level : severity::low,
+                  .level = is_vote ? vote_level : severity::low,
                   .is_sure = is_sure,
                   .detector = alert.engine,
                   .summary = alert.text.empty() ? alert.id : alert.text,

@@ -20,6 +20,7 @@ struct listing {
   threat kind = threat::malware;
   severity level = severity::high;
   bool is_weak = false;
+  bool needs_second_engine = false;
 };
 
 // A domain stands for all names below it.
@@ -68,6 +69,28 @@ listing find_request(const indicator_list& list, const flow_record& flow) {
   return {list.find_address(*literal, 0), concat({"sends HTTP to ", host})};
 }
 
+// Only the first part of a long flow has its names, and that part has been evaluated already.
+bool may_name_a_site(const flow_record& flow) {
+  if (flow.kind == record_kind::continuation && (flow.protocol == "tls" || flow.protocol == "http"))
+    return true;
+  const std::string_view name =
+      flow.server_name.empty() ? url_parts(flow.http_host).host : flow.server_name;
+  return name.find('.') != std::string_view::npos && !address::parse(std::string(name));
+}
+
+// One address serves many sites, so its listing says little about a site that is not listed. An entry with a port
+// means the service itself, whatever name a client sends to it.
+bool may_be_other_site(const indicator_list& list, const flow_record& flow,
+                       indicator_list::line_number line) {
+  return may_name_a_site(flow) && list.find_address(flow.key.target, 0) == line;
+}
+
+// A later part that only keeps its connection alive or ends it shows neither a name nor a protocol.
+bool is_idle_part(const flow_record& flow) {
+  return flow.kind == record_kind::continuation && flow.key.transport == ip_tcp &&
+         flow.sent.data_packets + flow.received.data_packets == 0;
+}
+
 // Listed hosts knock at every public address all day, so only a conversation with one is an incident.
 listing find_endpoint(const indicator_list& list, const flow_record& flow) {
   const flow_key& key = flow.key;
@@ -75,10 +98,13 @@ listing find_endpoint(const indicator_list& list, const flow_record& flow) {
   if (const auto line = list.find_address(key.target, has_ports ? key.target_port : 0)) {
     const bool may_be_reply = !(flow.received.packets > 0) && looks_like_response(key) &&
                               flow.sent.flags.value_or(0) != tcp_syn;
+    const bool is_shared = may_be_other_site(list, flow, line);
     return {.line = line,
             .deed = concat({may_be_reply ? "answers " : "contacts ",
                             has_ports ? to_text(key.target, key.target_port) : key.target.text()}),
-            .is_weak = may_be_reply};
+            .level = is_shared ? severity::medium : severity::high,
+            .is_weak = may_be_reply || is_idle_part(flow),
+            .needs_second_engine = is_shared};
   }
   const auto line = list.find_address(key.source, has_ports ? key.source_port : 0);
   if (line == 0) return {};
@@ -114,9 +140,10 @@ evidence evidence_of_listing(const indicator_list& list, const listing& found, s
           .engine = engine_kind::indicators,
           .kind = found.kind,
           .level = found.is_weak ? severity::low : found.level,
-          .is_sure = !found.is_weak,
+          .is_sure = !found.is_weak && !found.needs_second_engine,
           .detector = std::move(detector),
-          .summary = concat({found.deed, ", which is listed in ", list.name(), ", line ", line}),
+          .summary = concat({found.deed, ", which is listed in ", list.name(), ", line ", line,
+                             found.needs_second_engine ? ", but may serve other sites" : ""}),
           .score = found.is_weak ? weak_listing_score : 1};
 }
 

@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 #include <troupe/support/text.hpp>
 
+#include "actors/detection/outside/alert_evidence.hpp"
 #include "actors/detection/pipeline.hpp"
 #include "actors/detection/records/record_file.hpp"
 #include "actors/detection/story_book.hpp"
@@ -57,8 +58,26 @@ TEST(an_outside_alert, of_an_attack_is_about_the_attacker) {
         eve_alert(outer_host, true, attack, 1),
         eve_alert(inner_host, false, attack, 1, R"("source":{"ip":"203.0.113.9"})")})
     EXPECT_EQ(outcome_of_log(line), "anomaly 203.0.113.9 suricata:7") << line;
-  EXPECT_EQ(outcome_of_log(eve_alert(inner_host, false, "Attempted Information Leak", 2)),
+  EXPECT_EQ(outcome_of_log(eve_alert(inner_host, false, "Attempted Information Leak", 1)),
             "scan 10.0.0.5 suricata:7");
+}
+
+TEST(an_outside_alert, of_the_second_priority_alerts_alone_only_for_malware) {
+  for (const char* category : {"Attempted Information Leak", "Attempted Denial of Service", ""}) {
+    const std::string line = eve_alert(inner_host, false, category, 2);
+    EXPECT_EQ(outcome_of_log(line + line + line), "weak 10.0.0.5") << category;
+  }
+  EXPECT_EQ(outcome_of_log(eve_alert(outer_host, true, "", 2)), "weak 203.0.113.9");
+  EXPECT_EQ(outcome_of_log(eve_alert(inner_host, false, "Crypto Currency Mining", 2)),
+            "malware 10.0.0.5 suricata:7");
+}
+
+TEST(an_outside_alert, of_the_second_priority_is_a_whole_vote) {
+  flow_record record{
+      .alert = std::make_shared<outside_alert>(outside_alert{.engine = "suricata", .priority = 2})};
+  const evidence reason = evaluate_alert(record, {});
+  EXPECT_EQ(reason.score, 1);
+  EXPECT_EQ(reason.level, severity::medium);
 }
 
 TEST(an_outside_alert, that_only_informs_is_weak_however_often_it_comes) {

@@ -160,6 +160,35 @@ TEST(indicators, are_weak_for_a_knock_and_for_a_resolver) {
   EXPECT_LT(listing_of("bad.test", forwarded).score, 1);
 }
 
+TEST(a_listed_address, needs_a_second_engine_if_the_flow_names_a_site_that_is_not_listed) {
+  flow_record hello = played::session(1, 2, 80, "tls");
+  flow_record later_part = hello;
+  hello.server_name = "shop.test";
+  later_part.kind = record_kind::continuation;
+  for (const flow_record& flow : {hello, later_part, http_request("shop.test:80", "/")}) {
+    const evidence reason = listing_of("10.0.0.2", {flow});
+    EXPECT_FALSE(reason.is_sure);
+    EXPECT_EQ(reason.score, 1);
+    EXPECT_TRUE(reason.summary.ends_with("line 1, but may serve other sites")) << reason.summary;
+    EXPECT_TRUE(listing_of("10.0.0.2\n10.0.0.2:80", {flow}).is_sure);
+  }
+  EXPECT_TRUE(listing_of("10.0.0.2\nshop.test", {hello}).is_sure);
+  for (const char* host : {"", "localhost", "10.0.0.2:80", "192.0.2.1", "[::ffff:192.0.2.1]"})
+    EXPECT_TRUE(listing_of("10.0.0.2", {http_request(host, "/")}).is_sure) << host;
+}
+
+TEST(a_listed_address, is_weak_in_a_later_part_without_data) {
+  flow_record part = played::session(1, 2, 4444);
+  part.sent.data_packets = part.received.data_packets = 0;
+  EXPECT_TRUE(listing_of("10.0.0.2", {part}).is_sure);
+  part.kind = record_kind::continuation;
+  EXPECT_LT(listing_of("10.0.0.2", {part}).score, 1);
+  for (const float packets : {1.0F, missing}) {
+    part.received.data_packets = packets;
+    EXPECT_TRUE(listing_of("10.0.0.2", {part}).is_sure) << packets;
+  }
+}
+
 TEST(a_list_file, keeps_its_entries_while_it_is_written_or_broken) {
   const std::string path = testing::TempDir() + "list_" + std::to_string(::getpid());
   std::ofstream(path) << "a.test\n";
