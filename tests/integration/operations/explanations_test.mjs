@@ -88,7 +88,7 @@ function floodLog() {
   const indices = [...Array(2500).keys()];
   const file = path.join(temporaryFolder(), 'conn.log');
   fs.writeFileSync(file, [...indices.map(index => connection(index, index % 50, 'SF', 6 + index % 7 + index % 11 + index % 13)),
-    ...indices.map(index => connection(2500 + index / 500, index, 'S0', 1))].join('\n'));
+    ...indices.map(index => connection(2500 + index / 500, 50 + index, 'S0', 1))].join('\n'));
   return file;
 }
 
