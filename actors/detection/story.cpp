@@ -86,17 +86,17 @@ float sum_of(std::span<const sign* const> counted, traffic_time time) {
   return sum;
 }
 
-void score_story(story& told, std::optional<traffic_time> time) {
-  std::ranges::stable_sort(told.signs, {}, &sign::first_seen);
+void score_story(story& host_story, std::optional<traffic_time> time) {
+  std::ranges::stable_sort(host_story.signs, {}, &sign::first_seen);
   std::vector<const sign*> own;
-  for (const sign& each : told.signs)
-    if (each.host() == told.host) own.push_back(&each);
+  for (const sign& each : host_story.signs)
+    if (each.host() == host_story.host) own.push_back(&each);
   const traffic_time moment = time ? *time : peak_of(own);
   const std::vector<const sign*> counted = counted_signs(own, moment);
-  told.score = sum_of(counted, moment);
-  told.has_alert =
+  host_story.score = sum_of(counted, moment);
+  host_story.has_alert =
       std::ranges::any_of(own, [](const sign* each) { return !each->incident_id.empty(); });
-  for (sign& each : told.signs)
+  for (sign& each : host_story.signs)
     each.points = std::ranges::count(counted, &each) > 0 ? each.weight_at(moment) : 0;
 }
 
@@ -118,9 +118,9 @@ void merge_stories(hunt_result& sum, hunt_result part, const hunt_query& query) 
   if (sum.hosts.size() < query.limit) sum.host_count = sum.hosts.size();
 }
 
-std::string summary_of(const story& told) {
+std::string summary_of(const story& host_story) {
   std::vector<const sign*> counted;
-  for (const sign& each : told.signs)
+  for (const sign& each : host_story.signs)
     if (each.points > 0) counted.push_back(&each);
   std::ranges::stable_sort(counted, std::greater{}, &sign::points);
   std::string text;

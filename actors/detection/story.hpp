@@ -67,12 +67,12 @@ struct hunt_result {
 };
 
 /// Sets the score, `has_alert` and the points, and sorts the signs. `nullopt` means the time of the highest score.
-void score_story(story& told, std::optional<traffic_time> time);
+void score_story(story& host_story, std::optional<traffic_time> time);
 /// Sorts by score, and keeps the first that the query wants.
 void rank_stories(std::vector<story>& stories, const hunt_query& query);
 /// Adds the stories of another input, so that a host of both has one.
 void merge_stories(hunt_result& sum, hunt_result part, const hunt_query& query);
 /// Says in one sentence what its score is made of. It may have any bytes.
-[[nodiscard]] std::string summary_of(const story& told);
+[[nodiscard]] std::string summary_of(const story& host_story);
 
 }  // namespace troupe::detection

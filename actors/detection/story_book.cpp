@@ -192,14 +192,14 @@ void story_book::note_opened(const incident& alert, traffic_time time) {
   const std::vector<const sign*> counted = signs_to_add_up(signs, time);
   for (sign& each : signs)
     if (std::ranges::count(counted, &each) > 0) each.incident_id = alert.id;
-  sign* told = room_for(signs, alert.reasons.front(), alert_score, time);
-  if (told == nullptr) return;
-  *told = {.reason = alert.reasons.front(),
-           .flow = alert.examples.front(),
-           .first_seen = time,
-           .last_seen = time,
-           .has_more_peers = alert.has_more_targets,
-           .incident_id = alert.id};
+  sign* place = room_for(signs, alert.reasons.front(), alert_score, time);
+  if (place == nullptr) return;
+  *place = {.reason = alert.reasons.front(),
+            .flow = alert.examples.front(),
+            .first_seen = time,
+            .last_seen = time,
+            .has_more_peers = alert.has_more_targets,
+            .incident_id = alert.id};
 }
 
 void story_book::note_silenced(const incident& alert) {
@@ -250,9 +250,10 @@ hunt_result story_book::hunt(const hunt_query& query) const {
     for (story& pair : std::span(found.pairs).subspan(known_pairs)) score_story(pair, time);
     if (found.pairs.size() > 2 * query.limit) rank_stories(found.pairs, query);
     if (query.host && query.host != signs.front().host()) return;
-    story& told = found.hosts.emplace_back(story{.host = signs.front().host(), .signs = signs});
-    score_story(told, time);
-    if (!query.is_below_alert || !told.has_alert) ++found.host_count;
+    story& host_story =
+        found.hosts.emplace_back(story{.host = signs.front().host(), .signs = signs});
+    score_story(host_story, time);
+    found.host_count += static_cast<std::size_t>(!query.is_below_alert || !host_story.has_alert);
     if (found.hosts.size() > 2 * query.limit) rank_stories(found.hosts, query);
   });
   if (query.host && found.hosts.empty()) found.hosts.push_back({.host = *query.host});

@@ -33,6 +33,10 @@ std::string_view zone_behind_address(std::string_view name) {
   return name;
 }
 
+char lower_name_letter(char letter) {
+  return letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter;
+}
+
 }  // namespace
 
 std::string_view registered_domain(std::string_view name) {
@@ -63,8 +67,7 @@ domain_history::domain_state* domain_history::admit(std::uint64_t key, const add
 domain_history::domain_state* domain_history::add_question(const flow_record& record,
                                                            feature_row& row) {
   std::string name = record.dns->name;  // Resolvers vary the case of letters.
-  for (char& letter : name)
-    if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
+  std::ranges::transform(name, name.begin(), lower_name_letter);
   if (name.ends_with('.')) name.pop_back();
   // A reverse name of IPv6 has 32 labels of one digit, and may have lost its ending.
   const bool is_reverse = name.ends_with(".arpa") || row[feature::dns_max_label] <= 3;

@@ -300,6 +300,19 @@ error check_log_layout(std::string_view line) {
   return {};
 }
 
+// Arrays and Splunk's CSV are recognised so that the reader can name the remedy.
+std::string_view sniff_wrapped_log(std::string_view head) {
+  const auto has = [&](std::string_view part) { return head.find(part) != std::string_view::npos; };
+  if (head.substr(std::min(head.size(), head.find_first_not_of("[ \t\r\n"))).starts_with('{')) {
+    if (has("orig_h\\\"") || has("\\tid.orig_h\\t") || (has("\"zeek") && has("\"@timestamp\"")))
+      return "Zeek log";
+    return has("\\\"event_type\\\"") && has("dest_ip") ? "Suricata EVE" : "";
+  }
+  if (!is_splunk_csv_header(head.substr(0, head.find_first_of("\r\n")))) return {};
+  if (has("orig_h") || has("zeek") || has("bro:") || has("bro_")) return "Zeek log";
+  return has("event_type") || has("suricata") ? "Suricata EVE" : "";
+}
+
 }  // namespace
 
 std::string_view flow_log::sniff(std::string_view head) {
@@ -310,17 +323,7 @@ std::string_view flow_log::sniff(std::string_view head) {
   if (!head.starts_with('{') && head.find('\0') != std::string_view::npos) return {};
   if (has("\"note\":") && has("\"ts\":") && has("::")) return "Zeek log";
   if (has("orig_h\"") || has("\tid.orig_h\t")) return "Zeek log";
-  // Arrays and Splunk's CSV are recognised so that the reader can name the remedy.
-  const bool is_json =
-      head.substr(std::min(head.size(), head.find_first_not_of("[ \t\r\n"))).starts_with('{');
-  if (is_json &&
-      (has("orig_h\\\"") || has("\\tid.orig_h\\t") || (has("\"zeek") && has("\"@timestamp\""))))
-    return "Zeek log";
-  if (!is_json && is_splunk_csv_header(head.substr(0, head.find_first_of("\r\n")))) {
-    if (has("orig_h") || has("zeek") || has("bro:") || has("bro_")) return "Zeek log";
-    if (has("event_type") || has("suricata")) return "Suricata EVE";
-  }
-  if (is_json && has("\\\"event_type\\\"") && has("dest_ip")) return "Suricata EVE";
+  if (const std::string_view format = sniff_wrapped_log(head); !format.empty()) return format;
   return has("\"event_type\"") && (has("\"dest_ip\"") || has("\"stats\"")) ? "Suricata EVE" : "";
 }
 

@@ -67,6 +67,11 @@ void settle_lone_direction(flow_record& flow, bool is_two_way) {
   }
 }
 
+bool is_reversed(const flow_record& two_way) {
+  return two_way.sent.packets == 0 ||
+         (two_way.received.packets > 0 && target_began(two_way, two_way.start));
+}
+
 }  // namespace
 
 void flow_pairing::exporter_habits::learn(const flow_side& side) {
@@ -96,8 +101,7 @@ void flow_pairing::add(sensed_flow&& sensed) {
   if (sensed.exporter == 0 || flow.is_denied) {
     waiting_.push_back(std::move(sensed));
   } else if (!has_one_direction(flow)) {
-    if (flow.sent.packets == 0 || (flow.received.packets > 0 && target_began(flow, flow.start)))
-      turn_flow_round(flow);
+    if (is_reversed(flow)) turn_flow_round(flow);
     waiting_.push_back(std::move(sensed));
   } else if (directions_.is_copy(sensed)) {
     ++copies_;

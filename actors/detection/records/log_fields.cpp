@@ -196,26 +196,32 @@ std::optional<traffic_time> parse_log_interval(std::string_view text) {
   return std::nullopt;
 }
 
+namespace {
+
 // Zeek can be set to write id_orig_h, and its plugin for Kafka to wrap a record in the name of its log. Splunk
 // wraps it in "result" or "event", and Elasticsearch in "_source".
-std::optional<std::size_t> log_fields::index_of(const std::string& name) {
-  static const auto indices = [] {
-    std::unordered_map<std::string, std::size_t> all;
-    for (std::size_t index = 0; index < log_field_names.size(); ++index)
-      all.emplace(log_field_names[index], index);
-    for (const auto& [other, field] : other_log_names())
-      for (const char* wrapper : {"", "result.", "_source."})
-        all.emplace(concat({wrapper, other}), field.index);
-    for (std::size_t index = 0; index < log_field_names.size(); ++index) {
-      const std::string_view known = log_field_names[index];
-      for (const char* wrapper :
-           {"", "conn.", "dns.", "ssl.", "http.", "notice.", "result.", "event.", "_source."}) {
-        all.emplace(concat({wrapper, known}), index);
-        if (known.starts_with("id.")) all.emplace(concat({wrapper, "id_", known.substr(3)}), index);
-      }
+std::unordered_map<std::string, std::size_t> log_field_indices() {
+  std::unordered_map<std::string, std::size_t> all;
+  for (std::size_t index = 0; index < log_field_names.size(); ++index)
+    all.emplace(log_field_names[index], index);
+  for (const auto& [other, field] : other_log_names())
+    for (const char* wrapper : {"", "result.", "_source."})
+      all.emplace(concat({wrapper, other}), field.index);
+  for (std::size_t index = 0; index < log_field_names.size(); ++index) {
+    const std::string_view known = log_field_names[index];
+    for (const char* wrapper :
+         {"", "conn.", "dns.", "ssl.", "http.", "notice.", "result.", "event.", "_source."}) {
+      all.emplace(concat({wrapper, known}), index);
+      if (known.starts_with("id.")) all.emplace(concat({wrapper, "id_", known.substr(3)}), index);
     }
-    return all;
-  }();
+  }
+  return all;
+}
+
+}  // namespace
+
+std::optional<std::size_t> log_fields::index_of(const std::string& name) {
+  static const auto indices = log_field_indices();
   const auto found = indices.find(name);
   return found == indices.end() ? std::nullopt : std::optional(found->second);
 }

@@ -107,8 +107,9 @@ std::optional<flow_record> flow_of_header(byte_view header, bool has_ethernet, f
   const bool has_port_numbers =
       ip->protocol == ip_tcp || ip->protocol == ip_udp || ip->protocol == ingest::protocol_sctp;
   if (has_port_numbers || is_icmp_flow(flow.key)) {
-    flow.key.source_port = static_cast<std::uint16_t>(cursor.number(has_port_numbers ? 2 : 1));
-    flow.key.target_port = static_cast<std::uint16_t>(cursor.number(has_port_numbers ? 2 : 1));
+    const std::size_t width = has_port_numbers ? 2 : 1;
+    flow.key.source_port = static_cast<std::uint16_t>(cursor.number(width));
+    flow.key.target_port = static_cast<std::uint16_t>(cursor.number(width));
   }
   if (ip->protocol == ip_tcp && ip->payload.size() > 13) flow.sent.flags = ip->payload[13];
   return flow;

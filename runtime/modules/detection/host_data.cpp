@@ -31,12 +31,12 @@ hunt_result stories_about(const data_subject& subject, const story_book& stories
   const auto is_about_others = [&](const sign& each) {
     return !hosts.has_either(each.host(), each.peer()) && !subject.occurs_in(each.reason.summary);
   };
-  hunt_result told = stories.hunt({.limit = pipeline_options{}.max_incidents});
-  told.pairs.clear();
-  for (story& each : told.hosts) std::erase_if(each.signs, is_about_others);
-  std::erase_if(told.hosts, [](const story& each) { return each.signs.empty(); });
-  told.host_count = told.hosts.size();
-  return told;
+  hunt_result ranking = stories.hunt({.limit = pipeline_options{}.max_incidents});
+  ranking.pairs.clear();
+  for (story& each : ranking.hosts) std::erase_if(each.signs, is_about_others);
+  std::erase_if(ranking.hosts, [](const story& each) { return each.signs.empty(); });
+  ranking.host_count = ranking.hosts.size();
+  return ranking;
 }
 
 std::string past_text(const std::string& input, const std::vector<measurement>& past) {
@@ -80,8 +80,8 @@ result<std::vector<personal_record>> export_host_data(const stream_parts& stream
   };
   const auto add_stream = [&](const std::string& input, const pipeline& flows) {
     for (const incident& alert : flows.open_incidents()) add(alert, input);
-    const hunt_result told = stories_about(subject, flows.stories());
-    if (!told.hosts.empty()) out.push_back({kept_stories, hunt_line(told, input)});
+    const hunt_result ranking = stories_about(subject, flows.stories());
+    if (!ranking.hosts.empty()) out.push_back({kept_stories, hunt_line(ranking, input)});
     if (!hosts.host) return;
     const std::vector<measurement> past = flows.describe(*hosts.host);
     if (!past.empty()) out.push_back({kept_pasts, past_text(input, past)});

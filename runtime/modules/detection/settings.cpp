@@ -6,8 +6,8 @@ std::vector<troupe::config_key> troupe::detection::detection_keys() {
   using namespace keys;
   using own = detection_settings;
   return {
-      flag("detection.enabled", &own::enabled,
-           "whether the engines start with the node, as with rules, a baseline or an input"),
+      keys::flag("detection.enabled", &own::enabled,
+                 "whether the engines start with the node, as with rules, a baseline or an input"),
       text("detection.rules", &own::rules,
            "a file of further rules; changes of its content act within 2 s"),
       text("detection.indicators", &own::indicators,
@@ -29,8 +29,8 @@ std::vector<troupe::config_key> troupe::detection::detection_keys() {
            "a clean recording, which is learned at the start; messages must keep its formats"),
       number("detection.max_tracked", &own::max_tracked, 100, 1e8,
              "entries in each table of one input or partition"),
-      flag("detection.explain", &own::explain,
-           "whether live incidents keep the inputs of their models, for explanations"),
+      keys::flag("detection.explain", &own::explain,
+                 "whether live incidents keep the inputs of their models, for explanations"),
       text("detection.netflow", &own::netflow,
            "ADDRESS:PORT for NetFlow, IPFIX and sFlow over UDP, or a port on loopback"),
       text("detection.logs", &own::logs,

@@ -126,10 +126,10 @@ TEST_F(weak_signs, are_told_in_order_of_time_with_what_was_done_to_the_host) {
   show(threat::beacon, 0.5F, 2, 3);
   network.now -= 1h;
   show(threat::brute_force, 1, 1, 2);
-  const story told = hunt({.host = host(2)}).hosts.at(0);
-  ASSERT_EQ(told.signs.size(), 2U);
-  EXPECT_EQ(told.signs[0].host(), host(1));
-  EXPECT_FLOAT_EQ(told.score, 0.3F);
+  const story host_story = hunt({.host = host(2)}).hosts.at(0);
+  ASSERT_EQ(host_story.signs.size(), 2U);
+  EXPECT_EQ(host_story.signs[0].host(), host(1));
+  EXPECT_FLOAT_EQ(host_story.score, 0.3F);
   EXPECT_EQ(hunt().hosts.at(0).host, host(1));
   EXPECT_EQ(hunt({.is_below_alert = true}).pairs.at(0).peer, host(3));
 }

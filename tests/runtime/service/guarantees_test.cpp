@@ -95,8 +95,8 @@ TEST(workers_that_borrow_threads, block_at_the_same_time_and_may_wait_for_other_
 // An actor that a worker has spawned may send with that unit after the thread has ended.
 TEST(workers_that_borrow_threads, get_an_execution_unit_that_belongs_to_no_thread) {
   struct noting_job final : caf::resumable {
-    resume_result resume(caf::execution_unit* given, std::size_t /*messages*/) override {
-      unit = given;
+    resume_result resume(caf::execution_unit* context, std::size_t /*messages*/) override {
+      unit = context;
       begun->arrive_and_wait();
       return done;
     }

@@ -32,18 +32,20 @@ std::string sign_details(const sign& each) {
   return text;
 }
 
-std::string story_text(const story& told, const cli::style& style, bool has_details) {
-  std::string text = fmt::format(
-      "\n{}  {}\n", paint(style, cli::ink::strong, told.host.text()),
-      paint(style, told.has_alert ? cli::ink::bad : cli::ink::doubtful,
-            fmt::format("score {:.2f}, {}", told.score, told.has_alert ? "alert" : "no alert")));
+std::string story_text(const story& host_story, const cli::style& style, bool has_details) {
+  std::string text =
+      fmt::format("\n{}  {}\n", paint(style, cli::ink::strong, host_story.host.text()),
+                  paint(style, host_story.has_alert ? cli::ink::bad : cli::ink::doubtful,
+                        fmt::format("score {:.2f}, {}", host_story.score,
+                                    host_story.has_alert ? "alert" : "no alert")));
   const auto add = [&](cli::ink meaning, const std::string& content) {
     for (const std::string& line : cli::wrapped(clean_text(content), style.width - 6))
       text += fmt::format("      {}\n", paint(style, meaning, line));
   };
-  for (const sign& each : told.signs) {
+  for (const sign& each : host_story.signs) {
     std::string time = utc_text(each.first_seen);
-    for (const std::string& line : cli::wrapped(sign_heading(each, told.host), style.width - 23))
+    for (const std::string& line :
+         cli::wrapped(sign_heading(each, host_story.host), style.width - 23))
       text += fmt::format("  {:19}  {}\n", std::exchange(time, ""), line);
     add(cli::ink::plain, each.reason.summary);
     if (has_details) add(cli::ink::dim, sign_details(each));
@@ -77,7 +79,7 @@ std::string hunt_text(const hunt_result& found, const hunt_query& query, std::ui
   if (found.host_count > found.hosts.size())
     text += fmt::format("\nThe first {} follow; --top N shows more", found.hosts.size());
   text += found.hosts.empty() ? "\n" : "; times are UTC\n";
-  for (const story& told : found.hosts) text += story_text(told, style, true);
+  for (const story& host_story : found.hosts) text += story_text(host_story, style, true);
   return text + pairs_text(found.pairs, style);
 }
 
@@ -86,9 +88,9 @@ std::string alerted_stories_text(const story_book& stories, const cli::style& st
   const std::size_t below = stories.hunt({.limit = 0, .is_below_alert = true}).host_count;
   std::string text;
   std::size_t untold = found.host_count - below;
-  for (const story& told : found.hosts) {
-    if (!told.has_alert) continue;
-    text += story_text(told, style, false);
+  for (const story& host_story : found.hosts) {
+    if (!host_story.has_alert) continue;
+    text += story_text(host_story, style, false);
     --untold;
   }
   if (!text.empty())

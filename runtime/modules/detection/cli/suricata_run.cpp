@@ -2,7 +2,9 @@
 
 #include <fcntl.h>
 #include <fmt/core.h>
+#include <poll.h>
 #include <spawn.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <troupe/support/clean_text.hpp>
@@ -12,7 +14,7 @@
 #include <csignal>
 #include <filesystem>
 #include <fstream>
-#include <thread>
+#include <memory>
 
 #include "runtime/modules/detection/input/traffic_input.hpp"
 
@@ -88,6 +90,10 @@ result<pid_t> spawn_suricata(std::vector<std::string> words, const std::string& 
 error await_suricata(pid_t child, std::chrono::seconds timeout,
                      const std::function<bool()>& should_stop) {
   const auto deadline = std::chrono::steady_clock::now() + timeout;
+  // The descriptor is readable once the child has ended. Without one, `poll` only waits.
+  pollfd ended{static_cast<int>(::syscall(SYS_pidfd_open, child, 0)), POLLIN, 0};
+  const std::unique_ptr<pollfd, void (*)(pollfd*)> closer(&ended,
+                                                          [](pollfd* open) { ::close(open->fd); });
   int status = 0;
   while (::waitpid(child, &status, WNOHANG) == 0) {
     const bool is_late = std::chrono::steady_clock::now() >= deadline;
@@ -99,7 +105,7 @@ error await_suricata(pid_t child, std::chrono::seconds timeout,
               fmt::format("Suricata was ended after {} s; --suricata-timeout gives it more",
                           timeout.count())};
     }
-    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+    ::poll(&ended, 1, 100);
   }
   if (WIFSIGNALED(status))
     return {errc::unavailable, fmt::format("Suricata died of signal {}", WTERMSIG(status))};

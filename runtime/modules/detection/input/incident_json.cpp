@@ -56,13 +56,13 @@ nlohmann::ordered_json sign_object(const sign& each) {
 
 nlohmann::ordered_json story_objects(const std::vector<story>& stories) {
   auto objects = nlohmann::ordered_json::array();
-  for (const story& told : stories) {
-    nlohmann::ordered_json object{{"host", told.host.text()}};
-    if (told.peer) object["peer"] = told.peer->text();
-    object["score"] = four_decimals(told.score);
-    object["alert"] = told.has_alert;
-    object["summary"] = clean_text(summary_of(told));
-    for (const sign& each : told.signs) object["signs"].push_back(sign_object(each));
+  for (const story& host_story : stories) {
+    nlohmann::ordered_json object{{"host", host_story.host.text()}};
+    if (host_story.peer) object["peer"] = host_story.peer->text();
+    object["score"] = four_decimals(host_story.score);
+    object["alert"] = host_story.has_alert;
+    object["summary"] = clean_text(summary_of(host_story));
+    for (const sign& each : host_story.signs) object["signs"].push_back(sign_object(each));
     objects.push_back(std::move(object));
   }
   return objects;

@@ -4,6 +4,7 @@
 
 #include "actors/detection/network/home_network.hpp"
 #include "actors/detection/network/network_past.hpp"
+#include "actors/detection/network/partial_records.hpp"
 #include "actors/detection/story_book.hpp"
 #include "tests/actors/detection/played_flows.hpp"
 
@@ -211,6 +212,13 @@ TEST(responses_alone, are_a_reflection_only_if_they_are_amplified) {
   EXPECT_EQ(
       traffic().play(200, 10ms, [](int serial) { return responses_of(host(serial), 161, 900); }),
       "");
+}
+
+TEST(responses_alone, count_as_amplified_from_250_bytes_and_in_dns_from_1000) {
+  EXPECT_TRUE(has_only_amplified_responses(responses_of(stranger(1), 123, 250)));
+  EXPECT_FALSE(has_only_amplified_responses(responses_of(stranger(1), 123, 249)));
+  EXPECT_TRUE(has_only_amplified_responses(responses_of(stranger(1), 53, 1000)));
+  EXPECT_FALSE(has_only_amplified_responses(responses_of(stranger(1), 53, 999)));
 }
 
 // Of 100,000 packets a second, one is sampled every 10 ms.

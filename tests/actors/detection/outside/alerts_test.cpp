@@ -65,7 +65,7 @@ TEST(an_outside_alert, of_an_attack_is_about_the_attacker) {
 TEST(an_outside_alert, of_the_second_priority_alerts_alone_only_for_malware) {
   for (const char* category : {"Attempted Information Leak", "Attempted Denial of Service", ""}) {
     const std::string line = eve_alert(inner_host, false, category, 2);
-    EXPECT_EQ(outcome_of_log(line + line + line), "weak 10.0.0.5") << category;
+    EXPECT_EQ(outcome_of_log(concat({line, line, line})), "weak 10.0.0.5") << category;
   }
   EXPECT_EQ(outcome_of_log(eve_alert(outer_host, true, "", 2)), "weak 203.0.113.9");
   EXPECT_EQ(outcome_of_log(eve_alert(inner_host, false, "Crypto Currency Mining", 2)),
@@ -87,7 +87,7 @@ TEST(an_outside_alert, that_only_informs_is_weak_however_often_it_comes) {
         eve_alert(inner_host, false, "", 1, R"("signature":"SURICATA STREAM x")"),
         eve_alert(inner_host, false, trojan_class, 1,
                   R"("metadata":{"signature_severity":["Informational"]})")})
-    EXPECT_EQ(outcome_of_log(line + line + line), "weak 10.0.0.5") << line;
+    EXPECT_EQ(outcome_of_log(concat({line, line, line})), "weak 10.0.0.5") << line;
 }
 
 TEST(an_outside_alert, of_troupe_itself_is_ignored) {
