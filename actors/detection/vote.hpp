@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/detection/features/host_table.hpp"
+#include "actors/detection/base/host_table.hpp"
 #include "actors/detection/pipeline.hpp"
 #include "actors/detection/story_book.hpp"
 

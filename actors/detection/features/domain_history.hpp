@@ -1,8 +1,8 @@
 #pragma once
 
 #include "actors/detection/base/feature.hpp"
+#include "actors/detection/base/host_table.hpp"
 #include "actors/detection/features/count_window.hpp"
-#include "actors/detection/features/host_table.hpp"
 
 namespace troupe::detection {
 

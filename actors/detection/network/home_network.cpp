@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "actors/detection/features/flow_features.hpp"
+#include "actors/detection/base/feature_math.hpp"
 
 namespace troupe::detection {
 namespace {

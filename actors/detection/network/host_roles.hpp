@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/detection/base/feature.hpp"
-#include "actors/detection/features/host_table.hpp"
+#include "actors/detection/base/host_table.hpp"
 
 namespace troupe::detection {
 

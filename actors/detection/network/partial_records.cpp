@@ -4,7 +4,7 @@
 #include <cmath>
 
 #include "actors/detection/base/direction.hpp"
-#include "actors/detection/features/flow_features.hpp"
+#include "actors/detection/base/feature_math.hpp"
 
 namespace troupe::detection {
 namespace {
