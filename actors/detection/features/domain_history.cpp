@@ -1,6 +1,7 @@
 #include "actors/detection/features/domain_history.hpp"
 
 #include <libpsl.h>
+#include <troupe/tables/saved_text.hpp>
 
 #include <cmath>
 
@@ -14,11 +15,8 @@ namespace {
 // The list is the one that was built into libpsl, so no file of the machine changes a result. Its private section is
 // left out: whoever owns an entry there could make each name of a tunnel a registered domain of its own.
 bool is_public_suffix(std::string_view labels) {
-  std::string name(labels);
-  for (char& letter : name) {
-    if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
-    if (letter == '\0') return false;
-  }
+  if (labels.find('\0') != std::string_view::npos) return false;
+  const std::string name = tables::lower_case(labels);
   return psl_is_public_suffix2(psl_builtin(), name.c_str(), PSL_TYPE_ICANN) != 0;
 }
 
@@ -31,10 +29,6 @@ std::string_view zone_behind_address(std::string_view name) {
     name.remove_prefix(end + 1);
   }
   return name;
-}
-
-char lower_name_letter(char letter) {
-  return letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter;
 }
 
 }  // namespace
@@ -66,8 +60,7 @@ domain_history::domain_state* domain_history::admit(std::uint64_t key, const add
 
 domain_history::domain_state* domain_history::add_question(const flow_record& record,
                                                            feature_row& row) {
-  std::string name = record.dns->name;  // Resolvers vary the case of letters.
-  std::ranges::transform(name, name.begin(), lower_name_letter);
+  std::string name = tables::lower_case(record.dns->name);  // Resolvers vary the case of letters.
   if (name.ends_with('.')) name.pop_back();
   // A reverse name of IPv6 has 32 labels of one digit, and may have lost its ending.
   const bool is_reverse = name.ends_with(".arpa") || row[feature::dns_max_label] <= 3;

@@ -1,5 +1,7 @@
 #include "actors/detection/outside/alert_evidence.hpp"
 
+#include <troupe/tables/saved_text.hpp>
+
 #include <algorithm>
 
 #include "actors/detection/base/direction.hpp"
@@ -58,13 +60,14 @@ constexpr auto zeek_classes = std::to_array<alert_class>({
 });
 
 bool has_words(std::string_view text, std::string_view words) {
-  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; };
-  return !std::ranges::search(text, words, {}, lower).empty();
+  return tables::lower_case(text).find(words) != std::string::npos;
 }
 
 alert_class class_among(std::span<const alert_class> classes, std::string_view text, float score) {
-  const auto found = std::ranges::find_if(
-      classes, [&](const alert_class& each) { return has_words(text, each.words); });
+  const std::string lower = tables::lower_case(text);
+  const auto found = std::ranges::find_if(classes, [&](const alert_class& entry) {
+    return lower.find(entry.words) != std::string::npos;
+  });
   return found != classes.end() ? *found : alert_class{{}, threat::anomaly, score};
 }
 
