@@ -74,10 +74,11 @@ function(troupe_test name)
   target_compile_definitions(${name} PRIVATE TROUPE_SOURCE_DIR="${PROJECT_SOURCE_DIR}"
     TROUPE_BINARY_DIR="${PROJECT_BINARY_DIR}")
   # .ci/run runs the unit tests of the product with sanitizers, and also the tests that put a module into a node.
-  # Those of the command line would need the whole program.
+  # Those of the command line would need the whole program, and those of pure arithmetic would take five times as long.
   file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR}/tests ${CMAKE_CURRENT_SOURCE_DIR})
   set(label ${arg_LABELS})
-  if((label STREQUAL unit AND folder MATCHES "^(messages|actors|runtime)" AND NOT folder STREQUAL runtime/cli)
+  set(sanitized "^(messages|runtime|actors/(base|packets|detection|discovery/(breaker|cache|coordinator|ingest)))")
+  if((label STREQUAL unit AND folder MATCHES ${sanitized} AND NOT folder STREQUAL runtime/cli)
      OR folder MATCHES "^runtime/(alerts|anomalies|assessment|jobs|learning|rollouts|tracing)")
     get_target_property(has_coroutines ${name} TROUPE_HAS_COROUTINES)
     if(NOT TROUPE_BUILD_CORE_TESTS AND NOT has_coroutines)

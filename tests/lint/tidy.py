@@ -11,6 +11,7 @@ from typing import IO
 
 FINDING = re.compile(r"^(/.+?):\d+:\d+: (?:fatal )?(?:error|warning): .*\[([\w.,+-]+)\]$", re.MULTILINE)
 ERROR = re.compile(r"^(/.+?):\d+:\d+: (?:fatal )?error: ", re.MULTILINE)
+HIDING = re.compile(r"^(/.+?\.cpp):\d+:\d+: note: .*(?:is hidden by|previous definition|found by name lookup)", re.MULTILINE)
 # Each file gets its own name for these. Otherwise each program would need a batch of its own.
 ENTRY_POINTS = ("main", "LLVMFuzzerTestOneInput")
 # Functions that use JSON or maps spend any budget of nodes. `./dev check tidy` has the deep analysis.
@@ -70,8 +71,13 @@ class Tidy:
 
     def without_blamed(self, batch: list[str], errors: str) -> list[str]:
         blamed = {match[1].removeprefix(f"{self.tree}/") for match in ERROR.finditer(errors)}
+        if any(file.endswith(".hpp") for file in blamed):  # Others include it too, so the source with that name must go.
+            blamed = {match[1].removeprefix(f"{self.tree}/") for match in HIDING.finditer(errors)} or blamed
         others = [file for file in batch if file not in blamed]
-        return others if 0 < len(others) < len(batch) else batch[:len(batch) // 2]
+        if 0 < len(others) < len(batch):
+            return others
+        print(f"lint: halving {len(batch)} files is slow. Rename what clashes in {' '.join(sorted(blamed))}", flush=True)
+        return batch[:len(batch) // 2]
 
     def check(self, batch: list[str]) -> list[str]:
         settings = "tests/.clang-tidy" if batch[0].startswith("tests/") else ".clang-tidy"
