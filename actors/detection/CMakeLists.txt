@@ -8,7 +8,7 @@ troupe_core_library(detection
           features/traffic_past.cpp statistics/statistics.cpp statistics/flow_tests.cpp statistics/floods.cpp statistics/scans.cpp
           statistics/logins.cpp statistics/tunnels.cpp statistics/beacons.cpp statistics/malware.cpp
           statistics/anomalies.cpp features/behaviour_history.cpp features/name_shape.cpp
-          story.cpp story_book.cpp outside/alert_evidence.cpp vote.cpp pipeline.cpp
+          past_rows.cpp story.cpp story_book.cpp outside/alert_evidence.cpp vote.cpp pipeline.cpp
   LIBRARIES troupe_core_detection_base troupe_tables spdlog::spdlog
             $<BUILD_INTERFACE:troupe_psl> $<INSTALL_INTERFACE:-l:libpsl.so.5>)
 

@@ -5,6 +5,7 @@
 
 #include "actors/detection/features/traffic_history.hpp"
 #include "actors/detection/outside/alert_evidence.hpp"
+#include "actors/detection/past_rows.hpp"
 #include "actors/detection/statistics/statistics.hpp"
 #include "actors/detection/vote.hpp"
 
@@ -142,9 +143,23 @@ std::vector<std::string_view> pipeline::roles_of(const address& host) const {
 
 bool pipeline::is_home(const address& host) const { return state_->history.home().contains(host); }
 
-network_past pipeline::past(std::uint64_t records) const { return state_->history.past(records); }
+// It has all signs, changed or not, so that the caller can tell which are gone.
+network_past pipeline::past(std::uint64_t records) const {
+  network_past out = state_->history.past(records);
+  for (const sign* each : stories().weightiest(limit_of(past_group::signs).max_rows))
+    out.rows.push_back(row_of_sign(*each));
+  return out;
+}
 
-void pipeline::restore(const network_past& past) { state_->history.restore(past); }
+void pipeline::restore(const network_past& past) {
+  for (const past_row& row : past.rows) {
+    if (!is_sign_row(row)) {
+      state_->history.restore(row, past.is_replayed);
+    } else if (std::optional<sign> kept = sign_of_row(row)) {
+      state_->incidents.restore(*std::move(kept), past.is_replayed);
+    }
+  }
+}
 
 std::vector<incident> pipeline::open_incidents() const {
   return state_->incidents.open_incidents();

@@ -221,6 +221,30 @@ void story_book::erase_if(const std::function<bool(sign&)>& is_unwanted) {
   });
 }
 
+std::vector<const sign*> story_book::weightiest(std::size_t limit) const {
+  std::vector<const sign*> out;
+  hosts_.for_each([&](std::uint64_t, const std::vector<sign>& signs) {
+    for (const sign& each : signs) out.push_back(&each);
+  });
+  if (out.size() <= limit) return out;
+  std::ranges::nth_element(out, out.begin() + static_cast<std::ptrdiff_t>(limit), std::greater{},
+                           [&](const sign* each) { return each->weight_at(latest_record_); });
+  out.resize(limit);
+  return out;
+}
+
+void story_book::restore(sign kept) {
+  latest_record_ = std::max(latest_record_, kept.last_seen);
+  std::vector<sign>& signs = signs_of(kept.host());
+  std::erase_if(signs, [&](const sign& each) {
+    return has_same_detector(each, kept.reason) && each.first_seen == kept.first_seen &&
+           (each.peer() == kept.peer() || kept.has_more_peers);
+  });
+  if (sign* room = room_for(signs, kept.reason, kept.weight, kept.last_seen))
+    *room = std::move(kept);
+  std::ranges::stable_sort(signs, {}, &sign::first_seen);
+}
+
 // What was done to a host is part of its story. The weightiest of it is told.
 void story_book::add_signs_of_others(std::vector<story>& stories) const {
   std::map<address, std::vector<const sign*>> by_peer;

@@ -27,6 +27,11 @@ class story_book {
   /// `is_unwanted` may change the sign.
   void erase_if(const std::function<bool(sign&)>& is_unwanted);
 
+  /// Returns the signs that weigh most now, for a restart. They are valid until the next change.
+  [[nodiscard]] std::vector<const sign*> weightiest(std::size_t limit) const;
+  /// The sign takes the place of an earlier state of itself.
+  void restore(sign kept);
+
   [[nodiscard]] hunt_result hunt(const hunt_query& query) const;
 
  private:

@@ -301,6 +301,13 @@ void vote::forget(const erasure& request) {
   });
 }
 
+// The alert of a sum may not have been published, so a replay must be able to open it again.
+void vote::restore(sign kept, bool is_replayed) {
+  if (is_replayed && kept.reason.detector == sum_detector) return;
+  if (is_replayed && kept.weight < alert_score) kept.incident_id.clear();
+  if (!is_silenced(kept.reason, kept.flow.key)) stories_.restore(std::move(kept));
+}
+
 std::vector<incident> vote::open_incidents() const {
   std::vector<incident> alerts;
   for (const recent_table<open_incident>& table : open_)

@@ -32,6 +32,8 @@ class vote {
   /// Also takes the silenced signs out of the stories.
   void close_silenced();
   void forget(const erasure& request);
+  /// Takes a sign from before a restart into its story.
+  void restore(sign kept, bool is_replayed);
 
   [[nodiscard]] std::vector<incident> open_incidents() const;
   [[nodiscard]] const story_book& stories() const { return stories_; }

@@ -17,8 +17,8 @@ class host_table {
     return found.value;
   }
   Value& touch(std::uint64_t key, std::uint64_t host_key) { return touch(key, host_key, host_key); }
-  [[nodiscard]] const Value* find(std::uint64_t key) {
-    const entry* found = entries_.find(key);
+  [[nodiscard]] Value* find(std::uint64_t key) {
+    entry* found = entries_.find(key);
     return found == nullptr ? nullptr : &found->value;
   }
 

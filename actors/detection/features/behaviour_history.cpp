@@ -83,6 +83,22 @@ Value& touch_source(host_table<Value>& table, const flow_key& key, std::uint64_t
   return table.touch(fold_key(source, service), source);
 }
 
+// These two return null if there is nothing to write or to read.
+template <class Value>
+Value* kept_pair(host_table<Value>& table, const flow_key& key, std::uint64_t ports,
+                 const past_facts& facts, std::string_view name) {
+  if (facts.is_reading()) return facts.has(name, false) ? &touch_pair(table, key, ports) : nullptr;
+  return table.find(fold_key(fold_key(table_key(key.source), key.target), ports));
+}
+
+template <class Value>
+Value* kept_source(host_table<Value>& table, const flow_key& key, std::uint64_t service,
+                   const past_facts& facts, std::string_view name) {
+  if (facts.is_reading())
+    return facts.has(name, false) ? &touch_source(table, key, service) : nullptr;
+  return table.find(fold_key(table_key(key.source), service));
+}
+
 }  // namespace
 
 void behaviour_history::hourly_peak::add(traffic_time time, float amount, float& sum,
@@ -194,7 +210,7 @@ void behaviour_history::measure_upload(const flow_record& record, feature_row& r
 
 void behaviour_history::measure(const flow_record& record, feature_row& row, float source_hours,
                                 bool is_restored) {
-  // The stored past lacks the pairs without an exchange, such as those of health checks.
+  // Rows of format 1 have the hours of a source, but not its pairs without an exchange, such as health checks.
   first_seen_ = std::min(first_seen_, record.start);
   row[feature::source_watched_hours] =
       std::min(source_hours, std::floor(in_seconds(record.start - first_seen_) / 3600));
@@ -214,27 +230,36 @@ void behaviour_history::measure(const flow_record& record, feature_row& row, flo
     measure_admin_path(record, row);
 }
 
-void behaviour_history::add_past(known_host& known) {
-  const auto peak_in = [&](host_table<hourly_peak>& table) {
-    const hourly_peak* found = table.find(fold_key(table_key(known.host), 0));
-    return found == nullptr ? missing : std::max(found->peak, found->hour.counts);
+void behaviour_history::keep(const address& host, past_facts& facts) {
+  traffic_time since = first_seen_;
+  facts("watched_since", since);
+  first_seen_ = std::min(first_seen_, since);
+  const auto keep_in = [&](host_table<hourly_peak>& table, const char* peak, const char* hour) {
+    hourly_peak* found = kept_source(table, {.source = host}, 0, facts, peak);
+    if (found == nullptr) return;
+    facts(peak, found->peak);
+    found->hour.keep(facts, hour, found->hour.counts);
   };
-  known.source_peak_upload_bytes = peak_in(uploads_);
-  known.source_peak_admin_hosts = peak_in(admins_);
+  keep_in(uploads_, "source_peak_upload_bytes", "upload_hour");
+  keep_in(admins_, "source_peak_admin_hosts", "admin_hour");
 }
 
-void behaviour_history::restore(const known_host& known) {
-  const auto restore_in = [&](host_table<hourly_peak>& table, float stored) {
-    if (!(stored > 0)) return;
-    float& peak = touch_source(table, {.source = known.host}).peak;
-    peak = std::max(peak, stored);
-  };
-  restore_in(uploads_, known.source_peak_upload_bytes);
-  restore_in(admins_, known.source_peak_admin_hosts);
+void behaviour_history::keep(const flow_key& path, past_facts& facts) {
+  if (bool* is_known = kept_pair(admin_paths_, path, 0, facts, "admin_path"))
+    facts("admin_path", *is_known);
+  const std::uint64_t service = path.target_port * 256U + path.transport;
+  if (auto* hour = kept_source(sweeps_, path, service, facts, "new_hosts_hour")) {
+    new_hosts& hosts = hour->counts;
+    hour->keep(facts, "new_hosts_hour", hosts.open, hosts.logins, hosts.retried, hosts.rejecting);
+  }
+  if (auto* hour = kept_pair(directories_, path, path.target_port, facts, "directory_hour"))
+    hour->keep(facts, "directory_hour", hour->counts.sessions, hour->counts.denied);
+  if (auto* hour = kept_pair(echoes_, path, 0, facts, "echo_hour"))
+    hour->keep(facts, "echo_hour", hour->counts.bytes, hour->counts.odd);
 }
 
-void behaviour_history::restore(const known_path& path) {
-  if (is_administration({.key = path.key})) touch_pair(admin_paths_, path.key, 0) = true;
+void behaviour_history::restore_by_port(const flow_key& path) {
+  if (is_administration({.key = path})) touch_pair(admin_paths_, path, 0) = true;
 }
 
 void behaviour_history::forget(const host_filter& hosts) {

@@ -30,9 +30,10 @@ class behaviour_history {
   /// The row has all other features. `source_hours` counts the earlier hours in which the source was active.
   /// `is_restored` says that the pair is older than its `pair_age`.
   void measure(const flow_record& record, feature_row& row, float source_hours, bool is_restored);
-  void add_past(known_host& known);
-  void restore(const known_host& known);
-  void restore(const known_path& path);
+  void keep(const address& host, past_facts& facts);
+  void keep(const flow_key& path, past_facts& facts);
+  /// Format 1 does not say which paths are those of administration, so their ports tell.
+  void restore_by_port(const flow_key& path);
   void forget(const host_filter& hosts);
   [[nodiscard]] std::uint64_t evicted() const;
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/detection/base/flow_record.hpp"
+#include "actors/detection/network/network_past.hpp"
 
 namespace troupe::detection {
 
@@ -21,13 +22,12 @@ class usual_count {
   }
   /// For something that a host does for the first time. If the host has a past, the usual count is 0.
   void begin_after(float host_windows) {
-    if (host_windows >= min_past_windows) windows_ = min_past_windows;
+    if (host_windows >= min_past_windows) windows_ = std::max(windows_, min_past_windows);
   }
-  /// Goes on from an earlier `value`, which may be missing.
-  void restore(float mean) {
-    if (!(mean >= 0)) return;
-    mean_ = mean;
-    windows_ = min_past_windows;
+  void keep(past_facts& facts, std::string_view name) {
+    if (!facts.has(name, windows_ > 0)) return;
+    if (facts.is_reading()) windows_ = min_past_windows;  // Format 1 has only the mean.
+    facts(name, mean_, windows_);
   }
   [[nodiscard]] float value() const { return windows_ >= min_past_windows ? mean_ : missing; }
 
@@ -51,6 +51,7 @@ struct count_window {
     // Exporters hold flows back for a minute. If all records are older still, the clock was set back.
     constexpr traffic_time max_delay = length + std::chrono::minutes(1);
     constexpr int max_late_in_a_row = 16;
+    if (std::exchange(awaits_replay, false) && time < start + length) *this = {};
     const bool is_late = time + max_delay < start;
     if (is_late && ++late_in_a_row < max_late_in_a_row) return false;
     late_in_a_row = 0;
@@ -65,11 +66,18 @@ struct count_window {
     return admit(time, [](const Counts&) {});
   }
   [[nodiscard]] bool has_begun() const { return start != never; }
+  /// `values` are the members of `counts`.
+  void keep(past_facts& facts, std::string_view name, auto&... values) {
+    if (!facts.has(name, has_begun())) return;
+    facts(name, start, is_suspect, values...);
+    if (facts.is_reading()) awaits_replay = facts.is_replayed();
+  }
 
   traffic_time start = never;
   Counts counts = {};
   std::uint8_t late_in_a_row = 0;
-  bool is_suspect = false;  // It holds an attack, which must not become usual.
+  bool is_suspect = false;     // It holds an attack, which must not become usual.
+  bool awaits_replay = false;  // It was restored, and begins anew if its records come again.
 };
 
 /// Lets something count once in each window.

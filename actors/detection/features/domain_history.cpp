@@ -1,9 +1,11 @@
 #include "actors/detection/features/domain_history.hpp"
 
+#include <fmt/core.h>
 #include <libpsl.h>
 #include <troupe/tables/saved_text.hpp>
 
 #include <cmath>
+#include <unordered_map>
 
 #include "actors/detection/base/direction.hpp"
 #include "actors/detection/features/flow_features.hpp"
@@ -47,12 +49,27 @@ std::string_view registered_domain(std::string_view name) {
   return domain;
 }
 
-domain_history::domain_state* domain_history::admit(std::uint64_t key, const address& source,
-                                                    traffic_time time) {
-  const std::uint64_t host = table_key(source);
+domain_history::domain_state& domain_history::touch(const domain_id& id) {
+  domain_state& state =
+      domains_.touch(id.key(), table_key(id.client), table_key(id.resolver.value_or(id.client)));
+  state.id = id;
+  return state;
+}
+
+bool domain_history::note_name(const domain_state& state, std::uint64_t hash) {
+  const std::uint64_t domain_key = state.id.key();
+  const auto short_hash = static_cast<std::uint32_t>(hash);
+  name_state& name = names_.touch(fold_key(domain_key, short_hash), table_key(state.id.client));
+  name.domain_key = domain_key;
+  name.hash = short_hash;
+  return name.mark.is_new_in(state.hour.start);
+}
+
+domain_history::domain_state* domain_history::admit(const domain_id& id, traffic_time time) {
+  const std::uint64_t host = table_key(id.client);
   client_state& client = clients_.touch(host, host);
   client.hour.admit(time, [&](const domain_counts&) { ++client.past_hours; });
-  domain_state& state = domains_.touch(key, host);
+  domain_state& state = touch(id);
   if (!state.hour.has_begun()) state.usual_names.begin_after(client.past_hours);
   const auto learn = [&](const counts& past) { state.usual_names.learn(past.names); };
   return state.hour.admit(time, learn) ? &state : nullptr;
@@ -67,22 +84,18 @@ domain_history::domain_state* domain_history::add_question(const flow_record& re
   if (is_reverse || record.key.target.is_group()) return nullptr;
   const bool is_cut = record.dns->uncaptured_bytes > 0;
   const std::string_view domain = is_cut ? std::string_view() : registered_domain(name);
-  const std::hash<std::string_view> hash;
-  const std::uint64_t key = is_cut ? table_key(record.key.source, record.key.target)
-                                   : table_key(record.key.source, hash(domain));
-  domain_state* const state = admit(key, record.key.source, record.start);
+  const domain_id id = is_cut ? domain_id{record.key.source, record.key.target}
+                              : domain_id{record.key.source, std::nullopt, stable_hash(domain)};
+  domain_state* const state = admit(id, record.start);
   if (state == nullptr) return nullptr;
   counts& hour = state->hour.counts;
   if (++hour.questions == 1 && !is_cut) add_domain(record, name, domain, row);
   hour.responses += indicator(row[feature::dns_failed] >= 0);
   hour.failures += indicator(row[feature::dns_failed] == 1);
-  window_mark& mark = names_.touch(fold_key(key, hash(name)), table_key(record.key.source));
-  if (mark.is_new_in(state->hour.start)) {
+  if (note_name(*state, stable_hash(name))) {
     ++hour.names;
-    if (const std::string_view zone = zone_behind_address(name); !zone.empty()) {
-      window_mark& known = names_.touch(fold_key(key, ~hash(zone)), table_key(record.key.source));
-      hour.lookups += indicator(!known.is_new_in(state->hour.start));
-    }
+    if (const std::string_view zone = zone_behind_address(name); !zone.empty())
+      hour.lookups += indicator(!note_name(*state, ~stable_hash(zone)));
     hour.name_bytes += row[feature::dns_name_bytes] - static_cast<float>(domain.size());
     hour.typed_names += indicator(row[feature::dns_data_type] >= 0);
     hour.data_names += indicator(row[feature::dns_data_type] == 1);
@@ -114,8 +127,7 @@ domain_history::domain_state* domain_history::add_unseen_questions(const flow_re
   constexpr float min_name_bytes = 80;
   const float name_bytes = quotient(record.sent.bytes, record.sent.packets) - header_bytes;
   if (!(name_bytes >= min_name_bytes && record.received.packets > 0)) return nullptr;
-  domain_state* const state =
-      admit(table_key(record.key.source, record.key.target), record.key.source, record.end);
+  domain_state* const state = admit({record.key.source, record.key.target}, record.end);
   if (state == nullptr) return nullptr;
   counts& hour = state->hour.counts;
   hour.questions += record.sent.packets;
@@ -124,9 +136,10 @@ domain_history::domain_state* domain_history::add_unseen_questions(const flow_re
   return state;
 }
 
-void domain_history::measure(const flow_record& record, feature_row& row) {
+void domain_history::measure(const flow_record& record, feature_row& row, std::uint64_t serial) {
   latest_ = record.dns ? add_question(record, row) : add_unseen_questions(record);
   if (latest_ == nullptr) return;
+  latest_->serial = serial;
   const counts& hour = latest_->hour.counts;
   row[feature::domain_questions] = hour.questions;
   row[feature::domain_names] = hour.names;
@@ -135,6 +148,59 @@ void domain_history::measure(const flow_record& record, feature_row& row) {
   row[feature::domain_data_ratio] = quotient(hour.data_names, hour.typed_names);
   row[feature::domain_failed_ratio] = quotient(hour.failures, hour.responses);
   row[feature::domain_usual_names] = latest_->usual_names.value();
+}
+
+void domain_history::keep(const address& client, past_facts& facts) {
+  const std::uint64_t host = table_key(client);
+  client_state* state = clients_.find(host);
+  if (!facts.has("dns_hours", state != nullptr)) return;
+  if (state == nullptr) state = &clients_.touch(host, host);
+  facts("dns_hours", state->past_hours);
+  domain_counts& hour = state->hour.counts;
+  state->hour.keep(facts, "dns_hour", hour.all, hour.encoded, hour.absent, hour.random);
+}
+
+void domain_history::domain_state::keep(past_facts& facts,
+                                        std::vector<std::uint64_t>& name_hashes) {
+  usual_names.keep(facts, "usual_names");
+  counts& sums = hour.counts;
+  hour.keep(facts, "hour", sums.questions, sums.names, sums.name_bytes, sums.typed_names,
+            sums.data_names, sums.responses, sums.failures, sums.lookups);
+  if (facts.has("names", !name_hashes.empty()) && !facts.is_replayed()) facts("names", name_hashes);
+}
+
+void domain_history::past(std::uint64_t serial,
+                          const std::function<void(const address&, past_row)>& add) {
+  std::unordered_map<std::uint64_t, std::vector<std::uint64_t>> name_hashes;  // by domain
+  names_.for_each([&](const name_state& name) {
+    const domain_state* state = domains_.find(name.domain_key);
+    if (state != nullptr && state->serial > serial && state->hour.start == name.mark.start)
+      name_hashes[name.domain_key].push_back(name.hash);
+  });
+  domains_.for_each([&](const domain_state& state) {
+    if (state.serial <= serial) return;
+    const domain_id& id = state.id;
+    past_facts facts;
+    domain_state(state).keep(facts, name_hashes[id.key()]);
+    add(id.client, {.host = id.client.text(),
+                    .peer = id.resolver ? id.resolver->text() : "",
+                    .service = fmt::format("{}{:x}", past_row::domain_prefix, id.domain_hash),
+                    .facts = facts.text()});
+  });
+}
+
+bool domain_history::restore(const address& client, const past_row& row, past_facts& facts) {
+  domain_id id{.client = client, .resolver = address::parse(row.peer)};
+  const std::string_view hash =
+      std::string_view(row.service).substr(past_row::domain_prefix.size());
+  if (id.resolver.has_value() == row.peer.empty() || !read_whole_number(hash, id.domain_hash, 16))
+    return false;
+  latest_ = nullptr;
+  domain_state& state = touch(id);
+  std::vector<std::uint64_t> name_hashes;
+  state.keep(facts, name_hashes);
+  for (const std::uint64_t each : name_hashes) note_name(state, each);
+  return facts.is_intact();
 }
 
 void domain_history::mark_suspect() {

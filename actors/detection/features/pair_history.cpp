@@ -75,27 +75,49 @@ void pair_history::measure_logins(const flow_record& record, feature_row& row) {
   row[feature::pair_usual_rejected_logins] = details_->usual_rejected.value();
 }
 
-void pair_history::add_past(known_path& path) const {
-  if (!details_) return;
-  path.usual_sessions = details_->usual_sessions.value();
-  path.usual_rejected_logins = details_->usual_rejected.value();
+void pair_history::keep(past_facts& facts) {
+  facts("flows", flows_, outcomes_, failures_, first_seen_, first_size_);
+  if (facts.is_replayed() && flows_ > 0) replayed_until_ = first_seen_;
+  if (!facts.has("rhythm", details_ != nullptr) && !facts.has("usual_sessions", false)) return;
+  if (!details_) details_ = std::make_unique<details>();
+  details& kept = *details_;
+  facts("rhythm", kept.count, kept.measured, kept.steady);
+  const std::size_t count = std::min(kept.count, kept_flows);
+  if (count > 0) {
+    facts("starts", std::span(kept.starts).first(count));
+    facts("sizes", std::span(kept.sizes).first(count));
+    if (facts.is_replayed()) replayed_until_ = kept.starts[count - 1];
+  }
+  logins& hour = kept.hour.counts;
+  kept.hour.keep(facts, "login_hour", hour.sessions, hour.rejected, hour.max_rejected);
+  kept.usual_sessions.keep(facts, "usual_sessions");
+  kept.usual_rejected.keep(facts, "usual_rejected_logins");
 }
 
-void pair_history::restore(const known_path& path) {
-  if (std::isnan(path.usual_sessions)) return;
-  if (!details_) details_ = std::make_unique<details>();
-  details_->usual_sessions.restore(path.usual_sessions);
-  details_->usual_rejected.restore(path.usual_rejected_logins);
+// A replay that has the pair's first flow rebuilds it, and so finds an incident where it was found before.
+bool pair_history::was_counted(traffic_time start) {
+  // One wrong time must not stop the count for ever.
+  constexpr traffic_time max_replay = std::chrono::days(1);
+  if (start > replayed_until_) return false;
+  if (start > first_seen_) return replayed_until_ - start < max_replay;
+  replayed_until_ = traffic_time::min();
+  flows_ = outcomes_ = failures_ = 0;
+  if (details_) {
+    details_->count = 0;
+    details_->measured = details_->steady = 0;
+  }
+  return false;
 }
 
 void pair_history::measure(const flow_record& record, feature_row& row, float source_hours) {
+  const bool is_new = !was_counted(record.start);
   if (!details_ && (flows_ > 0 || row[feature::is_idle] == 0)) {
     details_ = std::make_unique<details>();
     details_->usual_sessions.begin_after(source_hours);
     details_->usual_rejected.begin_after(source_hours);
     if (flows_ > 0) remember(first_seen_, first_size_);
   }
-  if (record.kind == record_kind::flow) {
+  if (is_new && record.kind == record_kind::flow) {
     if (++flows_ == 1) first_size_ = record.sent.bytes;
     outcomes_ += indicator(row[feature::failed] >= 0);
     failures_ += indicator(row[feature::failed] == 1);
@@ -106,7 +128,7 @@ void pair_history::measure(const flow_record& record, feature_row& row, float so
   row[feature::pair_failed_ratio] = quotient(failures_, outcomes_);
   row[feature::pair_age] = in_seconds(record.start - first_seen_);
   if (!details_) return;
-  measure_rhythm(row);
+  if (is_new) measure_rhythm(row);
   measure_logins(record, row);
 }
 

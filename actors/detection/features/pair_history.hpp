@@ -26,8 +26,7 @@ class pair_history {
     if (details_) details_->hour.is_suspect = true;
   }
 
-  void add_past(known_path& path) const;
-  void restore(const known_path& path);
+  void keep(past_facts& facts);
 
   [[nodiscard]] float flows() const { return flows_; }
   [[nodiscard]] bool has_succeeded() const { return outcomes_ > failures_; }
@@ -47,11 +46,13 @@ class pair_history {
     usual_count usual_sessions, usual_rejected;
   };
 
+  [[nodiscard]] bool was_counted(traffic_time start);
   void remember(traffic_time start, float size);
   void measure_rhythm(feature_row& row);
   void measure_logins(const flow_record& record, feature_row& row);
 
   traffic_time first_seen_ = traffic_time::max();
+  traffic_time replayed_until_ = traffic_time::min();  // the latest start that was restored
   float first_size_ = missing;
   float flows_ = 0;
   float outcomes_ = 0;

@@ -46,11 +46,8 @@ void traffic_history::correct_outcome(const flow_context& flow) {
   correct_partial_record(flow.record, !flow.contact.is_known, row);
   // Samples cannot show an exchange, but a packet in the midst of a connection is near enough.
   if (row[feature::is_idle] == 0 ? !flow.record.key.target.is_group()
-                                 : row[feature::is_sampled] == 1 && row[feature::failed] == 0) {
-    flow.pair.path = flow.record.key;
-    flow.pair.served_record = records_;
+                                 : row[feature::is_sampled] == 1 && row[feature::failed] == 0)
     flow.pair.last_served = std::max({flow.pair.last_served, flow.record.start, traffic_time{1}});
-  }
   if (row[feature::is_reflection] != 1) {
     flow.contact.has_asked = true;
     return;
@@ -281,11 +278,18 @@ void traffic_history::measure(measured_flow& measured) {
   pairs_.prefetch(fold_key(contact, service_of(record.key)));
   measure_flow(record, row);
   if (record.dns || record.kind == record_kind::dns_message) roles_.measure(record, row, false);
-  domains_.measure(record, row);
+  domains_.measure(record, row, records_);
   if (row[feature::domain_names] > 0 && suspects_(measured).has(threat::tunnel))
     domains_.mark_suspect();
-  if (record.kind == record_kind::dns_message) return;
+  if (record.kind == record_kind::dns_message) {
+    const std::uint64_t target = table_key(record.key.target);
+    if (record.dns && record.dns->response_code)
+      resolvers_.touch(target, target) = {record.key.target, records_};
+    return;
+  }
   const flow_context flow = context_of(record, row);
+  flow.pair.path = record.key;
+  flow.pair.changed_record = records_;
   correct_outcome(flow);
   measure_source(flow);
   flow.pair.history.measure(record, row, flow.source.past_hours);
@@ -323,6 +327,7 @@ void traffic_history::forget(const host_filter& hosts) {
   contacts_.forget(hosts);
   sweeps_.forget(hosts);
   pairs_.forget(hosts);
+  resolvers_.forget(hosts);
   domains_.forget(hosts);
   behaviours_.forget(hosts);
 }

@@ -1,11 +1,13 @@
 #pragma once
 
+#include <map>
+
 #include "actors/detection/base/threat_set.hpp"
 #include "actors/detection/features/behaviour_history.hpp"
 #include "actors/detection/features/domain_history.hpp"
 #include "actors/detection/features/pair_history.hpp"
 #include "actors/detection/network/home_network.hpp"
-#include "actors/detection/network/network_past.hpp"
+#include "actors/detection/network/host_roles.hpp"
 
 namespace troupe::detection {
 
@@ -25,6 +27,7 @@ class traffic_history {
         contacts_(capacity),
         sweeps_(capacity),
         pairs_(capacity),
+        resolvers_(capacity),
         domains_(capacity),
         behaviours_(capacity) {}
 
@@ -38,7 +41,8 @@ class traffic_history {
   }
   [[nodiscard]] const home_network& home() const { return home_; }
   [[nodiscard]] network_past past(std::uint64_t records);
-  void restore(const network_past& past);
+  /// Returns false for a damaged row, of which a part may have been taken. `drop_unreadable` finds those first.
+  bool restore(const past_row& row, bool is_replayed);
 
   [[nodiscard]] std::uint64_t evicted() const;
   [[nodiscard]] std::uint64_t late_records() const { return late_records_; }
@@ -87,16 +91,20 @@ class traffic_history {
   };
   struct pair_state {
     pair_history history;
-    // These are set once the target has served the source.
     flow_key path;
+    std::uint64_t changed_record = 0;  // the value of `records_` at its latest flow
     traffic_time last_served{0};
-    std::uint64_t served_record = 0;  // the value of `records_` then
-    bool is_restored = false;
+    bool is_restored = false;  // from format 1, which lacks its age
     window_mark as_port, as_host, as_bulk_host, as_rhythm;
     float steady_flows = 0;  // in the hour of `as_rhythm`
     // The source's past when the pair began. A slow beacon takes hours, and must not excuse itself.
     float usual_steady_flows = missing, calm_hours = missing;
   };
+  struct resolver_state {  // of a host that has responded in a log of DNS
+    address host;
+    std::uint64_t changed_record = 0;
+  };
+  using host_groups = std::map<address, past_group>;
   struct flow_context {
     const flow_record& record;
     feature_row& row;
@@ -111,7 +119,12 @@ class traffic_history {
     return key.target_port * 256U + key.transport;
   }
   [[nodiscard]] flow_context context_of(const flow_record& record, feature_row& row);
-  [[nodiscard]] known_host past_of(const address& host);
+  [[nodiscard]] std::optional<past_group> group_of(const pair_state& pair) const;
+  void note_host(host_groups& hosts, const address& host, past_group group) const;
+  void add_paths(std::uint64_t records, network_past& out, host_groups& hosts);
+  [[nodiscard]] bool restore_path(const address& source, const past_row& row, past_facts& facts);
+  void keep(const address& host, past_facts& facts);
+  void keep(pair_state& pair, past_facts& facts);
   void correct_outcome(const flow_context& flow);
   void measure_source(const flow_context& flow);
   static void measure_attempts(const flow_context& flow);
@@ -129,6 +142,7 @@ class traffic_history {
   host_table<contact_state> contacts_;
   host_table<sweep_state> sweeps_;
   host_table<pair_state> pairs_;
+  host_table<resolver_state> resolvers_;
   domain_history domains_;
   behaviour_history behaviours_;
   std::uint64_t late_records_ = 0;

@@ -71,11 +71,19 @@ std::vector<std::string_view> host_roles::names_of(const address& host, traffic_
   return out;
 }
 
-void host_roles::restore(const address& host, const role_times& shown) {
+void host_roles::keep(const address& host, past_facts& facts) {
   const std::uint64_t key = table_key(host);
-  if (shown == role_times{}) return;
-  role_times& known = hosts_.touch(key, key).shown;
-  std::ranges::transform(known, shown, known.begin(), std::ranges::max);
+  role_state* known = hosts_.find(key);
+  role_state state = known == nullptr ? role_state{} : *known;
+  for (std::size_t index = 0; index < role_names.size(); ++index) {
+    const bool has_begun = state.shown[index] > traffic_time{0} || state.peers[index][0] != 0;
+    if (!facts.has(role_names[index], has_begun)) continue;
+    facts(role_names[index], state.shown[index], std::span(state.peers[index]));
+    if (!facts.is_reading()) continue;
+    known = &hosts_.touch(key, key);
+    known->shown[index] = std::max(known->shown[index], state.shown[index]);
+    known->peers[index] = state.peers[index];
+  }
 }
 
 }  // namespace troupe::detection

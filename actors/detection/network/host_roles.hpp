@@ -2,6 +2,7 @@
 
 #include "actors/detection/base/feature.hpp"
 #include "actors/detection/base/host_table.hpp"
+#include "actors/detection/network/network_past.hpp"
 
 namespace troupe::detection {
 
@@ -27,7 +28,7 @@ class host_roles {
   void measure(const flow_record& record, feature_row& row, bool keeps_rhythm);
   [[nodiscard]] std::vector<std::string_view> names_of(const address& host, traffic_time now);
   [[nodiscard]] role_times times_of(const address& host);
-  void restore(const address& host, const role_times& shown);
+  void keep(const address& host, past_facts& facts);
   void forget(const host_filter& hosts) { hosts_.forget(hosts); }
   [[nodiscard]] std::uint64_t evicted() const { return hosts_.evicted(); }
 

@@ -1,8 +1,9 @@
 #include "actors/detection/network/network_past.hpp"
 
 #include <fmt/core.h>
+#include <troupe/support/mix.hpp>
 
-#include <charconv>
+#include <algorithm>
 #include <cmath>
 
 #include "actors/detection/base/direction.hpp"
@@ -10,110 +11,149 @@
 namespace troupe::detection {
 namespace {
 
-// Each lists the facts for both writing and reading.
-void visit_facts(known_host& host, const auto& visit) {
-  for (std::size_t index = 0; index < role_names.size(); ++index)
-    visit(role_names[index], host.roles[index]);
-  visit("past_hours", host.past_hours);
-  visit("calm_hours", host.calm_hours);
-  visit("source_usual_flows", host.source_usual_flows);
-  visit("target_usual_flows", host.target_usual_flows);
-  visit("target_usual_packets", host.target_usual_packets);
-  visit("target_usual_idle_flows", host.target_usual_idle_flows);
-  visit("target_usual_idle_packets", host.target_usual_idle_packets);
-  visit("target_usual_probe_packets", host.target_usual_probe_packets);
-  visit("source_peak_upload_bytes", host.source_peak_upload_bytes);
-  visit("source_peak_admin_hosts", host.source_peak_admin_hosts);
-}
-
-void visit_facts(known_path& path, const auto& visit) {
-  visit("last_seen", path.last_seen);
-  visit("usual_failed_ports", path.usual_failed_ports);
-  visit("usual_failed_hosts", path.usual_failed_hosts);
-  visit("usual_steady_flows", path.usual_steady_flows);
-  visit("earlier_steady_flows", path.earlier_steady_flows);
-  visit("earlier_calm_hours", path.earlier_calm_hours);
-  visit("usual_sessions", path.usual_sessions);
-  visit("usual_rejected_logins", path.usual_rejected_logins);
-}
-
-std::string fact_text(float count) { return std::isfinite(count) ? fmt::format("{}", count) : ""; }
-std::string fact_text(traffic_time time) {
-  const auto seconds = std::chrono::ceil<std::chrono::seconds>(time).count();
-  return seconds > 0 ? std::to_string(seconds) : "";
-}
-
-template <class Number>
-bool read_whole_text(std::string_view text, Number& out) {
-  const auto parsed = std::from_chars(text.begin(), text.end(), out);
-  return parsed.ec == std::errc{} && parsed.ptr == text.end();
-}
-
-bool read_fact(std::string_view text, float& count) {
-  return read_whole_text(text, count) && std::isfinite(count) && count >= 0;
-}
-bool read_fact(std::string_view text, traffic_time& time) {
-  std::int64_t seconds = 0;
-  if (!read_whole_text(text, seconds) || seconds < 0 ||
-      seconds > std::chrono::ceil<std::chrono::seconds>(max_traffic_time).count())
-    return false;
-  time = std::chrono::seconds(seconds);
-  return true;
-}
-
-std::string facts_of(auto known) {
+// An escape ends in a semicolon, so that an erasure still finds the address that follows it.
+std::string escaped_fact(std::string_view text) {
+  constexpr std::size_t max_text_bytes = 1024;
   std::string out;
-  visit_facts(known, [&](std::string_view name, auto value) {
-    if (const std::string text = fact_text(value); !text.empty())
-      out += fmt::format("{}{}={}", out.empty() ? "" : " ", name, text);
-  });
+  for (const char each : text.substr(0, max_text_bytes)) {
+    if (each < ' ' || each > '~' || each == '%' || each == '+' || each == ',') {
+      out += fmt::format("%{:02x};", static_cast<std::uint8_t>(each));
+    } else {
+      out += each == ' ' ? '+' : each;
+    }
+  }
   return out;
 }
 
-template <class Known>
-bool add_with_facts(std::vector<Known>& list, Known known, std::string_view facts) {
-  bool is_intact = true;
-  while (is_intact && !facts.empty()) {
-    const std::string_view fact = facts.substr(0, facts.find(' '));
-    facts.remove_prefix(std::min(facts.size(), fact.size() + 1));
-    const std::size_t sign = fact.find('=');
-    is_intact = sign != std::string_view::npos;
-    visit_facts(known, [&](std::string_view name, auto& value) {
-      if (is_intact && name == fact.substr(0, sign))
-        is_intact = read_fact(fact.substr(sign + 1), value);
-    });
+bool unescape_fact(std::string_view text, std::string& out) {
+  out.clear();
+  while (!text.empty()) {
+    auto byte = static_cast<std::uint8_t>(text.front() == '+' ? ' ' : text.front());
+    const std::size_t size = byte == '%' ? 4 : 1;
+    if (size > text.size() || (size > 1 && !read_whole_number(text.substr(1, 2), byte, 16)))
+      return false;
+    out += static_cast<char>(byte);
+    text.remove_prefix(size);
   }
-  if (is_intact) list.push_back(known);
-  return is_intact;
+  return true;
+}
+
+// Seconds, with nine decimals or none.
+bool read_fact_time(std::string_view text, traffic_time& time) {
+  constexpr std::uint64_t max_seconds =
+      std::chrono::ceil<std::chrono::seconds>(max_traffic_time).count();
+  const std::size_t point = text.find('.');
+  std::uint64_t seconds = 0;
+  std::uint32_t nanoseconds = 0;
+  if (!read_whole_number(text.substr(0, point), seconds) || seconds > max_seconds) return false;
+  if (point != std::string_view::npos &&
+      (text.size() != point + 10 || !read_whole_number(text.substr(point + 1), nanoseconds)))
+    return false;
+  time = std::chrono::seconds(seconds) + traffic_time(nanoseconds);
+  return true;
 }
 
 }  // namespace
 
-std::vector<past_row> network_past::rows() const {
-  std::vector<past_row> out;
-  out.reserve(paths.size() + hosts.size());
-  for (const known_path& path : paths)
-    out.push_back({.host = path.key.source.text(),
-                   .peer = path.key.target.text(),
-                   .service = fmt::format("{}/{}", path.key.transport, path.key.target_port),
-                   .facts = facts_of(path)});
-  for (const known_host& known : hosts)
-    out.push_back({.host = known.host.text(), .facts = facts_of(known)});
-  return out;
+// FNV-1a, whose low bits need mixing.
+std::uint64_t stable_hash(std::string_view text) {
+  std::uint64_t hash = 0xcbf29ce484222325U;
+  for (const char each : text) hash = (hash ^ static_cast<std::uint8_t>(each)) * 0x100000001b3U;
+  return mix(hash);
 }
 
-bool network_past::add(const past_row& row) {
-  const std::optional<address> host = address::parse(row.host);
-  if (!host) return false;
-  if (row.peer.empty()) return add_with_facts(hosts, {.host = *host}, row.facts);
-  const std::optional<address> peer = address::parse(row.peer);
-  const std::string_view service = row.service;
-  const std::size_t slash = service.find('/');
-  if (!peer || slash == std::string_view::npos) return false;
-  flow_key key{.source = *host, .target = *peer};
-  return read_whole_text(service.substr(0, slash), key.transport) &&
-         read_whole_text(service.substr(slash + 1), key.target_port) &&
-         add_with_facts(paths, {.key = key}, row.facts);
+past_facts::past_facts(std::string_view text, bool is_replayed)
+    : is_reading_(true), is_replayed_(is_replayed) {
+  while (is_intact_ && !text.empty()) {
+    const std::string_view fact = text.substr(0, text.find(' '));
+    text.remove_prefix(std::min(text.size(), fact.size() + 1));
+    const std::size_t equals = fact.find('=');
+    is_intact_ = equals != std::string_view::npos;
+    if (is_intact_) facts_.emplace_back(fact.substr(0, equals), fact.substr(equals + 1));
+  }
+}
+
+bool past_facts::has(std::string_view name, bool is_set) const {
+  if (!is_reading_) return is_set;
+  return std::ranges::any_of(facts_, [&](const auto& fact) { return fact.first == name; });
+}
+
+bool past_facts::begin(std::string_view name) {
+  if (!is_reading_) {
+    written_.append(written_.empty() ? "" : " ").append(name).append("=");
+    is_first_value_ = true;
+    return true;
+  }
+  const auto found =
+      std::ranges::find_if(facts_, [&](const auto& fact) { return fact.first == name; });
+  if (found == facts_.end()) return false;
+  unread_ = found->second;
+  return true;
+}
+
+void past_facts::write(std::string_view value) {
+  if (!std::exchange(is_first_value_, false)) written_ += ',';
+  written_ += value;
+}
+
+std::optional<std::string_view> past_facts::next() {
+  const std::optional<std::string_view> rest = std::exchange(unread_, std::nullopt);
+  if (!rest) return std::nullopt;
+  const std::size_t comma = rest->find(',');
+  if (comma != std::string_view::npos) unread_ = rest->substr(comma + 1);
+  return rest->substr(0, comma);
+}
+
+template <class Number>
+void past_facts::number(Number& value) {
+  if (!is_reading_) {
+    std::array<char, 32> digits{};
+    write({digits.data(), std::to_chars(digits.begin(), digits.end(), value).ptr});
+  } else if (const auto word = next()) {
+    is_intact_ &= read_whole_number(*word, value);
+  }
+}
+
+void past_facts::item(any_number amount) { number(amount.value); }
+void past_facts::item(std::uint64_t& value) { number(value); }
+void past_facts::item(std::uint16_t& value) { number(value); }
+void past_facts::item(std::uint8_t& value) { number(value); }
+
+void past_facts::item(float& count) {
+  if (!is_reading_ && !(std::isfinite(count) && count >= 0)) return write("nan");
+  number(count);
+  is_intact_ &= !std::isinf(count) && !(count < 0);
+}
+
+void past_facts::item(bool& value) {
+  std::uint8_t digit = value ? 1 : 0;
+  number(digit);
+  is_intact_ &= digit <= 1;
+  value = digit == 1;
+}
+
+// A dash stands for the times that mean "never".
+void past_facts::item(traffic_time& time) {
+  constexpr std::chrono::seconds second{1};
+  if (is_reading_) {
+    if (const auto word = next(); word && *word != "-") is_intact_ &= read_fact_time(*word, time);
+  } else if (time < traffic_time{0} || time == traffic_time::max()) {
+    write("-");
+  } else {
+    write(std::to_string(time / second));
+    if (const auto rest = (time % second).count(); rest > 0)
+      written_ += fmt::format(".{:09}", rest);
+  }
+}
+
+void past_facts::item(std::string& value) {
+  if (!is_reading_) return write(escaped_fact(value));
+  if (const auto word = next()) is_intact_ &= unescape_fact(*word, value);
+}
+
+void past_facts::item(std::vector<std::uint64_t>& list) {
+  if (!is_reading_) return item(std::span(list).last(std::min(list.size(), max_list_values)));
+  while (unread_ && list.size() < max_list_values) item(list.emplace_back());
 }
 
 }  // namespace troupe::detection

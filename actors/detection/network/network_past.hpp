@@ -1,60 +1,118 @@
 #pragma once
 
-#include "actors/detection/network/host_roles.hpp"
+#include <array>
+#include <charconv>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "actors/detection/base/flow_record.hpp"
 
 namespace troupe::detection {
 
-/// What was learned about one host. The numbers are those of the features with these names.
-struct known_host {
-  address host = {};
-  role_times roles = {};
-  float past_hours = 0;
-  float calm_hours = 0;
-  float source_usual_flows = missing;
-  float target_usual_flows = missing;
-  float target_usual_packets = missing;
-  float target_usual_idle_flows = missing;
-  float target_usual_idle_packets = missing;
-  float target_usual_probe_packets = missing;
-  float source_peak_upload_bytes = missing;
-  float source_peak_admin_hosts = missing;
-};
+/// Each group of rows has its own limit, so that visitors or a scan cannot displace the home network.
+enum class past_group : std::uint8_t { home, outside, names, attempts, signs };
 
-/// A service that has served a client.
-struct known_path {
-  flow_key key = {};  // The source's port is not stored.
-  traffic_time last_seen{0};
-  float usual_failed_ports = missing;
-  float usual_failed_hosts = missing;
-  float usual_steady_flows = missing;
-  // The source's past when the pair began.
-  float earlier_steady_flows = missing;
-  float earlier_calm_hours = missing;
-  float usual_sessions = missing;
-  float usual_rejected_logins = missing;
+struct past_limit {
+  std::string_view suffix;  // of the input's name in the store
+  std::size_t max_rows;
 };
+inline constexpr std::array<past_limit, 5> past_limits{{{"", 100'000},
+                                                        {"#outside", 50'000},
+                                                        {"#names", 50'000},
+                                                        {"#attempts", 10'000},
+                                                        {"#signs", 20'000}}};
+[[nodiscard]] constexpr const past_limit& limit_of(past_group group) {
+  return past_limits.at(static_cast<std::size_t>(group));
+}
 
-/// A host or a path as text. A host has no peer and no service.
+/// A host, a path, a host's domain or a sign as text.
 struct past_row {
+  /// Further facts need no new format, because a reader skips those that it does not know. Format 1 has only
+  /// hosts and served paths, and only the first value of a fact.
+  static constexpr std::int64_t latest_format = 2;
+  static constexpr std::string_view domain_prefix = "domain/";
+  static constexpr std::string_view sign_prefix = "sign/";
+
   std::string host = {};
   std::string peer = {};
-  std::string service = {};  // the number of the IP protocol, and the port: "6/443"
-  std::string facts = {};    // "name=value name=value"
+  // Empty for a host, the IP protocol and the port for a path ("6/443"), or else a prefix and a hash.
+  std::string service = {};
+  std::string facts = {};  // "name=value name=value,value"
+  std::int64_t format = latest_format;
+  past_group group = past_group::home;
 };
 
-/// The part of a pipeline's tables that outlasts it: the hosts of the home network, and the paths that begin
-/// there. It has no open window.
+/// The part of a pipeline's tables that outlasts it. Of two rows about the same thing, the later holds.
 struct network_past {
-  /// Further facts need no new format, because a reader skips those that it does not know.
-  static constexpr std::int64_t format = 1;
-
-  std::vector<known_host> hosts = {};
-  std::vector<known_path> paths = {};
+  std::vector<past_row> rows = {};
   std::uint64_t records = 0;  // that the pipeline had measured
-
-  [[nodiscard]] std::vector<past_row> rows() const;
-  /// Returns false for a damaged row, and then adds nothing.
-  [[nodiscard]] bool add(const past_row& row);
+  bool is_replayed = false;   // The latest records will come again, and must not count twice.
 };
+
+/// Is the same in every process and release, unlike `table_key` and `std::hash`.
+[[nodiscard]] std::uint64_t stable_hash(std::string_view text);
+
+/// Writes or reads the facts of a row, so that one function `keep` of each state lists them for both.
+/// Reading leaves a value as it is if the row lacks it.
+class past_facts {
+ public:
+  static constexpr std::size_t max_list_values = 400;
+  /// A number that, unlike a count, may be negative or infinite.
+  struct any_number {
+    float& value;
+  };
+
+  past_facts() = default;
+  /// Reads. `text` must outlive it.
+  explicit past_facts(std::string_view text, bool is_replayed = false);
+
+  template <class... Values>
+  void operator()(std::string_view name, Values&&... values) {
+    if (begin(name)) (item(values), ...);
+  }
+  /// Whether the row has this fact or, when writing, `is_set`.
+  [[nodiscard]] bool has(std::string_view name, bool is_set) const;
+  [[nodiscard]] bool is_reading() const { return is_reading_; }
+  [[nodiscard]] bool is_replayed() const { return is_replayed_; }
+  [[nodiscard]] bool is_intact() const { return is_intact_; }
+  [[nodiscard]] const std::string& text() const { return written_; }
+
+ private:
+  [[nodiscard]] bool begin(std::string_view name);
+  void write(std::string_view value);
+  [[nodiscard]] std::optional<std::string_view> next();
+  template <class Number>
+  void number(Number& value);
+
+  void item(float& count);
+  void item(any_number amount);
+  void item(std::uint64_t& value);
+  void item(std::uint16_t& value);
+  void item(std::uint8_t& value);
+  void item(bool& value);
+  void item(traffic_time& time);
+  void item(std::string& value);
+  void item(std::vector<std::uint64_t>& list);  // only as the last value of a fact
+  template <class Value, std::size_t Size>
+  void item(std::span<Value, Size> values) {
+    for (Value& each : values) item(each);
+  }
+
+  bool is_reading_ = false;
+  bool is_replayed_ = false;
+  bool is_intact_ = true;
+  std::string written_;
+  bool is_first_value_ = true;
+  std::vector<std::pair<std::string_view, std::string_view>> facts_;
+  std::optional<std::string_view> unread_;  // of the current fact
+};
+
+/// Returns false unless all of the text is one number.
+template <class Number>
+[[nodiscard]] bool read_whole_number(std::string_view text, Number& out, auto... base) {
+  const auto parsed = std::from_chars(text.begin(), text.end(), out, base...);
+  return parsed.ec == std::errc{} && parsed.ptr == text.end();
+}
 
 }  // namespace troupe::detection

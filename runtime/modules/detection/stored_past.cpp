@@ -2,7 +2,9 @@
 
 #include <fmt/core.h>
 
-#include "actors/detection/network/network_past.hpp"
+#include <ranges>
+
+#include "actors/detection/past_rows.hpp"
 #include "runtime/modules/detection/streams/flow_stream.hpp"
 
 namespace troupe::detection {
@@ -16,7 +18,7 @@ void write_past_rows(store::sql_connection& connection, const std::string& input
   for (const past_row& row : rows) {
     const std::size_t used = values.size();
     tuples += fmt::format("{}($1, ${}, ${}, ${}, ${}, {}, troupe_now())", used > 1 ? ", " : "",
-                          used + 1, used + 2, used + 3, used + 4, network_past::format);
+                          used + 1, used + 2, used + 3, used + 4, past_row::latest_format);
     values.insert(values.end(), {row.host, row.peer, row.service, row.facts});
   }
   connection.execute_list(
@@ -28,12 +30,56 @@ void write_past_rows(store::sql_connection& connection, const std::string& input
       values);
 }
 
-void drop_oldest_rows(store::sql_connection& connection, const std::string& input) {
+void drop_oldest_rows(store::sql_connection& connection, const std::string& input,
+                      std::size_t max_rows) {
   connection.execute(
       fmt::format("DELETE FROM detection_past WHERE input = $1 AND time_ms <= (SELECT time_ms FROM "
                   "detection_past WHERE input = $1 ORDER BY time_ms DESC LIMIT 1 OFFSET {})",
-                  stored_past::max_rows),
+                  max_rows),
       {input});
+}
+
+void drop_sign_rows(store::sql_connection& connection, const std::string& input,
+                    std::span<const std::string> services) {
+  std::string list;
+  std::vector<store::sql_value> values{input};
+  for (const std::string& service : services) {
+    values.emplace_back(service);
+    list += fmt::format("{}${}", list.empty() ? "" : ", ", values.size());
+  }
+  connection.execute_list(
+      fmt::format("DELETE FROM detection_past WHERE input = $1 AND service IN ({})", list), values);
+}
+
+std::string name_of_group(const std::string& input, past_group group) {
+  return fmt::format("{}{}", input, limit_of(group).suffix);
+}
+
+// Each transaction is short, because it holds up all others.
+template <class Item>
+error in_short_transactions(const durable_store& database, std::span<Item> rest, const auto& work) {
+  constexpr std::size_t transaction_rows = 500;
+  while (!rest.empty()) {
+    const std::span<Item> part = rest.first(std::min(rest.size(), transaction_rows));
+    rest = rest.subspan(part.size());
+    const auto apply = [&](store::sql_connection& connection) {
+      work(connection, part, rest.empty());
+    };
+    if (error problem = database.transaction(apply)) return problem;
+  }
+  return {};
+}
+
+error write_group(const durable_store& database, const std::string& input, past_group group,
+                  std::span<const past_row> rows) {
+  const std::string name = name_of_group(input, group);
+  const std::size_t max_rows = limit_of(group).max_rows;
+  return in_short_transactions(
+      database, rows.last(std::min(rows.size(), max_rows)),
+      [&](store::sql_connection& connection, std::span<const past_row> part, bool is_last) {
+        write_past_rows(connection, name, part);
+        if (is_last) drop_oldest_rows(connection, name, max_rows);
+      });
 }
 
 }  // namespace
@@ -48,27 +94,39 @@ migration stored_past::table_step() {
 
 data_declaration stored_past::declaration() {
   return {.name = table,
-          .holds = "hosts of the home network, their roles, and the services that they use",
+          .holds =
+              "hosts and their visitors, roles, services, times of flows, hashes of DNS names, and "
+              "the evidence of stories",
           .key = {"input", "host", "peer", "service"},
           .columns = {{"host", data_form::text, on_erasure::remove_row},
-                      {"peer", data_form::text, on_erasure::remove_row}},
+                      {"peer", data_form::text, on_erasure::remove_row},
+                      {"facts"}},
           .time_column = "time_ms",
           .retention = std::chrono::days(30)};
 }
 
-error stored_past::restore(flow_stream& stream) const {
-  const auto rows = store_.query(
-      "SELECT host, peer, service, facts, format FROM detection_past WHERE input = $1 ORDER BY "
-      "time_ms",
-      {stored_name_of(stream.input(), node_)});
+error stored_past::restore(flow_stream& stream, stream_state& state) const {
+  const std::string input = stored_name_of(stream.input(), node_);
+  const auto name = std::bind_front(name_of_group, input);
+  auto rows = store_.query(
+      "SELECT host, peer, service, facts, format FROM detection_past WHERE input IN ($1, $2, $3, "
+      "$4, $5) ORDER BY time_ms",
+      {name(past_group::home), name(past_group::outside), name(past_group::names),
+       name(past_group::attempts), name(past_group::signs)});
   if (!rows) return rows.error();
-  network_past past;
-  std::size_t skipped = 0;
-  for (const std::vector<std::string>& row : *rows) {
-    if (row.at(4) != std::to_string(network_past::format) ||
-        !past.add({.host = row[0], .peer = row[1], .service = row[2], .facts = row[3]}))
-      ++skipped;
+  // Only a partition is stored under its own name, and only a partition is replayed.
+  network_past past{.is_replayed = input == stream.input()};
+  for (std::vector<std::string>& row : *rows) {
+    std::int64_t format = 0;
+    past.rows.push_back({.host = std::move(row.at(0)),
+                         .peer = std::move(row.at(1)),
+                         .service = std::move(row.at(2)),
+                         .facts = std::move(row.at(3)),
+                         .format = read_whole_number(row.at(4), format) ? format : 0});
   }
+  const std::size_t skipped = drop_unreadable(past);
+  for (const past_row& row : past.rows)
+    if (is_sign_row(row)) state.saved_signs.insert(row.service);
   if (skipped > 0) {
     log_.warn("past_partly_restored",
               {{"input", stream.input()},
@@ -79,31 +137,38 @@ error stored_past::restore(flow_stream& stream) const {
   return stream.restore(past);
 }
 
-// Each transaction is short, because it holds up all others.
+// A sign is written once, so that its retention runs from its last change, and is deleted when it is gone.
 error stored_past::write(flow_stream& stream, stream_state& state) const {
-  constexpr std::size_t transaction_rows = 500;
   network_past past;
   const auto copy = [&](const pipeline& flows) { past = flows.past(state.saved_records); };
   if (error problem = stream.inspect(copy)) return problem;
   const std::string input = stored_name_of(stream.input(), node_);
-  const std::vector<past_row> rows = past.rows();
-  auto rest = std::span(rows).last(std::min<std::size_t>(rows.size(), max_rows));
-  while (!rest.empty()) {
-    const auto part = rest.first(std::min(rest.size(), transaction_rows));
-    rest = rest.subspan(part.size());
-    const auto work = [&](store::sql_connection& connection) {
-      write_past_rows(connection, input, part);
-      if (rest.empty()) drop_oldest_rows(connection, input);
-    };
-    if (error problem = store_.transaction(work)) return problem;
+  std::map<past_group, std::vector<past_row>> changed;
+  std::set<std::string> signs;
+  for (past_row& row : past.rows) {
+    if (is_sign_row(row) &&
+        (!signs.insert(row.service).second || state.saved_signs.contains(row.service)))
+      continue;
+    changed[row.group].push_back(std::move(row));
   }
+  std::vector<std::string> gone;
+  std::ranges::set_difference(state.saved_signs, signs, std::back_inserter(gone));
+  const auto drop = [&](store::sql_connection& connection, std::span<std::string> part, bool) {
+    drop_sign_rows(connection, name_of_group(input, past_group::signs), part);
+  };
+  // These go first, or they would count against the limit and displace signs that are not written again.
+  if (error problem = in_short_transactions(store_, std::span(gone), drop)) return problem;
+  // The signs are the last group. Writing them next leaves the least time for a kill to lose one.
+  for (const auto& [group, rows] : changed | std::views::reverse)
+    if (error problem = write_group(store_, input, group, rows)) return problem;
+  state.saved_signs = std::move(signs);
   state.saved_records = past.records;
   return {};
 }
 
 // An input that began while the store was down must not replace weeks by minutes, so it reads first.
 void stored_past::transfer(flow_stream& stream, stream_state& state) {
-  error problem = state.is_restored ? error{} : restore(stream);
+  error problem = state.is_restored ? error{} : restore(stream, state);
   state.is_restored = !problem;
   if (!problem) problem = write(stream, state);
   const std::lock_guard hold(problem_lock_);

@@ -5,18 +5,18 @@
 #include <troupe/store.hpp>
 
 #include <mutex>
+#include <set>
 
 #include "runtime/modules/detection/streams/stream_parts.hpp"
 
 namespace troupe::detection {
 
 /// Keeps what each input has learned about hosts in the store, so that a restart or a partition's next owner
-/// goes on from it. Each host and each path is a row, which `troupe privacy` exports, erases and expires.
+/// goes on from it. Each host, path, domain and sign is a row, which `troupe privacy` exports, erases and expires.
 /// All functions but `problems` block. Thread-safe.
 class stored_past {
  public:
   static constexpr const char* table = "detection_past";
-  static constexpr std::int64_t max_rows = 100'000;  // of one input
   [[nodiscard]] static migration table_step();
   [[nodiscard]] static data_declaration declaration();
 
@@ -36,9 +36,10 @@ class stored_past {
   struct stream_state {
     bool is_restored = false;
     std::uint64_t saved_records = 0;
+    std::set<std::string> saved_signs = {};  // the column `service` of their rows
   };
 
-  [[nodiscard]] error restore(flow_stream& stream) const;
+  [[nodiscard]] error restore(flow_stream& stream, stream_state& state) const;
   [[nodiscard]] error write(flow_stream& stream, stream_state& state) const;
   void transfer(flow_stream& stream, stream_state& state);
 

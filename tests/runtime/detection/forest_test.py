@@ -125,16 +125,49 @@ def test_the_roles_of_hosts_survive_a_restart_until_they_are_erased(folder):
         send_netflow(node, [(client, '192.0.2.25', 25) for client in ('10.5.0.1', '10.5.0.2', '198.51.100.3')])
         assert node.stop() == 0
     assert execute('SELECT host, peer FROM detection_past ORDER BY 1, 2') == [
-        ('10.5.0.1', ''), ('10.5.0.1', '192.0.2.25'), ('10.5.0.2', ''), ('10.5.0.2', '192.0.2.25'), ('192.0.2.25', '')]
-    execute("UPDATE detection_past SET format = 2 WHERE host = '10.5.0.2'")
+        ('10.5.0.1', ''), ('10.5.0.1', '192.0.2.25'), ('10.5.0.2', ''), ('10.5.0.2', '192.0.2.25'), ('192.0.2.25', ''),
+        ('198.51.100.3', ''), ('198.51.100.3', '192.0.2.25')]
+    execute("UPDATE detection_past SET format = 3 WHERE host = '10.5.0.2'")
     with Node(folder, settings) as node:
         in_memory_and_store = export()
-        assert 'target_clients 1, mail_server 1' in in_memory_and_store and 'mail_server=' in in_memory_and_store
+        assert 'target_clients 2, mail_server 1' in in_memory_and_store and 'mail_server=' in in_memory_and_store
         send_netflow(node, [('10.5.0.2', '192.0.2.25', 25)])
         assert run(folder, 'privacy', 'erase', '192.0.2.25', '--node', node.url).returncode == 0
         assert 'mail_server' not in export()
         assert node.stop() == 0
-    assert execute('SELECT host, peer, format FROM detection_past ORDER BY 1') == [('10.5.0.1', '', 1), ('10.5.0.2', '', 2)]
+    assert execute('SELECT host, peer, format FROM detection_past ORDER BY 1') == [
+        ('10.5.0.1', '', 2), ('10.5.0.2', '', 3), ('198.51.100.3', '', 2)]
+
+
+def test_a_beacon_and_its_story_go_on_after_a_restart_until_they_are_erased(folder):
+    def follow(numbers):
+        with open(folder / 'conn.log', 'ab') as log:
+            log.write(b''.join(connection(600 * each, '10.5.0.1', '198.51.100.9', 7000) + b'\n' for each in numbers))
+
+    def stored_signs():
+        with contextlib.closing(sqlite3.connect(folder / 'troupe/store.sqlite', timeout=60)) as store:
+            return [facts for facts, in store.execute("SELECT facts FROM detection_past WHERE service LIKE 'sign/%'")]
+
+    def rhythms():
+        return [facts for facts in stored_signs() if 'detector=rhythm ' in facts]
+
+    settings = {'detection.logs': '[conn.log]'}
+    follow(range(12))
+    with Node(folder, settings) as node:
+        eventually(lambda: node.metric('troupe_detection_records_total') == 12)
+        story = node.json('/v1/threats/hosts')['hosts'][0]['signs']
+        assert node.stop() == 0
+    weak, = rhythms()
+    with Node(folder, settings) as node:
+        assert eventually(lambda: node.json('/v1/threats/hosts')['hosts'])[0]['signs'] == story
+        follow(range(12, 20))
+        alert, = eventually(lambda: node.json('/v1/threats')['incidents'])
+        assert alert['id'] == json.loads(run(folder, 'detect', '--format', 'jsonl', 'conn.log').stdout)['id']
+        assert node.stop() == 0
+    assert len(rhythms()) == 1 and weak not in rhythms()
+    assert 'detector=rhythm' in run(folder, 'privacy', 'export', '198.51.100.9').stdout
+    assert run(folder, 'privacy', 'erase', '198.51.100.9').returncode == 0
+    assert stored_signs() == []
 
 
 def test_on_postgresql_the_past_keeps_its_newest_rows_until_they_expire(folder):

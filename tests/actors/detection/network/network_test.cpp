@@ -3,7 +3,7 @@
 #include <random>
 
 #include "actors/detection/network/home_network.hpp"
-#include "actors/detection/network/network_past.hpp"
+#include "actors/detection/network/host_roles.hpp"
 #include "actors/detection/network/partial_records.hpp"
 #include "actors/detection/story_book.hpp"
 #include "tests/actors/detection/played_flows.hpp"
@@ -268,21 +268,19 @@ TEST(the_past, gives_a_new_pipeline_the_roles_and_the_known_clients) {
   serve_mail(before);
   serve_150_clients(before);
   const network_past written = before.flows.past();
-  network_past read;
-  for (const past_row& row : written.rows()) ASSERT_TRUE(read.add(row)) << row.facts;
   traffic after;
   after.now = before.now;
-  after.flows.restore(read);
+  after.flows.restore(written);
   EXPECT_EQ(after.flows.roles_of(host(1)), (role_list{"mail_server", "server"}));
-  EXPECT_TRUE(after.flows.past().rows().empty()) << "writing it again would renew its retention";
+  EXPECT_TRUE(after.flows.past().rows.empty()) << "writing it again would renew its retention";
   EXPECT_EQ(after.play(3000, 1ms, client_retry), "known_clients_retry");
   EXPECT_EQ(after.row[feature::target_usual_flows], before.row[feature::target_usual_flows]);
   EXPECT_EQ(after.row[feature::target_clients], 150);
 
   before.play(1, 1s, outbound(session(7, 8, 80)));
-  EXPECT_EQ(before.flows.past(written.records).rows().size(), 2U);
+  EXPECT_EQ(before.flows.past(written.records).rows.size(), 3U);
   before.flows.forget({{.host = stranger(8)}, [](incident&) { return false; }});
-  EXPECT_TRUE(before.flows.past(written.records).rows().empty());
+  EXPECT_TRUE(before.flows.past(written.records).rows.empty());
 }
 
 TEST(the_past, has_the_usual_logins_uploads_and_paths_of_administration) {
@@ -292,11 +290,9 @@ TEST(the_past, has_the_usual_logins_uploads_and_paths_of_administration) {
   traffic before;
   before.play(100, 3min + 1s, login);
   before.play(1, 1s, upload);
-  network_past read;
-  for (const past_row& row : before.flows.past().rows()) ASSERT_TRUE(read.add(row)) << row.facts;
   traffic after;
   after.now = before.now + 2h;
-  after.flows.restore(read);
+  after.flows.restore(before.flows.past());
   EXPECT_EQ(after.play(40, 1s, login), "") << "known hosts are not sprayed";
   EXPECT_EQ(after.row[feature::pair_usual_sessions], 1);
   after.play(1, 1s, session(1, 99, 22, "ssh"));
@@ -304,19 +300,6 @@ TEST(the_past, has_the_usual_logins_uploads_and_paths_of_administration) {
   EXPECT_EQ(after.row[feature::source_peak_admin_hosts], 20);
   after.play(1, 1s, upload);
   EXPECT_EQ(after.row[feature::source_peak_upload_bytes], 3e6F);
-}
-
-TEST(the_past, rejects_damaged_rows_and_skips_unknown_facts) {
-  network_past past;
-  for (const char* facts : {"past_hours", "past_hours=-1", "past_hours=inf", "past_hours=1x",
-                            "resolver=99999999999999999"})
-    EXPECT_FALSE(past.add({.host = "::1", .facts = facts})) << facts;
-  for (const char* service : {"", "6", "256/1", "6/65536"})
-    EXPECT_FALSE(past.add({.host = "::1", .peer = "::2", .service = service})) << service;
-  EXPECT_FALSE(past.add({.host = "erased-1"}));
-  ASSERT_TRUE(past.add({.host = "::1", .facts = "colour=red past_hours=5"}));
-  ASSERT_EQ(past.rows().size(), 1U);
-  EXPECT_EQ(past.hosts[0].past_hours, 5);
 }
 
 }  // namespace
