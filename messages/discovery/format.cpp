@@ -37,6 +37,9 @@ std::string_view to_string(checksum_relation::algorithm algorithm) noexcept {
     case adler: return "adler";
     case nibble_sum: return "sum of nibbles";
     case nibble_xor: return "xor of nibbles";
+    case crc_byte: return "byte of a crc";
+    case digest: return "digest";
+    case backward_digest: return "backward digest";
   }
   return "unknown";
 }

@@ -20,7 +20,7 @@ constexpr auto last_of(field_kind) { return field_kind::padding; }
 constexpr auto last_of(size_rule::method) { return size_rule::method::inlined; }
 constexpr auto last_of(length_relation::covers) { return length_relation::covers::items; }
 constexpr auto last_of(checksum_relation::algorithm) {
-  return checksum_relation::algorithm::nibble_xor;
+  return checksum_relation::algorithm::backward_digest;
 }
 constexpr auto last_of(checksum_relation::encoding) {
   return checksum_relation::encoding::high_bits;

@@ -238,6 +238,7 @@ void members(Archive& w, T& v) {
     walk_all(w, v.kind, v.from, v.skip_at_end, v.bits, v.polynomial, v.init, v.reflected,
              v.final_xor, v.negated, v.modulus, v.written);
     if (w.version >= 6) walk_all(w, v.ends_at_field, v.unsent_zeros);
+    if (v.kind == checksum_relation::algorithm::crc_byte) walk_all(w, v.crc_bits, v.crc_shift);
   } else if constexpr (std::is_same_v<V, number_format>) {
     walk_all(w, v.written, v.is_signed, v.factor, v.bias);
   } else if constexpr (std::is_same_v<V, escaping>) {

@@ -85,7 +85,13 @@ export_case rare_checksums() {
        .polynomial = 0x04c11db7,
        .init = 1,
        .reflected = true,
-       .unsent_zeros = 4}};
+       .unsent_zeros = 4},
+      {.kind = crc_byte, .polynomial = 0x1021, .init = 0x1d0f, .crc_bits = 16},
+      {.kind = crc_byte, .polynomial = 0x04c11db7, .init = 1, .reflected = true, .final_xor = 0x5a, .crc_bits = 32, .crc_shift = 24},
+      {.kind = digest, .bits = 16, .polynomial = 0x8810, .init = 0x1234, .final_xor = 0x6d01},
+      {.kind = digest, .bits = 32, .polynomial = 0x04c11db7, .init = 0x9abcdef1, .reflected = true},
+      {.kind = backward_digest, .polynomial = 0x31, .init = 0xa7, .reflected = true, .final_xor = 3},
+      {.kind = backward_digest, .bits = 32, .polynomial = 0xedb88320, .init = 0x87654321}};
   export_case result{"rare_checksums", {}, {}};
   auto& [keywords, types, fallback] = result.message_format.type_selector;
   keywords = {{keyword::source::length, 0, 1}};

@@ -13,6 +13,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+import zlib
 
 TROUPE = sys.argv.pop(1)
 COUNT = int(os.environ.get("TROUPE_DEVICES", 2))
@@ -35,6 +36,15 @@ def crc(data, bits, polynomial, value):
         for _ in range(8):
             value = value >> 1 ^ (value & 1) * polynomial
     return value.to_bytes(bits // 8, "little")
+
+
+def digest(data, generator, key, mask=0):
+    """The key shifts right. With the `mask` of its bits it shifts left, and the data is taken from its last bit."""
+    bits, value = "".join(f"{byte:08b}" for byte in data), 0
+    for bit in bits[::-1] if mask else bits:
+        value ^= key * int(bit)
+        key = (key << 1 & mask) ^ generator * (key > mask // 2) if mask else key >> 1 ^ generator * (key & 1)
+    return value
 
 
 def xor(values):
@@ -98,6 +108,11 @@ KINDS = {
     "sum before a signal level": lambda d, k, rng: d + bytes([sum(d) % 256, rng.randrange(60, 90)]),
     "CRC before a time": lambda d, k, rng: d + crc(d, 16, 0xA001, 0xFFFF) + rng.randbytes(4),
     "CRC of a header": lambda d, k, rng: d[:4] + crc(d[:4], 8, 0x8C, 0) + d[4:] + rng.randbytes(rng.randrange(9, 20)),
+    "low byte of a CRC": lambda d, k, rng: d + bytes([zlib.crc32(d) % 256]),
+    "high byte of a CRC": lambda d, k, rng: d + crc(d[1:], 16, 0xA001, 0xFFFF)[1:] + b"\r",
+    "digest": lambda d, k, rng: d + bytes([digest(d, 0x98, k | 1) ^ k]),
+    "digest from the last bit": lambda d, k, rng: d + bytes([digest(d, 0x31, k | 1, 0xFF)]),
+    "digest before the data": lambda d, k, rng: (digest(d, 0x8810, 0xBA00 + k) ^ 0x6D00).to_bytes(2, "big") + d,
 }
 
 
@@ -185,9 +200,10 @@ class Devices(unittest.TestCase):
         self.assertRegex(said, r"right in +30 of 30 messages\n +absent in +3 other")
         self.assertEqual(said.count("right in"), 1)
 
-    def test_a_format_is_written_in_version_3_only_if_its_checksum_needs_it(self):
+    def test_a_format_is_written_in_a_later_version_only_if_its_checksum_needs_it(self):
         rng = random.Random(SEED)
-        for version, kind in ((3, KINDS["sum of nibbles"]), (None, KINDS["sum before a signal level"])):
+        for version, kind in ((3, KINDS["sum of nibbles"]), (None, KINDS["sum before a signal level"]),
+                              (4, KINDS["digest"]), (4, KINDS["low byte of a CRC"])):
             messages = [kind(data, 0, rng) for data in bodies(rng, 40, 3)]
             self.assertEqual(self.discover(self.log(messages))["format"].get("file_version"), version)
 
@@ -204,7 +220,7 @@ class Devices(unittest.TestCase):
         messages = [bytes([0xC4, i % 256, 0x21, 9 if i in (1234, 3333) else 7, 0x66, i // 97, 200 if i == 77 else i % 5])
                     for i in range(6000)]
         for mode in ("fast", "balanced", "accurate"):
-            self.assertIn("6000 of 6000 messages valid", self.troupe("discover", self.log(messages), "--mode", mode), mode)
+            self.assertIn("6000 of 6000 messages fit", self.troupe("discover", self.log(messages), "--mode", mode), mode)
 
     def test_compare_finds_a_state_that_only_the_commands_among_the_polls_carry(self):
         rng = random.Random(SEED)

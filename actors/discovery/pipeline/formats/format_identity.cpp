@@ -133,16 +133,21 @@ std::string_view kind_token(field_kind kind) {
 }
 
 std::string parameter_text(const checksum_relation& rule) {
-  const auto hex = [&](std::uint32_t value) { return hex_number(value, rule.bits / 4); };
-  std::string text = concat({to_string(rule.bits), "-bit ",
-                             token_of(rule.kind, {"sum", "xor", "crc", "shift", "internet",
-                                                  "fletcher", "adler", "nibble sum", "nibble xor"}),
-                             " ("});
+  const auto hex = [&](std::uint32_t value) {
+    return hex_number(value, std::max<std::uint32_t>(rule.bits, rule.crc_bits) / 4);
+  };
+  std::string text = concat(
+      {to_string(rule.bits), "-bit ",
+       token_of(rule.kind, {"sum", "xor", "crc", "shift", "internet", "fletcher", "adler",
+                            "nibble sum", "nibble xor", "crc byte", "digest", "backward digest"}),
+       " ("});
   if (rule.polynomial != 0) text += concat({"polynomial 0x", hex(rule.polynomial), ", "});
   text += concat({"init 0x", hex(rule.init)});
   if (rule.kind == crc) text += rule.reflected ? ", reflected" : ", not reflected";
   if (rule.kind != crc && rule.reflected) text += ", reflected";
   if (rule.unsent_zeros > 0) text += concat({", zeros ", to_string(rule.unsent_zeros)});
+  if (rule.crc_bits > 0)
+    text += concat({", bit ", to_string(rule.crc_shift), " of ", to_string(rule.crc_bits)});
   if (rule.negated) text += ", negated";
   if (rule.modulus != 0) text += concat({", modulo ", to_string(rule.modulus)});
   if (rule.kind == crc || rule.final_xor != 0)
@@ -347,7 +352,8 @@ std::uint32_t file_version_of(const format& format) {
   std::uint32_t version = 2;
   for (const auto& type : format.types)
     parser::for_each_leaf<field>(type.elements, [&](const field& leaf) {
-      if (leaf.sums && needs_version_3(*leaf.sums)) version = 3;
+      if (leaf.sums && needs_version_3(*leaf.sums)) version = std::max(version, 3U);
+      if (leaf.sums && leaf.sums->kind > checksum_relation::algorithm::nibble_xor) version = 4;
     });
   return version;
 }

@@ -10,10 +10,10 @@
 namespace troupe::formats {
 
 /// The newest version of the files in which formats are stored. docs/upgrading.md lists all versions.
-inline constexpr std::uint32_t format_file_version = 3;
+inline constexpr std::uint32_t format_file_version = 4;
 
-/// Returns the version in which a format is written: 3 if it has a checksum that version 2 cannot
-/// express, else 2, which earlier releases read too.
+/// Returns the version in which a format is written: the lowest from 2 on that can express its
+/// checksums, so that earlier releases read it too.
 [[nodiscard]] std::uint32_t file_version_of(const format& format);
 
 /// Returns a hash of everything that decides how messages are read: how types are selected, each

@@ -25,6 +25,11 @@ bool is_of_nibbles(const checksum_relation& rule) {
   return rule.kind == rule_kind::nibble_sum || rule.kind == rule_kind::nibble_xor || rule.bits == 4;
 }
 
+/// Whether each bit of the data changes about half of the bits of the checksum, unlike in a sum.
+bool mixes_bits(const checksum_relation& rule) {
+  return parser::uncut(rule).kind == rule_kind::crc || parser::is_digest(rule);
+}
+
 /// Counts the bytes or nibbles, up to 64, in which the covered bytes of the examples differ.
 std::size_t varying_columns(std::span<const codeword> examples, bool counts_nibbles) {
   std::bitset<64> low;
@@ -82,8 +87,10 @@ bool follows_one_column(std::span<const codeword> matches, checksum_part part) {
 
 /// The polynomial x^n + 1 only says that the field is the XOR or a copy of other bytes. Others without odd
 /// powers are squares, which repeat after a few bytes. They fit bytes that are sent twice, so they are only
-/// believed at the end of a message.
+/// believed at the end of a message, and never in a digest.
 bool has_weak_polynomial(const checksum_relation& rule, const checksum_position& position) {
+  if (parser::is_digest(rule))  // The generator of a key that shifts right is written reversed.
+    return (rule.polynomial & (rule.reflected ? 0xaaaaaaaaU : 0x55555555U)) == 0;
   if (rule.kind != rule_kind::crc) return false;
   const bool is_square = (rule.polynomial & 0xaaaaaaaaU) == 0;
   return rule.polynomial == 1 || (is_square && (!position.in_trailer || position.is_inner));
@@ -136,7 +143,8 @@ bool varies_too_little(std::span<const codeword> matches, const checksum_relatio
       return true;
   const auto varying = varying_columns(matches, false);
   if (varying < 2 && std::ranges::all_of(matches, is_copy)) return true;
-  return rule.kind != rule_kind::crc && varying < (is_plain_trailer ? 1U : 3U);
+  if (parser::is_digest(rule)) return varying < 2;
+  return !mixes_bits(rule) && varying < (is_plain_trailer ? 1U : 3U);
 }
 
 /// A checksum usually stands behind its range, unless it is that of the Internet protocols.
@@ -148,13 +156,13 @@ bool is_at_usual_position(const checksum_relation& rule, const checksum_position
 /// varies most, and stands at the usual position.
 bool is_term_of_constant_sum(const checksum_relation& rule, const checksum_position& position) {
   const bool is_sum = rule.kind == rule_kind::sum || rule.kind == rule_kind::nibble_sum;
-  return !is_at_usual_position(rule, position) && rule.bits <= 8 && rule.kind != rule_kind::crc &&
+  return !is_at_usual_position(rule, position) && rule.bits <= 8 && !mixes_bits(rule) &&
          rule.from <= position.distance && (!is_sum || rule.negated || rule.final_xor != 0);
 }
 
 /// Returns what one value of the checksum proves. Sums of few terms do not reach all values of their field.
 double bits_of_value(const checksum_relation& rule) {
-  if (rule.kind == rule_kind::crc) return rule.bits;
+  if (mixes_bits(rule)) return rule.bits;
   return is_of_nibbles(rule) ? 4 : std::min(rule.bits, 8U);
 }
 
@@ -178,9 +186,10 @@ std::size_t checksum_ranking::consider(const checksum_examples& examples, found_
   const auto value_count = static_cast<double>(values.size());
   const auto cost = free_bits + bits_to_name_misses;
   if (value_count * bits_of_value(rule) - cost < min_evidence_bits) return work_bytes;
-  // Some bits of a sum hold wherever the whole sum does, and in some damaged messages too.
+  // Some bits of a checksum hold wherever all of it does, and in some damaged messages too.
   const auto explained_bits = static_cast<double>(count * rule.bits) - cost;
-  if (best_ && rule.bits < 8 && rule.bits < best_->rule.bits && explained_bits <= explained_bits_)
+  const bool is_part = rule.bits < 8 || rule.kind == rule_kind::crc_byte;
+  if (best_ && is_part && rule.bits < best_->rule.bits && explained_bits <= explained_bits_)
     return work_bytes;
   const auto plausibility = rule.bits - free_bits + std::log2(value_count) +
                             (is_at_usual_position(rule, position) ? 0.4 : 0) -

@@ -102,6 +102,11 @@ class checksum_search {
     run_stage(&checksum_search::try_all_sums, inner, budget_.rare);
     run_stage(&checksum_search::try_known_crcs, inner, budget_.rare);
     run_stage(&checksum_search::try_unknown, inner, budget_bytes_);
+    // These come last, because they also fit where a whole CRC stands.
+    auto everywhere = positions;
+    everywhere.insert(everywhere.end(), inner.begin(), inner.end());
+    run_stage(&checksum_search::try_crc_bytes, everywhere, budget_.rare);
+    run_stage(&checksum_search::try_digests, everywhere, 4 * budget_.rare);
     return ranking_.best();
   }
 
@@ -153,6 +158,24 @@ class checksum_search {
     const bool is_affordable = passes * std::ssize(messages_[messages_.size() / 2]) <= budget_.rare;
     if (is_affordable && examples.looks_like_crc())
       verify(examples, guess_unsent_bytes(examples, ranges_));
+  }
+
+  void try_crc_bytes(const checksum_examples& examples) {
+    constexpr std::int64_t passes = 170;  // rules times examples, for each range
+    if (examples.position.bits() != 8 || !examples.looks_like_crc()) return;
+    const auto affordable = budget_.rare / (passes * std::ssize(messages_[messages_.size() / 2]) + 1);
+    const auto count = std::min(ranges_.size(), static_cast<std::size_t>(affordable));
+    verify(examples, guess_crc_bytes(examples, std::span(ranges_).first(count)));
+  }
+
+  /// A reading can pass as the digest of its neighbours and of the real digest. So the first position that
+  /// fits is kept, and a digest in the header covers only what follows it.
+  void try_digests(const checksum_examples& examples) {
+    if (is_done() || !examples.looks_like_crc()) return;
+    const auto& position = examples.position;
+    const auto min_from = position.in_trailer || position.is_inner ? 0 : position.distance + position.width;
+    for (const auto range : ranges_)
+      if (range.from >= min_from && !is_exhausted()) verify(examples, guess_digests(examples, range));
   }
 
   void try_all_sums(const checksum_examples& examples) {

@@ -28,7 +28,8 @@ enum class checksum_extent : std::uint8_t {
 
 /// Finds the checksum of messages of all types, before anything is known about their fields. It
 /// tries the catalogue at every position and over every likely range, and then solves for unknown
-/// polynomials and initial values. Rare sums, unsent bytes and the middle of the messages come last.
+/// polynomials and initial values. Rare sums, unsent bytes, the middle of the messages, single bytes
+/// of CRCs and digests come last.
 /// A rule must hold in more than half of the different messages, and
 /// in so many that chance is ruled out (docs/guides/checksums.md). The effort of `work` limits the search.
 [[nodiscard]] std::optional<found_checksum> find_checksum(

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <vector>
 
 #include "actors/discovery/pipeline/grammar/scopes.hpp"
 
@@ -26,6 +27,15 @@ struct codeword {
 [[nodiscard]] std::optional<std::uint32_t> solve_polynomial(std::span<const codeword> examples,
                                                             std::uint32_t bits, bool reflected,
                                                             std::int64_t& steps);
+
+/// Returns the digests, with their generator and key, that fit the differences between the example `first`
+/// and those that follow it. `shape` gives the kind, the bits and whether it is reflected. The final XOR is
+/// left to the caller. Nothing is returned unless the examples differ in enough independent ways to
+/// tell a digest from other linear rules. `steps` grows as in `solve_polynomial`.
+[[nodiscard]] std::vector<checksum_relation> solve_digest(std::span<const codeword> examples,
+                                                          std::size_t first,
+                                                          const checksum_relation& shape,
+                                                          std::int64_t& steps);
 
 /// Runs the register of a CRC backwards, from a checksum to the value that it had before the bytes.
 class crc_rewinder {

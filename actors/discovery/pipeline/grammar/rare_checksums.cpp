@@ -102,7 +102,95 @@ void add_crc_guesses(checksum_guesses& out, const checksum_examples& examples,
   }
 }
 
+/// Adds each byte of `crc` that fits with some final XOR. `computed` are the values of the whole CRC.
+void add_crc_byte_guesses(checksum_guesses& out, const checksum_examples& examples,
+                          const checksum_relation& crc, const probe_values& computed) {
+  constexpr double free_bits = 2;  // there are 2^2 times more of these rules than CRCs of 8 bits
+  const auto stored = stored_in_probes(examples, byte_order::big);
+  for (std::uint32_t shift = 0; shift < crc.bits; shift += 8) {
+    const auto constant = agreed_constant(
+        stored, computed,
+        [&](std::uint32_t byte, std::uint32_t whole) { return byte ^ (whole >> shift & 0xffU); });
+    if (!constant) continue;
+    auto rule = parser::byte_of_crc(crc, shift);
+    rule.final_xor ^= *constant;
+    out.list.push_back(
+        {{examples.position, byte_order::big, rule}, free_bits + (*constant == 0 ? 0 : 8)});
+  }
+}
+
+/// A backward digest whose key is its generator is a CRC that begins with zero, and is better known as that.
+checksum_relation as_crc_if_equal(checksum_relation rule) {
+  if (rule.kind != checksum_relation::algorithm::backward_digest || rule.init != rule.polynomial)
+    return rule;
+  rule.kind = checksum_relation::algorithm::crc;
+  rule.init = 0;
+  rule.reflected = !rule.reflected;
+  if (rule.reflected) rule.polynomial = parser::reflect(rule.polynomial, rule.bits);
+  return rule;
+}
+
+/// Starts at up to three examples, since a damaged one spoils the solution.
+void add_digest_guesses(checksum_guesses& out, std::span<const codeword> codewords,
+                        const found_checksum& candidate) {
+  constexpr std::size_t attempts = 3;
+  constexpr double variant_bits =
+      3;  // for the orders of bytes and bits, and to let a CRC win a tie
+  std::int64_t steps = 0;
+  for (std::size_t attempt = 0; attempt < attempts; ++attempt) {
+    const auto first = attempt * codewords.size() / attempts;
+    for (auto rule : solve_digest(codewords, first, candidate.rule, steps)) {
+      rule.final_xor =
+          parser::checksum_function(rule)(codewords[first].covered) ^ codewords[first].checksum;
+      out.list.push_back({{candidate.position, candidate.order, as_crc_if_equal(rule)},
+                          variant_bits + (rule.final_xor == 0 ? 2 : 3) * rule.bits});
+    }
+  }
+  out.work_bytes += static_cast<std::size_t>(steps);
+}
+
 }  // namespace
+
+checksum_guesses guess_crc_bytes(const checksum_examples& examples,
+                                 std::span<const byte_range> ranges) {
+  checksum_guesses out;
+  for (const auto& entry : parser::checksum_catalogue()) {
+    auto crc = entry.rule;
+    if (crc.kind != checksum_relation::algorithm::crc || crc.bits == 8) continue;
+    const parser::checksum_function compute(crc);
+    for (const auto range : ranges) {
+      crc.from = range.from;
+      crc.skip_at_end = range.skip_at_end;
+      add_crc_byte_guesses(out, examples, crc,
+                           computed_in_probes(examples, compute, range, out.work_bytes));
+    }
+  }
+  return out;
+}
+
+checksum_guesses guess_digests(const checksum_examples& examples, byte_range range) {
+  using enum checksum_relation::algorithm;
+  constexpr std::size_t max_covered_bytes = 64;
+  checksum_guesses out;
+  checksum_relation shape{
+      .from = range.from, .skip_at_end = range.skip_at_end, .bits = examples.position.bits()};
+  for (const auto order : std::span(both_orders).first(shape.bits == 8 ? 1 : 2)) {
+    std::vector<codeword> codewords;
+    for (std::size_t i = 0; i < examples.size(); ++i)
+      if (const auto word = examples.get(i, shape, order); word.covered.size() <= max_covered_bytes)
+        codewords.push_back(word);
+    // In messages of one size, the first two can express each other, and so can the last two.
+    for (const auto& [kind, reflected] : {std::pair{digest, false},
+                                          {backward_digest, true},
+                                          {backward_digest, false},
+                                          {digest, true}}) {
+      shape.kind = kind;
+      shape.reflected = reflected;
+      add_digest_guesses(out, codewords, {examples.position, order, shape});
+    }
+  }
+  return out;
+}
 
 checksum_guesses guess_rare_sums(const checksum_examples& examples,
                                  std::span<const byte_range> ranges) {

@@ -8,7 +8,7 @@
 #include "actors/discovery/pipeline/grammar/checksum_search.hpp"
 
 // Rules outside of the catalogue that have one unknown constant. The constant is computed from each of four
-// examples, and a rule is proposed if they agree. Only the likeliest ranges are tried.
+// examples, and a rule is proposed if they agree. Most try only the likeliest ranges.
 
 namespace troupe::grammar {
 
@@ -29,5 +29,12 @@ struct checksum_guesses {
 /// Proposes CRCs of the catalogue that go on over constant bytes which are not sent.
 [[nodiscard]] checksum_guesses guess_unsent_bytes(const checksum_examples& examples,
                                                   std::span<const byte_range> ranges);
+
+/// Proposes single bytes of the catalogue's CRCs of 16 and 32 bits.
+[[nodiscard]] checksum_guesses guess_crc_bytes(const checksum_examples& examples,
+                                               std::span<const byte_range> ranges);
+
+/// Proposes digests over one range of at most 64 bytes. Their generator and key are solved for.
+[[nodiscard]] checksum_guesses guess_digests(const checksum_examples& examples, byte_range range);
 
 }  // namespace troupe::grammar

@@ -126,6 +126,26 @@ std::optional<std::string> unsent_bytes(const checksum_relation& rule, std::uint
   return value == 0 ? std::optional(bytes) : std::nullopt;
 }
 
+/// Returns for example "low byte of CRC-16/XMODEM". The rule has no range.
+std::string crc_byte_name(const checksum_relation& rule) {
+  std::string part = concat({"bits ", std::to_string(rule.crc_shift), " to ",
+                             std::to_string(rule.crc_shift + 7)});
+  if (rule.crc_shift == 0) part = "low byte";
+  if (rule.crc_shift + 8 == rule.crc_bits) part = "high byte";
+  for (const auto& entry : catalogue)
+    if (entry.rule.kind == algorithm::crc && byte_of_crc(entry.rule, rule.crc_shift) == rule)
+      return concat({part, " of ", entry.name});
+  return concat({part, " of a ", std::to_string(rule.crc_bits), "-bit crc (",
+                 checksum_parameters(rule), ")"});
+}
+
+std::string digest_parameters(const checksum_relation& rule) {
+  const auto hex = [&](std::uint32_t value) { return hex_number(value, rule.bits / 4); };
+  return concat({"key 0x", hex(rule.init), ", generator 0x", hex(rule.polynomial),
+                 rule.reflected ? ", lowest bit first, shifts left" : ", highest bit first, shifts right",
+                 rule.final_xor != 0 ? ", final XOR 0x" + hex(rule.final_xor) : ""});
+}
+
 }  // namespace
 
 std::span<const named_checksum> checksum_catalogue() { return catalogue; }
@@ -151,6 +171,7 @@ std::string checksum_name(const checksum_relation& rule) {
   bare.ends_at_field = false;
   bare.from = bare.skip_at_end = 0;
   bare.written = checksum_relation::encoding::binary;
+  if (rule.kind == algorithm::crc_byte) return crc_byte_name(bare);
   for (const auto& entry : catalogue)
     if (entry.rule == bare) return std::string(entry.name);
   return concat({std::to_string(rule.bits), "-bit ", to_string(rule.kind), " (",
@@ -158,20 +179,22 @@ std::string checksum_name(const checksum_relation& rule) {
 }
 
 std::string checksum_parameters(const checksum_relation& rule) {
+  if (is_digest(rule)) return digest_parameters(rule);
   std::vector<std::string> parts;
-  const auto add = [&](std::string_view name, std::uint32_t value) {
-    parts.push_back(concat({name, " 0x", hex_number(value, (rule.bits + 3) / 4)}));
+  const auto add = [&](std::string_view name, std::uint32_t value, std::uint32_t bits) {
+    parts.push_back(concat({name, " 0x", hex_number(value, (bits + 3) / 4)}));
   };
-  const bool is_crc = rule.kind == algorithm::crc;
-  if (rule.polynomial != 0) add("polynomial", rule.polynomial);
-  add("init", rule.init);
+  const checksum_relation whole = uncut(rule);
+  const bool is_crc = whole.kind == algorithm::crc;
+  if (rule.polynomial != 0) add("polynomial", rule.polynomial, whole.bits);
+  add("init", rule.init, whole.bits);
   if (is_crc) parts.emplace_back(rule.reflected ? "reflected" : "not reflected");
   if (!is_crc && rule.reflected) parts.emplace_back("lowest bit first");
   if (rule.unsent_zeros > 0)
     parts.push_back(concat({"unsent zeros at the end: ", std::to_string(rule.unsent_zeros)}));
   if (rule.negated) parts.emplace_back("negated");
   if (rule.modulus != 0) parts.push_back(concat({"modulo ", std::to_string(rule.modulus)}));
-  if (is_crc || rule.final_xor != 0) add("final XOR", rule.final_xor);
+  if (is_crc || rule.final_xor != 0) add("final XOR", rule.final_xor, rule.bits);
   return join(parts, ", ");
 }
 

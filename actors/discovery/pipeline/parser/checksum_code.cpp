@@ -15,8 +15,9 @@ namespace {
 struct checksum_steps {
   std::vector<std::string> variables;
   std::vector<std::string> for_each_byte = {};
-  std::string for_each_bit = {};
+  std::vector<std::string> for_each_bit = {};
   std::string result = "value";
+  bool is_backward = false;  // the last byte comes first
 };
 
 /// Returns an expression for a byte with its bits in the opposite order. The product has five copies of the
@@ -42,7 +43,24 @@ void add_sum(checksum_steps& steps, const checksum_relation& rule, const std::st
     steps.result = concat({"(", steps.result, " >> ", std::to_string(8 - rule.bits), ")"});
 }
 
-checksum_steps steps_of(const checksum_relation& rule) {
+checksum_steps digest_steps(const checksum_relation& rule) {
+  const auto hex = [&](std::uint32_t value) { return "0x" + hex_number(value, rule.bits / 4); };
+  checksum_steps steps{.variables = {"value = 0", "key = " + hex(rule.init), "byte = 0"},
+                       .for_each_byte = {"byte = data[i]"},
+                       .is_backward = rule.kind == checksum_relation::algorithm::backward_digest};
+  if (rule.reflected) {
+    steps.for_each_bit = {"value ^= (byte & 1) * key", "byte >>= 1",
+                          concat({"key = ((key << 1) & ", hex(all_ones(rule.bits)), ") ^ ((key >> ",
+                                  std::to_string(rule.bits - 1), ") * ", hex(rule.polynomial), ")"})};
+  } else {
+    steps.for_each_bit = {"value ^= (byte >> 7) * key", "byte = (byte << 1) & 0xff",
+                          concat({"key = (key >> 1) ^ ((key & 1) * ", hex(rule.polynomial), ")"})};
+  }
+  return steps;
+}
+
+/// Leaves out the final XOR, and the cut of a `crc_byte`.
+checksum_steps register_steps(const checksum_relation& rule) {
   using method = checksum_relation::algorithm;
   const auto hex = [&](std::uint32_t value) {
     return concat({"0x", hex_number(value, (rule.bits + 3) / 4)});
@@ -64,6 +82,9 @@ checksum_steps steps_of(const checksum_relation& rule) {
       break;
     case method::exclusive_or: steps.for_each_byte = {"value ^= data[i]"}; break;
     case method::shift: steps.for_each_byte = {shift_left, "value ^= data[i]"}; break;
+    case method::digest:
+    case method::backward_digest: return digest_steps(rule);
+    case method::crc_byte: return register_steps(uncut(rule));
     case method::crc:
       steps.for_each_byte = {is_reflected || rule.bits == 8
                                  ? "value ^= data[i]"
@@ -72,9 +93,9 @@ checksum_steps steps_of(const checksum_relation& rule) {
         steps.variables.emplace_back("byte = 0");
         steps.for_each_byte.insert(steps.for_each_byte.begin(), "byte = data[i]");
       }
-      steps.for_each_bit = is_reflected ? concat({"value = (value >> 1) ^ ((value & 1) * ",
+      steps.for_each_bit = {is_reflected ? concat({"value = (value >> 1) ^ ((value & 1) * ",
                                                   hex(reflect(rule.polynomial, rule.bits)), ")"})
-                                        : shift_left;
+                                        : shift_left};
       break;
     case method::internet:
       steps.for_each_byte = {"value += data[i] << (8 - i % 2 * 8)",
@@ -89,7 +110,16 @@ checksum_steps steps_of(const checksum_relation& rule) {
       steps.result = concat({"((high << ", std::to_string(rule.bits / 2), ") | value)"});
       break;
   }
-  if (rule.final_xor != 0) steps.result += concat({" ^ ", hex(rule.final_xor)});
+  return steps;
+}
+
+checksum_steps steps_of(const checksum_relation& rule) {
+  checksum_steps steps = register_steps(rule);
+  if (rule.kind == checksum_relation::algorithm::crc_byte)
+    steps.result = rule.crc_shift == 0 ? "(value & 0xff)"
+                       : concat({"((value >> ", std::to_string(rule.crc_shift), ") & 0xff)"});
+  if (rule.final_xor != 0)
+    steps.result += concat({" ^ 0x", hex_number(rule.final_xor, (rule.bits + 3) / 4)});
   return steps;
 }
 
@@ -98,27 +128,29 @@ checksum_steps steps_of(const checksum_relation& rule) {
 std::string checksum_in_c(const checksum_relation& rule, std::string_view name) {
   const auto steps = steps_of(rule);
   auto code = concat({"uint32_t ", name, "(const uint8_t *data, size_t size) {\n  uint32_t ",
-                      join(steps.variables, ", "), ";\n  for (size_t i = 0; i < size; i++) {\n    ",
+                      join(steps.variables, ", "), ";\n  for (size_t i = ", steps.is_backward ? "size; i-- > 0;" : "0; i < size; i++", ") {\n    ",
                       join(steps.for_each_byte, ";\n    "), ";\n"});
+  const bool is_block = steps.for_each_bit.size() > 1;
   if (!steps.for_each_bit.empty())
-    code += concat({"    for (int bit = 0; bit < 8; bit++)\n      ", steps.for_each_bit, ";\n"});
+    code += concat({"    for (int bit = 0; bit < 8; bit++)", is_block ? " {" : "", "\n      ",
+                    join(steps.for_each_bit, ";\n      "), ";\n", is_block ? "    }\n" : ""});
   code += "  }\n";
   if (rule.unsent_zeros > 0)
     code += concat({"  for (int bit = 0; bit < ", std::to_string(8 * rule.unsent_zeros),
-                    "; bit++)\n    ", steps.for_each_bit, ";\n"});
+                    "; bit++)\n    ", steps.for_each_bit.at(0), ";\n"});
   return concat({code, "  return ", steps.result, ";\n}\n"});
 }
 
 std::string checksum_in_python(const checksum_relation& rule, std::string_view name) {
   const auto steps = steps_of(rule);
   auto code = concat({"def ", name, "(data):\n    ", join(steps.variables, "\n    "),
-                      "\n    for i in range(len(data)):\n        ",
+                      "\n    for i in range(len(data)", steps.is_backward ? " - 1, -1, -1" : "", "):\n        ",
                       join(steps.for_each_byte, "\n        "), "\n"});
   if (!steps.for_each_bit.empty())
-    code += concat({"        for _ in range(8):\n            ", steps.for_each_bit, "\n"});
+    code += concat({"        for _ in range(8):\n            ", join(steps.for_each_bit, "\n            "), "\n"});
   if (rule.unsent_zeros > 0)
     code += concat({"    for _ in range(", std::to_string(8 * rule.unsent_zeros), "):\n        ",
-                    steps.for_each_bit, "\n"});
+                    steps.for_each_bit.at(0), "\n"});
   return concat({code, "    return ", steps.result, "\n"});
 }
 

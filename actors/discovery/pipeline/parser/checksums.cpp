@@ -81,6 +81,26 @@ std::uint32_t running_sums(const checksum_relation& rule, std::span<const std::u
   return static_cast<std::uint32_t>(high % rule.modulus << rule.bits / 2 | low % rule.modulus);
 }
 
+std::uint32_t digest_of(const checksum_relation& rule, std::span<const std::uint8_t> bytes) {
+  const bool is_backward = rule.kind == checksum_relation::algorithm::backward_digest;
+  std::uint32_t value = 0;
+  auto key = rule.init;
+  for (std::size_t i = 0; i < bytes.size(); ++i) {
+    const std::uint32_t byte = bytes[is_backward ? bytes.size() - 1 - i : i];
+    for (std::uint32_t bit = 0; bit < 8; ++bit) {
+      value ^= (byte >> (rule.reflected ? bit : 7 - bit) & 1U) * key;
+      key = next_key(rule, key);
+    }
+  }
+  return value;
+}
+
+bool is_computable_crc_byte(const checksum_relation& rule) {
+  return rule.bits == 8 && has_computable_width(rule) && rule.final_xor <= 0xff &&
+         rule.unsent_zeros == 0 && rule.crc_bits > 8 && rule.crc_shift % 8 == 0 &&
+         rule.crc_shift < rule.crc_bits && is_computable(uncut(rule));
+}
+
 }  // namespace
 
 void complete_crc_table(std::array<std::uint32_t, 256>& table) noexcept {
@@ -92,11 +112,13 @@ void complete_crc_table(std::array<std::uint32_t, 256>& table) noexcept {
 
 bool is_computable(const checksum_relation& rule) noexcept {
   using enum checksum_relation::algorithm;
+  if (rule.kind == crc_byte) return is_computable_crc_byte(rule);
+  if (rule.crc_bits != 0 || rule.crc_shift != 0) return false;
   if (!has_computable_width(rule) || rule.unsent_zeros > (rule.kind == crc ? 4 : 0)) return false;
   if (std::max({rule.polynomial, rule.init, rule.final_xor, rule.modulus}) > all_ones(rule.bits))
     return false;
   const bool is_sum = rule.kind == sum || rule.kind == nibble_sum;
-  const bool is_reversible = rule.kind == crc || (is_sum && rule.bits <= 8 && rule.modulus == 0);
+  const bool is_reversible = rule.kind == crc || is_digest(rule) || (is_sum && rule.bits <= 8 && rule.modulus == 0);
   if ((rule.reflected && !is_reversible) || (rule.negated && !is_sum)) return false;
   if (rule.kind != fletcher && rule.kind != adler) return rule.kind != internet || rule.bits == 16;
   return rule.modulus > rule.init && rule.modulus <= 1U << rule.bits / 2;
@@ -104,15 +126,16 @@ bool is_computable(const checksum_relation& rule) noexcept {
 
 checksum_function::checksum_function(const checksum_relation& rule) noexcept
     : rule_(rule),
-      initial_register_(rule.reflected ? reflect(rule.init, rule.bits)
+      initial_register_(rule.reflected ? reflect(rule.init, uncut(rule).bits)
                                        : rule.init << unused_low_bits()) {
-  if (rule.kind != checksum_relation::algorithm::crc) return;
-  const auto polynomial = rule.reflected ? reflect(rule.polynomial, rule.bits) : rule.polynomial;
+  const checksum_relation whole = uncut(rule);
+  if (whole.kind != checksum_relation::algorithm::crc) return;
+  const auto polynomial = rule.reflected ? reflect(rule.polynomial, whole.bits) : rule.polynomial;
   auto remainder = polynomial;
   for (std::uint32_t bit = 0; bit < 8; ++bit) {
     table_[rule.reflected ? 128U >> bit : 1U << bit] = remainder << unused_low_bits();
     remainder = rule.reflected ? remainder >> 1U ^ (remainder & 1U) * polynomial
-                               : shifted_left(rule, remainder);
+                               : shifted_left(whole, remainder);
   }
   complete_crc_table(table_);
 }
@@ -143,6 +166,9 @@ std::uint32_t checksum_function::operator()(std::span<const std::uint8_t> bytes)
       for (const auto byte : bytes) value ^= byte;
       break;
     case algorithm::crc: value = crc(bytes); break;
+    case algorithm::crc_byte: value = crc(bytes) >> rule_.crc_shift & 0xffU; break;
+    case algorithm::digest:
+    case algorithm::backward_digest: value = digest_of(rule_, bytes); break;
     case algorithm::shift:
       for (const auto byte : bytes) value = shifted_left(rule_, value) ^ byte;
       break;

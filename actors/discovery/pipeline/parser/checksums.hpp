@@ -40,6 +40,38 @@ void complete_crc_table(std::array<std::uint32_t, 256>& table) noexcept;
   return checksum_mask(rule.written, rule.bits);
 }
 
+[[nodiscard]] constexpr bool is_digest(const checksum_relation& rule) noexcept {
+  using enum checksum_relation::algorithm;
+  return rule.kind == digest || rule.kind == backward_digest;
+}
+
+/// Returns the key of a digest one bit later.
+[[nodiscard]] constexpr std::uint32_t next_key(const checksum_relation& rule,
+                                               std::uint32_t key) noexcept {
+  if (!rule.reflected) return key >> 1U ^ (key & 1U) * rule.polynomial;
+  return (key << 1U & all_ones(rule.bits)) ^ (key >> (rule.bits - 1)) * rule.polynomial;
+}
+
+/// For a `crc_byte`, returns the whole CRC, without a final XOR. Returns other rules as they are.
+[[nodiscard]] constexpr checksum_relation uncut(checksum_relation rule) noexcept {
+  if (rule.kind != checksum_relation::algorithm::crc_byte) return rule;
+  rule.kind = checksum_relation::algorithm::crc;
+  rule.bits = rule.crc_bits;
+  rule.final_xor = rule.crc_bits = rule.crc_shift = 0;
+  return rule;
+}
+
+/// Returns the rule for the byte of a CRC that has `shift` bits below it.
+[[nodiscard]] constexpr checksum_relation byte_of_crc(checksum_relation crc,
+                                                      std::uint32_t shift) noexcept {
+  crc.kind = checksum_relation::algorithm::crc_byte;
+  crc.crc_bits = static_cast<std::uint8_t>(crc.bits);
+  crc.crc_shift = static_cast<std::uint8_t>(shift);
+  crc.bits = 8;
+  crc.final_xor = crc.final_xor >> shift & 0xffU;
+  return crc;
+}
+
 /// Whether the parameters fit their algorithm. All other functions require this.
 [[nodiscard]] bool is_computable(const checksum_relation& rule) noexcept;
 
@@ -54,7 +86,7 @@ class checksum_function {
  private:
   /// The register of a CRC that is not reflected stands in the upper bits of its word.
   [[nodiscard]] std::uint32_t unused_low_bits() const noexcept {
-    return rule_.reflected ? 0 : 32 - rule_.bits;
+    return rule_.reflected ? 0 : 32 - (rule_.crc_bits > 0 ? rule_.crc_bits : rule_.bits);
   }
   /// Returns the CRC before its final XOR.
   [[nodiscard]] std::uint32_t crc(std::span<const std::uint8_t> bytes) const noexcept;

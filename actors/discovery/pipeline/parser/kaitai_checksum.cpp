@@ -75,6 +75,34 @@ void add_crc_step(kaitai_type& step, const checksum_relation& rule) {
   add_value(step, "sum", concat({kept, " ^ ", entry}));
 }
 
+/// Adds the instance `sum` of a digest, and returns an expression for `second_sum`, which is its next key.
+/// A backward digest cannot begin at the last byte here. Each byte gets the first key instead, and the sum
+/// of the bytes before it moves on as their keys would.
+std::string add_digest_step(kaitai_type& step, const checksum_relation& rule) {
+  const bool is_backward = rule.kind == checksum_algorithm::backward_digest;
+  const auto kept_bits = hex_literal(all_ones(rule.bits) >> 1U);
+  std::string key = is_backward ? "before" : "second_before";
+  std::string sum = "before";
+  for (std::uint32_t bit = 0; bit < 8; ++bit) {
+    sum += concat({" ^ ((octet & ", std::to_string(rule.reflected ? 1U << bit : 128U >> bit),
+                   ") != 0 ? ", key, " : 0)"});
+    const auto kept = rule.reflected ? concat({"((", key, " & ", kept_bits, ") << 1)"})
+                                     : concat({"((", key, " >> 1) & ", kept_bits, ")"});
+    const auto next = concat({kept, " ^ (((", key, " >> ", std::to_string(rule.reflected ? rule.bits - 1 : 0),
+                              ") & 1) != 0 ? ", hex_literal(rule.polynomial), " : 0)"});
+    key = "shifted_" + std::to_string(bit + 1);
+    add_value(step, key, next);
+  }
+  if (is_backward) {
+    const checksum_function digest(rule);
+    sum = concat({key, " ^ ", linear_function("octet", 8, [&](std::uint32_t bit) {
+                    return digest(std::array{static_cast<std::uint8_t>(bit)}) ^ rule.final_xor;
+                  })});
+  }
+  add_value(step, "sum", sum);
+  return is_backward ? "0" : key;
+}
+
 /// Adds the instances `sum` and `second_sum`, which follow from `before`, `second_before` and `octet`.
 void add_sums(kaitai_type& step, const checksum_relation& rule) {
   const auto reduced = rule.modulus == 0 ? concat({" & ", hex_literal(all_ones(rule.bits))})
@@ -82,7 +110,10 @@ void add_sums(kaitai_type& step, const checksum_relation& rule) {
   const auto term = rule.reflected ? reversed_bits("octet", 8) : "octet";
   std::string second_sum = "0";
   switch (rule.kind) {
-    case checksum_algorithm::crc: add_crc_step(step, rule); break;
+    case checksum_algorithm::crc:
+    case checksum_algorithm::crc_byte: add_crc_step(step, uncut(rule)); break;
+    case checksum_algorithm::digest:
+    case checksum_algorithm::backward_digest: second_sum = add_digest_step(step, rule); break;
     case checksum_algorithm::exclusive_or: add_value(step, "sum", "before ^ octet"); break;
     case checksum_algorithm::shift:
       add_value(step, "sum",
@@ -133,7 +164,7 @@ void add_covered_byte(kaitai_type& step, const field& checksum) {
 }
 
 std::uint32_t first_sum(const checksum_relation& rule) {
-  if (rule.kind == checksum_algorithm::internet) return 0;
+  if (rule.kind == checksum_algorithm::internet || is_digest(rule)) return 0;
   if (rule.kind == checksum_algorithm::crc)
     return rule.reflected ? reflect(rule.init, rule.bits) : rule.init;
   const bool is_sum =
@@ -148,7 +179,9 @@ std::string final_value(const checksum_relation& rule) {
   if (rule.negated)
     value = rule.modulus == 0 ? concat({"((0 - sum) & ", hex_literal(all_ones(rule.bits)), ")"})
                               : concat({"((", modulus, " - sum) % ", modulus, ")"});
-  if (rule.reflected && rule.kind != checksum_algorithm::crc)
+  if (rule.kind == checksum_algorithm::crc_byte)
+    value = concat({"((sum >> ", std::to_string(rule.crc_shift), ") & 0xff)"});
+  if (rule.reflected && uncut(rule).kind != checksum_algorithm::crc && !is_digest(rule))
     value = reversed_bits(value, rule.bits);
   if (rule.unsent_zeros > 0)
     value = linear_function("sum", rule.bits, [&](std::uint32_t bit) {
@@ -207,7 +240,8 @@ std::string add_fold(kaitai_type& verifier, const checksum_relation& rule,
   const std::string unit = rule.written == checksum_encoding::hex_message ? "2" : "1";
   const auto skipped = std::to_string(rule.skip_at_end);
   const auto from = std::to_string(rule.from);
-  const auto initial = hex_literal(first_sum(rule));
+  const auto initial = hex_literal(first_sum(uncut(rule)));
+  const auto first_key = rule.kind == checksum_algorithm::digest ? hex_literal(rule.init) : "0";
   add_value(verifier, "range_end",
             rule.ends_at_field
                 ? "offset"
@@ -217,7 +251,7 @@ std::string add_fold(kaitai_type& verifier, const checksum_relation& rule,
   verifier.attribute(
       "steps", {"type: " + parser::quoted(concat(
                                {step_type, "(_index, offset - _io.pos, _index == 0 ? ", initial,
-                                " : steps[_index - 1].sum, _index == 0 ? 0 : steps[_index - 1]"
+                                " : steps[_index - 1].sum, _index == 0 ? ", first_key, " : steps[_index - 1]"
                                 ".second_sum, _index == 0 or steps[_index - 1].is_valid)"})),
                 "repeat: expr", "repeat-expr: (range_end - range_begin) / " + unit});
   add_value(verifier, "sum", concat({"steps.size == 0 ? ", initial, " : steps.last.sum"}));

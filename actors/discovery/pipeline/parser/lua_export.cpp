@@ -70,7 +70,8 @@ std::string_view source_name(keyword::source from) {
   return "tag";
 }
 
-std::string checksum_table(const checksum_relation& rule) {
+std::string checksum_table(const checksum_relation& checksum) {
+  const checksum_relation rule = uncut(checksum);
   const auto bits = [&](std::uint32_t value) {
     return rule.reflected && rule.kind == checksum_relation::algorithm::crc
                ? reflect(value, rule.bits)
@@ -86,11 +87,12 @@ std::string checksum_table(const checksum_relation& rule) {
                                     {"bits", rule.bits},
                                     {"polynomial", bits(rule.polynomial)},
                                     {"init", bits(rule.init)},
-                                    {"final_xor", rule.final_xor},
+                                    {"final_xor", checksum.final_xor},
                                     {"modulus", rule.modulus},
                                     {"unsent_zeros", rule.unsent_zeros},
                                     {"mask", checksum_mask(rule)}})
     text += concat({", ", name, " = ", std::to_string(value)});
+  if (checksum.crc_bits > 0) text += ", crc_shift = " + std::to_string(checksum.crc_shift);
   return text + '}';
 }
 

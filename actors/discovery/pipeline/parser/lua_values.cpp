@@ -14,8 +14,8 @@ local function unsigned(bytes, little)
   return value
 end
 
-local function shifted(rule, value)
-  if rule.reflected then return xor(math.floor(value / 2), value % 2 * rule.polynomial) end
+local function shifted(rule, value, right)
+  if right then return xor(math.floor(value / 2), value % 2 * rule.polynomial) end
   local limit = 2 ^ rule.bits
   return xor(value * 2 % limit, value * 2 >= limit and rule.polynomial or 0)
 end
@@ -26,7 +26,20 @@ local function reversed(value, bits)
   return result
 end
 
+local function digest_of(rule, data)
+  local value, key = rule.final_xor, rule.init
+  for i = 1, #data do
+    for index = 0, 7 do
+      if math.floor(data:byte(i) / 2 ^ (rule.reflected and index or 7 - index)) % 2 == 1 then value = xor(value, key) end
+      key = shifted(rule, key, not rule.reflected)
+    end
+  end
+  return value
+end
+
 local function checksum_of(rule, data)
+  if rule.algorithm == "digest" then return digest_of(rule, data) end
+  if rule.algorithm == "backward digest" then return digest_of(rule, data:reverse()) end
   local algorithm, value, high = rule.algorithm, rule.init, 0
   local modulus = rule.modulus > 0 and rule.modulus or 2 ^ rule.bits
   local reverses = rule.reflected and algorithm ~= "crc"
@@ -36,7 +49,7 @@ local function checksum_of(rule, data)
     if algorithm == "sum of nibbles" then byte = math.floor(byte / 16) + byte % 16 end
     if algorithm == "crc" then
       value = xor(value, rule.reflected and byte or byte * 2 ^ (rule.bits - 8))
-      for _ = 1, 8 do value = shifted(rule, value) end
+      for _ = 1, 8 do value = shifted(rule, value, rule.reflected) end
     elseif algorithm == "xor" or algorithm == "shift" then
       value = xor(algorithm == "shift" and shifted(rule, value) or value, byte)
     elseif algorithm == "xor of nibbles" then
@@ -51,6 +64,7 @@ local function checksum_of(rule, data)
   end
   if algorithm == "internet" then value = 65535 - value end
   if algorithm == "fletcher" or algorithm == "adler" then value = high * 2 ^ (rule.bits / 2) + value end
+  if rule.crc_shift then value = math.floor(value / 2 ^ rule.crc_shift) % 256 end
   if rule.negated then value = -value % modulus end
   return xor(reverses and reversed(value % modulus, rule.bits) or value, rule.final_xor)
 end

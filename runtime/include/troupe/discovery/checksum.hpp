@@ -18,6 +18,12 @@ struct checksum_relation {
     adler,         // RFC 1950 section 8.2
     nibble_sum,    // like `sum`, but of both halves of each byte
     nibble_xor,    // of `init` and both halves of each byte
+    crc_byte,      // one byte of a wider CRC; see `crc_bits`
+    // A key begins as `init`. For each bit of the data, the highest of a byte first, a 1 XORs the key into
+    // the result. Then the key shifts right, and is XORed with `polynomial` if a 1 fell out. If
+    // `reflected`, the lowest bit comes first and the key shifts left.
+    digest,
+    backward_digest,  // the same, from the last byte to the first
   };
   enum class encoding : std::uint8_t {
     binary,
@@ -34,7 +40,7 @@ struct checksum_relation {
   std::uint32_t from = 0;
   std::uint32_t skip_at_end = 0;
   std::uint32_t bits = 8;        // 8, 16 or 32; 4 to 7 for `low_bits` and `high_bits`
-  std::uint32_t polynomial = 0;  // without its highest bit, and never reflected
+  std::uint32_t polynomial = 0;  // of a CRC: without its highest bit, and never reflected
   std::uint32_t init = 0;
   bool reflected = false;  // a CRC or sum reverses the bits of each byte and of its result
   std::uint32_t final_xor = 0;
@@ -45,6 +51,10 @@ struct checksum_relation {
   // A CRC goes on over so many zeros behind its range, at most 4. Other constant bytes that are not
   // sent have the effect of zeros and another `final_xor`.
   std::uint8_t unsent_zeros = 0;
+  // Only for `crc_byte`, whose `bits` are 8. `polynomial` and `init` are those of a CRC of `crc_bits` (16 or
+  // 32), which is shifted right by `crc_shift` (a multiple of 8) and cut to a byte before the final XOR.
+  std::uint8_t crc_bits = 0;
+  std::uint8_t crc_shift = 0;
 
   friend bool operator==(const checksum_relation&, const checksum_relation&) = default;
 };

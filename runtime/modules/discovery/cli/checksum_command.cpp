@@ -14,11 +14,13 @@ void print_checksums(const std::vector<checksum_tally>& tallies, const traffic_g
                      const format& inferred, std::ostream& out) {
   if (tallies.empty()) {
     out << "No checksum was found in " << counted(group.messages.size(), "message")
-        << ".\nSums and XOR of bytes and nibbles, Fletcher, Adler and CRCs of 8, 16 and 32 bits "
+        << ".\nSums and XOR of bytes and nibbles, Fletcher, Adler, CRCs of 8, 16 and 32 bits "
            "with any\n"
-           "polynomial were tried, near the end and in the first 64 bytes. That takes about six "
-           "different\n"
-           "messages, each of them whole, and a dozen for a checksum of 4 bits.\n";
+           "polynomial, single bytes of known CRCs, and digests with a key were tried, near the "
+           "end and in\n"
+           "the first 64 bytes. That takes about six different messages, each of them whole, and a "
+           "dozen\n"
+           "for a digest or a checksum of 4 bits.\n";
     const auto is_long = [](const auto& message) { return message.size > 500; };
     if (std::ranges::any_of(group.messages, is_long))
       out << "In messages of more than 500 bytes, the search for an unknown polynomial may stop\n"

@@ -63,6 +63,9 @@ void fill(ChecksumRelation& out, const checksum_relation& rule) {
   out.set_written(std::string(to_string(rule.written)));
   if (rule.ends_at_field) out.set_ends_at_field(true);
   if (rule.unsent_zeros > 0) out.set_unsent_zeros(rule.unsent_zeros);
+  if (rule.crc_bits == 0) return;
+  out.set_crc_bits(rule.crc_bits);
+  out.set_crc_shift(rule.crc_shift);
 }
 
 void fill(NumberFormat& out, const number_format& number) {

@@ -241,7 +241,7 @@ class format_reader {
       out.skip_at_end = proto.skip_at_end();
       return;
     }
-    out = {.kind = value_named(proto.algorithm(), checksum_relation::algorithm::nibble_xor,
+    out = {.kind = value_named(proto.algorithm(), checksum_relation::algorithm::backward_digest,
                                "sums.algorithm"),
            .from = proto.from(),
            .skip_at_end = proto.skip_at_end(),
@@ -255,7 +255,11 @@ class format_reader {
            .written =
                value_named(proto.written(), checksum_relation::encoding::high_bits, "sums.written"),
            .ends_at_field = proto.ends_at_field(),
-           .unsent_zeros = static_cast<std::uint8_t>(proto.unsent_zeros())};
+           .unsent_zeros = static_cast<std::uint8_t>(proto.unsent_zeros()),
+           .crc_bits = static_cast<std::uint8_t>(proto.crc_bits()),
+           .crc_shift = static_cast<std::uint8_t>(proto.crc_shift())};
+    if (proto.crc_bits() != out.crc_bits) fail("sums.crc_bits", "is too large");
+    if (proto.crc_shift() != out.crc_shift) fail("sums.crc_shift", "is too large");
     if (proto.unsent_zeros() != out.unsent_zeros) fail("sums.unsent_zeros", "is too large");
   }
 

@@ -249,6 +249,13 @@ TEST(result_codec, a_number_beyond_the_last_value_of_its_type_is_damage) {
   expect_last_value({field{}}, {name_chain{}});
 }
 
+TEST(result_codec, a_byte_of_a_crc_keeps_its_place_in_that_crc) {
+  field sum;
+  sum.sums = {.kind = checksum_relation::algorithm::crc_byte, .crc_bits = 32, .crc_shift = 8};
+  const auto decoded = std::get<stored_result>(decode_any(encode_elements({{sum}})));
+  EXPECT_TRUE(decoded.result->found.grammar->types.at(0).elements == body{{sum}});
+}
+
 TEST(result_codec, long_texts_long_lists_and_large_maps_are_read_back_completely) {
   constexpr std::uint32_t size = 70'000;  // more than 16 bits count
   auto grammar = std::make_shared<format>();

@@ -115,12 +115,12 @@ TEST(stored_format, an_error_says_what_is_wrong_and_where) {
 TEST(stored_format, a_newer_file_is_rejected_with_its_version_whatever_else_it_has) {
   auto file = json::parse(stored_json(parser::make_random_case(1, 0).message_format));
   auto& stored = file["results"][0]["result"]["format"];
-  stored["file_version"] = 3;
-  EXPECT_EQ(rejection_text(file.dump()), "");
   stored["file_version"] = 4;
-  EXPECT_TRUE(rejection_text(file.dump()).starts_with("the file has version 4, and this release"));
+  EXPECT_EQ(rejection_text(file.dump()), "");
+  stored["file_version"] = 5;
+  EXPECT_TRUE(rejection_text(file.dump()).starts_with("the file has version 5, and this release"));
   stored["new_name"] = 1;
-  EXPECT_TRUE(rejection_text(file.dump()).starts_with("the file has version 4, and this release"));
+  EXPECT_TRUE(rejection_text(file.dump()).starts_with("the file has version 5, and this release"));
 }
 
 }  // namespace

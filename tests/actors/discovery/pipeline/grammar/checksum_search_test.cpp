@@ -77,6 +77,94 @@ TEST(checksum_search, unknown_polynomials_and_initial_values_are_solved_for) {
   }
 }
 
+TEST(checksum_search, each_byte_of_a_wider_crc_is_found) {
+  for (const auto& [name, crc, check] : parser::checksum_catalogue()) {
+    if (name != "CRC-16/XMODEM" && name != "CRC-16/X-25" && name != "CRC-32/ISO-HDLC") continue;
+    for (std::uint32_t shift = 0; shift < crc.bits; shift += 8) {
+      const auto found = search(framed(parser::byte_of_crc(crc, shift), 12, 1));
+      ASSERT_TRUE(found) << name << shift;
+      EXPECT_TRUE(parser::checksum_name(found->rule).ends_with(name)) << name << shift;
+      EXPECT_EQ(found->rule.crc_shift, shift) << name;
+    }
+  }
+}
+
+TEST(checksum_search, a_crc_with_damage_in_one_of_its_bytes_is_not_taken_for_the_other_byte) {
+  auto messages = framed({.kind = algorithm::crc, .bits = 16, .polynomial = 0x1021}, 40, 1);
+  for (std::size_t i = 0; i < messages.size(); i += 7) messages[i][messages[i].size() - 3] ^= 1;
+  const auto found = search(messages);
+  ASSERT_TRUE(found);
+  EXPECT_EQ(parser::checksum_name(found->rule), "CRC-16/XMODEM");
+}
+
+TEST(checksum_search, digests_of_each_width_and_direction_are_solved_for_despite_a_damaged_message) {
+  for (std::uint32_t seed = 0; seed < 24; ++seed) {
+    std::mt19937_64 random(seed);
+    const auto bits = 8U << seed % 3;
+    const auto any = [&] { return static_cast<std::uint32_t>(random()) & parser::all_ones(bits); };
+    const checksum_relation rule{.kind = seed % 4 < 2 ? algorithm::digest : algorithm::backward_digest,
+                                 .bits = bits,
+                                 .polynomial = any() | 3U | 3U << (bits - 2),
+                                 .init = any(),
+                                 .reflected = seed % 2 == 0,
+                                 .final_xor = any()};
+    const auto order = seed < 12 ? byte_order::big : byte_order::little;
+    auto messages = framed(rule, 30, seed, order);
+    messages[seed][3] ^= 1;
+    const auto found = search(messages);
+    ASSERT_TRUE(found) << "seed " << seed;
+    for (const auto& fresh : framed(rule, 8, 99, order))
+      EXPECT_TRUE(found->holds_in(fresh)) << "seed " << seed;
+  }
+}
+
+TEST(checksum_search, a_crc_that_only_the_search_for_digests_finds_is_called_a_crc) {
+  for (const bool reflected : {false, true}) {
+    const checksum_relation crc{.kind = algorithm::crc, .bits = 16, .polynomial = 0x2d4b, .reflected = reflected};
+    std::mt19937_64 random(1);
+    std::vector<payload> messages;
+    while (messages.size() < 14) {
+      const auto data = noise(random, 4 + messages.size());
+      messages.push_back(data + big(parser::checksum_function(crc)(data), 2));
+    }
+    const auto found = search(messages);
+    ASSERT_TRUE(found) << reflected;
+    EXPECT_EQ(parser::checksum_name(found->rule), parser::checksum_name(crc));
+  }
+}
+
+TEST(checksum_search, a_slow_reading_is_not_taken_for_the_digest_of_the_real_digest) {
+  for (std::uint32_t seed = 0; seed < 40; ++seed) {
+    std::mt19937_64 random(seed);
+    const parser::checksum_function digest({.kind = algorithm::digest, .bits = 16, .polynomial = 0x8810, .init = seed * 1021 + 1});
+    std::vector<payload> messages;
+    for (std::uint64_t temperature = 700, humidity = 50; messages.size() < 16;) {
+      temperature += random() % 7 - 2;
+      humidity += random() % 3 - 1;
+      const auto data = payload{0x45} + big(temperature, 2) + big(humidity, 1);
+      messages.push_back(data + big(digest(data), 2));
+    }
+    const auto found = search(messages);
+    EXPECT_TRUE(found && found->position.in_trailer) << "seed " << seed;
+  }
+}
+
+TEST(checksum_search, a_digest_of_8_bits_needs_six_bits_that_vary) {
+  const parser::checksum_function digest({.kind = algorithm::digest, .polynomial = 0xb8, .init = 0x5d});
+  for (const auto bits : {5U, 6U}) {
+    std::vector<payload> messages;
+    for (unsigned i = 0; i < 40; ++i) {
+      const auto value = i * 27 % (1U << bits);
+      const auto data = payload{0x68} + big(value % 8, 1) + big(value / 8 * 4, 1);
+      messages.push_back(data + big(digest(data), 1));
+    }
+    std::vector<codeword> codewords;
+    for (const auto& message : messages) codewords.push_back({std::span(message).first(3), message[3]});
+    std::int64_t steps = 0;
+    EXPECT_EQ(solve_digest(codewords, 0, {.kind = algorithm::digest}, steps).empty(), bits == 5);
+  }
+}
+
 TEST(checksum_search, sums_do_not_use_up_the_time_that_a_crc_of_long_messages_needs) {
   const parser::checksum_function modbus({.kind = algorithm::crc,
                                           .bits = 16,
@@ -97,7 +185,7 @@ TEST(checksum_search, sums_do_not_use_up_the_time_that_a_crc_of_long_messages_ne
 
 TEST(checksum_search, the_work_on_a_polynomial_is_limited_if_only_long_messages_have_equal_sizes) {
   const parser::checksum_function unknown(
-      {.kind = algorithm::crc, .bits = 16, .polynomial = 0x2d4b});
+      {.kind = algorithm::crc, .bits = 16, .polynomial = 0x2d4b, .init = 0xffff});
   const auto is_found = [&](std::size_t header_size, bool thorough) {
     std::mt19937_64 random(2);
     std::vector<payload> messages;

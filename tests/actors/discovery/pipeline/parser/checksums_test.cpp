@@ -66,6 +66,28 @@ TEST(checksums, unsent_zeros_and_a_final_xor_stand_for_the_unsent_bytes_of_every
   }
 }
 
+TEST(checksums, a_byte_of_a_crc_is_that_byte_of_its_check_value) {
+  for (const auto& [name, crc, check] : checksum_catalogue()) {
+    if (crc.kind != algorithm::crc || crc.bits == 8) continue;
+    for (std::uint32_t shift = 0; shift < crc.bits; shift += 8) {
+      const auto rule = byte_of_crc(crc, shift);
+      ASSERT_TRUE(is_computable(rule)) << name;
+      EXPECT_EQ(checksum_function(rule)(as_bytes("123456789")), check >> shift & 0xffU) << name;
+    }
+  }
+}
+
+TEST(checksums, a_digest_adds_the_key_that_each_set_bit_meets) {
+  // Shifting right, the keys are 01 98 4c 26 13 91 d0 68 34. Shifting left, they are 01 02 ... 80 98.
+  const auto digest = [](algorithm kind, bool reflected, const std::vector<std::uint8_t>& bytes) {
+    return checksum_function({.kind = kind, .polynomial = 0x98, .init = 1, .reflected = reflected})(bytes);
+  };
+  EXPECT_EQ(digest(algorithm::digest, false, {0x40, 0x80}), 0x98U ^ 0x34U);
+  EXPECT_EQ(digest(algorithm::backward_digest, false, {0x80, 0x20}), 0x4cU ^ 0x34U);
+  EXPECT_EQ(digest(algorithm::digest, true, {0x02, 0x01}), 0x02U ^ 0x98U);
+  EXPECT_EQ(digest(algorithm::backward_digest, true, {0x01, 0x04}), 0x04U ^ 0x98U);
+}
+
 TEST(checksums, hexadecimal_text_is_decoded_first) {
   const checksum_relation rule{
       .from = 1, .skip_at_end = 2, .written = checksum_relation::encoding::hex_message};
@@ -82,6 +104,11 @@ TEST(checksums, parameters_that_do_not_fit_their_algorithm_are_not_computable) {
   EXPECT_FALSE(is_computable({.kind = algorithm::crc, .polynomial = 7, .unsent_zeros = 5}));
   EXPECT_FALSE(is_computable({.kind = algorithm::crc, .polynomial = 0x107}));
   EXPECT_FALSE(is_computable({.kind = algorithm::fletcher, .bits = 16}));
+  EXPECT_FALSE(is_computable({.kind = algorithm::crc_byte}));
+  EXPECT_FALSE(is_computable({.kind = algorithm::crc_byte, .crc_bits = 24}));
+  EXPECT_FALSE(is_computable({.kind = algorithm::crc_byte, .crc_bits = 16, .crc_shift = 16}));
+  EXPECT_FALSE(is_computable({.kind = algorithm::crc_byte, .final_xor = 0x100, .crc_bits = 16}));
+  EXPECT_FALSE(is_computable({.kind = algorithm::crc, .crc_bits = 16}));
 }
 
 }  // namespace
