@@ -32,6 +32,11 @@ bool may_alert_alone(const evidence& reason) {
   return reason.is_sure && !is_weak(reason) && reason.engine != engine_kind::models;
 }
 
+// Two signatures of the highest priority support each other, though they come from one engine.
+bool is_grave_signature(const evidence& reason) {
+  return reason.engine == engine_kind::outside && reason.level >= severity::high;
+}
+
 bool is_summed(const incident& alert) { return alert.reasons.front().detector == sum_detector; }
 
 // An incident is announced only when it opens, so a mild one must not swallow a grave rule, signature or indicator.
@@ -120,6 +125,7 @@ bool vote::is_silenced(const evidence& reason, const flow_key& flow) const {
 
 bool vote::passes(const incident& suspicion) const {
   return !options_.needs_agreement ||
+         std::ranges::count_if(suspicion.reasons, is_grave_signature) > 1 ||
          std::ranges::any_of(suspicion.reasons, [&](const evidence& reason) {
            return may_alert_alone(reason) || reason.engine != suspicion.reasons.front().engine;
          });

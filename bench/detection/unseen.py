@@ -1,7 +1,7 @@
-"""Gathers labelled recordings into two folders for hunting.py, accuracy.py and `troupe train detector`.
+"""Gathers labelled recordings into three folders for hunting.py, accuracy.py and `troupe train detector`.
 
-DATA has the collections threats, threats2, intrusion and classification2. OUTPUT/unseen gets what had no part in choosing
-limits, and OUTPUT/all gets threats too.
+DATA has the collections threats, threats2, intrusion, classification and classification2. OUTPUT/unseen gets what had no
+part in choosing limits, and OUTPUT/all gets threats too. OUTPUT/spare gets benign captures that are in neither.
 """
 import argparse
 import csv
@@ -22,6 +22,7 @@ CAPTURES = [("dos-1d7946e8.pcap", "flood", "-", "255.255.255.255", "suricata"),
             ("web-attack-fd700213.pcap", "anomaly", "172.16.0.1", "-", "ndpi")]
 # Tests of an intrusion detector, and files that are named after an attack, cannot count as benign.
 NOT_BENIGN = re.compile("^OISF/|flood|scan|brute|attack|malw|exploit|cve", re.IGNORECASE)
+NOT_SPARE = re.compile(NOT_BENIGN.pattern + "|injection|heartbleed|bad-dns", re.IGNORECASE)
 Labels = list[tuple[Path, list[str]]]
 
 
@@ -31,6 +32,17 @@ def rows_of(path: Path) -> list[dict[str, str]]:
 
 def labels_of(folder: Path) -> Labels:
     return [(folder / row["file"], [row[name] for name in COLUMNS]) for row in rows_of(folder / "labels.tsv")]
+
+
+def spare_labels(data: Path) -> Labels:
+    used = {(row["repository"], row["path"]) for name in ("threats", "threats2")
+            for row in rows_of(data / name / "labels.tsv")}
+    for name in "classification2/captures.tsv", "intrusion/attack-pcap/labels.tsv":
+        used |= {(row["source_repo"], row["source_path"]) for row in rows_of(data / name)}
+    return [(data / "classification/pcap" / row["file"], ["benign", "-", "-", "samples", row["flows"]])
+            for row in rows_of(data / "classification/captures.tsv")
+            if (row["source_repo"], row["source_path"]) not in used
+            and not NOT_SPARE.search(f"{row['source_repo']}/{row['source_path']}")]
 
 
 def write(folder: Path, labels: Labels) -> None:
@@ -57,6 +69,7 @@ def main() -> None:
                if not NOT_BENIGN.search(f"{row['source_repo']}/{row['source_path']}")]
     write(options.output / "unseen", labels)
     write(options.output / "all", labels_of(options.data / "threats") + labels)
+    write(options.output / "spare", spare_labels(options.data))
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 #include "actors/detection/outside/alert_evidence.hpp"
 
+#include <troupe/support/number_text.hpp>
 #include <troupe/tables/saved_text.hpp>
 
 #include <algorithm>
@@ -87,10 +88,24 @@ alert_class class_of_alert(const outside_alert& alert) {
   return found;
 }
 
+// Publishers of rules leave these numbers to the user's own (sidallocation.org).
+bool is_local_rule(const outside_alert& alert) {
+  const std::uint32_t number = parse_number<std::uint32_t>(alert.id).value_or(0);
+  return number >= 1'000'000 && number < 2'000'000;
+}
+
+// Remote administration uses the same calls as an attempt to gain privileges, and inner hosts do it all day.
+bool may_be_administration(const outside_alert& alert, const alert_context& context) {
+  return context.is_source_home && context.is_target_home && !is_local_rule(alert) &&
+         has_words(alert.category, "privilege gain") &&
+         (has_words(alert.category, "attempted") || has_words(alert.category, "unsuccessful"));
+}
+
 // Suricata's second priority is for single packets that ordinary clients send too, such as a rejected login.
 // Zeek has counted before it writes a notice.
-bool needs_second_engine(const outside_alert& alert, threat kind) {
-  return alert.engine != "zeek" && alert.priority != 1 && kind != threat::malware;
+bool needs_support(const outside_alert& alert, threat kind, const alert_context& context) {
+  if (alert.engine == "zeek" || kind == threat::malware) return false;
+  return alert.priority != 1 || (kind == threat::anomaly && may_be_administration(alert, context));
 }
 
 bool is_about_responder(const flow_record& record, threat kind, const alert_context& context) {
@@ -113,7 +128,7 @@ evidence evaluate_alert(flow_record& record, const alert_context& context) {
   if (context.is_source_resolver && record.key.target_port == dns_port)
     found.score = std::min(found.score, informational_score);
   const bool is_vote = found.score >= 1;
-  const bool is_sure = is_vote && !needs_second_engine(alert, found.kind);
+  const bool is_sure = is_vote && !needs_support(alert, found.kind, context);
   const bool is_outer_caller = context.is_target_home && !context.is_source_home;
   if (found.kind == threat::malware && is_outer_caller && !alert.is_response)
     found.kind = threat::anomaly;

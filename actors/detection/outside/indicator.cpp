@@ -84,14 +84,22 @@ result<indicator> named_indicator(std::string_view host) {
                                     : "it is no address, domain or URL"};
 }
 
-result<indicator> located_indicator(const url_parts& url) {
+bool is_web_url(std::string_view text) {
+  const std::string scheme = tables::lower_case(text.substr(0, text.find("://")));
+  return scheme == "http" || scheme == "https" || scheme == "hxxp" || scheme == "hxxps";
+}
+
+result<indicator> located_indicator(std::string_view text) {
+  const url_parts url(text);
   const auto port = parse_number<std::uint16_t>(url.port);
   const std::optional<address> host = listed_address(url.host);
   if (host && !url.port.empty() && port.value_or(0) == 0)
     return error{errc::bad_input, "its port is no number from 1 to 65535"};
   if (!url.port.empty() && !port) return error{errc::bad_input, "it is no address, domain or URL"};
   const bool has_path = url.path.size() > 1;
-  if (host && !has_path) return indicator{.first = *host, .last = *host, .port = port.value_or(0)};
+  if (host && !has_path)
+    return indicator{
+        .first = *host, .last = *host, .port = port.value_or(0), .is_site = is_web_url(text)};
   if (host && !url.has_scheme && url.path.find_first_not_of("/.0123456789") == std::string::npos)
     return error{errc::bad_input, "it is no network such as 192.0.2.0/24"};
   result<indicator> entry = host ? indicator{.name = host->text()} : named_indicator(url.host);
@@ -107,7 +115,7 @@ result<indicator> indicator::parse(std::string_view text) {
   const auto low =
       dash == std::string_view::npos ? std::nullopt : listed_address(trimmed(text.substr(0, dash)));
   const auto high = low ? listed_address(trimmed(text.substr(dash + 1))) : std::nullopt;
-  if (!low || !high) return located_indicator(url_parts(text));
+  if (!low || !high) return located_indicator(text);
   if (*low > *high || low->is_v4() != high->is_v4())
     return error{errc::bad_input, "the range ends before it begins, or mixes IPv4 and IPv6"};
   return indicator{.first = *low, .last = *high};

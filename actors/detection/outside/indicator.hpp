@@ -13,6 +13,7 @@ struct indicator {
   std::uint16_t port = 0;  // 0 means all
   std::string name = {};   // in lower case: a domain, or the host of a URL
   std::string path = {};   // of a URL, as `comparable_path` returns it
+  bool is_site = false;  // The address was written as a URL of the web, as in "http://192.0.2.7/".
 
   /// Reads a text that is not defanged. The error is a reason such as "it is no address, domain or URL".
   [[nodiscard]] static result<indicator> parse(std::string_view text);

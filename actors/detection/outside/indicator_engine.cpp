@@ -1,5 +1,6 @@
 #include "actors/detection/outside/indicator_engine.hpp"
 
+#include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 #include <troupe/tables/saved_text.hpp>
 
@@ -22,6 +23,12 @@ struct listing {
   bool is_weak = false;
   bool needs_second_engine = false;
 };
+
+indicator_list::line_number find_host(const indicator_list& list, const address& host,
+                                      std::uint16_t port) {
+  const auto line = list.find_address(host, port);
+  return line != 0 ? line : list.find_site(host);
+}
 
 // A domain stands for all names below it.
 listing find_domain(const indicator_list& list, std::string_view verb, std::string_view written) {
@@ -60,13 +67,15 @@ listing find_request(const indicator_list& list, const flow_record& flow) {
   if (flow.http_host.empty() && flow.url.empty()) return {};
   // A request to a proxy has the whole URL.
   const url_parts url(flow.url);
-  const std::string_view named =
-      url.has_scheme || flow.http_host.empty() ? url.host : url_parts(flow.http_host).host;
-  const std::string host = named.empty() ? flow.key.target.text() : std::string(named);
+  const url_parts named =
+      url.has_scheme || flow.http_host.empty() ? url : url_parts(flow.http_host);
+  const std::string host = named.host.empty() ? flow.key.target.text() : std::string(named.host);
   if (listing found = find_url(list, host, url.path); found.line != 0) return found;
   const std::optional<address> literal = address::parse(host);
   if (!literal) return find_domain(list, "sends HTTP to ", host);
-  return {list.find_address(*literal, 0), concat({"sends HTTP to ", host})};
+  const std::uint16_t port = parse_number<std::uint16_t>(named.port).value_or(0);
+  return {find_host(list, *literal, port),
+          concat({"sends HTTP to ", port == 0 ? host : to_text(*literal, port)})};
 }
 
 // Only the first part of a long flow has its names, and that part has been evaluated already.
@@ -79,10 +88,14 @@ bool may_name_a_site(const flow_record& flow) {
 }
 
 // One address serves many sites, so its listing says little about a site that is not listed. An entry with a port
-// means the service itself, whatever name a client sends to it.
+// means the service itself, whatever name a client sends to it. A URL means one site at its address, and a feed has
+// so many that some are on shared servers. There only a request for that site is sure, which `find_request` finds.
 bool may_be_other_site(const indicator_list& list, const flow_record& flow,
                        indicator_list::line_number line) {
-  return may_name_a_site(flow) && list.find_address(flow.key.target, 0) == line;
+  const address& target = flow.key.target;
+  if (list.find_address(target, is_icmp_flow(flow.key) ? 0 : flow.key.target_port) == 0)
+    return list.is_feed() || may_name_a_site(flow);
+  return may_name_a_site(flow) && list.find_address(target, 0) == line;
 }
 
 // A later part that only keeps its connection alive or ends it shows neither a name nor a protocol.
@@ -95,7 +108,7 @@ bool is_idle_part(const flow_record& flow) {
 listing find_endpoint(const indicator_list& list, const flow_record& flow) {
   const flow_key& key = flow.key;
   const bool has_ports = !is_icmp_flow(key);
-  if (const auto line = list.find_address(key.target, has_ports ? key.target_port : 0)) {
+  if (const auto line = find_host(list, key.target, has_ports ? key.target_port : 0)) {
     const bool may_be_reply = !(flow.received.packets > 0) && looks_like_response(key) &&
                               flow.sent.flags.value_or(0) != tcp_syn;
     const bool is_shared = may_be_other_site(list, flow, line);
@@ -106,7 +119,7 @@ listing find_endpoint(const indicator_list& list, const flow_record& flow) {
             .is_weak = may_be_reply || is_idle_part(flow),
             .needs_second_engine = is_shared};
   }
-  const auto line = list.find_address(key.source, has_ports ? key.source_port : 0);
+  const auto line = find_host(list, key.source, has_ports ? key.source_port : 0);
   if (line == 0) return {};
   const bool is_served = std::isnan(flow.received.payload_bytes) ? flow.received.packets >= 3
                                                                  : flow.received.payload_bytes > 0;

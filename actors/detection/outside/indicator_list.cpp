@@ -22,6 +22,10 @@ std::uint64_t endpoint_hash(std::pair<std::uint64_t, std::uint64_t> host, std::u
   return mix(mix(mix(host.first) ^ host.second), port);
 }
 
+std::uint64_t site_hash(std::pair<std::uint64_t, std::uint64_t> host) {
+  return mix(endpoint_hash(host, 0));
+}
+
 std::uint64_t filter_bits_of(std::uint64_t hash) {
   std::uint64_t bits = 0;
   for (const unsigned shift : {40U, 46U, 52U, 58U})
@@ -47,7 +51,9 @@ void indicator_list::add(const result<indicator>& entry, std::string_view text, 
   const wide_number first = wide_number_of(entry->first);
   if (entry->first != entry->last)
     return ranges_.push_back({first, wide_number_of(entry->last), line});
-  hashes_.push_back({endpoint_hash(first, entry->port), line});
+  const bool is_site = entry->is_site && entry->port == 0;
+  has_sites_ |= is_site;
+  hashes_.push_back({is_site ? site_hash(first) : endpoint_hash(first, entry->port), line});
 }
 
 void indicator_list::skip(std::string_view reason, std::string_view text, line_number line) {
@@ -88,6 +94,10 @@ indicator_list::line_number indicator_list::find_address(const address& host,
   if (const line_number line = find_hash(endpoint_hash(number, 0))) return line;
   const auto next = std::ranges::upper_bound(ranges_, number, {}, &range_entry::first);
   return next != ranges_.begin() && number <= std::prev(next)->last ? std::prev(next)->line : 0;
+}
+
+indicator_list::line_number indicator_list::find_site(const address& host) const {
+  return has_sites_ ? find_hash(site_hash(wide_number_of(host))) : 0;
 }
 
 indicator_list::line_number indicator_list::find_name(std::string_view name,

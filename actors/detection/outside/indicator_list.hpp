@@ -14,6 +14,7 @@ class indicator_list {
  public:
   using line_number = std::uint32_t;  // from 1; 0 means that nothing was found
   static constexpr std::size_t max_entries = 10'000'000;
+  static constexpr std::size_t min_feed_entries = 10'000;
 
   explicit indicator_list(std::string name) : name_(std::move(name)) {}
 
@@ -24,11 +25,15 @@ class indicator_list {
 
   /// Finds the address alone, with this port, or in a range.
   [[nodiscard]] line_number find_address(const address& host, std::uint16_t port) const;
+  /// Finds a URL that has only this address, without a port or a path. `find_address` does not.
+  [[nodiscard]] line_number find_site(const address& host) const;
   /// Finds exactly this domain, or with a path this URL.
   [[nodiscard]] line_number find_name(std::string_view name, std::string_view path = {}) const;
 
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] std::size_t size() const { return size_; }
+  /// Whether it is too long for anybody to have checked its entries against this network.
+  [[nodiscard]] bool is_feed() const { return size_ >= min_feed_entries; }
   /// One sentence for each reason to skip entries, with their number and the first of them.
   [[nodiscard]] std::vector<std::string> warnings() const;
 
@@ -53,6 +58,7 @@ class indicator_list {
 
   std::string name_;
   std::size_t size_ = 0;
+  bool has_sites_ = false;
   // A vector would need its memory twice while it grows.
   std::deque<hashed_entry> hashes_;
   std::deque<range_entry> ranges_;  // sorted, and none lies within another

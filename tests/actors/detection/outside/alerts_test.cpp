@@ -80,6 +80,41 @@ TEST(an_outside_alert, of_the_second_priority_is_a_whole_vote) {
   EXPECT_EQ(reason.level, severity::medium);
 }
 
+constexpr const char* attempt_class = "Attempted User Privilege Gain";
+
+std::string inner_alert(int number, const char* category = attempt_class, int priority = 1,
+                        const char* target = "10.0.0.6") {
+  std::string line = eve_alert(inner_host, false, category, priority);
+  line.replace(line.find(outer_host), std::string_view(outer_host).size(), target);
+  return line.replace(line.find(":7,") + 1, 1, std::to_string(number));
+}
+
+TEST(an_attempt_between_inner_hosts,
+     needs_a_second_signature_of_the_first_priority_on_the_same_pair) {
+  const std::string first = inner_alert(7);
+  for (const std::string& second :
+       {first, inner_alert(8, attempt_class, 2), inner_alert(8, attempt_class, 1, "10.0.0.7")})
+    EXPECT_EQ(outcome_of_log(first + second), "weak 10.0.0.5") << second;
+  EXPECT_EQ(outcome_of_log(first + inner_alert(8, "Unsuccessful User Privilege Gain")),
+            "anomaly 10.0.0.5 suricata:7");
+}
+
+TEST(an_attempt_between_inner_hosts, alerts_alone_by_a_local_rule) {
+  for (const int number : {999'999, 2'000'000})
+    EXPECT_EQ(outcome_of_log(inner_alert(number)), "weak 10.0.0.5");
+  for (const int number : {1'000'000, 1'999'999})
+    EXPECT_EQ(outcome_of_log(inner_alert(number)),
+              "anomaly 10.0.0.5 suricata:" + std::to_string(number));
+}
+
+TEST(an_outside_alert, of_the_first_priority_alerts_alone_unless_it_is_such_an_attempt) {
+  for (const std::string& line :
+       {inner_alert(7, "Successful User Privilege Gain"), inner_alert(7, "Web Application Attack"),
+        inner_alert(7, ""), inner_alert(7, attempt_class, 1, outer_host)})
+    EXPECT_EQ(outcome_of_log(line), "anomaly 10.0.0.5 suricata:7") << line;
+  EXPECT_EQ(outcome_of_log(inner_alert(7, trojan_class)), "malware 10.0.0.5 suricata:7");
+}
+
 TEST(an_outside_alert, that_only_informs_is_weak_however_often_it_comes) {
   for (const std::string& line :
        {eve_alert(inner_host, false, "Misc activity", 3),

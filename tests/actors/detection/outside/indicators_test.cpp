@@ -177,6 +177,44 @@ TEST(a_listed_address, needs_a_second_engine_if_the_flow_names_a_site_that_is_no
     EXPECT_TRUE(listing_of("10.0.0.2", {http_request(host, "/")}).is_sure) << host;
 }
 
+/// A list of so many entries, which begins with these.
+std::string filled_list(std::string text, std::ptrdiff_t entries) {
+  for (entries -= std::ranges::count(text, '\n'); entries > 0; --entries) text += "192.0.2.1\n";
+  return text;
+}
+
+TEST(a_url_of_an_address, stands_for_the_address_only_in_a_list_of_fewer_than_10000_entries) {
+  const flow_record contact = played::session(1, 2, 80);
+  EXPECT_TRUE(listing_of(filled_list("http://10.0.0.2\n", 9'999), {contact}).is_sure);
+  EXPECT_FALSE(listing_of("http://10.0.0.2", {http_request("shop.test", "/")}).is_sure);
+  for (const char* entry : {"http://10.0.0.2\n", "hxxps://10.0.0[.]2/\n"}) {
+    const evidence reason = listing_of(filled_list(entry, 10'000), {contact});
+    EXPECT_FALSE(reason.is_sure);
+    EXPECT_EQ(reason.score, 1);
+    EXPECT_TRUE(reason.summary.ends_with("line 1, but may serve other sites")) << reason.summary;
+  }
+}
+
+TEST(a_feed, alerts_alone_for_an_address_and_for_a_request_of_its_url) {
+  for (const char* entries : {"10.0.0.2\n", "http://10.0.0.2:80\n", "tcp://10.0.0.2\n",
+                              "http://10.0.0.2\n10.0.0.2\n", "http://10.0.0.2\n10.0.0.0/24\n"})
+    EXPECT_TRUE(
+        listing_of(filled_list(entries, 10'000), {played::session(1, 2, 80, "http")}).is_sure)
+        << entries;
+  for (const char* host : {"10.0.0.2", ""})
+    EXPECT_TRUE(
+        listing_of(filled_list("http://10.0.0.2\n", 10'000), {http_request(host, "/a")}).is_sure);
+}
+
+TEST(a_listed_address, with_a_port_is_found_in_a_request_to_a_proxy) {
+  for (const flow_record& flow :
+       {http_request("", "192.0.2.1:8443"), http_request("192.0.2.1:8443", "/"),
+        http_request("", "http://192.0.2.1:8443/a")}) {
+    EXPECT_EQ(listed_line("192.0.2.1:8443", flow), "1");
+    EXPECT_EQ(listed_line("192.0.2.1:8444", flow), "");
+  }
+}
+
 TEST(a_listed_address, is_weak_in_a_later_part_without_data) {
   flow_record part = played::session(1, 2, 4444);
   part.sent.data_packets = part.received.data_packets = 0;
