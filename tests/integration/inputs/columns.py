@@ -134,11 +134,11 @@ class Addresses(Log):
         for name in ["A4:C1:38:12:34:5F", "a4-c1-38-12-34-50", "10.0.0.17", "fe80::1a2b", "2024-03-15", "15/03/24"]:
             self.check(lines(lambda _, data: f"seen {name} {data.hex()}"))
             self.check(lines(lambda _, data: f"seen {data.hex(' ')} {name}"))
+        self.check(lines(lambda _, data: f"{data.hex()} A4:C1:38:12:34:5F"))
         self.check(lines(lambda _, data: f"from 192.168.1.20:5020 {data.hex()}"))
 
     def test_a_number_that_may_end_a_name_gets_a_warning_that_columns_settle(self):
-        for form, columns in [("sensor-12 {}", "data"), ("home/node/17 {}", "data"), ("10.0.0.17:23 {}", "number,data"),
-                              ("{} A4:C1:38:12:34:5F", "data,number")]:
+        for form, columns in [("sensor-12 {}", "data"), ("home/node/17 {}", "data"), ("10.0.0.17:23 {}", "number,data")]:
             content = lines(lambda _, data: form.format(data.hex()))
             self.messages(content, code=1)
             self.check(content, "--columns", columns)

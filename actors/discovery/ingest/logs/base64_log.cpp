@@ -95,8 +95,7 @@ class base64_parser final : public marked_parser {
       const bool is_alone = !values.empty() && trimmed(line) == values[0].text && line[0] != '-';
       if (is_alone && !output_.example.empty() && !bytes_of(values[0]).empty())
         return output_.bad_lines.push_back({number, "a word, or base64 that looks like one"});
-      ++output_.other_lines;
-      return;
+      return output_.skip(line, number);
     }
     log_record record = record_for(line, values[0].text, number);
     record.bytes = bytes_of(values[0]);

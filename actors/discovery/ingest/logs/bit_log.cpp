@@ -104,7 +104,7 @@ class bit_parser final : public marked_parser {
     static const RE2 like_bits(R"([01]{8}|\{ ?\d+\} ?[[:xdigit:]])", RE2::Latin1);
     if (RE2::PartialMatch(re2_text(line), like_bits))
       return output_.bad_lines.push_back({number, "its bits are not written like the others"});
-    ++output_.other_lines;
+    output_.skip(line, number);
   }
 
   void deliver(std::string_view line, std::string_view bits, log_record record) {

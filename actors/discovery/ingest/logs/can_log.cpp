@@ -118,6 +118,7 @@ class can_parser final : public log_parser {
   explicit can_parser(can_form form) : form_(form) {
     constexpr std::array names{"CAN log", "CRTD log", "CAN log", "PCAN trace"};
     output_.form = names[static_cast<std::size_t>(form)];
+    output_.evidence = data_evidence::signature;
   }
 
   void add(std::string_view line, std::uint64_t number) override {
@@ -159,14 +160,20 @@ class can_parser final : public log_parser {
   void add_other(std::string_view line, std::uint64_t number) {
     static const RE2 like_frame(R"([[:xdigit:]]#|\[\d+\]|\b[RT]x\b|\d?[RT](?:11|29) |^\s*\d+\) )",
                                 RE2::Latin1);
+    static const RE2 comment(R"(^\s*(?:;|//))", RE2::Latin1);
     static const RE2 no_frame(
-        R"(^\s*(?:;|//)|\b(?:ErrorFrame|Warng|Error|ERROR|FFFFFFFF)\b|^[\s\d.]+(?:ER|ST|EC|EV|C[A-Z]{2}) )",
+        R"(\b(?:ErrorFrame|Warng|Error|ERROR|FFFFFFFF)\b|^[\s\d.]+(?:ER|ST|EC|EV|C[A-Z]{2}) )",
         RE2::Latin1);
     const re2::StringPiece text = re2_text(line);
     read_header(text);
-    if (RE2::PartialMatch(text, like_frame) && !RE2::PartialMatch(text, no_frame))
+    if (RE2::PartialMatch(text, comment)) {
+      ++output_.other_lines;
+      return;
+    }
+    if (RE2::PartialMatch(text, no_frame)) return output_.excuse("errors and events of the bus");
+    if (RE2::PartialMatch(text, like_frame))
       return output_.bad_lines.push_back({number, "not a CAN frame that can be read"});
-    if (!trimmed(line).empty()) ++output_.other_lines;
+    output_.skip(line, number);
   }
 
   void read_header(re2::StringPiece line) {

@@ -240,6 +240,7 @@ class role_finder {
     doubt(column, concat({"may be data or a column of its own; give ",
                           columns_option(is_taken_for_byte ? layout_.roles : other), " or ",
                           columns_option(is_taken_for_byte ? other : layout_.roles)}));
+    layout_.doubts.back().concerns_bytes = true;
   }
 
   void check_edges() {

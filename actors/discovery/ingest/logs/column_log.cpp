@@ -2,8 +2,8 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
-#include <set>
 
+#include "actors/discovery/ingest/logs/account.hpp"
 #include "actors/discovery/ingest/logs/column_layout.hpp"
 #include "actors/discovery/ingest/logs/data_edges.hpp"
 #include "actors/discovery/ingest/logs/encodings.hpp"
@@ -111,8 +111,8 @@ row_bytes encoded_bytes(const assigned_row& row, encoding form) {
 }
 
 row_bytes bytes_of(const assigned_row& row, std::string_view after, cell_form form) {
-  static const RE2 interruption(
-      R"(^ ?\.\.\.|^[ ,]\S{1,3}(?:[ ,]+(?:0x)?[[:xdigit:]]{2}){2}(?:$|[ ,]))", RE2::Latin1);
+  static const RE2 interruption(R"(^[ ,]\S{1,3}(?:[ ,]+(?:0x)?[[:xdigit:]]{2}){2}(?:$|[ ,]))",
+                                RE2::Latin1);
   cell_run run = read_run(row.block, form);
   if (const line_cell* length = row.find(column_role::length)) {
     // The numbers behind an empty frame are a remark.
@@ -125,7 +125,7 @@ row_bytes bytes_of(const assigned_row& row, std::string_view after, cell_form fo
   const bool has_stray_digit = run.cells < row.block.size() &&
                                row.block[run.cells].text.size() == 1 &&
                                !is_set_apart(row.block, run.cells, 1);
-  if (!ends_well(row.block, run) || has_stray_digit ||
+  if (!ends_well(row.block, run) || has_stray_digit || is_shortened(after) ||
       RE2::PartialMatch(re2_text(after), interruption))
     return {.error = "its bytes are shortened, or interrupted by something else"};
   return {std::move(run.bytes)};
@@ -140,8 +140,15 @@ class column_parser final : public log_parser {
     if (options.times.unit) layout_.time_unit = seconds_of(*options.times.unit);
     output_.form = "log in columns";
     std::vector<std::string> marks;
-    for (const std::string& line : first_lines(sample))
-      if (const auto row = row_of(without_comment(line))) marks.push_back(marks_of(line, *row));
+    std::vector<line_cell> times;
+    for (const std::string& line : first_lines(sample)) {
+      const auto row = row_of(without_comment(line));
+      if (!row) continue;
+      marks.push_back(marks_of(line, *row));
+      if (const line_cell* cell = row->find(column_role::time)) times.push_back(*cell);
+    }
+    // The first lines may be a header.
+    if (layout_.time_unit == 0 && !times.empty()) guess_time_unit(times[times.size() / 2]);
     directions_ = direction_reader(marks);
     times_ = {};
   }
@@ -197,27 +204,27 @@ class column_parser final : public log_parser {
     return cell->whole_number(row.find(column_role::id) != nullptr ? 16 : 10);
   }
 
-  bool read_time(const assigned_row& row, log_record& record) {
+  // A whole number that is no time since 1970 most often comes from a counter of milliseconds.
+  void guess_time_unit(const line_cell& cell) {
+    const std::optional<double> count = cell.decimal();
+    if (!count || cell.type == cell_kind::stamp || time_unit_in(cell.text) > 0) return;
+    const bool is_since_1970 = *count >= 1.3e9 && *count < 2.2e9;
+    if (cell.text.find_first_of(".,") == cell.text.npos && !is_since_1970) default_unit_ = 1e-3;
+    while (*count * default_unit_ >= 2.2e9) default_unit_ /= 1000;
+    output_.note_time_unit(default_unit_);
+  }
+
+  bool read_time(const assigned_row& row, log_record& record) const {
     const line_cell* cell = row.find(column_role::time);
     if (cell == nullptr) return true;
     const std::optional<double> count = cell->decimal();
     if (cell->type == cell_kind::stamp && (!count || layout_.time_unit == 0)) {
       record.seconds = row.stamp_seconds;
-      default_unit_ = 1;
       return true;
     }
     if (!count) return false;
-    double unit = layout_.time_unit > 0 ? layout_.time_unit : time_unit_in(cell->text);
-    if (unit == 0 && !default_unit_) {
-      // A whole number that is no time since 1970 most often comes from a counter of milliseconds.
-      const bool is_guess = cell->text.find_first_of(".,") == cell->text.npos && *count < 1e9;
-      default_unit_ = is_guess ? 1e-3 : 1;
-      if (default_unit_ != 1)
-        output_.notes.emplace_back("times were taken for milliseconds; --time-unit says otherwise");
-    }
-    if (unit == 0) unit = default_unit_.value_or(1);
-    record.seconds = *count * unit;
-    while (record.seconds > 1e11) *record.seconds /= 1000;
+    const double unit = layout_.time_unit > 0 ? layout_.time_unit : time_unit_in(cell->text);
+    record.seconds = *count * (unit > 0 ? unit : default_unit_);
     return true;
   }
 
@@ -277,33 +284,16 @@ class column_parser final : public log_parser {
   bool is_stated_;
   direction_reader directions_{{}};
   time_reader times_;
-  std::optional<double> default_unit_;
+  double default_unit_ = 1;
   std::string client_;
-};
-
-// What a parser makes of the sample.
-struct sample_reading {
-  sample_reading(const parser_ptr& parser, sample_lines sample) {
-    if (!parser) return;
-    for (std::uint64_t number = 0; const std::string& line : sample) parser->add(line, ++number);
-    parser->finish();
-    for (log_record& record : parser->output().records) {
-      bytes += record.bytes.size();
-      messages.emplace(record.line, std::move(record.bytes));
-    }
-    for (const bad_line& bad : parser->output().bad_lines) bad_lines.insert(bad.line);
-  }
-
-  std::multimap<std::uint64_t, byte_string> messages;  // by their lines
-  std::set<std::uint64_t> bad_lines;
-  std::size_t bytes = 0;
 };
 
 struct reading_difference {
   reading_difference(const sample_reading& by_columns, const sample_reading& by_runs)
       : misfits(by_columns.bad_lines.size()) {
     std::uint64_t previous_line = 0;
-    for (const auto& [line, bytes] : by_runs.messages) {
+    for (const auto& [line, record] : by_runs.messages) {
+      const byte_string& bytes = record.bytes;
       const auto found = by_columns.messages.find(line);
       if (std::exchange(previous_line, line) == line || found == by_columns.messages.end()) {
         if (!by_columns.bad_lines.contains(line)) ++misfits;
@@ -311,7 +301,7 @@ struct reading_difference {
       }
       ++common;
       // A message that goes on in the next line begins with the bytes of its first one.
-      const byte_string& own = found->second;
+      const byte_string& own = found->second.bytes;
       const bool goes_on =
           bytes.size() > own.size() + 1 && as_text(bytes).starts_with(as_text(own));
       if (bytes.size() != own.size() && !goes_on) ++changed;
@@ -322,23 +312,6 @@ struct reading_difference {
   std::size_t common = 0;   // lines with one message in both readings
   std::size_t changed = 0;  // those of them whose messages differ
 };
-
-// Warns if the columns give few different messages of six bytes, where the runs give many of other bytes.
-void doubt_addresses(const sample_reading& by_columns, const sample_reading& by_runs,
-                     log_output& output) {
-  std::set<std::string> own;
-  std::set<std::string> others;
-  for (const auto& [line, bytes] : by_columns.messages) {
-    if (bytes.size() != 6) return;
-    own.emplace(bytes.begin(), bytes.end());
-    const auto found = by_runs.messages.find(line);
-    if (found != by_runs.messages.end() &&
-        as_text(found->second).find(as_text(bytes)) == std::string_view::npos)
-      others.emplace(found->second.begin(), found->second.end());
-  }
-  if (others.size() > own.size())
-    output.warn(0, "the six bytes that were read may be an address; name the data with --columns");
-}
 
 // The user has named the columns, so only the form of the bytes is open.
 parser_ptr make_stated(sample_lines sample, parser_options options) {
@@ -362,7 +335,7 @@ parser_ptr make_stated(sample_lines sample, parser_options options) {
     best = layout;
     best.is_can = std::ranges::any_of(layout.roles, is_id) &&
                   std::ranges::all_of(reading.messages, [](const auto& message) {
-                    return is_can_size(message.second.size());
+                    return is_can_size(message.second.bytes.size());
                   });
   }
   return std::make_unique<column_parser>(std::move(best), options, sample);
@@ -387,8 +360,8 @@ parser_ptr make_column_log(sample_lines sample, const parser_options& options) {
   parser_ptr parser = takes_over ? std::make_unique<column_parser>(*layout, options, sample)
                                  : make_hex_log(sample, options);
   if (!parser || (!takes_over && difference.common * 2 < by_runs.messages.size())) return parser;
-  for (const bad_line& doubt : layout->doubts) parser->output().warn(doubt.line, doubt.reason);
-  if (takes_over) doubt_addresses(by_columns, by_runs, parser->output());
+  for (const bad_line& doubt : layout->doubts)
+    parser->output().warn(doubt.line, doubt.reason, doubt.concerns_bytes);
   if (!takes_over && layout->has_columns && difference.changed > 0)
     parser->output().warn(0,
                           concat({"many lines have other numbers beside their bytes, but not all; ",

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include <troupe/tables/saved_text.hpp>
 #include "actors/discovery/ingest/logs/byte_joiner.hpp"
 #include "actors/discovery/ingest/logs/csv_layout.hpp"
 #include "actors/discovery/ingest/logs/encodings.hpp"
@@ -42,8 +43,10 @@ class csv_parser final : public log_parser {
         concat({"CSV with bytes in ", data_name, layout_.data.size() > 1 ? " and on" : ""});
     if (layout_.response_data != csv_layout::none)
       output_.directions_from = concat({data_name, "/", layout_.heading(layout_.response_data)});
+    output_.evidence = data_evidence::heading;
     output_.doubts = layout_.doubts;
     report_time_doubt();
+    if (!options.times.unit) report_time_unit();
   }
 
   void add(std::string_view line, std::uint64_t number) override {
@@ -78,6 +81,18 @@ class csv_parser final : public log_parser {
     if (is_one_day && doubt->text.find("--date-order") != std::string::npos)
       return output_.notes.push_back(doubt->text);
     output_.warn(0, doubt->text);
+  }
+
+  void report_time_unit() {
+    const std::vector<std::string> cells = layout_.cells_of(layout_.time);
+    const table_row units{layout_.table.units};
+    if (cells.empty() || cell_times_.doubt() ||
+        time_unit_in(tables::lower_case(concat(
+            {layout_.heading(layout_.time), " ", units[layout_.time], " ", cells.back()}))) > 0)
+      return;
+    const double count = line_cell{.text = cells.back()}.decimal().value_or(0);
+    const double seconds = tables::time_reader(cell_times_).read(cells.back()).value_or(0);
+    if (count > 0 && seconds < 2 * count) output_.note_time_unit(seconds / count);
   }
 
   void add_row(const table_row& row) {
@@ -154,6 +169,12 @@ class csv_parser final : public log_parser {
     if (record.bytes.empty())
       return output_.bad_lines.push_back(
           {record.line, "its bytes are not written like those of the other rows"});
+    if (layout_.bytes.type == csv_notation::kind::numbers && cell.size() > 4 &&
+        is_shortened(std::string_view(cell).substr(cell.find_last_not_of(". ])") + 1)))
+      return output_.bad_lines.push_back(
+          {record.line, concat({"the column ", layout_.heading(layout_.data.front()),
+                                " is shortened, as Wireshark does it; for all bytes, give the "
+                                "capture itself or export it with tshark -T json -x"})});
     if (layout_.bytes.type == csv_notation::kind::bits) output_.count_bits(count_bits(cell));
     if (layout_.can_id != csv_layout::none) return add_frame(std::move(record), row);
     output_.explain(open_row_, record, {{"time", row[layout_.time]}, {"address", address_}});

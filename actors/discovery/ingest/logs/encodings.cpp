@@ -29,6 +29,30 @@ bool is_evident_base64(std::string_view text) {
   return text.size() >= 8 && (changes * 3 >= text.size() || text.find("AA") != text.npos);
 }
 
+std::vector<evident_run> hex_runs(std::string_view line) {
+  static const RE2 run(
+      R"((?:^|[^\w.+/-])((?:0x)?[[:xdigit:]]{2}(?:(?:[ :.,-]|, )(?:0x)?[[:xdigit:]]{2}){2,}|(?:[[:xdigit:]]{2}){4,}|[[:xdigit:]]{4}(?: [[:xdigit:]]{4})+)(?:$|[^\w+/=-]))",
+      RE2::Latin1);
+  static const RE2 other_number(
+      R"([01\W]+|[1-9]\d{0,12}|\d\d(?:[:.-]\d\d){2}|(?:0b[01]+)+|\d{4}(?: \d{4})+)", RE2::Latin1);
+  static const RE2 no_digits(R"(0x|\W)", RE2::Latin1);
+  constexpr int max_runs = 64;
+  std::vector<evident_run> runs;
+  re2::StringPiece rest = re2_text(line);
+  re2::StringPiece found;
+  for (int count = 0; count < max_runs && RE2::FindAndConsume(&rest, run, &found); ++count) {
+    if (RE2::FullMatch(found, other_number)) continue;
+    std::string digits(found);
+    RE2::GlobalReplace(&digits, no_digits, "");
+    std::size_t error_offset = 0;
+    if (const auto bytes = from_hex(digits, error_offset))
+      runs.push_back({{found.data(), found.size()},
+                      {bytes->begin(), bytes->end()},
+                      digits.size() < found.size()});
+  }
+  return runs;
+}
+
 }  // namespace
 
 byte_string pack_bits(std::string_view text) {
@@ -107,23 +131,32 @@ bool look_like_base64(sample_lines texts) {
   return valid * 10 >= texts.size() * 8 && evident * 2 > valid;
 }
 
-std::size_t evident_hex_bytes(std::string_view line) {
-  static const RE2 run(
-      R"((?:^|[^\w.+/-])((?:0x)?[[:xdigit:]]{2}(?:(?:[ :.,-]|, )(?:0x)?[[:xdigit:]]{2}){2,}|(?:[[:xdigit:]]{2}){4,}|[[:xdigit:]]{4}(?: [[:xdigit:]]{4})+)(?:$|[^\w+/=-]))",
+std::vector<evident_run> evident_runs(std::string_view line) {
+  static const RE2 address(R"((^|[^\w:-])\w\w(?:(?::\w\w){5}|(?:-\w\w){5})($|[^\w:-]|: ))",
+                           RE2::Latin1);
+  static const RE2 named(R"((?i:data|payload|raw|b(?:ase)?64)["']? ?[:=] ?["']?([\w+/]{6,}={0,2}))",
+                         RE2::Latin1);
+  std::string text(line);
+  RE2::GlobalReplace(&text, address, R"(\1@\2)");
+  std::vector<evident_run> runs = hex_runs(text);
+  std::string value;
+  if (!RE2::PartialMatch(text, named, &value)) return runs;
+  for (evident_run& run : runs) run.is_list |= run.text == value;
+  if (look_like_base64({&value, 1})) runs.push_back({value, decode_base64(value), true});
+  return runs;
+}
+
+bool is_shortened(std::string_view after) {
+  // A column of text has points too, but stands further away.
+  static const RE2 mark(
+      R"((?i)^(?:[,:-]?\.\.|,? \.\.\.(?:$|[^.\w])|[ ,]*[\[(<](?:\.\.\.|snip)[\])>]|\W*(?:truncated|\d+ more)\b))",
       RE2::Latin1);
-  static const RE2 other_number(
-      R"([01\W]+|[1-9]\d{0,12}|\d\d(?:[:.-]\d\d){2}|(?:0b[01]+)+|\d{4}(?: \d{4})+)", RE2::Latin1);
-  constexpr int max_runs = 64;
+  return !after.empty() && RE2::PartialMatch(re2_text(after), mark);
+}
+
+std::size_t evident_hex_bytes(std::string_view line) {
   std::size_t max_bytes = 0;
-  re2::StringPiece rest = re2_text(line);
-  std::string found;
-  for (int count = 0; count < max_runs && RE2::FindAndConsume(&rest, run, &found); ++count) {
-    if (RE2::FullMatch(found, other_number)) continue;
-    const auto digits =
-        std::ranges::count_if(found, [](char c) { return hex_digit_value(c) >= 0; });
-    max_bytes =
-        std::max(max_bytes, static_cast<std::size_t>(digits - std::ranges::count(found, 'x')) / 2);
-  }
+  for (const evident_run& run : hex_runs(line)) max_bytes = std::max(max_bytes, run.bytes.size());
   return max_bytes;
 }
 

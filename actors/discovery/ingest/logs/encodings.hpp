@@ -2,7 +2,7 @@
 
 #include "actors/discovery/ingest/logs/log_parser.hpp"
 
-// Bytes that are written as bits or in base64.
+// Bytes that are written as bits or in base64, and bytes that are evident in any log.
 
 namespace troupe::logs {
 
@@ -24,6 +24,23 @@ namespace troupe::logs {
 
 /// Whether most of the texts are padded base64, and neither words nor hex.
 [[nodiscard]] bool look_like_base64(sample_lines texts);
+
+/// A part of a line that can hardly be anything but bytes.
+struct evident_run {
+  std::string text;
+  byte_string bytes;
+  bool is_list =
+      false;  // Its bytes stand apart, or have a key that names data. Otherwise it is a word of digits.
+
+  /// Whether it is a word that is too long for an identifier or a time.
+  [[nodiscard]] bool is_long_word() const { return !is_list && bytes.size() >= 8; }
+};
+
+/// Returns at most 64 runs of hex, and the base64 behind a key such as "data".
+[[nodiscard]] std::vector<evident_run> evident_runs(std::string_view line);
+
+/// Whether the text behind bytes says that there were more.
+[[nodiscard]] bool is_shortened(std::string_view after);
 
 /// Returns the number of bytes in the longest run of the line that can hardly be anything but hex.
 [[nodiscard]] std::size_t evident_hex_bytes(std::string_view line);

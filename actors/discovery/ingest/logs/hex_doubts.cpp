@@ -9,21 +9,6 @@
 #include "actors/discovery/ingest/logs/re2_text.hpp"
 
 namespace troupe::logs {
-namespace {
-
-// "sensor-12 55 aa", "10.0.0.7:23 55aa"
-bool may_begin_in_name(const byte_run& run) {
-  static const RE2 name(R"((?:[[:alpha:]]\w*[-/]|\d\.\d+\.\d+\.\d+:)$)", RE2::Latin1);
-  static const RE2 label(R"((?i)(?:[tr]xd?|hex|data|sen[dt]|recv|received|read|write)-$)",
-                         RE2::Latin1);
-  static const RE2 number(R"(^\d{1,4}\s)", RE2::Latin1);
-  const std::string_view text(run.before.data() + run.before.size(), run.after.data());
-  return RE2::PartialMatch(re2_text(text), number) &&
-         RE2::PartialMatch(re2_text(run.before), name) &&
-         !RE2::PartialMatch(re2_text(run.before), label);
-}
-
-}  // namespace
 
 void doubt_notation(std::span<const byte_string> messages, notation form, log_output& output) {
   static const RE2 whole_number(R"([1-9]\d{3,19})", RE2::Latin1);
@@ -51,7 +36,8 @@ void doubt_notation(std::span<const byte_string> messages, notation form, log_ou
   if (form != notation::compact && are_decimal_digits(bytes, 10))
     output.warn(0,
                 "the bytes were taken for hex, but none has a letter or a zero in front; give "
-                "--encoding hex or --encoding decimal");
+                "--encoding hex or --encoding decimal",
+                true);
   const auto is_bits = [](std::uint8_t byte) { return (byte & 0xeeU) == 0; };
   if (form == notation::compact && bytes.size() >= 24 && messages[0].size() >= 6 &&
       std::ranges::all_of(bytes, is_bits))
@@ -73,31 +59,18 @@ void doubt_hex_lines(sample_lines lines, log_output& output) {
   doubt_notation(messages, has_spaces ? notation::spaced : notation::compact, output);
 }
 
-void other_run_check::check(const byte_run& message, notation form, std::uint64_t line,
-                            log_output& output) {
-  constexpr std::size_t max_checked_lines = 1024;
-  if (form == notation::quoted || ++checked_lines_ > max_checked_lines) return;
-  if (may_begin_in_name(message))
+// "sensor-12 55 aa", "10.0.0.7:23 55aa"
+void doubt_first_byte(const byte_run& run, std::uint64_t line, log_output& output) {
+  static const RE2 name(R"((?:[[:alpha:]]\w*[-/]|\d\.\d+\.\d+\.\d+:)$)", RE2::Latin1);
+  static const RE2 label(R"((?i)(?:[tr]xd?|hex|data|sen[dt]|recv|received|read|write)-$)",
+                         RE2::Latin1);
+  static const RE2 number(R"(^\d{1,4}\s)", RE2::Latin1);
+  const std::string_view text(run.before.data() + run.before.size(), run.after.data());
+  if (RE2::PartialMatch(re2_text(text), number) && RE2::PartialMatch(re2_text(run.before), name) &&
+      !RE2::PartialMatch(re2_text(run.before), label))
     output.warn(line,
                 "its first number was taken for data, but may end the name or address before it; "
                 "name the data with --columns");
-  // Addresses have up to six bytes, and dates as many numbers.
-  const std::size_t min_bytes = form <= notation::spaced ? 4 : 8;
-  std::vector<byte_run> others;
-  for (const std::string_view text : {message.before, message.after})
-    if (text.size() >= 2 * min_bytes)
-      std::ranges::move(find_runs(text.substr(0, 4096), form), std::back_inserter(others));
-  for (const byte_run& other : others) {
-    if (other.bytes.size() < min_bytes ||
-        as_text(message.bytes).find(as_text(other.bytes)) != std::string::npos)
-      continue;
-    if (first_run_.empty()) first_run_ = other.bytes;
-    if (other.bytes == first_run_) continue;
-    checked_lines_ = max_checked_lines;
-    return output.warn(
-        line,
-        "it has two runs of bytes, of which the longer was read; name the data with --columns");
-  }
 }
 
 }  // namespace troupe::logs

@@ -11,14 +11,7 @@ void doubt_notation(std::span<const byte_string> messages, notation form, log_ou
 /// The same for lines with nothing but hex digits.
 void doubt_hex_lines(sample_lines lines, log_output& output);
 
-/// Warns if lines have a second run of bytes, which is neither constant nor a part of the message.
-class other_run_check {
- public:
-  void check(const byte_run& message, notation form, std::uint64_t line, log_output& output);
-
- private:
-  byte_string first_run_;
-  std::size_t checked_lines_ = 0;
-};
+/// Warns if the first byte may be the end of a name or an address.
+void doubt_first_byte(const byte_run& run, std::uint64_t line, log_output& output);
 
 }  // namespace troupe::logs

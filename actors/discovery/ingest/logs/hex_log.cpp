@@ -5,9 +5,11 @@
 
 #include <algorithm>
 
+#include "actors/discovery/ingest/logs/encodings.hpp"
 #include "actors/discovery/ingest/logs/hex_doubts.hpp"
 #include "actors/discovery/ingest/logs/json_line.hpp"
 #include "actors/discovery/ingest/logs/line_marks.hpp"
+#include "actors/discovery/ingest/logs/line_wrap.hpp"
 #include "actors/discovery/ingest/logs/notation.hpp"
 #include "actors/discovery/ingest/logs/re2_text.hpp"
 
@@ -48,18 +50,11 @@ std::string without_remarks(std::string line) {
   return line;
 }
 
-// In "31 32 0d  12." the run has gone on into a column of text.
-bool ends_in_text_column(const byte_run& run, std::string_view text) {
-  return run.bytes.size() > 1 && !run.after.empty() && run.after[0] != ' ' &&
-         text.substr(text.size() - run.after.size() - 4, 2) == "  " &&
-         parse_dump_row(text.substr(run.before.size())).size() + 1 == run.bytes.size();
-}
-
 // Any number looks like a very short run. It is only a message if nothing else stands around it.
 bool is_mere_number(const byte_run& run, notation form) {
   static const RE2 introduces_bytes(
       R"((?i)(?:^|[<>{]|\b(?:tx|rx|hex|data|sen[dt]|recv|received))[\s:\]\[]*$)", RE2::Latin1);
-  static const RE2 only_punctuation(R"(\W*|\s{3,}\S+)", RE2::Latin1);
+  static const RE2 only_punctuation(R"(\W*|\s{3,}\S+\s*)", RE2::Latin1);
   if (form == notation::quoted || run.bytes.size() > (form == notation::compact ? 2U : 1U))
     return false;
   return !RE2::PartialMatch(re2_text(run.before), introduces_bytes) ||
@@ -72,11 +67,6 @@ bool ends_in_fraction(const byte_run& run) {
   const bool has_fields = run.after.starts_with(',') && run.before.find(',') != run.before.npos;
   return run.bytes.size() > 1 && run.bytes.back() < 0xa0 && run.bytes.back() % 16 < 10 &&
          !has_fields && RE2::PartialMatch(re2_text(run.after), fraction);
-}
-
-std::string marks_around(const byte_run& run, std::string_view text, notation form) {
-  if (form == notation::brackets) return std::string(text.substr(0, run.before.size() + 1));
-  return direction_text(run.before, run.after);
 }
 
 // Tools such as gatttool take bytes without spaces, and print them with spaces.
@@ -93,14 +83,13 @@ struct split_line {
     // Between quotes, everything is data.
     const auto quote =
         form == notation::quoted ? std::min(line.find_first_of("'\""), line.size()) : line.size();
-    text = line.substr(0, quote);
+    text =
+        form == notation::spaced ? without_text_column(line) : std::string(line.substr(0, quote));
     seconds = times.take(text);
     if (seconds) stamp = removed_part(line, text);
     text = without_remarks(text).append(line.substr(quote));
     run = main_run(text, form);
-    if (form == notation::spaced && run &&
-        (ends_in_text_column(*run, text) || ends_in_fraction(*run)))
-      run->bytes.pop_back();
+    if (form == notation::spaced && run && ends_in_fraction(*run)) run->bytes.pop_back();
     if (!run && seconds && form == notation::colons) {
       // Three bytes at the end of the line looked like a clock.
       if (auto clock = main_run(line, form); clock && clock->after.empty()) {
@@ -110,7 +99,9 @@ struct split_line {
       }
     }
     if (run && is_mere_number(*run, form)) run.reset();
-    marks = run ? marks_around(*run, text, form) : text;
+    marks = !run                         ? text
+            : form == notation::brackets ? text.substr(0, run->before.size() + 1)
+                                         : direction_text(run->before, run->after);
   }
   split_line(const split_line&) = delete;
   split_line& operator=(const split_line&) = delete;
@@ -124,10 +115,8 @@ struct split_line {
 
 // Returns whether the bytes go on behind a typing error, or were shortened by the program that logged them.
 bool is_damaged(const byte_run& run, notation form) {
-  // "55 aa ... 30 more bytes", "55 aa 0"
-  static const RE2 shortened(R"(^ ?\.\.\.(?:\W*\d*\W*\d*$| \d+ more)|^[ :,-][[:xdigit:]]$)",
-                             RE2::Latin1);
-  if (RE2::PartialMatch(re2_text(run.after), shortened)) return true;
+  static const RE2 half_byte(R"([ :,-][[:xdigit:]])", RE2::Latin1);
+  if (is_shortened(run.after) || RE2::FullMatch(re2_text(run.after), half_byte)) return true;
   if (form == notation::quoted || form >= notation::compact) return false;
   // "55 aa 0g 01 02", "0x55, COMMAND, 0x01, 0x02"
   static const RE2 interruption(
@@ -151,11 +140,17 @@ bool is_damaged(const byte_run& run, notation form) {
 // that has a direction or a time. A heading without bytes gives its marks to the bare rows below it.
 class hex_log_parser final : public log_parser {
  public:
-  hex_log_parser(notation form, direction_reader directions, bool needs_directions)
-      : form_(form), directions_(std::move(directions)), needs_directions_(needs_directions) {
+  hex_log_parser(notation form, direction_reader directions, bool needs_directions,
+                 std::size_t row_width)
+      : form_(form),
+        directions_(std::move(directions)),
+        needs_directions_(needs_directions),
+        row_width_(row_width) {
     output_.form = form == notation::decimal  ? "log of decimal bytes"
                    : form == notation::quoted ? "log of quoted bytes"
                                               : "hex log";
+    if (row_width > 0)
+      output_.note(concat({"a row of ", std::to_string(row_width), " bytes goes on in the next"}));
   }
 
   void add(std::string_view line, std::uint64_t number) override {
@@ -187,14 +182,9 @@ class hex_log_parser final : public log_parser {
 
  private:
   void add_heading(std::string_view text, const log_record& record) {
-    static const RE2 other_bytes(
-        R"((?:[\s,\[]+(?:0x)?[[:xdigit:]]{1,3}){4}\W*$|\\x[[:xdigit:]]{2}|(?:^|[:<>] *)[[:xdigit:]]{9,}$)",
-        RE2::Latin1);
     heading_ = record;
     continues_ = false;
-    if (RE2::PartialMatch(re2_text(text), other_bytes))
-      return reject(record, "its bytes are not written like those of the other lines");
-    ++output_.other_lines;
+    output_.skip(trimmed(text).empty() ? "-" : text, record.line);
   }
 
   void track_array(const split_line& parts, std::uint64_t number) {
@@ -211,7 +201,7 @@ class hex_log_parser final : public log_parser {
     const bool inherits_marks = is_bare && (heading_.dir || continues_);
     const bool is_dump_row = inherits_marks && form_ == notation::spaced;
     if (is_dump_row) run.bytes = parse_dump_row(parts.text);
-    if (is_dump_row ? run.bytes.empty() : is_damaged(run, form_))
+    if (is_dump_row ? run.bytes.empty() || is_shortened(run.after) : is_damaged(run, form_))
       return reject(record, "its bytes are shortened, or interrupted by something else");
     // Addresses, and parts of messages that a program logs again, look like messages too.
     if (needs_directions_ && !record.dir && !inherits_marks && !in_array_)
@@ -220,7 +210,7 @@ class hex_log_parser final : public log_parser {
     if (is_bare && continues_) return append(run);
     deliver();
     if (add_list_of_arrays(parts.text, record) || add_exchange(parts, record)) return;
-    if (!is_dump_row) other_runs_.check(run, form_, record.line, output_);
+    if (!is_dump_row && form_ != notation::quoted) doubt_first_byte(run, record.line, output_);
     pending_ = is_bare ? heading_ : record;
     pending_.line = record.line;
     if (!is_bare) heading_ = {};
@@ -250,7 +240,8 @@ class hex_log_parser final : public log_parser {
     const bool is_full_row = run.bytes.size() % (heading_.dir ? 16 : 8) == 0;
     const bool ends_text_line =
         heading_.dir && run.bytes.back() == '\n' && !run.after.empty();  // as socat -v breaks rows
-    continues_ = in_array_ || ends_text_line || (is_full_row && (pending_.dir || pending_.seconds));
+    continues_ = in_array_ || ends_text_line || run.bytes.size() == row_width_ ||
+                 (is_full_row && (pending_.dir || pending_.seconds));
   }
 
   void reject(const log_record& record, const char* reason) {
@@ -310,12 +301,12 @@ class hex_log_parser final : public log_parser {
   notation form_;
   direction_reader directions_;
   bool needs_directions_;
+  std::size_t row_width_;  // at which the sample wraps its messages, or 0
   time_reader times_;
   log_record heading_;
   log_record pending_;
   std::optional<log_record> undirected_;
   byte_string latest_bytes_;
-  other_run_check other_runs_;
   bool continues_ = false;  // A bare row would belong to `pending_`.
   bool in_array_ = false;
   bool has_delivered_ = false;
@@ -339,9 +330,13 @@ struct log_survey {
   std::size_t characters = 0;
   std::size_t bytes = 0;
   std::size_t annotated_lines = 0;  // `hex_lines_parser` would reject their bytes or times.
+  line_wrap wrap;
 
   void add(std::string_view line, notation form, time_reader& times) {
+    if (is_blank_or_comment(line)) return wrap.add(0, false, false);
     const split_line parts(line, form, times);
+    wrap.add(parts.run ? parts.run->bytes.size() : 0,
+             trimmed(parts.marks).empty() && !parts.seconds, line[0] == ' ' || line[0] == '\t');
     characters += line.size();
     marks.push_back(parts.marks);
     if (!is_hex_line(line) && (parts.seconds || (parts.run && !is_damaged(*parts.run, form))))
@@ -378,19 +373,20 @@ parser_ptr make_hex_log(sample_lines sample, const parser_options& options) {
   }
   const auto form = choose_notation(texts, 2, options).value_or(notation::spaced);
   log_survey survey;
-  for (const auto& line : lines) survey.add(line, form, times);
-  const auto& [marks, marks_of_bytes, messages, characters, bytes, annotated_lines] = survey;
-  direction_reader directions(marks);
-  if (hex_lines > 10 * annotated_lines &&
-      count_directions(directions, marks) == std::array<std::size_t, 2>{})
+  for (const auto& line : sample) survey.add(line, form, times);
+  direction_reader directions(survey.marks);
+  if (hex_lines > 10 * survey.annotated_lines && survey.wrap.width() == 0 &&
+      count_directions(directions, survey.marks) == std::array<std::size_t, 2>{})
     return make_hex_lines(lines, options);
-  const auto [requests, responses] = count_directions(directions, marks_of_bytes);
+  const auto [requests, responses] = count_directions(directions, survey.marks_of_bytes);
   // Prose and source code have a few numbers too.
-  if (bytes < 4 || (bytes * 100 < characters && requests + responses < 4)) return nullptr;
+  if (survey.bytes < 4 || (survey.bytes * 100 < survey.characters && requests + responses < 4))
+    return nullptr;
   const bool needs_directions =
-      requests > 0 && responses > 0 && 2 * (requests + responses) >= marks_of_bytes.size();
-  auto parser = std::make_unique<hex_log_parser>(form, std::move(directions), needs_directions);
-  if (!options.encoding) doubt_notation(messages, form, parser->output());
+      requests > 0 && responses > 0 && 2 * (requests + responses) >= survey.marks_of_bytes.size();
+  auto parser = std::make_unique<hex_log_parser>(form, std::move(directions), needs_directions,
+                                                 survey.wrap.width());
+  if (!options.encoding) doubt_notation(survey.messages, form, parser->output());
   return parser;
 }
 

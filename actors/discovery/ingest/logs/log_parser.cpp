@@ -4,13 +4,13 @@
 #include <troupe/support/hex.hpp>
 #include <troupe/support/text.hpp>
 
-#include <re2/re2.h>
-
 #include <algorithm>
 #include <array>
 
 #include <troupe/tables/saved_text.hpp>
+#include "actors/discovery/ingest/logs/encodings.hpp"
 #include "actors/discovery/ingest/logs/json_line.hpp"
+#include "actors/discovery/ingest/logs/re2_text.hpp"
 
 namespace troupe::logs {
 namespace {
@@ -21,6 +21,7 @@ class jsonl_parser final : public log_parser {
     output_.form = "JSONL";
     output_.directions_from = "c2s/s2c";
     output_.has_whole_messages = true;
+    output_.evidence = data_evidence::signature;
   }
 
   void add(std::string_view line, std::uint64_t number) override {
@@ -37,15 +38,6 @@ class jsonl_parser final : public log_parser {
   }
 };
 
-// JSON lines of other programs have other keys. They are read like any other log.
-parser_ptr make_jsonl(sample_lines sample, const parser_options& /*options*/) {
-  static const RE2 has_hex_key(R"(^\s*\{.*"hex"\s*:)", RE2::Latin1);
-  const auto count = std::ranges::count_if(
-      sample, [](const auto& line) { return RE2::PartialMatch(line, has_hex_key); });
-  if (count * 4 <= std::ssize(sample)) return nullptr;
-  return std::make_unique<jsonl_parser>();
-}
-
 // Returns the beginning of the text, with single spaces.
 std::string excerpt(std::string_view text, std::size_t max_size) {
   static const RE2 spaces(R"(\s+)", RE2::Latin1);
@@ -59,22 +51,13 @@ constexpr std::array<std::size_t, 7> can_fd_sizes{12, 16, 20, 24,
 
 }  // namespace
 
-parser_ptr make_parser(sample_lines sample, const parser_options& options) {
-  if (!options.columns.empty()) {
-    parser_ptr table = make_csv_table(sample, options);
-    return table ? std::move(table) : make_column_log(sample, options);
-  }
-  // The strictest forms come first. The last one would find some bytes in all of them.
-  for (const auto make :
-       {make_jsonl, make_tshark_json, make_usb_log, make_csv_table, make_can_log, make_sigrok_log,
-        make_pulse_log, make_offset_dump, make_bit_log, make_base64_log, make_column_log}) {
-    const bool reads_hex_only =
-        make == make_can_log || make == make_sigrok_log || make == make_offset_dump;
-    if (reads_hex_only && !options.allows(encoding::hex)) continue;
-    if (make == make_column_log && options.encoding >= encoding::bits) break;
-    if (auto parser = make(sample, options)) return parser;
-  }
-  return nullptr;
+// JSON lines of other programs have other keys. They are read like any other log.
+parser_ptr make_jsonl(sample_lines sample, const parser_options& /*options*/) {
+  static const RE2 has_hex_key(R"(^\s*\{.*"hex"\s*:)", RE2::Latin1);
+  const auto count = std::ranges::count_if(
+      sample, [](const auto& line) { return RE2::PartialMatch(line, has_hex_key); });
+  if (count * 4 <= std::ssize(sample)) return nullptr;
+  return std::make_unique<jsonl_parser>();
 }
 
 sample_lines first_lines(sample_lines sample) {
@@ -102,9 +85,36 @@ void log_output::explain(std::string_view line, const log_record& record,
                   : concat({to_hex(bytes.first(6), " "), " ... ", to_hex(bytes.last(4), " ")})});
 }
 
-void log_output::warn(std::uint64_t line, std::string_view reason) {
+void log_output::warn(std::uint64_t line, std::string_view reason, bool concerns_bytes) {
   if (std::ranges::find(doubts, reason, &bad_line::reason) == doubts.end())
-    doubts.push_back({line, std::string(reason)});
+    doubts.push_back({line, std::string(reason), concerns_bytes});
+}
+
+void log_output::note(std::string_view text) {
+  if (std::ranges::find(notes, text) == notes.end()) notes.emplace_back(text);
+}
+
+void log_output::note_time_unit(double seconds) {
+  const char* unit = seconds > 0.5    ? "seconds"
+                     : seconds > 5e-4 ? "milliseconds"
+                     : seconds > 5e-7 ? "microseconds"
+                                      : "nanoseconds";
+  note(concat({"times were taken for ", unit, "; --time-unit says otherwise"}));
+}
+
+void log_output::skip(std::string_view line, std::uint64_t number) {
+  static const RE2 like_data(
+      R"((?:[\s,\[]+(?:0x)?[[:xdigit:]]{1,3}){4}\W*$|\\x[[:xdigit:]]{2}|(?:^|[:<>] *)[[:xdigit:]]{9,}$|(?:\b(?:0x)?[[:xdigit:]]{2},? ){5})",
+      RE2::Latin1);
+  if (RE2::PartialMatch(re2_text(line), like_data))
+    return bad_lines.push_back({number, "its bytes are not written like those of the other lines"});
+  if (!trimmed(line).empty()) ++other_lines;
+}
+
+void log_output::excuse(std::string_view kind) {
+  ++other_lines;
+  ++excused_lines;
+  note(concat({kind, " are no messages, and were passed over"}));
 }
 
 void log_output::count_bits(std::size_t bits) {
@@ -152,20 +162,28 @@ void append_number(byte_string& bytes, std::uint64_t number, unsigned width) {
 }
 
 void wrap_as_can_frame(log_record& record, std::uint32_t id, bool is_extended) {
-  constexpr std::uint32_t link_can = 227;
   byte_string header;
   append_number(header, is_extended || id > 0x7ff ? id | 0x8000'0000U : id, 4);
   append_number(header, std::min<std::size_t>(record.bytes.size(), 255) << 24U, 4);
   record.bytes.insert(record.bytes.begin(), header.begin(), header.end());
-  record.link_type = link_can;
+  record.link_type = link_can_frame;
   record.dir.reset();
 }
 
 std::string plain_line(std::string_view line) {
-  static const RE2 invisible(R"(\x1b\[[0-9;]*[mK]|\xef\xbb\xbf|[\r\x1a]+$)", RE2::Latin1);
+  static const RE2 invisible(R"(\x1b\[[0-9;]*[mK]|\xef\xbb\xbf|[\r\x1a\x00]+$|^\x00+)",
+                             RE2::Latin1);
+  static const RE2 padding(R"(([\s,;])\x00+|\x00+([\s,;]))", RE2::Latin1);
+  // Some exports of Wireshark escape the bytes of this character.
+  static const RE2 ellipsis(
+      R"(((?:[[:xdigit:]]{2}[ :,-]{0,2}){4}|0x\w\w,? ?)(?:\xe2\x80\xa6|(?:\xe2|\\342)\\200\\246))",
+      RE2::Latin1);
   std::string plain(line);
-  if (std::ranges::all_of(line, is_printable)) return plain;
+  if (std::ranges::all_of(line, is_printable) && line.find("\\246") == line.npos) return plain;
   RE2::GlobalReplace(&plain, invisible, "");
+  RE2::GlobalReplace(&plain, ellipsis, R"(\1...)");
+  if (plain.find('\0') != plain.npos) RE2::GlobalReplace(&plain, padding, R"(\1\2)");
+  std::ranges::replace(plain, '\0', ' ');
   return tables::with_ascii_forms(plain);
 }
 

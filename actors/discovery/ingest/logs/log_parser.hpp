@@ -48,7 +48,18 @@ struct line_part {
 struct bad_line {
   std::uint64_t line = 0;
   std::string reason;
+  bool concerns_bytes = false;  // a doubt of how bytes are written, or where they begin and end
 };
+
+/// What tells a reader where the data of a line is.
+enum class data_evidence : std::uint8_t {
+  shape,
+  heading,
+  signature,  // A known program wrote the log, so all parts of its lines have a meaning.
+  option,
+};
+
+inline constexpr std::uint32_t link_can_frame = 227;
 
 /// What a parser has found. Its user takes the records and the bad lines out.
 struct log_output {
@@ -63,12 +74,22 @@ struct log_output {
   std::vector<bad_line> doubts;     // with the line 0 if they concern all
   std::uint64_t repeats = 0;        // lines that were dropped because they log a message again
   bool has_whole_messages = false;  // Its records must not be joined or split.
+  std::uint64_t excused_lines =
+      0;  // those of `other_lines` whose bytes are known to be no messages
+  data_evidence evidence = data_evidence::shape;
 
   /// Makes this line the example if there is none yet. The record must not have headers.
   void explain(std::string_view line, const log_record& record, const std::vector<line_part>& parts,
                std::string_view data_role = "data");
   /// Adds a doubt, once for each reason.
-  void warn(std::uint64_t line, std::string_view reason);
+  void warn(std::uint64_t line, std::string_view reason, bool concerns_bytes = false);
+  /// Adds a note, once for each text.
+  void note(std::string_view text);
+  void note_time_unit(double seconds);
+  /// Counts a line in which the reader found no bytes. It is a bad line if it seems to have some.
+  void skip(std::string_view line, std::uint64_t number);
+  /// Counts a line whose bytes are no messages. `kind` names such lines, in the plural.
+  void excuse(std::string_view kind);
   /// Notes it once if a message of so many bits does not fill its last byte.
   void count_bits(std::size_t bits);
 };
@@ -80,7 +101,7 @@ class log_parser : public interface {
   /// Delivers the record that further lines could have continued.
   virtual void finish() {}
 
-  [[nodiscard]] log_output& output() noexcept { return output_; }
+  [[nodiscard]] virtual log_output& output() noexcept { return output_; }
 
  protected:
   log_output output_;
@@ -93,6 +114,7 @@ using parser_ptr = std::unique_ptr<log_parser>;
 [[nodiscard]] parser_ptr make_parser(sample_lines sample, const parser_options& options = {});
 
 /// The same for a single form. Each is defined in the file of its name.
+[[nodiscard]] parser_ptr make_jsonl(sample_lines sample, const parser_options& options = {});
 [[nodiscard]] parser_ptr make_tshark_json(sample_lines sample, const parser_options& options = {});
 [[nodiscard]] parser_ptr make_usb_log(sample_lines sample, const parser_options& options = {});
 [[nodiscard]] parser_ptr make_csv_table(sample_lines sample, const parser_options& options = {});

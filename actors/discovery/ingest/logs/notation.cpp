@@ -195,6 +195,23 @@ std::optional<notation> choose_notation(sample_lines texts, std::size_t min_byte
   return best;
 }
 
+std::string without_text_column(std::string_view line) {
+  constexpr std::size_t max_row_size = 400;
+  static const RE2 row(R"((?:^|\W)((?:[[:xdigit:]]{2}[ -]{1,2})*[[:xdigit:]]{2})$)", RE2::Latin1);
+  for (std::size_t end = 2; end + 2 < line.size() && line.size() <= max_row_size; ++end) {
+    const bool is_gap =
+        line[end] == '\t' || (line[end] == ' ' && (line[end + 1] == ' ' || line[end + 1] == '|'));
+    std::string digits;
+    if (!is_gap || hex_digit_value(line[end - 1]) < 0 ||
+        !RE2::PartialMatch(re2_text(line.substr(0, end)), row, &digits))
+      continue;
+    const std::string text = letters_and_digits(line.substr(end));
+    if (!text.empty() && text == letters_and_digits(as_text(parse_numbers(digits, 16))))
+      return std::string(line.substr(0, end + 1));
+  }
+  return std::string(line);
+}
+
 byte_string parse_dump_row(std::string_view row) {
   constexpr std::size_t max_row_bytes = 64;
   byte_string bytes;

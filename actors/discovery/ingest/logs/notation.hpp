@@ -40,6 +40,10 @@ struct byte_run {
 /// like more digits.
 [[nodiscard]] byte_string parse_dump_row(std::string_view row);
 
+/// Returns the line without the column of text that repeats its bytes. That text could pass for more bytes, a
+/// time or a remark. The gap before it stays.
+[[nodiscard]] std::string without_text_column(std::string_view line);
+
 /// Resolves the escapes of C and Python.
 [[nodiscard]] byte_string unescape(std::string_view text);
 

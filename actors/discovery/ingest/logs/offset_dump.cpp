@@ -78,7 +78,8 @@ class dump_parser final : public log_parser {
     if (auto row = parse_row(line);
         row && (trimmed(row->prefix).size() <= 1 || row->has_text_column || row->offset == 0 ||
                 row->offset == next_offset())) {
-      if (!skips_rows_) add_row(*std::move(row), number);
+      if (skips_rows_) return output_.excuse("bytes that tshark derived from a packet");
+      add_row(*std::move(row), number);
     } else if (trimmed(line) == "*") {
       repeats_row_ = true;
     } else if (RE2::FullMatch(re2_text(line), final_offset)) {

@@ -16,7 +16,10 @@ namespace {
 
 class sigrok_parser final : public log_parser {
  public:
-  sigrok_parser() { output_.form = "sigrok annotations"; }
+  sigrok_parser() {
+    output_.form = "sigrok annotations";
+    output_.evidence = data_evidence::signature;
+  }
 
   void add(std::string_view line, std::uint64_t number) override {
     static const RE2 data(
@@ -24,10 +27,8 @@ class sigrok_parser final : public log_parser {
     std::string sample_number;
     std::string source;
     std::string digits;
-    if (!RE2::FullMatch(re2_text(line), data, &sample_number, &source, &digits)) {
-      ++output_.other_lines;
-      return;
-    }
+    if (!RE2::FullMatch(re2_text(line), data, &sample_number, &source, &digits))
+      return output_.skip(line, number);
     if (source.ends_with("Address write") || source.ends_with("Address read")) {
       ++transfer_;
       address_ = concat({"0x", tables::lower_case(digits)});

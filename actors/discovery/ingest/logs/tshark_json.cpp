@@ -108,7 +108,10 @@ bool rebuild_usb_transfer(packet_fields& fields, log_record& record) {
 
 class tshark_parser final : public log_parser {
  public:
-  tshark_parser() { output_.form = "tshark JSON"; }
+  tshark_parser() {
+    output_.form = "tshark JSON";
+    output_.evidence = data_evidence::signature;
+  }
 
   void add(std::string_view line, std::uint64_t number) override {
     static const RE2 field(

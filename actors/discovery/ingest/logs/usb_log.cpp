@@ -32,7 +32,10 @@ byte_string words_as_bytes(std::string words) {
 
 class usbmon_parser final : public log_parser {
  public:
-  usbmon_parser() { output_.form = "usbmon text"; }
+  usbmon_parser() {
+    output_.form = "usbmon text";
+    output_.evidence = data_evidence::signature;
+  }
 
   void add(std::string_view line, std::uint64_t number) override {
     static const RE2 tail(
@@ -48,16 +51,11 @@ class usbmon_parser final : public log_parser {
     std::string words;
     usb_event event;
     if (!RE2::FullMatch(re2_text(line), usbmon_event(), &stamp, &address, &type, &way, &bus,
-                        &event.device, &event.endpoint, &rest)) {
-      if (!trimmed(line).empty()) ++output_.other_lines;
-      return;
-    }
+                        &event.device, &event.endpoint, &rest))
+      return output_.skip(line, number);
     if (!RE2::FullMatch(rest, tail, &setup, &event.size, &words))
       return output_.bad_lines.push_back({number, "not an event of usbmon that can be read"});
-    if (setup.empty() && words.empty()) {
-      ++output_.other_lines;
-      return;
-    }
+    if (setup.empty() && words.empty()) return output_.excuse("events without data");
     event.bus = bus.empty() ? 0 : static_cast<std::uint32_t>(std::stoul(bus));
     event.is_from_device = way == "i";
     event.is_isochronous = type == "Z";
@@ -80,7 +78,10 @@ class usbmon_parser final : public log_parser {
 // It does not print the endpoint, so the number of the interface stands in its place.
 class usbhid_parser final : public log_parser {
  public:
-  usbhid_parser() { output_.form = "usbhid-dump"; }
+  usbhid_parser() {
+    output_.form = "usbhid-dump";
+    output_.evidence = data_evidence::signature;
+  }
 
   void add(std::string_view line, std::uint64_t number) override {
     static const RE2 row(R"([\s>]*((?:[[:xdigit:]]{2} )*[[:xdigit:]]{2})\s*)", RE2::Latin1);
@@ -100,7 +101,7 @@ class usbhid_parser final : public log_parser {
       report_ = {.line = number, .seconds = std::stod(stamp_)};
       heading_ = line;
     } else if (!trimmed(line).empty()) {
-      ++output_.other_lines;
+      output_.excuse("descriptors");
     }
   }
 

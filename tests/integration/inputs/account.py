@@ -1,0 +1,117 @@
+"""What a reader leaves over is said: other bytes, shortened values, and times that were guessed."""
+import random
+import unittest
+
+from columns import HEXES, Log, lines
+from harness import column
+
+RNG = random.Random(11)
+LONG = [b"\xc4\x09" + RNG.randbytes(size) for size in [18, 43, 29, 50, 18, 37, 29, 43]]
+LONG_HEXES = [message.hex() for message in LONG]
+
+
+def text(data, filler="."):
+    return "".join(chr(byte) if 32 <= byte < 127 else filler for byte in data)
+
+
+def rows(data, size):
+    return [data[offset:offset + size].hex(" ") for offset in range(0, len(data), size)]
+
+
+class LeftOver(Log):
+    def test_a_reader_that_explains_little_gives_way(self):
+        frames = [((0x311, 0x4c2)[index % 2], b"Fe\x91" + bytes([128 + index, 0, 0, 0xe1, 0])) for index in range(12)]
+        self.check_frames(lines(lambda index, frame: f"3,{index:02}1\t2\t{frame[0]:X}\t8\t{frame[1].hex(' ')}\t00000000\t"
+                                + text(frame[1], " "), frames), frames=frames)
+
+    def test_bytes_that_were_not_read_are_named_until_columns_settle_it(self):
+        for log, columns in [("Value,Info\n" + lines(lambda index, data: f"c{index:x}01,{data.hex()}"), "remark,data"),
+                             (lines(lambda _, data: f"sha={RNG.randbytes(16).hex()} data={data.hex()}"), "number,data")]:
+            self.messages(log, code=1)
+            self.assertRegex(self.remarks, r'warning: line \d: "a703\w+" looks like bytes too')
+            self.check(log, "--columns", columns)
+
+    def test_a_line_with_bytes_is_listed_whatever_the_reader(self):
+        for write in [lambda index, data: f"({index}.5) can0 123#{data[:4].hex()}", lambda _, data: f"uart-1: {data[2]:02X}",
+                      lambda _, data: " ".join(f"{byte:08b}" for byte in data)]:
+            self.messages(lines(write) + "reply c1 9e 00 4b 7f (late)\n", code=1)
+            self.assertIn("line 13", self.remarks)
+
+    def test_a_column_of_text_ends_the_doubt_that_bytes_are_decimal(self):
+        messages = [bytes([0x41 + index % 9, 0x52, 0x33, 0x64 + index % 5, 0x78]) for index in range(12)]
+        hexes = [data.hex() for data in messages]
+        self.check(lines(lambda _, data: f"RX {data.hex(' ')}", messages), hexes=hexes, code=1)
+        self.check(lines(lambda _, data: f"RX {data.hex(' ')}   {text(data)}", messages), hexes=hexes)
+
+    def test_a_column_of_text_is_no_remark_no_byte_and_no_clock(self):
+        messages = [b"K", b"\x9c\1\2\3", b"7", b"at 10:20:30", b"ab", b"\x80"]
+        self.check(lines(lambda index, data: f"{('Written', 'Read')[index % 2]}\n  {data.hex(' '):<34}{text(data):<16}",
+                         messages), hexes=[data.hex() for data in messages])
+        self.assertIn("no times", self.remarks)
+
+    def test_cells_may_end_in_a_zero_byte(self):
+        self.check(lines(lambda _, data: f"RX  \0 {len(data)}\0  \0{data.hex(' ')}\0"))
+
+
+class Shortened(Log):
+    def test_each_mark_of_missing_bytes_costs_its_line(self):
+        for mark in ["...", " ...", "…", r"\342\200\246", " [truncated]", " (+9 more)"]:
+            self.check(lines(lambda index, data: f"RX {data.hex()}{mark * (index == 3)}"),
+                       hexes=HEXES[:3] + HEXES[4:], code=1)
+        self.messages(lines(lambda index, data: f'sendto(3, "\\x{data[:6].hex(":")}"{"..." * (index == 3)}, 9, 0, NULL)'
+                            .replace(":", "\\x")), code=1)
+        self.assertIn("shortened", self.remarks)
+
+    def test_a_shortened_column_is_refused_with_advice(self):
+        self.messages("Source,Value\n" + lines(lambda _, data: f"host,{data.hex()}…"), code=3)
+        self.assertRegex(self.remarks, "the column Value is shortened.*tshark")
+
+    def test_a_count_shows_that_bytes_are_missing(self):
+        for limit, code in [(16, 1), (32, 1), (52, 0)]:
+            self.messages(lines(lambda _, data: f"Received {len(data)} bytes\n{data[:limit].hex(' ')}", LONG), code=code)
+            self.assertEqual("may be shortened" in self.remarks, code == 1)
+
+
+class Wrapped(Log):
+    def test_rows_of_any_width_are_joined(self):
+        for write in [lambda _, data: "> " + "\n  ".join(rows(data, 20)),
+                      lambda index, data: f"packet {index}\n" + "\n".join(rows(data, 12))]:
+            self.check(lines(write, LONG), hexes=LONG_HEXES)
+
+    def test_a_request_and_its_shorter_response_stay_apart(self):
+        self.check(lines(lambda _, data: f"{data[:8].hex(' ')}\n{data[8:15].hex(' ')}\n", LONG), "--keep-lines",
+                   hexes=[part for digits in LONG_HEXES for part in (digits[:16], digits[16:30])])
+
+
+class Times(Log):
+    def check_step(self, write, milliseconds, *options):
+        with self.subTest(write(1)):
+            times = column(self.messages(lines(lambda index, data: f"{write(index)} RX {data.hex(' ')}"), *options), "t")
+            self.assertEqual([round((time - times[0]) * 1000) for time in times], [i * milliseconds for i in range(12)])
+
+    def test_unusual_clocks_are_read_if_they_rise(self):
+        for form in ["9:7:{}.{}", "09:17:2{}:{}", "2024-06-01 09.07.{:02}.{:03}", "2024-06-01_09-07-{:02}.{:03}",
+                     "[09.07.{:02}.{:03}]"]:
+            self.check_step(lambda index: form.format(*divmod(80 + index * 335, 1000)), 335)
+
+    def test_a_fraction_without_its_last_zeros_stays_a_fraction(self):
+        self.check_step(lambda index: f"09:07:{10 + index * 0.125}", 125)
+
+    def test_a_guessed_unit_gets_a_note_and_the_option_changes_it(self):
+        for write, unit, milliseconds, option in [(lambda index: f"{index * 2}.5", "seconds", 2000, "ms"),
+                                                  (lambda index: 1_050_000_000 + index * 3000, "milliseconds", 3000, "us")]:
+            self.check_step(write, milliseconds)
+            self.assertIn(f"times were taken for {unit}; --time-unit", self.remarks)
+            self.check_step(write, milliseconds // 1000, "--time-unit", option)
+            self.assertNotIn("--time-unit", self.remarks)
+        for heading, has_note in [("time", True), ("time [s]", False)]:
+            self.messages(f"{heading},data\n" + lines(lambda index, data: f"{index}.5,{data.hex()}"))
+            self.assertEqual("times were taken for seconds" in self.remarks, has_note)
+
+    def test_a_clock_that_was_not_read_gets_a_note(self):
+        self.check(lines(lambda index, data: f"12:{index + 10} {data.hex(' ')}"))
+        self.assertIn('"12:21" may be a time', self.remarks)
+
+
+if __name__ == "__main__":
+    unittest.main()
