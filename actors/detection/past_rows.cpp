@@ -12,9 +12,9 @@ namespace {
 template <class Enum>
 bool keep_by_name(past_facts& facts, std::string_view fact, std::span<const std::string_view> names,
                   Enum& value) {
-  std::string name(facts.is_reading() ? "" : name_of(value));
+  std::string name = facts.is_reading() ? "" : own_word(name_of(value));
   facts(fact, name);
-  const std::optional<Enum> found = find_named<Enum>(names, name);
+  const std::optional<Enum> found = find_named<Enum>(names, bare_word(name));
   value = found.value_or(value);
   return found.has_value();
 }

@@ -9,6 +9,6 @@ namespace troupe::detection {
   return denominator > 0 ? numerator / denominator : missing;
 }
 
-[[nodiscard]] inline float indicator(bool condition) { return condition ? 1.0F : 0.0F; }
+[[nodiscard]] inline float one_if(bool condition) { return condition ? 1.0F : 0.0F; }
 
 }  // namespace troupe::detection

@@ -128,15 +128,15 @@ void behaviour_history::measure_sweep(const flow_record& record, feature_row& ro
   }
   // WinRM rejects the first request of each login, to ask for the password.
   const bool is_rejected = record.rejected_logins > 0 && record.protocol != "http";
-  row[feature::source_login_hosts] = counts.logins += indicator(session == 1);
-  row[feature::source_retried_hosts] = counts.retried += indicator(session == 2);
-  row[feature::source_rejecting_hosts] = counts.rejecting += indicator(session == 1 && is_rejected);
+  row[feature::source_login_hosts] = counts.logins += one_if(session == 1);
+  row[feature::source_retried_hosts] = counts.retried += one_if(session == 2);
+  row[feature::source_rejecting_hosts] = counts.rejecting += one_if(session == 1 && is_rejected);
 }
 
 void behaviour_history::measure_directory(const flow_record& record, feature_row& row) {
   auto& hour = touch_pair(directories_, record.key, record.key.target_port);
   if (!hour.admit(record.start)) return;
-  const float denied = std::fmax(record.rejected_logins, indicator(got_no_ticket(record)));
+  const float denied = std::fmax(record.rejected_logins, one_if(got_no_ticket(record)));
   row[feature::pair_directory_logins] = ++hour.counts.sessions;
   row[feature::pair_denied_logins] = hour.counts.denied += denied;
 }
@@ -182,8 +182,7 @@ void behaviour_history::measure_connection(const flow_record& record, feature_ro
                                  record.key.source_port * 65'536U + record.key.target_port);
   if (!is_part) state = {};
   state.first_seen = std::min(state.first_seen, record.start);
-  state.steady_parts +=
-      indicator(std::abs(request_bytes - state.packet_bytes) <= request_bytes / 20);
+  state.steady_parts += one_if(std::abs(request_bytes - state.packet_bytes) <= request_bytes / 20);
   state.packet_bytes = request_bytes;
   row[feature::connection_seconds] = in_seconds(record.end - state.first_seen);
   row[feature::connection_polls] = state.polls += requests;

@@ -90,15 +90,15 @@ domain_history::domain_state* domain_history::add_question(const flow_record& re
   if (state == nullptr) return nullptr;
   counts& hour = state->hour.counts;
   if (++hour.questions == 1 && !is_cut) add_domain(record, name, domain, row);
-  hour.responses += indicator(row[feature::dns_failed] >= 0);
-  hour.failures += indicator(row[feature::dns_failed] == 1);
+  hour.responses += one_if(row[feature::dns_failed] >= 0);
+  hour.failures += one_if(row[feature::dns_failed] == 1);
   if (note_name(*state, stable_hash(name))) {
     ++hour.names;
     if (const std::string_view zone = zone_behind_address(name); !zone.empty())
-      hour.lookups += indicator(!note_name(*state, ~stable_hash(zone)));
+      hour.lookups += one_if(!note_name(*state, ~stable_hash(zone)));
     hour.name_bytes += row[feature::dns_name_bytes] - static_cast<float>(domain.size());
-    hour.typed_names += indicator(row[feature::dns_data_type] >= 0);
-    hour.data_names += indicator(row[feature::dns_data_type] == 1);
+    hour.typed_names += one_if(row[feature::dns_data_type] >= 0);
+    hour.data_names += one_if(row[feature::dns_data_type] == 1);
   }
   return state;
 }
@@ -114,7 +114,7 @@ void domain_history::add_domain(const flow_record& record, std::string_view name
   constexpr std::uint8_t no_such_name = 3;
   if (record.dns->response_code != no_such_name || domain.ends_with(".local")) return;
   row[feature::client_missing_domains] = ++hour.absent;
-  row[feature::client_random_domains] = hour.random += indicator(looks_random(domain));
+  row[feature::client_random_domains] = hour.random += one_if(looks_random(domain));
 }
 
 // Queries so large that the name must be long count as distinct names.

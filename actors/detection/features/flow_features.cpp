@@ -125,7 +125,7 @@ void measure_tcp(const flow_record& record, feature_row& row) {
   const flow_side& sent = record.sent;
   const flow_side& received = record.received;
   const auto flag = [](const flow_side& side, unsigned bit) {
-    return side.flags ? indicator(has_tcp_flag(side, bit)) : missing;
+    return side.flags ? one_if(has_tcp_flag(side, bit)) : missing;
   };
   set_range<feature::sent_syn, feature::received_ack>(
       row, flag(sent, tcp_syn), flag(received, tcp_syn), flag(sent, tcp_fin),
@@ -137,11 +137,11 @@ void measure_tcp(const flow_record& record, feature_row& row) {
       acknowledges ? is_tcp_in_use(record) : is_accepted && has_tcp_data(received);
   // Zeek counts neither packets nor flags if their checksums are wrong.
   if (sent.packets > 0)
-    row[feature::odd_flags] = indicator(!has_tcp_flag(sent, tcp_syn | tcp_ack | tcp_rst));
+    row[feature::odd_flags] = one_if(!has_tcp_flag(sent, tcp_syn | tcp_ack | tcp_rst));
   if (has_tcp_flag(sent, tcp_syn))
-    row[feature::established] = indicator(is_in_use || (acknowledges && is_accepted));
-  row[feature::failed] = indicator(!is_in_use && !is_accepted);
-  row[feature::is_idle] = indicator(!is_in_use);
+    row[feature::established] = one_if(is_in_use || (acknowledges && is_accepted));
+  row[feature::failed] = one_if(!is_in_use && !is_accepted);
+  row[feature::is_idle] = one_if(!is_in_use);
   if (is_in_use || !acknowledges) row[feature::is_reflection] = 0;
 }
 
@@ -150,17 +150,17 @@ void measure_outcome(const flow_record& record, feature_row& row) {
     const bool is_answered = record.received.packets > 0;
     const bool expects_response = !record.key.target.is_group() && row[feature::is_one_way] == 0;
     const bool has_failed = !is_answered && expects_response;
-    row[feature::answered] = indicator(is_answered);
-    row[feature::failed] = indicator(has_failed);
-    row[feature::is_idle] = indicator(has_failed);
-    row[feature::is_reflection] = indicator(has_failed && looks_like_response(record.key));
+    row[feature::answered] = one_if(is_answered);
+    row[feature::failed] = one_if(has_failed);
+    row[feature::is_idle] = one_if(has_failed);
+    row[feature::is_reflection] = one_if(has_failed && looks_like_response(record.key));
   }
-  if (is_icmp_flow(record.key)) row[feature::is_idle] = indicator(!record.key.target.is_group());
+  if (is_icmp_flow(record.key)) row[feature::is_idle] = one_if(!record.key.target.is_group());
   if (record.key.transport == ip_tcp && record.sent.flags) measure_tcp(record, row);
 }
 
 void measure_content(const flow_record& record, feature_row& row) {
-  row[feature::protocol_known] = indicator(!record.protocol.empty());
+  row[feature::protocol_known] = one_if(!record.protocol.empty());
   row[feature::protocol_confidence] = record.protocol_confidence;
   row[feature::rejected_logins] = record.rejected_logins;
   for (const feature role :
@@ -202,19 +202,19 @@ void measure_question(const dns_question& question, feature_row& row) {
   constexpr std::array data_types{5, 10, 15, 16, 25, 33};
   constexpr std::uint16_t min_private_type = 65'280;
   if (question.type != 0)
-    row[feature::dns_data_type] = indicator(question.type >= min_private_type ||
-                                            std::ranges::count(data_types, question.type) > 0);
-  if (question.response_code) row[feature::dns_failed] = indicator(*question.response_code != 0);
+    row[feature::dns_data_type] = one_if(question.type >= min_private_type ||
+                                         std::ranges::count(data_types, question.type) > 0);
+  if (question.response_code) row[feature::dns_failed] = one_if(*question.response_code != 0);
   row[feature::dns_answers] = question.answers;
 }
 
 }  // namespace
 
 void measure_flow(const flow_record& record, feature_row& row) {
-  row[feature::is_tcp] = indicator(record.key.transport == ip_tcp);
-  row[feature::is_udp] = indicator(record.key.transport == ip_udp);
-  row[feature::is_icmp] = indicator(is_icmp_flow(record.key));
-  row[feature::is_continuation] = indicator(record.kind != record_kind::flow);
+  row[feature::is_tcp] = one_if(record.key.transport == ip_tcp);
+  row[feature::is_udp] = one_if(record.key.transport == ip_udp);
+  row[feature::is_icmp] = one_if(is_icmp_flow(record.key));
+  row[feature::is_continuation] = one_if(record.kind != record_kind::flow);
   measure_content(record, row);
   if (record.dns) measure_question(*record.dns, row);
   if (record.kind != record_kind::flow && record.kind != record_kind::continuation) return;

@@ -52,7 +52,7 @@ void pair_history::measure_rhythm(feature_row& row) {
       median_and_jitter(std::span(values).first(count - 1));
   // Among thousands of random flows, some 16 are steady by chance.
   details_->steady +=
-      indicator(row[feature::pair_jitter] <= 0.35F && row[feature::pair_size_jitter] <= 0.1F);
+      one_if(row[feature::pair_jitter] <= 0.35F && row[feature::pair_size_jitter] <= 0.1F);
   row[feature::pair_steady_ratio] = details_->steady / ++details_->measured;
 }
 
@@ -64,7 +64,7 @@ void pair_history::measure_logins(const flow_record& record, feature_row& row) {
   if (!details_->hour.admit(record.start, learn)) return;
   logins& hour = details_->hour.counts;
   const bool is_session = record.kind == record_kind::flow && row[feature::is_idle] == 0;
-  hour.sessions += indicator(is_short_session(record, row));
+  hour.sessions += one_if(is_short_session(record, row));
   row[feature::pair_sessions] = hour.sessions;
   row[feature::pair_usual_sessions] = details_->usual_sessions.value();
   if (std::isnan(record.rejected_logins)) return;
@@ -119,8 +119,8 @@ void pair_history::measure(const flow_record& record, feature_row& row, float so
   }
   if (is_new && record.kind == record_kind::flow) {
     if (++flows_ == 1) first_size_ = record.sent.bytes;
-    outcomes_ += indicator(row[feature::failed] >= 0);
-    failures_ += indicator(row[feature::failed] == 1);
+    outcomes_ += one_if(row[feature::failed] >= 0);
+    failures_ += one_if(row[feature::failed] == 1);
     if (details_) remember(record.start, record.sent.bytes);
   }
   first_seen_ = std::min(first_seen_, record.start);

@@ -67,11 +67,11 @@ void traffic_history::measure_source(const flow_context& flow) {
     counts.bytes += std::fmax(row[feature::sent_bytes], 0.0F) * fraction_in(window.length, row);
     if (flow.record.kind != record_kind::flow) return counts;
     ++counts.flows;
-    counts.outcomes += indicator(row[feature::failed] >= 0);
-    counts.failures += indicator(row[feature::failed] == 1);
-    counts.new_peers += indicator(!flow.contact.is_known);
-    counts.scattered_peers += indicator(!flow.contact.is_known && !flow.sweep.is_known &&
-                                        flow.record.key.target_port >= min_unreserved_port);
+    counts.outcomes += one_if(row[feature::failed] >= 0);
+    counts.failures += one_if(row[feature::failed] == 1);
+    counts.new_peers += one_if(!flow.contact.is_known);
+    counts.scattered_peers += one_if(!flow.contact.is_known && !flow.sweep.is_known &&
+                                     flow.record.key.target_port >= min_unreserved_port);
     return counts;
   };
   if (source.minute.admit(flow.record.start,
@@ -106,7 +106,7 @@ void traffic_history::measure_attempts(const flow_context& flow) {
       ++window.counts.tried;
       // A service that has worked before is down, and not being looked for.
       window.counts.failed +=
-          indicator(!flow.pair.history.has_succeeded() && flow.pair.last_served == traffic_time{0});
+          one_if(!flow.pair.history.has_succeeded() && flow.pair.last_served == traffic_time{0});
     }
     row[tried] = window.counts.tried;
     row[failed] = window.counts.failed;
@@ -124,14 +124,14 @@ void traffic_history::measure_attempts(const flow_context& flow) {
     add(sweep.hosts, flow.pair.as_host, feature::source_hosts, feature::source_failed_hosts);
   row[feature::source_usual_failed_hosts] = sweep.usual_failed.value();
   if (row[feature::is_idle] == 0 && row[feature::sent_bytes] + row[feature::received_bytes] >= 1e5F)
-    sweep.hosts.counts.bulk += indicator(flow.pair.as_bulk_host.is_new_in(sweep.hosts.start));
+    sweep.hosts.counts.bulk += one_if(flow.pair.as_bulk_host.is_new_in(sweep.hosts.start));
   row[feature::source_bulk_hosts] = sweep.hosts.counts.bulk;
 }
 
 void traffic_history::measure_target(const flow_context& flow) {
   feature_row& row = flow.row;
   target_state& target = flow.target;
-  row[feature::target_clients] = target.clients += indicator(!flow.contact.is_known);
+  row[feature::target_clients] = target.clients += one_if(!flow.contact.is_known);
   const auto learn = [&](const load& past) {
     target.usual_flows.learn(past.flows);
     target.usual_packets.learn(past.packets);
@@ -145,7 +145,7 @@ void traffic_history::measure_target(const flow_context& flow) {
   const float packets = std::fmax(row[feature::sent_packets], 0.0F) * fraction;
   row[feature::target_flows] = ++counts.flows;
   row[feature::target_sources] = counts.sources +=
-      indicator(flow.contact.as_source.is_new_in(target.window.start));
+      one_if(flow.contact.as_source.is_new_in(target.window.start));
   if (row[feature::sent_packets] >= 0) row[feature::target_packets] = counts.packets += packets;
   if (row[feature::sent_bytes] >= 0)
     row[feature::target_bytes] = counts.bytes += row[feature::sent_bytes] * fraction;
@@ -161,9 +161,9 @@ void traffic_history::measure_target(const flow_context& flow) {
         flow.pair.history.flows() > 10 || carries_bulk(row) || row[feature::is_reflection] == 1;
     const bool is_new_source = flow.contact.as_idle_source.is_new_in(target.window.start);
     ++counts.idle_flows;
-    counts.idle_sources += indicator(is_new_source);
-    counts.idle_repeats += indicator(is_repeat);
-    counts.reflections += indicator(row[feature::is_reflection] == 1);
+    counts.idle_sources += one_if(is_new_source);
+    counts.idle_repeats += one_if(is_repeat);
+    counts.reflections += one_if(row[feature::is_reflection] == 1);
     if (is_repeat || is_new_source || packets > 10) counts.idle_packets += packets;
   }
   row[feature::target_idle_flows] = counts.idle_flows;
@@ -190,7 +190,7 @@ void traffic_history::measure_retries(const flow_context& flow, float packets) {
       flow.contact.retries = 0;
       ++counts.retry_sources;
     }
-    row[feature::is_retry] = indicator(++flow.contact.retries <= max_retries);
+    row[feature::is_retry] = one_if(++flow.contact.retries <= max_retries);
     counts.retry_flows += row[feature::is_retry];
     counts.retry_packets += row[feature::is_retry] * packets;
   }

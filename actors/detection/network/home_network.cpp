@@ -66,9 +66,9 @@ void home_network::measure(const flow_key& key, feature_row& row) const {
   const bool is_from_home = contains(key.source);
   // Multicast and broadcast stay where they are sent.
   const bool is_to_home = key.target.is_group() ? is_from_home : contains(key.target);
-  row[feature::is_inbound] = indicator(!is_from_home && is_to_home);
-  row[feature::is_outbound] = indicator(is_from_home && !is_to_home);
-  row[feature::is_inner] = indicator(is_from_home && is_to_home);
+  row[feature::is_inbound] = one_if(!is_from_home && is_to_home);
+  row[feature::is_outbound] = one_if(is_from_home && !is_to_home);
+  row[feature::is_inner] = one_if(is_from_home && is_to_home);
 }
 
 }  // namespace troupe::detection

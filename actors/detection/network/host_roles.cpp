@@ -53,7 +53,7 @@ void host_roles::measure(const flow_record& record, feature_row& row, bool keeps
   for (const auto& [host, first] : {std::pair(&key.source, feature::source_is_resolver),
                                     std::pair(&key.target, feature::target_is_resolver)}) {
     std::ranges::transform(times_of(*host), &row[first], [&](traffic_time shown) {
-      return indicator(is_role_held(shown, record.start));
+      return one_if(is_role_held(shown, record.start));
     });
   }
 }

@@ -55,6 +55,12 @@ bool read_fact_time(std::string_view text, traffic_time& time) {
 
 }  // namespace
 
+std::string own_word(std::string_view word) { return fmt::format("_{}", word); }
+
+std::string_view bare_word(std::string_view word) {
+  return word.substr(word.starts_with('_') ? 1 : 0);
+}
+
 // FNV-1a, whose low bits need mixing.
 std::uint64_t stable_hash(std::string_view text) {
   std::uint64_t hash = 0xcbf29ce484222325U;
@@ -69,7 +75,7 @@ past_facts::past_facts(std::string_view text, bool is_replayed)
     text.remove_prefix(std::min(text.size(), fact.size() + 1));
     const std::size_t equals = fact.find('=');
     is_intact_ = equals != std::string_view::npos;
-    if (is_intact_) facts_.emplace_back(fact.substr(0, equals), fact.substr(equals + 1));
+    if (is_intact_) facts_.emplace_back(bare_word(fact.substr(0, equals)), fact.substr(equals + 1));
   }
 }
 
@@ -80,7 +86,7 @@ bool past_facts::has(std::string_view name, bool is_set) const {
 
 bool past_facts::begin(std::string_view name) {
   if (!is_reading_) {
-    written_.append(written_.empty() ? "" : " ").append(name).append("=");
+    written_.append(written_.empty() ? "" : " ").append(own_word(name)).append("=");
     is_first_value_ = true;
     return true;
   }
@@ -108,9 +114,12 @@ template <class Number>
 void past_facts::number(Number& value) {
   if (!is_reading_) {
     std::array<char, 32> digits{};
-    write({digits.data(), std::to_chars(digits.begin(), digits.end(), value).ptr});
+    const std::string_view text(digits.data(),
+                                std::to_chars(digits.begin(), digits.end(), value).ptr);
+    if (!std::isfinite(static_cast<double>(value))) return write(own_word(text));
+    write(text);
   } else if (const auto word = next()) {
-    is_intact_ &= read_whole_number(*word, value);
+    is_intact_ &= read_whole_number(bare_word(*word), value);
   }
 }
 
@@ -120,7 +129,7 @@ void past_facts::item(std::uint16_t& value) { number(value); }
 void past_facts::item(std::uint8_t& value) { number(value); }
 
 void past_facts::item(float& count) {
-  if (!is_reading_ && !(std::isfinite(count) && count >= 0)) return write("nan");
+  if (!is_reading_ && !(std::isfinite(count) && count >= 0)) return write(own_word("nan"));
   number(count);
   is_intact_ &= !std::isinf(count) && !(count < 0);
 }

@@ -38,7 +38,7 @@ struct past_row {
   std::string peer = {};
   // Empty for a host, the IP protocol and the port for a path ("6/443"), or else a prefix and a hash.
   std::string service = {};
-  std::string facts = {};  // "name=value name=value,value"
+  std::string facts = {};  // "_name=value _name=value,value"
   std::int64_t format = latest_format;
   past_group group = past_group::home;
 };
@@ -52,6 +52,12 @@ struct network_past {
 
 /// Is the same in every process and release, unlike `table_key` and `std::hash`.
 [[nodiscard]] std::uint64_t stable_hash(std::string_view text);
+
+/// Puts an underscore before a word of the format. An export or erasure of a user who is called `monitor` or `nan`
+/// searches for whole words, and so passes it by.
+[[nodiscard]] std::string own_word(std::string_view word);
+/// Undoes `own_word`, and leaves a word without the underscore, as in format 1, as it is.
+[[nodiscard]] std::string_view bare_word(std::string_view word);
 
 /// Writes or reads the facts of a row, so that one function `keep` of each state lists them for both.
 /// Reading leaves a value as it is if the row lacks it.

@@ -38,8 +38,8 @@ void correct_sample(const flow_record& record, bool is_new_contact, feature_row&
       row[feature::is_inner] != 1 && is_amplified(record, record.key.source_port, record.sent);
   const bool is_probe = is_bare || is_reflected || row[feature::is_icmp] == 1 ||
                         (row[feature::is_udp] == 1 && is_udp_probe(record, is_new_contact, row));
-  row[feature::is_probe_sample] = indicator(is_probe && !is_answered && record.sent.packets > 0 &&
-                                            !record.key.target.is_group());
+  row[feature::is_probe_sample] =
+      one_if(is_probe && !is_answered && record.sent.packets > 0 && !record.key.target.is_group());
   row[feature::failed] = is_tcp && record.sent.flags ? row[feature::is_probe_sample] : missing;
   row[feature::is_idle] = row[feature::is_reflection] = row[feature::established] = missing;
   if (!is_answered) row[feature::answered] = missing;
@@ -54,13 +54,13 @@ bool has_only_amplified_responses(const flow_record& record) {
 
 void correct_partial_record(const flow_record& record, bool is_new_contact, feature_row& row) {
   const bool is_sampled = !(record.sampling <= 1);
-  row[feature::is_sampled] = indicator(is_sampled);
-  row[feature::is_denied] = indicator(record.is_denied);
+  row[feature::is_sampled] = one_if(is_sampled);
+  row[feature::is_denied] = one_if(record.is_denied);
   row[feature::is_probe_sample] = 0;
   if (is_sampled) {
     correct_sample(record, is_new_contact, row);
   } else if (record.is_denied) {
-    row[feature::failed] = row[feature::is_idle] = indicator(!record.key.target.is_group());
+    row[feature::failed] = row[feature::is_idle] = one_if(!record.key.target.is_group());
     row[feature::answered] = row[feature::established] = 0;
   } else if (std::isnan(record.received.packets) && row[feature::is_inner] != 1 &&
              is_amplified(record, record.key.source_port, record.sent)) {

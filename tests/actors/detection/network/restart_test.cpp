@@ -1,7 +1,10 @@
 #include <fmt/core.h>
 
+#include <cmath>
+
 #include "actors/detection/past_rows.hpp"
 #include "actors/detection/story_book.hpp"
+#include "actors/privacy/subject.hpp"
 #include "tests/actors/detection/played_flows.hpp"
 
 namespace troupe::detection::played {
@@ -173,6 +176,25 @@ TEST(the_past, forgets_the_domains_and_signs_of_an_erased_host_and_an_erased_res
     site.flows.forget({{.host = host(erased)}, [](incident&) { return false; }});
     EXPECT_EQ(mentions(), 0);
   }
+}
+
+TEST(the_past, names_no_user_who_is_called_like_a_word_of_its_format) {
+  past_facts roles;
+  bool is_held = true;
+  roles("monitor", is_held);
+  const std::string facts =
+      roles.text() + " " +
+      row_of_sign({.reason = {.kind = threat::scan,
+                              .level = severity::low,
+                              .summary = "asks for ann",
+                              .measurements = {{"slope", missing, -INFINITY}}}})
+          .facts;
+  for (const char* user : {"monitor", "summary", "scan", "low", "nan", "inf"})
+    EXPECT_FALSE(privacy::subject_matcher(user, "", 1).occurs_in(facts)) << user;
+  const std::string erased = privacy::subject_matcher("ann", "", 1).redact(facts);
+  const sign kept = sign_of_row({.host = "::1", .peer = "::2", .facts = erased}).value_or(sign{});
+  EXPECT_EQ(kept.reason.summary, "asks for erased-1");
+  EXPECT_EQ(kept.reason.measurements.at(0).threshold, -INFINITY);
 }
 
 TEST(the_past, of_format_1_opens_and_its_hosts_are_watched_anew) {
