@@ -131,6 +131,13 @@ bool is_copy(const codeword& example) {
   });
 }
 
+/// Some key of a digest copies a byte in one message type, and the generator is then free to fit another type.
+/// Among more than 8 bytes, copies are too frequent by chance for half of the examples to prove that.
+bool has_many_copies(std::span<const codeword> matches) {
+  const auto copies = std::ranges::count_if(matches, is_copy);
+  return (matches.back().covered.size() <= 8 ? 2 : 1) * copies >= std::ssize(matches);
+}
+
 /// A copy of a field, or its complement, would pass as the sum of bytes that are constant otherwise.
 bool varies_too_little(std::span<const codeword> matches, const checksum_relation& rule,
                        bool is_plain_trailer) {
@@ -143,7 +150,7 @@ bool varies_too_little(std::span<const codeword> matches, const checksum_relatio
       return true;
   const auto varying = varying_columns(matches, false);
   if (varying < 2 && std::ranges::all_of(matches, is_copy)) return true;
-  if (parser::is_digest(rule)) return varying < 2;
+  if (parser::is_digest(rule)) return varying < 2 || has_many_copies(matches);
   return !mixes_bits(rule) && varying < (is_plain_trailer ? 1U : 3U);
 }
 

@@ -149,6 +149,18 @@ TEST(checksum_search, a_slow_reading_is_not_taken_for_the_digest_of_the_real_dig
   }
 }
 
+TEST(checksum_search, a_copy_in_one_type_and_a_complement_in_another_are_no_digest) {
+  std::mt19937_64 random(1);
+  std::vector<payload> messages;
+  for (unsigned i = 0; i < 20; ++i) {
+    const auto value = random() % 256;
+    messages.push_back(big(i % 2 == 0 ? 0x10 : 0xb8, 1) + big(value, 1) +
+                       big(i % 2 == 0 ? ~value : value, 1) + noise(random, 4));
+  }
+  const auto found = search(messages);
+  EXPECT_FALSE(found && parser::is_digest(found->rule));
+}
+
 TEST(checksum_search, a_digest_of_8_bits_needs_six_bits_that_vary) {
   const parser::checksum_function digest({.kind = algorithm::digest, .polynomial = 0xb8, .init = 0x5d});
   for (const auto bits : {5U, 6U}) {
