@@ -126,4 +126,47 @@ std::string hint_text(const field_hint& hint) {
   return std::string(trimmed(join(words, " ")));
 }
 
+bool is_signal_hint(std::string_view text) {
+  return text.substr(0, text.find('=')).find('|') != std::string_view::npos;
+}
+
+error add_signal_hint(std::string_view text, signals::stated_signals& stated) {
+  const auto reject = [&](std::string_view reason) {
+    return error{errc::bad_input,
+                 concat({"\"", text, "\": ", reason,
+                         "; a hint for bits looks like \"CAN/0x2c4 3|10@0+ = voltage /2\""})};
+  };
+  const auto equals = text.find('=');
+  if (equals == std::string_view::npos) return reject("there is no =");
+  const auto position = words_of(text.substr(0, equals));
+  const auto meaning = words_of(text.substr(equals + 1));
+  const auto bits = std::ranges::find_if(position, is_signal_hint);
+  auto source = bits == position.end() ? std::nullopt
+                                       : signals::parse_position(
+                                             *bits, join(std::span(bits + 1, position.end()), " "));
+  if (!source) return reject("expected the position of 1 to 64 bits within 64 bytes before the =");
+  if (meaning.empty() || parser::unique_names().take(meaning.front()) != meaning.front())
+    return reject("expected a name of a-z, 0-9 and _ behind the =");
+  field_hint scale;
+  for (const auto& word : std::span(meaning).subspan(1))
+    if (word.front() >= 'A' || !apply_word(word, scale))
+      return reject(concat({word, " is no scale"}));
+  source->name = meaning.front();
+  source->factor = scale.number.factor;
+  source->bias = scale.number.bias;
+  const std::string group = tables::lower_case(join(std::span(position.begin(), bits), " "));
+  // A file of hints grows at its end, so a later hint replaces one of the same name.
+  std::erase_if(stated[group].signals,
+                [&](const auto& known) { return known.name == source->name; });
+  const error conflict = stated[group].add(*std::move(source));
+  return conflict ? error{conflict.code, concat({"\"", text, "\": ", conflict.text})} : error{};
+}
+
+std::string signal_hint_text(std::string_view group, const signals::bit_signal& source) {
+  const std::string position =
+      concat({group, " ", signals::bits_text(source), " ", signals::page_text(source)});
+  const std::string scale = parser::scale_text({.factor = source.factor, .bias = source.bias});
+  return concat({trimmed(position), " = ", source.name, scale.empty() ? "" : " ", scale});
+}
+
 }  // namespace troupe::questions

@@ -10,6 +10,7 @@
 
 #include "actors/discovery/pipeline/parser/export_text.hpp"
 #include "actors/discovery/pipeline/parser/numbers.hpp"
+#include "actors/discovery/pipeline/questions/bit_series.hpp"
 #include "actors/discovery/pipeline/questions/linear_fit.hpp"
 
 namespace troupe::questions {
@@ -20,6 +21,7 @@ using occurrence_list = std::vector<value_series::occurrence>;
 
 /// The prior weight of a window of bytes, where that of an inferred number is 1.
 constexpr double window_weight = 0.01;
+constexpr std::size_t min_readings_for_bits = 4;
 constexpr double impossible = -1e9;  // a logarithm
 
 double log_of_sum(double left, double right) {
@@ -83,6 +85,17 @@ std::vector<field_hint> notations_of(field_hint field) {
   return notations;
 }
 
+/// A location without a type holds in all types.
+bool overlap(const location& left, const location& right) {
+  const field_hint& first = left.field;
+  const field_hint& second = right.field;
+  if (left.multiplexer && right.multiplexer && left.bits && right.bits &&
+      left.bits->page != right.bits->page)
+    return false;
+  return (first.type == second.type || first.type.empty() || second.type.empty()) &&
+         first.offset < second.offset + second.width && second.offset < first.offset + first.width;
+}
+
 class locator {
  public:
   locator(const traffic_group& group, const parsed_traffic& traffic, const readings& measured,
@@ -104,6 +117,9 @@ class locator {
         try_windows(sent_by(type.messages, messages), weight * window_weight);
       }
     }
+    condition_.clear();
+    if (group_.l4 == transport::can || measured_.values.size() >= min_readings_for_bits)
+      for (const bit_series& series : bit_series_of(group_, traffic_)) try_bits(series);
     return ranked();
   }
 
@@ -198,6 +214,46 @@ class locator {
     }
   }
 
+  void try_bits(const bit_series& series) {
+    const auto alignments = align(series.messages);
+    const auto count = static_cast<double>(series.messages.size());
+    const auto try_signal = [&](const signals::bit_signal& source, double weight) {
+      std::vector<double> values;
+      for (const signals::payload message : series.payloads)
+        values.push_back(signals::read_value(message, source));
+      if (source.is_signed && std::ranges::min(values) >= 0) return impossible;
+      return score(location_of(series, source), values, alignments, weight);
+    };
+    // Outside of CAN, whole bytes are likelier than any signal.
+    const double weight = group_.l4 == transport::can ? 2 * count : count * window_weight / 4;
+    for (const auto& source : series.inferred) try_signal(source, weight);
+    if (measured_.values.size() < min_readings_for_bits) return;
+    // The highest bits of a number decide how well it fits. So only the best tops get all their lengths.
+    constexpr std::size_t max_tops = 4;
+    const double any_weight = count * window_weight / 50;
+    std::multimap<double, signals::bit_signal, std::greater<>> tops;
+    for (const auto& top : tops_of(series)) tops.emplace(try_signal(top, any_weight), top);
+    for (std::size_t rank = 0; const auto& [log_posterior, top] : tops) {
+      const bool is_promising = rank++ < max_tops && log_posterior > impossible;
+      for (const auto& source : other_lengths(series, top)) {
+        if (is_promising) try_signal(source, any_weight);
+        if (!is_promising) total_weight_ += any_weight;
+      }
+    }
+  }
+
+  static location location_of(const bit_series& series, const signals::bit_signal& source) {
+    return {.field = {.type = series.type,
+                      .offset = source.bits.first_byte(),
+                      .width = source.bits.end_byte() - source.bits.first_byte(),
+                      .order = source.bits.order,
+                      .number = {.is_signed = source.is_signed}},
+            .can_be_hinted = series.can_be_hinted,
+            .condition = {},
+            .bits = source,
+            .multiplexer = series.multiplexer};
+  }
+
   void evaluate(const value_series& series, const std::vector<alignment>& alignments,
                 double weight) {
     const auto& field = series.field;
@@ -211,17 +267,26 @@ class locator {
     if (values.empty() ||
         (field.number.is_signed && std::ranges::min(values) >= 0 && field.name.empty()))
       return;
+    score({.field = field, .can_be_hinted = series.can_be_hinted, .condition = condition_}, values,
+          alignments, weight);
+  }
+
+  /// Keeps the location if its values fit, and returns the logarithm of its posterior weight.
+  double score(location found, const std::vector<double>& values,
+               const std::vector<alignment>& alignments, double weight) {
     const auto is_constant = [](const auto& numbers) {
       return std::ranges::min(numbers) == std::ranges::max(numbers);
     };
-    if (is_constant(values) && !is_constant(measured_.values)) return;
+    if (is_constant(values) && !is_constant(measured_.values)) return impossible;
     total_weight_ += weight;
-    candidate out{{.field = field, .can_be_hinted = series.can_be_hinted, .condition = condition_}};
+    candidate out{std::move(found)};
     double best = impossible;
     std::vector<double> numbers(measured_.values.size());
+    std::vector<double> fitted;
+    std::optional<linear_fit> fit;
     for (const auto& [shift, prior, indices] : alignments) {
       std::ranges::transform(indices, numbers.begin(), [&](auto index) { return values[index]; });
-      const auto fit = fit_(numbers);
+      if (numbers != fitted) fit = fit_(fitted = numbers);
       if (!fit) continue;
       out.log_posterior =
           log_of_sum(out.log_posterior, fit->log_bayes_factor + std::log(prior * weight));
@@ -234,7 +299,14 @@ class locator {
         out.found.error = fit->error;
       }
     }
-    if (best > impossible) candidates_.push_back(std::move(out));
+    return best > impossible ? candidates_.emplace_back(std::move(out)).log_posterior : impossible;
+  }
+
+  /// A DBC file knows no types and conditions, so a signal that fits as well stands for such bytes.
+  [[nodiscard]] bool replaces(const location& other, const location& kept) const {
+    if (group_.l4 != transport::can || kept.bits || !other.bits) return false;
+    return (kept.condition.empty() ? traffic_.types().size() > 1 : other.bits->page.has_value()) &&
+           other.error <= kept.error + measured_.resolution / 100;
   }
 
   std::vector<location> ranked() {
@@ -242,18 +314,20 @@ class locator {
     std::ranges::stable_sort(candidates_, std::greater{}, &candidate::log_posterior);
     const auto log_unrelated = std::log(total_weight_);
     std::map<std::string, double> log_total_by_type;
+    // The signals of a CAN identifier compete with the bytes of all its types.
+    const auto scope_of = [&](const field_hint& field) {
+      return group_.l4 == transport::can ? std::string() : field.type;
+    };
     std::vector<candidate> distinct;
     for (const auto& entry : candidates_) {
-      const auto& field = entry.found.field;
-      auto& total = log_total_by_type.try_emplace(field.type, log_unrelated).first->second;
+      auto& total =
+          log_total_by_type.try_emplace(scope_of(entry.found.field), log_unrelated).first->second;
       total = log_of_sum(total, entry.log_posterior);
-      const auto better = std::ranges::find_if(distinct, [&](const candidate& kept) {
-        const auto& other = kept.found.field;
-        return other.type == field.type && other.offset < field.offset + field.width &&
-               field.offset < other.offset + other.width;
-      });
+      const auto better = std::ranges::find_if(
+          distinct, [&](const candidate& kept) { return overlap(kept.found, entry.found); });
       if (better != distinct.end()) {
         better->log_posterior = log_of_sum(better->log_posterior, entry.log_posterior);
+        if (replaces(entry.found, better->found)) better->found = entry.found;
       } else if (distinct.size() < max_locations) {
         distinct.push_back(entry);
       }
@@ -263,10 +337,16 @@ class locator {
       found.field.name = measured_.name;
       for (auto* number : {&found.field.number.factor, &found.field.number.bias})
         *number = parse_number<double>(short_number(*number, 6)).value_or(*number);
+      if (found.bits) {
+        found.bits->name = measured_.name;
+        found.bits->factor = found.field.number.factor;
+        found.bits->bias = found.field.number.bias;
+      }
+      found.log_evidence = log_posterior - log_unrelated;
       // A Bayes factor of B or more has a chance of at most 1/B (Markov's inequality).
       found.p_value = std::min(1.0, std::exp(log_unrelated - log_posterior));
       found.confidence =
-          std::min(1.0, std::exp(log_posterior - log_total_by_type[found.field.type]));
+          std::min(1.0, std::exp(log_posterior - log_total_by_type[scope_of(found.field)]));
       if (found.p_value <= 0.05 || measured_.values.size() < 3)
         locations.push_back(std::move(found));
     }

@@ -24,6 +24,7 @@ constexpr const char* discover_examples =
     "  troupe discover --format ksy --output parsers/ *.pcap\n"
     "  troupe discover --format dot --group TCP/502 capture.pcap | dot -Tsvg > states.svg\n"
     "  troupe discover --refine monday.json --format json -o tuesday.json tuesday.pcap\n"
+    "  troupe discover --format dbc --hints known.dbc -o car.dbc candump.log\n"
     "  troupe discover serial.log\n"
     "  tcpdump -U -w - port 502 | troupe discover -";
 
@@ -31,12 +32,17 @@ constexpr const char* hint_notes =
     "A hint is \"[TYPE] OFFSET:WIDTH = NAME [WORD...]\", or has the name of a field instead of the "
     "numbers.\n"
     "Words: be le signed bcd hex decimal float text flags id sequence timestamp bytes /10 *0.5 "
-    "-40\n\n";
+    "-40\n"
+    "For bits it is \"[GROUP] 3|10@0+ [M|mPAGE] = NAME [SCALE...]\", with a position as in a DBC "
+    "file.\n\n";
 
-std::unique_ptr<result_sink> sink_for(const invocation& call, output output, const style& style) {
+std::unique_ptr<result_sink> sink_for(const invocation& call, output output, const style& style,
+                                      const signals::stated_signals& stated, console& io) {
   const bool several = call.values("file").size() > 1;
   if (call.format() == "json") return json_sink(std::move(output), several);
   if (call.format() == "score") return score_sink(std::move(output), several);
+  if (call.format() == "dbc") return dbc_sink(std::move(output), stated, io);
+  if (call.format() == "signals") return signal_values_sink(std::move(output), stated, io);
   static const std::map<std::string, export_target> exports{{"ksy", export_target::kaitai},
                                                             {"lua", export_target::wireshark},
                                                             {"scapy", export_target::scapy},
@@ -44,7 +50,7 @@ std::unique_ptr<result_sink> sink_for(const invocation& call, output output, con
                                                             {"dot", export_target::state_machine}};
   if (const auto kind = exports.find(call.format()); kind != exports.end())
     return export_sink(std::move(output), kind->second);
-  return text_sink(std::move(output), style);
+  return text_sink(std::move(output), style, stated);
 }
 
 error add_explanation(const options& settings, const style& style,
@@ -65,7 +71,7 @@ error add_explanation(const options& settings, const style& style,
 
 void add_stored_formats(const invocation& call, const options& settings,
                         discovery_parameters& parameters) {
-  if (!parameters.hints.empty())
+  if (!parameters.hints.empty() || !parameters.signals.empty())
     throw std::runtime_error("hints shape a new format, so they cannot go with --refine");
   if (call.values("file").size() > 1)
     throw std::runtime_error("--refine goes on with one file at a time");
@@ -94,7 +100,9 @@ result<exit_code> discover(const std::vector<discover_extension>& extensions, in
   parameters.log = log_options_of(call);
   parameters.seed = call.has("--seed") ? call.number<std::uint64_t>("--seed") : settings.node.seed;
   parameters.groups = call.values("--group");
-  parameters.hints = value_or_throw(load_hints(call.values("--hint"), call.value("--hints")));
+  loaded_hints hints = value_or_throw(load_hints(call.values("--hint"), call.value("--hints")));
+  parameters.hints = std::move(hints.fields);
+  parameters.signals = std::move(hints.signals);
   if (!call.value("--refine").empty()) add_stored_formats(call, settings, parameters);
   const std::string color = call.value("--color");
   auto style = style_for(io, color == "auto" && !target.is_stream() ? "never" : color);
@@ -104,7 +112,7 @@ result<exit_code> discover(const std::vector<discover_extension>& extensions, in
     throw_if(add_explanation(settings, style, parameters));
   for (const discover_extension& extend : extensions)
     extend(call, settings, io, parameters.additions);
-  const auto sink = sink_for(call, std::move(target), style);
+  const auto sink = sink_for(call, std::move(target), style, parameters.signals, io);
   return session(io, settings, parameters).run(call.values("file"), *sink);
 }
 
@@ -146,12 +154,12 @@ void add_discover_command(command_table& program) {
       flag("--full", "Leave nothing out of the text report"),
       flag("--explain", "Add evidence, states, times, and what the models looked at"),
       option("--hint", "HINT", "A field that you are sure of; may be repeated").repeated(),
-      option("--hints", "FILE", "The same, one on each line"),
+      option("--hints", "FILE", "The same, one on each line, or a DBC file"),
       project_option()};
-  const command_traits traits{
-      .notes = concat({hint_notes, exit_codes_help}),
-      .formats = {"text", "json", "score", "grammar", "dot", "ksy", "lua", "scapy"},
-      .reads_settings = true};
+  const command_traits traits{.notes = concat({hint_notes, exit_codes_help}),
+                              .formats = {"text", "json", "score", "grammar", "dot", "ksy", "lua",
+                                          "scapy", "dbc", "signals"},
+                              .reads_settings = true};
   program
       .add(traits, "discover", "Find out the format, protocol and validity of captured traffic",
            discover_examples, joined({input_parameters(), own}), {})

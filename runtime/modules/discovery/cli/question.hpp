@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <span>
 #include <string>
 
@@ -29,6 +30,15 @@ command& add_question(command_table& program, const std::string& name,
 [[nodiscard]] traffic_group_ptr read_group(const std::string& path, const std::string& name,
                                            question_request& request, console& io);
 
+/// The same, but if no name is given and the largest group is one of CAN, it returns all those of CAN.
+[[nodiscard]] std::vector<traffic_group_ptr> read_bus(const std::string& path,
+                                                      const std::string& name,
+                                                      question_request& request, console& io);
+
+/// Loads the model once, for `infer_for_question` on several groups.
+[[nodiscard]] std::function<format(const traffic_group&)> inference_for(
+    const question_request& request, console& io);
+
 /// Infers the format that `troupe discover` would show, unless a thorough search finds a checksum.
 [[nodiscard]] format infer_for_question(const traffic_group& group, const question_request& request,
                                         console& io);
@@ -36,6 +46,10 @@ command& add_question(command_table& program, const std::string& name,
 /// Saves the hints if that was asked for, and in a text report says how to use them.
 void offer_hints(std::span<const field_hint> hints, const question_request& request,
                  const std::string& capture, const traffic_group& group, console& io);
+
+/// The same for the texts of hints. `group` is the name for --group, or empty.
+void offer_hint_texts(std::span<const std::string> hints, const question_request& request,
+                      const std::string& capture, const std::string& group, console& io);
 
 [[nodiscard]] nlohmann::ordered_json hint_json(const field_hint& hint);
 

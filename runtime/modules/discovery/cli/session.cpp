@@ -79,7 +79,7 @@ session::session(console& io, options settings, discovery_parameters parameters)
     : io_(io),
       settings_(std::move(settings)),
       parameters_(std::move(parameters)),
-      hint_usage_(parameters_.hints),
+      hint_usage_(parameters_.hints, parameters_.signals),
       started_(clock_now()) {}
 
 session::~session() = default;
@@ -254,6 +254,7 @@ bool session::has_work(const traffic_group& group) const {
 
 void session::count_outcome(const std::string& path, const wire::group_result& answer,
                             const error& output_error) {
+  hint_usage_.add(*answer.input);
   auto error = no_result_error(answer);
   if (!error) error = output_error;
   if (!error) {
@@ -296,9 +297,11 @@ wire::group_result session::analyse_group(const std::string& path, const traffic
   traffic_group_ptr input = group;
   for (const auto& [kind, step] : parameters_.additions)
     if (step.prepare) input = step.prepare(input);
-  if (!parameters_.hints.empty()) {
+  if (!parameters_.hints.empty() || !parameters_.signals.empty()) {
     auto hinted = std::make_shared<traffic_group>(*input);
-    hinted->hints = parameters_.hints;
+    hinted->hints =
+        signals::field_hints_of(signals::stated_for(parameters_.signals, *input).signals);
+    hinted->hints.insert(hinted->hints.begin(), parameters_.hints.begin(), parameters_.hints.end());
     input = std::move(hinted);
   }
   wire::group_result answer{input, discover_group(path, input, groups_done, groups, budget)};

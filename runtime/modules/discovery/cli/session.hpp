@@ -94,6 +94,7 @@ struct discovery_parameters {
   // The weights for refining.
   std::shared_ptr<const grammar::grammar_model> grammar;
   detail::addition_steps additions = {};
+  signals::stated_signals signals = {};
 };
 
 /// Processes inputs one after another: reads an input, then runs discovery on each of its groups. A

@@ -5,6 +5,7 @@
 #include "runtime/modules/discovery/cli/report/formatting.hpp"
 #include "runtime/modules/discovery/cli/report/group_report.hpp"
 #include "runtime/modules/discovery/cli/report/input_report.hpp"
+#include "runtime/modules/discovery/cli/report/signal_report.hpp"
 #include "runtime/modules/discovery/cli/sinks.hpp"
 
 namespace troupe::cli {
@@ -12,7 +13,8 @@ namespace {
 
 class report_writer : public result_sink {
  public:
-  report_writer(output output, style style) : output_(std::move(output)), style_(style) {}
+  report_writer(output output, style style, signals::stated_signals stated)
+      : output_(std::move(output)), style_(style), stated_(std::move(stated)) {}
 
   error begin(const std::string& path, const ingest_result& input) override {
     stream_ = &output_.stream_for(stem_of(path), ".txt");
@@ -51,6 +53,7 @@ class report_writer : public result_sink {
                << group_line(*group.input, "no result: " + group.outcome.error().text, style_);
     } else if (const auto& result = *group.outcome; result && !group.input->messages.empty()) {
       *stream_ << '\n' << group_report({group.input, result}, style_);
+      *stream_ << signals_section(*group.input, stated_, style_);
       for (const auto& [kind, added] : group.additions) *stream_ << added.text;
     }
     stream_->flush();
@@ -73,6 +76,7 @@ class report_writer : public result_sink {
  private:
   output output_;
   style style_;
+  signals::stated_signals stated_;
   std::ostream* stream_ = nullptr;
   ingest::tally unused_;
   std::vector<group_summary_row> summary_;
@@ -81,8 +85,8 @@ class report_writer : public result_sink {
 
 }  // namespace
 
-std::unique_ptr<result_sink> text_sink(output output, style style) {
-  return std::make_unique<report_writer>(std::move(output), style);
+std::unique_ptr<result_sink> text_sink(output output, style style, signals::stated_signals stated) {
+  return std::make_unique<report_writer>(std::move(output), style, std::move(stated));
 }
 
 }  // namespace troupe::cli

@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "actors/discovery/pipeline/parser/numbers.hpp"
+#include "actors/discovery/pipeline/questions/bus_locate.hpp"
 #include "actors/discovery/pipeline/questions/compare.hpp"
 #include "actors/discovery/pipeline/questions/hint_text.hpp"
 #include "actors/discovery/pipeline/questions/locate.hpp"
@@ -85,6 +86,15 @@ class locating : public testing::Test {
 
   traffic_group group_ = group_of(battery_messages(), true);
 };
+
+TEST_F(locating, each_further_group_is_one_more_chance_of_a_match) {
+  const parsed_group parsed{std::make_shared<traffic_group>(group_), {group_, infer(group_)}};
+  const readings measured{.name = "volts", .values = {3.298}, .resolution = 0.001};
+  const double alone = locate_in_groups({parsed}, measured, {}, 90).at(0).found.p_value;
+  ASSERT_LT(alone, 1);
+  EXPECT_EQ(locate_in_groups({parsed, parsed}, measured, {}, 90).at(0).found.p_value,
+            std::min(1.0, 2 * alone));
+}
 
 TEST_F(locating, finds_bytes_sign_factor_and_the_shift_of_the_clock) {
   const auto found = find(currents(0.1, 0));
