@@ -1,0 +1,308 @@
+#include "actors/discovery/ingest/frames/frame_search.hpp"
+
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "actors/discovery/ingest/frames/candidates.hpp"
+#include "actors/discovery/ingest/frames/checksum_scan.hpp"
+#include "actors/discovery/ingest/frames/frame_check.hpp"
+#include "actors/discovery/ingest/frames/line_guard.hpp"
+
+namespace troupe::frames {
+namespace {
+
+// What a rule rests on, the weakest first. A stronger kind wins whatever the score.
+enum class support : std::uint8_t {
+  none,
+  recurrence,  // Some bytes recur. They could as well stand in the middle of the frames.
+  prediction,  // A varying length, a pause, a line end or full pieces say where frames end.
+  checksum,
+};
+
+struct rated_rule {
+  trial cut;
+  support kind = support::none;
+  double score = 0;
+  double evidence_bits = 0;
+
+  [[nodiscard]] bool beats(const std::optional<rated_rule>& other) const {
+    return !other || std::pair(kind, score) > std::pair(other->kind, other->score);
+  }
+};
+
+bool is_usual_end(const framing& rule) {
+  constexpr auto usual =
+      std::to_array<std::string_view>({"\r\n", "\n", "\r", "\x03", "\x10\x03", "\x16"});
+  return std::ranges::count(usual, rule.end) > 0 || rule.end == "~" || rule.end == "\xc0";
+}
+
+std::optional<escaping> usual_escape(std::string_view flag) {
+  if (flag == "~") return escaping::hdlc;
+  if (flag == "\xc0") return escaping::slip;
+  if (flag.size() == 1 && flag[0] == '\0') return escaping::cobs;
+  return std::nullopt;
+}
+
+// XOR holds for any four steps of a counter, and for frames of one size wherever they are cut.
+bool has_only_xor(const trial& cut) {
+  const framing& rule = cut.rule;
+  const bool has_no_marks =
+      rule.starts.empty() && rule.end.empty() && !rule.lines && rule.pause.count() == 0;
+  return has_no_marks && cut.distinct_sizes() == 1 &&
+         running_checksums()[rule.checksum->algorithm].is_xor();
+}
+
+// Decides between rules that explain the same, in frames. The preferred ones find their way back better after
+// noise, and rely less on bytes that are only constant in the sample.
+double preference(const trial& cut) {
+  const framing& rule = cut.rule;
+  double frames = mark_bytes(rule) == 2 ? 0.05 : -0.005 * static_cast<double>(mark_bytes(rule));
+  if (rule.starts.size() == 1) frames += 1.5;
+  if (rule.starts.size() > 1) frames -= 0.2;  // A later frame may be of another type.
+  if (rule.lines || rule.pause.count() > 0) frames += 2.9;
+  // Any small constant passes for the length of frames of one size.
+  const bool is_mostly_bias =
+      rule.length && cut.distinct_sizes() == 1 && 2 * rule.length->bias > std::ssize(cut.frames[0]);
+  if (rule.length)
+    frames += (is_mostly_bias ? 0.3 : 0.5) + 0.01 * static_cast<double>(rule.length->width);
+  if (rule.size > 0) frames += 0.4;
+  if (!rule.end.empty())
+    frames += is_usual_end(rule) ? 0.1 * static_cast<double>(rule.end.size() + 1) : -0.2;
+  if (rule.escape != escaping::none) frames -= 1.5;  // One chance byte is no escape.
+  if (rule.checksum)
+    frames -= 0.02 * static_cast<double>(rule.checksum->trailing_bytes - rule.end.size());
+  return frames;
+}
+
+std::string percent(double fraction) {
+  return std::to_string(static_cast<int>(fraction * 100)) + " %";
+}
+
+// Returns what speaks against the frames of a rule, whoever chose it.
+std::string misfit(const trial& cut) {
+  if (cut.frames.empty()) return "no frame fits the framing";
+  if (cut.coverage() < 0.9)
+    return concat({percent(1 - cut.coverage()), " of the bytes fit no frame"});
+  if (cut.damaged * 10 > cut.frames.size())
+    return concat({"the checksum is wrong in ", percent(ratio_of(cut.damaged, cut.frames.size())),
+                   " of the frames"});
+  return {};
+}
+
+std::string doubt_about(const rated_rule& best) {
+  const trial& cut = best.cut;
+  if (cut.rule.lines) return {};
+  if (std::string reason = misfit(cut); !reason.empty()) return reason;
+  if (best.kind == support::recurrence) return "no checksum or length confirms where frames begin";
+  if (best.kind != support::checksum && cut.rule.starts.size() > 1)
+    return "no checksum or common mark confirms where frames begin";
+  if (best.evidence_bits < 16) return "too few different frames confirm the framing";
+  const bool is_counted = cut.rule.length || cut.rule.size > 0;
+  const bool is_enclosed =
+      !cut.rule.starts.empty() && is_usual_end(cut.rule) && cut.rule.starts[0] != cut.rule.end;
+  if (is_counted && cut.rule.starts.empty() && cut.gaps + cut.damaged > 0)
+    return "frames have no mark, so they may be confused with the noise between them";
+  const bool has_only_marks = !is_counted && cut.rule.end.empty() && cut.rule.pause.count() == 0;
+  if (has_only_marks && cut.has_checked_beginnings())
+    return "the checksum also holds within frames, so each may be several";
+  if (!is_counted && !is_enclosed && !cut.rule.whole_lines && cut.gaps + cut.damaged > 0)
+    return "frames state no length, so those next to noise may be lost or too long";
+  return {};
+}
+
+finding finding_of(const trial& cut, double evidence_bits, std::string doubt) {
+  return {.rule = cut.rule,
+          .frames = cut.frames.size(),
+          .checked_frames = cut.checked_frames(),
+          .changed_frames = cut.changed_frames(),
+          .bytes = cut.frame_bytes + cut.skipped_bytes,
+          .skipped_bytes = cut.skipped_bytes,
+          .evidence_bits = evidence_bits,
+          .doubt = std::move(doubt)};
+}
+
+// Tries rules and keeps the best.
+class competition {
+ public:
+  competition(const trial_input& input, bool pieces_may_be_frames)
+      : input_(input),
+        lines_(input, pieces_may_be_frames),
+        pieces_may_be_frames_(pieces_may_be_frames) {}
+
+  // Tries a rule as it is, and with the checksum that its frames have.
+  void enter(const framing& rule, bool is_proposal = false) {
+    trial cut(input_, rule);
+    if (cut.frames.size() < 3 || cut.coverage() < 0.4) return;
+    if (rule.checksum && rule.starts.empty() && cut.gaps > 0) add_types(cut);
+    if (!rule.checksum && (rule.lines || !lines_.contain_marks_of(cut))) add_checksum(cut);
+    rate(std::move(cut), is_proposal);
+  }
+
+  // Whether a search for frames without a mark could find more than there is.
+  [[nodiscard]] bool is_open() const {
+    if (!best_ || best_->kind != support::checksum) return true;
+    const framing& rule = best_->cut.rule;
+    const bool is_bounded = rule.length || !rule.end.empty();
+    return !is_bounded || best_->cut.skipped_bytes > best_->cut.edge_bytes;
+  }
+
+  [[nodiscard]] finding outcome() const {
+    if (best_ && (!pieces_may_be_frames_ || lines_.are_changed_by(best_->cut)))
+      return finding_of(best_->cut, best_->evidence_bits, doubt_about(*best_));
+    std::string doubt;
+    if (!best_ && rejected_ && !lines_.are_alike() && rejected_->evidence_bits > 64)
+      doubt = concat({"the bytes may have the framing ", to_string(rejected_->cut.rule)});
+    finding plain = finding_of(lines_.cut(), lines_.likeness_bits(), std::move(doubt));
+    if (best_) plain.checked_frames = best_->cut.checked_frames();
+    if (pieces_may_be_frames_) return plain;
+    return {.bytes = plain.bytes, .skipped_bytes = plain.bytes, .doubt = std::move(plain.doubt)};
+  }
+
+ private:
+  // The first bytes that the frames have help to find one between two stretches of noise.
+  void add_types(const trial& cut) {
+    constexpr std::size_t max_types = 8;
+    std::set<std::string> types;
+    for (const std::string_view frame : cut.frames) types.emplace(frame.substr(0, 1));
+    if (types.size() > std::min(max_types, cut.frames.size() / 4) ||
+        !(cut.rule.length || cut.rule.size > 0))
+      return;
+    framing rule = cut.rule;
+    rule.starts.assign(types.begin(), types.end());
+    rate(trial(input_, std::move(rule)), false);
+  }
+
+  void add_checksum(const trial& cut) {
+    framing rule = cut.rule;
+    const std::string_view flag = rule.starts.empty() ? rule.end : rule.starts[0];
+    const escaping usual = usual_escape(flag).value_or(rule.escape);
+    for (const escaping escape :
+         std::set{rule.escape, rule.length || rule.size > 0 ? rule.escape : usual}) {
+      rule.escape = escape;
+      rule.checksum = checksum_of(cut, rule);
+      if (!rule.checksum) continue;
+      rate(trial(input_, rule), false);
+      // The marks may only be the most frequent types.
+      if (rule.length && rule.end.empty() && (rule.starts.size() > 1 || cut.coverage() < 0.9))
+        rate(trial(input_, {.length = rule.length, .checksum = rule.checksum}), false);
+    }
+  }
+
+  // Many rules cut the same frames, and the search for their checksum is the slowest step.
+  std::optional<checksum_field> checksum_of(const trial& cut, const framing& rule) {
+    std::size_t hash = rule.end.size() * 4 + static_cast<std::size_t>(rule.escape) +
+                       (mark_bytes(rule) > 4 ? 1024 * mark_bytes(rule) : 0);
+    for (const std::string_view frame : cut.frames)
+      hash = hash * 31 + std::hash<std::string_view>()(frame);
+    const auto [known, is_new] = checksums_.try_emplace(hash);
+    if (is_new) known->second = find_checksum(cut.frames, rule);
+    return known->second;
+  }
+
+  void rate(trial cut, bool is_proposal) {
+    if (cut.frames.size() < 3) return;
+    if (lines_.begin_frames_of(cut)) {
+      framing rule = cut.rule;
+      rule.whole_lines = true;
+      cut = trial(input_, std::move(rule));
+    }
+    rated_rule rated = cut.rule.checksum ? rate_by_checksum(std::move(cut))
+                                         : rate_by_likeness(std::move(cut), is_proposal);
+    if (rated.kind == support::none) return;
+    const bool is_allowed =
+        rated.cut.coverage() >= (rated.kind == support::checksum ? 0.5 : 0.75) &&
+        (!pieces_may_be_frames_ || is_proposal ||
+         (rated.kind != support::recurrence && lines_.yield_to(rated.cut)));
+    std::optional<rated_rule>& slot = is_allowed ? best_ : rejected_;
+    if (rated.beats(slot)) slot = std::move(rated);
+  }
+
+  [[nodiscard]] rated_rule rate_by_checksum(trial cut) const {
+    const double evidence = cut.checksum_bits();
+    if (evidence <= 0 || cut.damaged * 2 > cut.frames.size()) return {.cut = std::move(cut)};
+    const double weight =
+        6 + static_cast<double>(frame_check(*cut.rule.checksum, cut.rule.escape).bits()) / 4;
+    const double aligned =
+        pieces_may_be_frames_ ? std::max(0.0, cut.alignment_bits(input_) - 8) / 8 : 0;
+    const double score = weight * (cut.checked_weight() + preference(cut)) + aligned;
+    const support kind = has_only_xor(cut) ? support::recurrence : support::checksum;
+    return {.cut = std::move(cut), .kind = kind, .score = score, .evidence_bits = evidence};
+  }
+
+  [[nodiscard]] rated_rule rate_by_likeness(trial cut, bool is_proposal) const {
+    const framing& rule = cut.rule;
+    const double aligned = pieces_may_be_frames_ ? cut.alignment_bits(input_) : 0;
+    const bool has_pauses = rule.pause.count() > 0;
+    const double evidence = cut.likeness_bits(input_) + aligned -
+                            (has_pauses ? 0 : cut.size_bits()) - 16 * static_cast<double>(cut.gaps);
+    const bool is_text_line =
+        input_.is_text && rule.starts.empty() && (rule.end.ends_with('\n') || rule.end == "\r");
+    support kind = support::none;
+    if (evidence > 32 && cut.frames.size() >= 5 && !rule.lines) kind = support::recurrence;
+    const bool is_stated = is_proposal || is_text_line || has_pauses;
+    if (is_stated || (evidence > 16 && predicts_ends(cut))) kind = support::prediction;
+    const double score = evidence * cut.coverage() * cut.coverage() + 4 * preference(cut) -
+                         static_cast<double>(std::min<std::size_t>(cut.skipped_bytes, 16));
+    return {.cut = std::move(cut),
+            .kind = kind,
+            .score = score,
+            .evidence_bits = is_stated ? std::max(evidence, 16.0) : evidence};
+  }
+
+  [[nodiscard]] bool predicts_ends(const trial& cut) const {
+    const framing& rule = cut.rule;
+    const bool is_long = cut.frames.size() >= 8;
+    // A wrong length ends at the end of some line now and then, but seldom at the next mark.
+    const bool is_chain = cut.gaps * 4 <= cut.frames.size();
+    if (!(mark_bytes(rule) > 1 ? is_chain || is_long : is_chain && is_long)) return false;
+    const std::size_t sizes = rule.length ? cut.distinct_sizes() : 0;
+    if (sizes >= 3) return true;
+    if (mark_bytes(rule) < 2 || alike_second_pieces(cut) >= 0.5) return false;
+    const bool is_mostly_whole = pieces_may_be_frames_ && cut.whole_pieces * 2 > cut.frames.size();
+    return (pieces_may_be_frames_ && has_full_pieces(cut)) || (sizes == 2 && is_long) ||
+           (sizes > 0 && is_mostly_whole);
+  }
+
+  const trial_input& input_;
+  line_guard lines_;
+  bool pieces_may_be_frames_;
+  std::optional<rated_rule> best_;
+  std::optional<rated_rule>
+      rejected_;  // the best that explains too little, or changes lines without proof
+  std::map<std::size_t, std::optional<checksum_field>> checksums_;  // by a hash of the frames
+};
+
+}  // namespace
+
+void stream_sample::add(std::string_view piece_bytes, piece_time time) {
+  if (piece_bytes.empty() || is_full()) return;
+  bytes += piece_bytes.substr(0, max_bytes - bytes.size());
+  pieces.push_back({.end = bytes.size(), .time = time});
+}
+
+finding find_framing(std::span<const stream_sample> streams, const search_options& options) {
+  const trial_input input(streams);
+  competition rules(input, options.pieces_may_be_frames);
+  if (options.pieces_may_be_frames) rules.enter({.lines = true});
+  if (const piece_time pause = separating_pause(input.streams)) rules.enter({.pause = *pause});
+  for (const framing& rule : options.proposals) rules.enter(rule, true);
+  for (const framing& rule : delimited_candidates(input.joined.bytes)) rules.enter(rule);
+  for (const framing& rule : marked_candidates(input.joined)) rules.enter(rule);
+  for (const framing& rule : typed_candidates(input.joined.bytes)) rules.enter(rule);
+  if (rules.is_open())
+    for (const framing& rule : checked_candidates(input.joined.bytes)) rules.enter(rule);
+  return rules.outcome();
+}
+
+finding evaluate_framing(std::span<const stream_sample> streams, const framing& rule) {
+  const trial_input input(streams);
+  const trial cut(input, rule, false);
+  const double bits =
+      rule.checksum ? cut.checksum_bits() : cut.likeness_bits(input) - cut.size_bits();
+  return finding_of(cut, std::max(bits, 0.0), misfit(cut));
+}
+
+}  // namespace troupe::frames

@@ -1,0 +1,73 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <troupe/result.hpp>
+
+namespace troupe::frames {
+
+/// No frame is longer than this, unless it is a line.
+inline constexpr std::size_t max_frame_bytes = 65'600;
+
+/// The size of a frame is `bias` plus the number of `width` bytes at `offset`.
+struct length_field {
+  std::size_t offset = 0;
+  std::size_t width = 1;  // 1 to 4
+  bool little_endian = false;
+  std::int64_t bias = 0;
+
+  friend bool operator==(const length_field&, const length_field&) = default;
+};
+
+/// A checksum near the end of a frame. It covers the bytes from `from` up to itself, without escapes.
+struct checksum_field {
+  std::size_t algorithm = 0;  // index into `running_checksums()`
+  std::size_t from = 0;
+  std::size_t trailing_bytes = 0;  // behind it, including the end mark
+  bool little_endian = false;
+  bool is_hex = false;        // It is written in digits.
+  std::size_t gap_bytes = 0;  // before it that it does not cover, such as the * of NMEA
+
+  friend bool operator==(const checksum_field&, const checksum_field&) = default;
+};
+
+/// How a sender keeps the marks out of its data. Frames are delivered with their escapes.
+enum class escaping : std::uint8_t {
+  none,
+  hdlc,  // 7d, and the byte XOR 20
+  slip,  // db dc for c0, db dd for db
+  dle,   // 10 twice
+  cobs,  // Each zero is replaced by the distance to the next, and a zero ends the frame.
+};
+
+/// How the frames of a stream begin and end. All that is set must hold for a frame. Its size comes from the
+/// first of these that is set: `lines`, `pause`, `length`, `size`, `end`, `starts`, `checksum`.
+struct framing {
+  std::vector<std::string> starts = {};  // Each frame begins with one of these marks.
+  std::optional<length_field> length = {};
+  std::size_t size = 0;  // of every frame, if it is not 0
+  std::string end = {};  // Each frame ends with this mark.
+  escaping escape = escaping::none;
+  std::optional<checksum_field> checksum = {};
+  bool lines = false;                  // Each piece is a frame.
+  bool whole_lines = false;            // Frames begin only where a piece begins.
+  std::chrono::microseconds pause{0};  // If it is not 0, a longer pause ends a frame.
+
+  friend bool operator==(const framing&, const framing&) = default;
+};
+
+/// Returns the syntax of `--framing`, such as "start=a55a,length=u8@3+5,checksum=sum-8@2".
+[[nodiscard]] std::string to_string(const framing& rule);
+
+/// Reads what `to_string` writes. The error names the part that is wrong and shows its syntax.
+[[nodiscard]] result<framing> parse_framing(std::string_view text);
+
+/// Returns for example "the start mark a5 5a, the length at 3 and SUM-8".
+[[nodiscard]] std::string describe(const framing& rule);
+
+}  // namespace troupe::frames
