@@ -34,7 +34,8 @@ std::string passed_by(const stage_report& report, const findings& found) {
                        found.protocol->flows.size());
   }
   if (report.stage == stage_id::validator && found.validity)
-    return fmt::format("{} of {} are valid", found.validity->valid, found.validity->messages);
+    return fmt::format("{} of {} fit the format that was learned from them", found.validity->valid,
+                       found.validity->messages);
   return fmt::format("nothing: {}", report.reason);
 }
 

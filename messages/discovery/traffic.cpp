@@ -48,6 +48,9 @@ std::string escaped(std::string_view bytes) {
 }  // namespace
 
 std::string describe(const framing& rule) {
+  const bool is_simple =
+      rule.kind == framing::method::length_prefix || rule.kind == framing::method::delimiter;
+  if (!is_simple && !rule.text.empty()) return "frames of a stream";
   switch (rule.kind) {
     case framing::method::preframed: return "as given in the input";
     case framing::method::datagram: return "one datagram, one message";
@@ -136,6 +139,7 @@ content_hash hash_of(const traffic_group& group) {
     add_all(hint.offset, hint.width, hint.kind, hint.order, hint.number.written,
             hint.number.is_signed, hint.number.factor, hint.number.bias, hint.keeps_notation);
   }
+  if (group.frames.confidence < 1) add(&group.frames.confidence, sizeof group.frames.confidence);
   const auto digest = XXH3_128bits_digest(&state);
   return {digest.high64, digest.low64};
 }

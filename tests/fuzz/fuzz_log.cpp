@@ -2,7 +2,7 @@
 // parser also gets lines that would never have been recognised.
 #include <sstream>
 
-#include "actors/discovery/ingest/logs/byte_joiner.hpp"
+#include "actors/discovery/ingest/logs/log_parser.hpp"
 #include "tests/fuzz/must.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -17,9 +17,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   parser->finish();
   for (const auto& record : parser->output().records) {
     troupe::fuzz::must(!record.bytes.empty() && record.line >= 1 && record.line <= lines.size());
-    if (!record.lacks_boundaries) continue;
-    for (const auto offset : cut_stream(record.bytes).offsets)
-      troupe::fuzz::must(offset > 0 && offset < record.bytes.size());
   }
   return 0;
 }

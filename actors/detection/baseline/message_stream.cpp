@@ -9,7 +9,7 @@ message_stream::message_stream(const framing& rule, std::size_t max_usual_bytes,
     : rule_(rule),
       max_usual_bytes_(max_usual_bytes),
       sink_(std::move(receiver)),
-      cutter_(rule, max_held_bytes) {}
+      cutter_(rule, max_held_bytes, {.delivers_strays = true}) {}
 
 ingest::tcp_stream::sink message_stream::pieces_of(bool from_client) {
   return [this, from_client](const ingest::stream_piece& piece) { add_piece(piece, from_client); };

@@ -344,15 +344,17 @@ double confidence_of(const discovery_result& result) {
     const double fit = parse && parse->messages > 0 ? static_cast<double>(parse->parsed) /
                                                           static_cast<double>(parse->messages)
                                                     : 1;
-    sum += grammar->confidence * fit;
+    // The format was learned from these messages, so valid ones are no evidence for it.
+    const auto& validity = result.found.validity;
+    const double valid_ratio =
+        validity && validity->messages > 0
+            ? static_cast<double>(validity->valid) / static_cast<double>(validity->messages)
+            : 1;
+    sum += grammar->confidence * std::min(fit, valid_ratio);
     ++parts;
   }
   if (const auto& protocol = result.found.protocol; protocol && protocol->overall.label) {
     sum += protocol->overall.confidence;
-    ++parts;
-  }
-  if (const auto& validity = result.found.validity; validity && validity->messages > 0) {
-    sum += static_cast<double>(validity->valid) / static_cast<double>(validity->messages);
     ++parts;
   }
   if (parts == 0) return 0;

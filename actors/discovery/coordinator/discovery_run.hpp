@@ -150,8 +150,8 @@ class discovery_run {
 
 /// Confidence in a result, from 0 to 1: the mean of its parts, multiplied by the fraction of
 /// planned stages that are done. The parts, as far as they are there, are the confidence of the
-/// format multiplied by the fraction of messages that it parses, the confidence of the classifier,
-/// and the fraction of valid messages.
+/// format multiplied by the fraction of messages that it parses or that are valid, whichever is less,
+/// and the confidence of the classifier.
 [[nodiscard]] double confidence_of(const discovery_result& result);
 
 }  // namespace troupe::discovery

@@ -4,18 +4,14 @@
 
 #include <algorithm>
 #include <chrono>
+#include <stdexcept>
 
+#include "actors/discovery/ingest/framing_choice.hpp"
 #include "actors/discovery/ingest/framing_rule.hpp"
 
 namespace troupe::ingest {
 
 namespace {
-
-// Longer than the delays between the packets of one write, shorter than the pauses of people and
-// most timers.
-constexpr duration pause = std::chrono::milliseconds(200);
-// TCP's default maximum segment size (RFC 9293, section 3.7.1). A shorter packet is never full.
-constexpr std::uint32_t min_full_packet_bytes = 536;
 
 constexpr auto before_sync = "part of a message whose beginning was not seen";
 constexpr auto cut_end = "part of a message whose end was not seen";
@@ -23,8 +19,41 @@ constexpr auto no_rule = "bytes that do not follow the group's framing";
 
 }  // namespace
 
+stream_cutter::stream_cutter(framing rule, std::uint32_t message_limit_bytes, options settings)
+    : rule_(std::move(rule)),
+      limit_(std::max(message_limit_bytes, min_limit_bytes)),
+      delivers_strays_(settings.delivers_strays) {
+  if (rule_.kind != framing::method::direction_and_pause || rule_.text.empty()) return;
+  const result<sender_rules> rules = parse_sender_rules(rule_.text);
+  if (!rules) throw std::invalid_argument(rules.error().text);
+  for (std::size_t side = 0; side < 2; ++side)
+    if (const auto& own = (*rules)[settings.a_is_client ? side : 1 - side])
+      sides_[side].frames = std::make_unique<traced_cutter<piece_origin>>(*own);
+}
+
+void stream_cutter::drain_frames(bool from_a, bool is_last, const sink& on_message) {
+  const auto deliver = [&](std::string_view bytes, part_kind kind, const piece_origin& first) {
+    if (kind != part_kind::frame && !delivers_strays_)
+      return unused_.add(no_rule, 0, bytes.size(), packet_label(first.origin.packet));
+    on_message({.bytes = at_most(as_bytes(bytes), limit_),
+                .order = first.order,
+                .origin = first.origin,
+                .from_a = from_a,
+                .wire_bytes = bytes.size()});
+  };
+  if (const auto& source = sides_[from_a ? 0 : 1].frames) source->drain(is_last, deliver);
+}
+
 void stream_cutter::feed(const stream_piece& piece, bool from_a, const sink& on_message) {
   auto& side = sides_[from_a ? 0 : 1];
+  if (side.frames) {
+    emit(sides_[from_a ? 1 : 0], !from_a, on_message);
+    if (piece.gap_before || piece.starts_stream) drain_frames(from_a, true, on_message);
+    side.frames->add(as_text(piece.bytes),
+                     std::chrono::duration_cast<std::chrono::microseconds>(piece.origin.time),
+                     {piece.order, piece.origin});
+    return drain_frames(from_a, false, on_message);
+  }
   if (piece.gap_before || piece.starts_stream) {
     if (rule_.kind == framing::method::direction_and_pause) {
       emit(side, from_a, on_message);
@@ -159,6 +188,7 @@ void stream_cutter::discard(side_state& side, const char* reason) {
 
 void stream_cutter::finish(const sink& on_message) {
   for (const bool from_a : {true, false}) {
+    drain_frames(from_a, true, on_message);
     auto& side = sides_[from_a ? 0 : 1];
     if (rule_.kind == framing::method::direction_and_pause) {
       emit(side, from_a, on_message);

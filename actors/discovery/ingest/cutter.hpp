@@ -4,9 +4,11 @@
 #include <array>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <vector>
 
 #include <troupe/discovery/traffic.hpp>
+#include "actors/discovery/ingest/traced_cutter.hpp"
 #include "actors/packets/tally.hpp"
 #include "actors/packets/tcp_stream.hpp"
 
@@ -28,8 +30,21 @@ class stream_cutter {
  public:
   using sink = std::function<void(const cut_message&)>;
 
+  struct options {
+    bool a_is_client = true;  // The rule may differ between the directions.
+    /// If true, bytes between the frames of `framing::text` are messages too, and not unused.
+    bool delivers_strays = false;
+  };
+
   stream_cutter(framing rule, std::uint32_t message_limit_bytes)
-      : rule_(std::move(rule)), limit_(std::max(message_limit_bytes, min_limit_bytes)) {}
+      : stream_cutter(std::move(rule), message_limit_bytes, options()) {}
+  stream_cutter(framing rule, std::uint32_t message_limit_bytes, options settings);
+
+  /// Longer than the delays between the packets of one write, shorter than the pauses of people and
+  /// most timers.
+  static constexpr duration pause = std::chrono::milliseconds(200);
+  /// TCP's default maximum segment size (RFC 9293, section 3.7.1). A shorter packet is never full.
+  static constexpr std::uint32_t min_full_packet_bytes = 536;
 
   /// Smallest limit of a message: the header with its length field must fit.
   static constexpr std::uint32_t min_limit_bytes = 64;
@@ -41,12 +56,20 @@ class stream_cutter {
 
   /// Bytes of messages that are not complete yet.
   [[nodiscard]] std::uint64_t pending_bytes() const noexcept {
-    return sides_[0].pending.capacity() + sides_[1].pending.capacity();
+    std::uint64_t bytes = 0;
+    for (const side_state& side : sides_)
+      bytes += side.pending.capacity() + (side.frames ? side.frames->pending_bytes() : 0);
+    return bytes;
   }
   [[nodiscard]] tally& unused() noexcept { return unused_; }
 
  private:
+  struct piece_origin {
+    std::uint64_t order = 0;
+    packet_origin origin;
+  };
   struct side_state {
+    std::unique_ptr<traced_cutter<piece_origin>> frames;  // If set, it does all of the cutting.
     std::vector<std::uint8_t> pending;  // the message that is being collected
     std::uint64_t wire_bytes = 0;       // its length so far; `pending` stops at the limit
     std::uint64_t order = 0;
@@ -58,6 +81,7 @@ class stream_cutter {
     std::uint32_t last_four_bytes = 0;
   };
 
+  void drain_frames(bool from_a, bool is_last, const sink& on_message);
   void feed_without_rule(const stream_piece& piece, bool from_a, const sink& on_message);
   void feed_length_prefixed(const stream_piece& piece, bool from_a, const sink& on_message);
   void feed_delimited(const stream_piece& piece, bool from_a, const sink& on_message);
@@ -69,6 +93,7 @@ class stream_cutter {
 
   framing rule_;
   std::uint32_t limit_;
+  bool delivers_strays_;
   std::array<side_state, 2> sides_;
   tally unused_;
 };

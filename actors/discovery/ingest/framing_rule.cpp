@@ -5,6 +5,8 @@
 #include <set>
 #include <string_view>
 
+#include "actors/discovery/ingest/frames/framing.hpp"
+
 namespace troupe::ingest {
 
 namespace {
@@ -304,6 +306,23 @@ framing learn_framing(const std::vector<stream_sample>& streams) {
   if (!best) return rule;
   best->rule.explained_share = best->fit.explained_ratio();
   return best->rule;
+}
+
+double confirmed_ratio(const framing& rule, const std::vector<stream_sample>& streams) {
+  rule_fit fit;
+  for (const auto& sample : streams)
+    fit.add(rule.kind == framing::method::delimiter ? evaluate_delimiter(rule.delimiter, sample)
+                                                    : evaluate_any_start(rule, sample));
+  return fit.confirmed_ratio();
+}
+
+std::string simple_rule_text(const framing& rule) {
+  if (rule.kind == framing::method::delimiter) return frames::to_string({.end = rule.delimiter});
+  if (rule.kind != framing::method::length_prefix) return {};
+  return frames::to_string({.length = frames::length_field{.offset = rule.offset,
+                                                           .width = rule.width,
+                                                           .little_endian = rule.little_endian,
+                                                           .bias = rule.bias}});
 }
 
 }  // namespace troupe::ingest

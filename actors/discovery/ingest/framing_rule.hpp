@@ -15,9 +15,11 @@ struct stream_sample {
   struct packet_end {
     std::uint32_t offset = 0;  // end of a packet's payload in `bytes`
     bool ends_turn = false;    // the next packet comes from the other side, or there is none
+    duration time{0};
   };
   std::vector<packet_end> packet_ends;
   bool starts_stream = false;  // `bytes` begins with the connection's first byte
+  bool from_client = true;
 };
 
 /// If a length field has a larger value, the framing rule does not apply.
@@ -31,5 +33,11 @@ inline constexpr std::uint64_t max_message_bytes = std::uint64_t{16} << 20U;
 /// inside a message. A rule needs evidence: several messages of different lengths whose ends agree
 /// with the packets that carried them. If there is no such rule, returns `direction_and_pause`.
 [[nodiscard]] framing learn_framing(const std::vector<stream_sample>& streams);
+
+/// Returns the fraction of the messages of a length prefix or a delimiter that end where a packet ends.
+[[nodiscard]] double confirmed_ratio(const framing& rule, const std::vector<stream_sample>& streams);
+
+/// Returns a length prefix or a delimiter in the syntax of --framing, and an empty text for other kinds.
+[[nodiscard]] std::string simple_rule_text(const framing& rule);
 
 }  // namespace troupe::ingest

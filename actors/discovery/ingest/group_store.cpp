@@ -1,8 +1,10 @@
 #include "actors/discovery/ingest/group_store.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 
-#include "actors/discovery/ingest/framing_rule.hpp"
+#include "actors/discovery/ingest/framing_choice.hpp"
 #include "actors/discovery/ingest/group_build.hpp"
 
 namespace troupe::ingest {
@@ -19,6 +21,10 @@ void count_message(conversation& flow, std::uint64_t bytes) {
   flow.bytes += bytes;
 }
 
+bool a_is_client(const conversation& flow) {
+  return !flow.a_is_server.value_or(flow.b.port != flow.key.number);
+}
+
 // Adds the held pieces of one flow to the samples from which a framing rule is learnt.
 void add_stream_samples(const conversation& flow, std::vector<stream_sample>& samples) {
   std::optional<std::size_t> open_samples[2];
@@ -30,12 +36,14 @@ void add_stream_samples(const conversation& flow, std::vector<stream_sample>& sa
     if (!open_sample || held.piece.gap_before || held.piece.starts_stream) {
       open_sample = samples.size();
       samples.emplace_back().starts_stream = held.piece.starts_stream;
+      samples.back().from_client = held.from_a == a_is_client(flow);
     }
     auto& sample = samples[*open_sample];
     const auto bytes = byte_view(flow.tcp->held_bytes).subspan(offset, held.size);
     sample.bytes.insert(sample.bytes.end(), bytes.begin(), bytes.end());
     const bool ends_turn = i + 1 == held_pieces.size() || held_pieces[i + 1].from_a != held.from_a;
-    sample.packet_ends.push_back({static_cast<std::uint32_t>(sample.bytes.size()), ends_turn});
+    sample.packet_ends.push_back(
+        {static_cast<std::uint32_t>(sample.bytes.size()), ends_turn, held.piece.origin.time});
     offset += held.size;
   }
 }
@@ -120,7 +128,7 @@ void group_store::add_piece(conversation& flow, const stream_piece& piece, bool 
   if (!options_.keeps_messages) return count_message(flow, piece.wire_bytes);
   auto& service = services_[flow.key];
   auto& tcp = *flow.tcp;
-  if (service.rule) {
+  if (service.cutting) {
     if (!tcp.held_pieces.empty() || !tcp.cutter) cut_held(service, flow);
     return cut(service, flow, piece, from_a);
   }
@@ -139,12 +147,12 @@ void group_store::learn_rule(service_traffic& service) {
   std::vector<stream_sample> streams;
   std::uint64_t total = 0;
   for (const auto id : service.flow_ids) {
-    if (service.rule || total > enough_to_learn_bytes) break;
+    if (service.cutting || total > enough_to_learn_bytes) break;
     if (!flows_[id].tcp || flows_[id].tcp->held_pieces.empty()) continue;
     add_stream_samples(flows_[id], streams);
     total += flows_[id].tcp->held_bytes.size();
   }
-  if (!service.rule) service.rule = learn_framing(streams);
+  if (!service.cutting) service.cutting = choose_tcp_framing(streams, options_.log.framing);
   streams.clear();
   for (const auto id : service.flow_ids) {
     if (flows_[id].tcp) cut_held(service, flows_[id]);
@@ -186,7 +194,9 @@ void group_store::release_pending() {
 
 void group_store::cut_held(service_traffic& service, conversation& flow) {
   auto& tcp = *flow.tcp;
-  if (!tcp.cutter) tcp.cutter.emplace(*service.rule, options_.message_limit_bytes);
+  if (!tcp.cutter)
+    tcp.cutter.emplace(service.cutting->rule, options_.message_limit_bytes,
+                       stream_cutter::options{.a_is_client = a_is_client(flow)});
   // Pieces behind a hole are delivered late, possibly after newer ones of the other side.
   std::vector<std::size_t> offsets;
   std::size_t offset = 0;
@@ -229,7 +239,34 @@ void group_store::finish_cutting(service_traffic& service) {
     flow.tcp->cutter->finish(
         [&](const cut_message& message) { pool_message(service, flow, message); });
     service.unused.add(flow.tcp->cutter->unused().records());
+    for (const unused_input& skipped : flow.tcp->cutter->unused().records())
+      service.cutting->rule.skipped_bytes += skipped.bytes;
     flow.tcp.reset();
+  }
+}
+
+void group_store::settle_rule(const service_key& key, service_traffic& service) {
+  tcp_framing& cutting = *service.cutting;
+  // Such a rule was checked against the packets, and skips only what the capture has in part.
+  if (cutting.rule.kind != framing::method::direction_and_pause) {
+    cutting.rule.confidence = cutting.rule.explained_share;
+    return;
+  }
+  std::uint64_t used_bytes = 0;
+  for (const auto id : service.flow_ids) used_bytes += flows_[id].bytes;
+  if (!cutting.description.empty() && used_bytes + cutting.rule.skipped_bytes > 0)
+    notes_.push_back(concat({group_name(key), ": the streams were cut into frames by ",
+                             cutting.description, " (", framing_option(cutting.rule), ")"}));
+  if (const std::string warning = settle_framing(cutting.rule, used_bytes, cutting.doubt);
+      !warning.empty())
+    warnings_.push_back(concat({group_name(key), ": ", warning}));
+}
+
+void group_store::describe(ingest_report& report) const {
+  std::ranges::copy(notes_, std::back_inserter(report.notes));
+  for (const std::string& warning : warnings_) {
+    report.warnings.push_back(warning);
+    report.notes.push_back(concat({"warning: ", warning}));
   }
 }
 
@@ -240,7 +277,7 @@ void group_store::regroup(const service_census& census) {
   previous_services.swap(services_);
   for (auto& [key, previous] : previous_services) {
     auto& service = services_[key];
-    service.rule = std::move(previous.rule);
+    service.cutting = std::move(previous.cutting);
     service.pool = std::move(previous.pool);
     service.unused.add(previous.unused.records());
   }
@@ -278,9 +315,10 @@ std::vector<group_parts> group_store::select_groups(tally& rejected) {
     }
     group_parts group{.key = key,
                       .pool = &service.pool,
-                      .rule = service.rule,
+                      .rule = {},
                       .flows = {},
                       .unused = &service.unused};
+    if (service.cutting) group.rule = service.cutting->rule;
     for (const auto id : service.flow_ids) group.flows.push_back(&flows_[id]);
     groups.push_back(std::move(group));
   }
@@ -300,10 +338,13 @@ std::vector<group_parts> group_store::select_groups(tally& rejected) {
 
 std::vector<traffic_group_ptr> group_store::finish(const service_census& census, tally& rejected) {
   regroup(census);
+  notes_.clear();
+  warnings_.clear();
   for (auto& [key, service] : services_) {
     if (key.l4 != transport::tcp || !options_.keeps_messages) continue;
     learn_rule(service);
     finish_cutting(service);
+    settle_rule(key, service);
   }
   std::vector<traffic_group_ptr> groups;
   for (auto& group : select_groups(rejected)) {

@@ -11,6 +11,7 @@
 #include "actors/discovery/ingest/conversation.hpp"
 #include "actors/discovery/ingest/group_build.hpp"
 #include "actors/discovery/ingest/message_pool.hpp"
+#include "actors/discovery/ingest/tcp_framing.hpp"
 #include "actors/packets/tally.hpp"
 
 namespace troupe::ingest {
@@ -41,11 +42,13 @@ class group_store {
   /// group is added to `rejected`.
   [[nodiscard]] std::vector<traffic_group_ptr> finish(const service_census& census,
                                                       tally& rejected);
+  /// Adds how the streams of the last `finish` were cut into frames, and the doubts about that.
+  void describe(ingest_report& report) const;
 
  private:
   struct service_traffic {
     message_pool pool;
-    std::optional<framing> rule;  // TCP only; set when streams are being cut
+    std::optional<tcp_framing> cutting;  // TCP only; set when streams are being cut
     std::uint64_t held_bytes = 0;
     std::vector<std::uint32_t> flow_ids;
     tally unused;
@@ -58,6 +61,7 @@ class group_store {
   void cut(service_traffic& service, conversation& flow, const stream_piece& piece, bool from_a);
   void cut_held(service_traffic& service, conversation& flow);
   void finish_cutting(service_traffic& service);
+  void settle_rule(const service_key& key, service_traffic& service);
   void release_held();
   void release_pending();
   void regroup(const service_census& census);
@@ -67,6 +71,8 @@ class group_store {
   const ingest_options& options_;
   std::deque<conversation>& flows_;
   service_map services_;
+  std::vector<std::string> notes_;
+  std::vector<std::string> warnings_;
   std::uint64_t pooled_bytes_ = 0;
   std::uint64_t held_bytes_ = 0;
   std::uint64_t pending_bytes_ = 0;

@@ -13,6 +13,7 @@
 #include <troupe/tables/saved_text.hpp>
 #include "actors/discovery/ingest/input_steps.hpp"
 #include "actors/discovery/ingest/logs/parser_options.hpp"
+#include "actors/discovery/ingest/recording.hpp"
 #include "actors/discovery/ingest/timed_reading.hpp"
 #include "actors/packets/link_type.hpp"
 
@@ -22,8 +23,8 @@ namespace {
 constexpr auto readable_forms =
     "give a capture (pcap, pcapng, btsnoop), a log with bytes (55 AA, 55AA, 55:AA, 0x55, 85 170, "
     "\\x55, bits, base64, pulses), a dump (xxd, hexdump, "
-    "tshark -x or -T json), CSV, JSONL, or an export of candump, sigrok or Saleae; see `troupe "
-    "help inputs`";
+    "tshark -x or -T json), CSV, JSONL, an export of candump, sigrok or Saleae, or raw bytes with "
+    "--framing; see `troupe help inputs`";
 
 error reject(const std::string& name, const std::string& reason, const std::string& advice) {
   return {errc::bad_input, name + ": " + reason + "; " + advice};
@@ -110,13 +111,43 @@ const packing* packing_of(byte_reader& reader) {
   return found == packings.end() ? nullptr : &*found;
 }
 
-std::unique_ptr<capture_file> open_text(packet_input& input, const logs::parser_options& options) {
-  decode_wide_text(input);
-  return open_log(*input.reader, options);
+struct reading_options {
+  logs::parser_options parser;
+  sender_rules stated;
+  bool reads_recordings = false;
+};
+
+// A recording may begin like wide text, or have a zero in every second byte.
+bool is_wide_text(std::string_view head) {
+  using enum tables::text_encoding;
+  const tables::text_encoding encoding = tables::encoding_of(head);
+  if (encoding == utf8) return false;
+  const std::size_t unit_bytes = encoding == utf16_le || encoding == utf16_be ? 2 : 4;
+  const std::size_t units = std::min<std::size_t>(head.size(), 4096) / unit_bytes;
+  std::size_t text_units = 0;
+  std::size_t control_units = 0;
+  for (std::size_t i = 0; i < units; ++i) {
+    const std::uint64_t unit = load(as_bytes(head).subspan(i * unit_bytes), unit_bytes,
+                                    encoding == utf16_le || encoding == utf32_le);
+    if (unit < 128) ++(is_text_byte(static_cast<char>(unit)) ? text_units : control_units);
+  }
+  return text_units * 4 >= units && control_units * 8 <= text_units;
 }
 
-std::unique_ptr<capture_file> open_packets(packet_input& input,
-                                           const logs::parser_options& options) {
+std::unique_ptr<capture_file> open_text(packet_input& input, const reading_options& options) {
+  const std::string_view head = as_text(input.reader->buffered());
+  const bool seems_wide = tables::encoding_of(head) != tables::text_encoding::utf8;
+  const bool may_be_raw = options.reads_recordings && !is_wide_text(head) &&
+                          options.parser.columns.empty() && !options.parser.encoding &&
+                          !options.parser.keeps_lines;
+  if (may_be_raw && seems_wide)
+    if (auto recording = open_recording(*input.reader, options.stated)) return recording;
+  decode_wide_text(input);
+  if (auto log = open_log(*input.reader, options.parser, options.stated)) return log;
+  return may_be_raw && !seems_wide ? open_recording(*input.reader, options.stated) : nullptr;
+}
+
+std::unique_ptr<capture_file> open_packets(packet_input& input, const reading_options& options) {
   byte_reader& reader = *input.reader;
   const byte_view head = reader.peek(8);
   if (looks_like_pcap(head)) return open_pcap(reader);
@@ -136,6 +167,23 @@ error not_recognised(const std::string& name, byte_reader& reader, const log_opt
   return reject(name, "not a capture or a log with bytes, it begins with " + head, readable_forms);
 }
 
+result<packet_input> recognise(packet_input input, const std::string& name, const log_options& log,
+                               bool reads_recordings) {
+  const auto options = logs::parser_options::parse(log);
+  if (!options) return options.error();
+  const result<sender_rules> stated = parse_sender_rules(log.framing);
+  if (!stated) return stated.error();
+  if (log.keeps_lines && !log.framing.empty())
+    return error{errc::bad_config, "--framing: it cuts the lines anew; leave out --keep-lines"};
+  auto& reader = input.reader;
+  if (reader->peek(8).empty())
+    return reject(name, reader->problem().empty() ? "it is empty" : reader->problem(),
+                  readable_forms);
+  input.packets = open_packets(input, {*options, *stated, reads_recordings});
+  if (!input.packets) return not_recognised(name, *reader, log);
+  return input;
+}
+
 result<ingest_result> read_source(std::unique_ptr<byte_source> source, const std::string& name,
                                   const ingest_options& options,
                                   const std::function<bool()>& is_late = {}) {
@@ -145,7 +193,7 @@ result<ingest_result> read_source(std::unique_ptr<byte_source> source, const std
   group_collector collector(name, options);
   std::uint64_t count = 0;
   for (; const auto packet = input->packets->next(); ++count) collector.add(*packet);
-  auto collected = collector.finish(input->report(count));
+  auto collected = collector.finish(input->report(count), input->frames());
   if (collected.groups.empty()) return nothing_usable(name, collected.report);
   return collected;
 }
@@ -185,21 +233,17 @@ result<packet_input> open_input(std::unique_ptr<byte_source> source, const std::
   if (is_late)
     reader =
         std::make_unique<byte_reader>(std::make_unique<timed_source>(std::move(reader), is_late));
-  return recognise_input(std::move(input), name, log);
+  return recognise(std::move(input), name, log, true);
 }
 
 result<packet_input> recognise_input(packet_input input, const std::string& name,
                                      const log_options& log) {
-  const auto options = logs::parser_options::parse(log);
-  if (!options) return options.error();
-  auto& reader = input.reader;
-  const auto head = reader->peek(8);
-  if (head.empty())
-    return reject(name, reader->problem().empty() ? "it is empty" : reader->problem(),
-                  readable_forms);
-  input.packets = open_packets(input, *options);
-  if (!input.packets) return not_recognised(name, *reader, log);
-  return input;
+  return recognise(std::move(input), name, log, false);
+}
+
+framing packet_input::frames() const {
+  const auto* file = dynamic_cast<const framed_file*>(packets.get());
+  return file == nullptr ? framing() : file->frames();
 }
 
 ingest_report packet_input::report(std::uint64_t packet_count) const {
@@ -229,11 +273,16 @@ void group_collector::add(const raw_packet& packet) {
   builder_.add(packet);
 }
 
-ingest_result group_collector::finish(ingest_report report) {
+ingest_result group_collector::finish(ingest_report report, framing frames) {
   auto groups = builder_.finish();
-  if (auto group = log_.finish()) groups.push_back(std::move(group));
+  if (auto group = log_.finish(std::move(frames))) groups.push_back(std::move(group));
   std::ranges::move(builder_.rejected().take(), std::back_inserter(report.rejected));
   std::ranges::move(builder_.notes(), std::back_inserter(report.notes));
+  builder_.describe_framing(report);
+  const auto is_cut = [](const traffic_group_ptr& group) { return !group->frames.text.empty(); };
+  if (!options_.log.framing.empty() && options_.keeps_messages &&
+      std::ranges::none_of(groups, is_cut))
+    report.notes.emplace_back("--framing was not used: it cuts logs, recordings and TCP streams");
   return {std::move(groups), std::move(report)};
 }
 
@@ -250,6 +299,8 @@ result<ingest_result> read_capture_in_time(byte_view bytes, const std::string& n
 error nothing_usable(const std::string& name, const ingest_report& report) {
   if (!report.problem.empty())
     return reject(name, report.problem, "capture it again or repair the file");
+  if (!report.warnings.empty() && report.rejected.empty())
+    return reject(name, "it has no messages", report.warnings.back());
   const auto reasons = report.rejected.empty() ? "it has no messages" : summarize(report.rejected);
   if (report.link_types.empty() && !report.format.ends_with("pcapng"))
     return reject(name, concat({"no line could be used as ", report.format, ": ", reasons}),

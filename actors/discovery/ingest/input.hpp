@@ -14,6 +14,8 @@ struct packet_input {
 
   /// Describes the input after `packet_count` packets were taken from it.
   [[nodiscard]] ingest_report report(std::uint64_t packet_count) const;
+  /// Returns how the messages of a log or a recording were cut so far.
+  [[nodiscard]] framing frames() const;
 };
 
 /// Reads as much as is needed to recognise the form. Errors begin with `name`.
@@ -32,8 +34,8 @@ class group_collector {
   /// See `traffic_builder::take_groups`. The messages of a log stay until `finish`.
   [[nodiscard]] std::vector<traffic_group_ptr> take_groups() { return builder_.take_groups(); }
   [[nodiscard]] std::size_t flow_count() const noexcept { return builder_.flow_count(); }
-  /// Returns the groups, and the input's report with additions.
-  [[nodiscard]] ingest_result finish(ingest_report report);
+  /// Returns the groups, and the input's report with additions. `frames` is for the group of a log.
+  [[nodiscard]] ingest_result finish(ingest_report report, framing frames = {});
 
  private:
   ingest_options options_;

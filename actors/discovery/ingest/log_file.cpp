@@ -5,8 +5,7 @@
 #include <cmath>
 
 #include "actors/discovery/ingest/input_steps.hpp"
-#include "actors/discovery/ingest/logs/byte_joiner.hpp"
-#include "actors/discovery/ingest/logs/message_mender.hpp"
+#include "actors/discovery/ingest/log_framer.hpp"
 #include "actors/packets/ip_layer.hpp"
 #include "actors/packets/link_type.hpp"
 
@@ -23,12 +22,15 @@ char line_end_of(std::string_view text) {
   return std::ranges::count(text, '\r') > 3 * std::ranges::count(text, '\n') ? '\r' : '\n';
 }
 
-// Serial terminals log a stray zero now and then. Binary files have many.
+// Serial terminals log a stray control character now and then, and some programs end each cell with a zero.
+// Binary files have many, or bytes that are no ASCII beside their zeros.
 bool is_binary(std::string_view text) {
-  return std::ranges::count_if(
-             text, [](char c) { return is_control(c) && !is_text_byte(c) && c != '\x1b'; }) *
-             100 >
-         std::ssize(text);
+  const auto controls = std::ranges::count_if(
+      text, [](char c) { return is_control(c) && !is_text_byte(c) && c != '\x1b'; });
+  const auto zeros = std::ranges::count(text, '\0');
+  const auto others = std::ssize(text) - std::ranges::count_if(text, is_text_byte) - zeros;
+  const bool is_padded = zeros * 2 < std::ssize(text) && others * 6 < std::ssize(text) - zeros;
+  return (controls - (is_padded ? zeros : 0)) * 100 > std::ssize(text);
 }
 
 duration to_duration(double seconds) {
@@ -78,27 +80,24 @@ std::optional<std::uint32_t> link_type_of_dump(const logs::record_queue& records
   return std::nullopt;
 }
 
-class log_file final : public capture_file {
+class log_file final : public framed_file {
  public:
   /// Nothing is given out before `sample_lines` are read, because their records are learnt from.
   log_file(byte_reader& reader, logs::parser_ptr parser, std::uint64_t sample_lines,
-           bool keeps_lines)
+           bool keeps_lines, const sender_rules& stated)
       : reader_(reader),
         line_end_(line_end_of(as_text(reader.buffered()))),
         parser_(std::move(parser)),
         sample_lines_(sample_lines),
-        keeps_lines_(keeps_lines) {}
+        keeps_lines_(keeps_lines),
+        framer_(stated) {}
 
   std::optional<raw_packet> next() override {
     while (ready_.empty() && !ended_) read_records();
     if (ready_.empty()) return std::nullopt;
     record_ = std::move(ready_.front());
     ready_.pop_front();
-    if (record_.link_type) {
-      link_types_.insert(*record_.link_type);
-    } else if (record_.lacks_boundaries && !keeps_lines_) {
-      cut_record();
-    }
+    if (record_.link_type) link_types_.insert(*record_.link_type);
     if (record_.seconds) latest_time_ = to_duration(*record_.seconds);
     return raw_packet{.number = record_.line,
                       .time = latest_time_.value_or(duration(0)),
@@ -125,8 +124,8 @@ class log_file final : public capture_file {
     facts.emplace_back(latest_time_ ? "with times" : "no times");
     report.read_as = join(facts, ", ");
     if (!output.example.empty()) report.notes.push_back(output.example);
-    for (const auto& notes : {output.notes, mender_.notes()})
-      report.notes.insert(report.notes.end(), notes.begin(), notes.end());
+    report.notes.insert(report.notes.end(), output.notes.begin(), output.notes.end());
+    framer_.describe(report);
     if (output.repeats > 0) report.notes.push_back(logs::repeats_note(output.repeats));
     for (const logs::bad_line& doubt : output.doubts) {
       report.warnings.push_back(
@@ -134,6 +133,8 @@ class log_file final : public capture_file {
       report.notes.push_back(concat({"warning: ", report.warnings.back()}));
     }
   }
+
+  [[nodiscard]] framing frames() const override { return framer_.frames(); }
 
  private:
   void read_records() {
@@ -144,7 +145,8 @@ class log_file final : public capture_file {
       dump_link_type_ = link_type_of_dump(ready_);
     for (logs::log_record& record : ready_)
       if (record.may_be_packet && !record.link_type) record.link_type = dump_link_type_;
-    if (!keeps_lines_ && !output.has_whole_messages) mender_.process(ready_, ended_);
+    if (framer_.is_stated() || (!keeps_lines_ && !output.has_whole_messages))
+      framer_.process(ready_, ended_);
   }
 
   // It waits for no byte behind the line, because a pipe may deliver the next one much later.
@@ -174,25 +176,12 @@ class log_file final : public capture_file {
       rejected_.add(bad.reason, 1, bad.line == lines_ ? end : 0, line_label(bad.line));
   }
 
-  // Keeps the first message of a stream as the record, and puts the others back.
-  void cut_record() {
-    const auto cuts = logs::cut_stream(record_.bytes);
-    if (!cuts.offsets.empty()) parser_->output().framing = cuts.description;
-    for (auto offset = cuts.offsets.rbegin(); offset != cuts.offsets.rend(); ++offset) {
-      const auto message = byte_view(record_.bytes).subspan(*offset);
-      ready_.push_front(
-          {.bytes = {message.begin(), message.end()}, .line = record_.line, .dir = record_.dir});
-      record_.bytes.resize(*offset);
-      record_.flow.clear();
-    }
-  }
-
   byte_reader& reader_;
   char line_end_;
   logs::parser_ptr parser_;
   std::uint64_t sample_lines_;  // 0 once they are read
   bool keeps_lines_;
-  logs::message_mender mender_;
+  log_framer framer_;
   logs::record_queue ready_;
   std::optional<std::uint32_t> dump_link_type_;
   logs::log_record record_;
@@ -203,7 +192,8 @@ class log_file final : public capture_file {
 
 }  // namespace
 
-std::unique_ptr<capture_file> open_log(byte_reader& reader, const logs::parser_options& options) {
+std::unique_ptr<capture_file> open_log(byte_reader& reader, const logs::parser_options& options,
+                                       const sender_rules& stated) {
   // A slow pipe would need hours to fill the sample, so its form is learnt from the first lines that have one.
   std::ptrdiff_t min_lines = 8;
   auto sample_bytes = min_sample_bytes;
@@ -217,7 +207,8 @@ std::unique_ptr<capture_file> open_log(byte_reader& reader, const logs::parser_o
     const auto sample = sample_of(text, is_complete);
     if (auto parser = logs::make_parser(sample, options))
       return std::make_unique<log_file>(reader, std::move(parser),
-                                        sample.size() + (is_complete ? 1 : 0), options.keeps_lines);
+                                        sample.size() + (is_complete ? 1 : 0), options.keeps_lines,
+                                        stated);
     if (text.size() == max_sample_bytes || is_complete) return nullptr;
     if (is_full) sample_bytes *= 4;
     min_lines = lines + lines / 4;

@@ -8,7 +8,6 @@ namespace troupe::ingest {
 
 log_group::log_group(std::string name, const ingest_options& options) : options_(options) {
   group_.name = std::move(name);
-  group_.frames.kind = framing::method::preframed;
 }
 
 void log_group::add(const raw_packet& message, tally& rejected) {
@@ -43,8 +42,9 @@ void log_group::add(const raw_packet& message, tally& rejected) {
     pool_.shrink(budget, options_.group_budget_messages);
 }
 
-traffic_group_ptr log_group::finish() {
+traffic_group_ptr log_group::finish(framing frames) {
   if (group_.messages_seen == 0) return nullptr;
+  group_.frames = std::move(frames);
   pool_.shrink(std::min(options_.group_budget_bytes, options_.total_budget_bytes),
                options_.group_budget_messages);
   group_.unused = unused_.take();

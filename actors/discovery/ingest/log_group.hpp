@@ -17,7 +17,7 @@ class log_group {
   /// Counts the message in `rejected` if it would begin a flow over the limit of flows.
   void add(const raw_packet& message, tally& rejected);
   /// Returns null if there was no message.
-  [[nodiscard]] traffic_group_ptr finish();
+  [[nodiscard]] traffic_group_ptr finish(framing frames);
 
  private:
   void add_opening(flow& flow, const raw_packet& message);

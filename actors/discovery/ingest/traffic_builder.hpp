@@ -34,6 +34,8 @@ class traffic_builder {
   /// Packets that could not be used at all, by reason.
   [[nodiscard]] tally& rejected() noexcept { return rejected_; }
   [[nodiscard]] std::vector<std::string> notes() const { return decoder_.notes(); }
+  /// See `group_store::describe`.
+  void describe_framing(ingest_report& report) const { store_.describe(report); }
   /// Bytes that all TCP streams hold because earlier bytes are missing; at most
   /// `ingest_options::held_budget_bytes`.
   [[nodiscard]] std::uint64_t disordered_bytes() const noexcept { return disordered_bytes_; }

@@ -21,8 +21,8 @@ namespace troupe::detail {
 
 namespace {
 
-ingest_options ingest_of(const options& settings) {
-  ingest_options out;
+ingest_options ingest_of(const options& settings, const std::string& stated_framing) {
+  ingest_options out{.log = {.framing = stated_framing}};
   out.group_budget_bytes = settings.ingest.group_budget_bytes;
   out.group_budget_messages = settings.ingest.group_budget_messages;
   out.stream_budget_bytes = settings.ingest.stream_budget_bytes;
@@ -61,7 +61,8 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
     report_ = reporter_for(node_->learning, request_);
     const bool has_project = request_.parameter("project") || !request_.projects.empty();
     // Another node may lack a step, and one of an older release would ignore the request for it.
-    if (!cluster_ || !body_.additions.empty() || has_project) return run_locally();
+    const bool is_plain = body_.additions.empty() && body_.framing.empty() && !has_project;
+    if (!cluster_ || !is_plain) return run_locally();
     respond_.expire_at(deadline_ + stuck_node_grace);
     cluster_->forward(request_, body_, deadline_,
                       [self = shared_from_this()](std::optional<http_response> response) {
@@ -198,13 +199,15 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
   error read_input() {
     answer_.input = body_.name.empty() ? "request" : body_.name;
     if (body_.capture.empty()) {
+      if (!body_.framing.empty()) return {errc::bad_input, "framing: it needs a capture or a log"};
       inputs_.push_back(wire::group_of(body_));
       return {};
     }
     const std::string capture = memo_key_ ? body_.capture : std::move(body_.capture);
-    auto read =
-        ingest::read_capture_in_time(as_bytes(capture), answer_.input, ingest_of(*settings_),
-                                     [this] { return node_->clock->now() >= deadline_; });
+    auto read = ingest::read_capture_in_time(as_bytes(capture), answer_.input,
+                                             ingest_of(*settings_, body_.framing),
+                                             [this] { return node_->clock->now() >= deadline_; });
+    if (!read && read.error().code == errc::bad_config) read.error().code = errc::bad_input;
     if (!read) return read.error();
     auto& result = *read;
     inputs_ = std::move(result.groups);
@@ -215,9 +218,7 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
     const auto masks = [&](auto kind) { return node_->additions->at(kind).prepare != nullptr; };
     if (std::ranges::any_of(body_.additions, masks))
       std::erase_if(answer_.notes, [](const auto& note) { return note.starts_with("line "); });
-    if (!result.report.problem.empty()) {
-      answer_.error = {errc::bad_input, std::move(result.report.problem)};
-    }
+    if (!result.report.problem.empty()) answer_.error = {errc::bad_input, result.report.problem};
     return {};
   }
 

@@ -74,6 +74,8 @@ std::vector<http_parameter> discover_parameters() {
       {.name = "group",
        .description = "Analyses only this traffic group, such as UDP/53. It may be repeated."},
       {.name = "name", .description = "The name of the input in the response.", .example = "meter"},
+      {.name = "framing",
+       .description = "How the streams of the input are cut into frames, as with --framing."},
       {.name = "project", .description = "Where the findings are kept; needs learning.enabled."},
       {.name = "details",
        .description = "Adds sample messages with their fields, the order of the messages, and "

@@ -30,7 +30,7 @@ for message in map(bytes.fromhex, (logs / "crc-with-unsent-id/input.hex").read_t
     assert code["checksum"](message[2:]) == int.from_bytes(message[:2], "little"), message
 
 report = run("discover", "reading-as-enumeration")
-assert "2400 of 2400 messages valid" in report and re.search(r"^ +4 +2 +number_4 +u16 le", report, re.M), report
+assert "2400 of 2400 messages fit" in report and re.search(r"^ +4 +2 +number_4 +u16 le", report, re.M), report
 
 first = json.loads(run("compare", "compare-among-polls", "--format", "json"))["differences"][0]
 assert (first["type"], first["offset"], first["condition"]) == ("type_2e", 3, "byte 1 & 0x07 is 0x04 or 0x05"), first

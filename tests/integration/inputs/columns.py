@@ -100,7 +100,7 @@ class Columns(Log):
 
     def test_a_doubt_gives_exit_code_1_and_names_the_option_that_settles_it(self):
         values = [23, 87, 45, 61, 38, 92, 17, 74, 56, 29, 83, 41]
-        decimals = [bytes(values[index:] + values[:index]) for index in range(12)]
+        decimals = [bytes(random.Random(index).sample(values, 12)) for index in range(12)]
         for log, option, hexes in [
             (lines(lambda index, data: f"{values[index]} {data.hex(' ')}"), "--columns number,data", HEXES),
             (lines(lambda index, data: f"{data.hex(' ')} {values[index]}"), "--columns data,number", HEXES),

@@ -3,6 +3,6 @@ troupe_discovery_core(logs
   SOURCES log_parser.cpp notation.cpp line_marks.cpp byte_joiner.cpp json_line.cpp hex_log.cpp offset_dump.cpp can_log.cpp
           csv_table.cpp sigrok_log.cpp tshark_json.cpp parser_options.cpp encodings.cpp bit_log.cpp base64_log.cpp
           pulse_code.cpp pulse_log.cpp usb_log.cpp line_cells.cpp column_facts.cpp data_columns.cpp data_edges.cpp
-          column_layout.cpp column_log.cpp echo_filter.cpp frame_stream.cpp frame_search.cpp message_mender.cpp
-          csv_layout.cpp hex_doubts.cpp frame_checksum.cpp
+          column_layout.cpp column_log.cpp echo_filter.cpp
+          csv_layout.cpp hex_doubts.cpp account.cpp clock_form.cpp reader_choice.cpp
   LIBRARIES troupe_tables troupe_re2 nlohmann_json::nlohmann_json)

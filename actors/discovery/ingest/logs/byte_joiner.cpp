@@ -1,8 +1,5 @@
 #include "actors/discovery/ingest/logs/byte_joiner.hpp"
 
-#include <troupe/support/hex.hpp>
-#include <troupe/support/text.hpp>
-
 #include <algorithm>
 #include <limits>
 
@@ -11,16 +8,6 @@ namespace {
 
 std::size_t side_of(const decoded_byte& byte) {
   return byte.record.dir == direction::server_to_client ? 1 : 0;
-}
-
-// Returns the offsets of a mark. A message has at least `min_distance` bytes.
-std::vector<std::size_t> offsets_of(std::string_view text, std::string_view mark,
-                                    std::size_t min_distance) {
-  std::vector<std::size_t> offsets;
-  for (auto offset = text.find(mark); offset != text.npos;
-       offset = text.find(mark, offset + min_distance))
-    offsets.push_back(offset);
-  return offsets;
 }
 
 }  // namespace
@@ -75,34 +62,6 @@ void byte_joiner::deliver(decoded_byte& message, std::string_view framing) {
 void byte_joiner::finish() {
   if (!pause_) learn_pause();
   for (auto& message : open_messages_) deliver(message, {});
-}
-
-stream_cuts cut_stream(std::span<const std::uint8_t> bytes) {
-  constexpr std::size_t min_messages = 5;
-  constexpr std::size_t min_message_bytes = 4;
-  constexpr std::size_t max_message_bytes = 512;
-  const auto text = as_text(bytes);
-  if (std::ranges::all_of(bytes, is_text_byte)) {
-    auto ends = offsets_of(text.substr(0, text.size() - 1), "\n", 1);
-    for (auto& end : ends) ++end;
-    return {std::move(ends), "cut after each line"};
-  }
-  const auto sample = text.substr(0, 32 * max_message_bytes);
-  std::vector<std::size_t> counts;
-  for (std::size_t offset = 0; offset + 2 <= std::min(sample.size(), max_message_bytes); ++offset) {
-    const bool is_filler =
-        bytes[offset] == 0 || (bytes[offset] == 0xff && bytes[offset + 1] == 0xff && offset > 0);
-    counts.push_back(
-        is_filler ? 0 : offsets_of(sample, sample.substr(offset, 2), min_message_bytes).size());
-  }
-  const auto max_count = counts.empty() ? 0 : std::ranges::max(counts);
-  if (max_count < std::max(min_messages, sample.size() / max_message_bytes)) return {};
-  const auto first =
-      std::ranges::find_if(counts, [&](std::size_t count) { return count * 5 >= max_count * 4; });
-  const auto mark = text.substr(static_cast<std::size_t>(first - counts.begin()), 2);
-  auto offsets = offsets_of(text, mark, min_message_bytes);
-  std::erase(offsets, 0);
-  return {std::move(offsets), concat({"cut before each ", to_hex(mark, " "), " (a guess)"})};
 }
 
 }  // namespace troupe::logs

@@ -36,13 +36,4 @@ class byte_joiner {
   std::array<decoded_byte, 2> open_messages_;  // each with the position of its last byte
 };
 
-struct stream_cuts {
-  std::vector<std::size_t> offsets;  // where messages begin, except for the first one
-  std::string description;
-};
-
-/// Cuts bytes without any boundaries: text after each line, and other bytes before a start mark. That is the
-/// earliest pair of bytes which recurs about as often as any. If there is none, there are no offsets.
-[[nodiscard]] stream_cuts cut_stream(std::span<const std::uint8_t> bytes);
-
 }  // namespace troupe::logs

@@ -236,7 +236,7 @@ class refiner {
       sum += type.confidence * static_cast<double>(type.seen);
       messages += static_cast<double>(type.seen);
     }
-    if (messages > 0) out_.updated.confidence = sum / messages;
+    if (messages > 0) out_.updated.confidence = sum / messages * group_.frames.confidence;
     out_.updated.ends = merge_ends(out_.updated.ends, all.summary());
     add_transitions();
   }

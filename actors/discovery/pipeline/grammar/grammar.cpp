@@ -76,7 +76,7 @@ class inference {
 
   format run(const traffic_group& group) {
     sample(group);
-    const auto escapes = single_type_ ? std::nullopt : find_escaping(messages_);
+    const auto escapes = single_type_ ? std::nullopt : find_escaping(messages_, work_);
     const auto plain = escapes ? decoded(group, *escapes) : traffic_group{};
     if (escapes) {
       out_.escapes = escapes;
@@ -232,6 +232,7 @@ class inference {
         out_.confidence +=
             type.confidence * static_cast<double>(type.seen) / static_cast<double>(out_.ends.seen);
     }
+    out_.confidence *= group.frames.confidence;
     out_.cut_short = work_.stop.stop_requested();
   }
 

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <set>
 
 #include "actors/discovery/pipeline/grammar/message_body.hpp"
 #include "actors/discovery/pipeline/grammar/type_checksums.hpp"
@@ -27,6 +28,7 @@ std::optional<std::string> decode_line(bytes_view message, const hex_text& text)
 template <class Decode>
 traffic_group transformed(const traffic_group& group, Decode decode) {
   traffic_group out;
+  out.frames = group.frames;
   out.flows = group.flows;
   out.hints = group.hints;
   out.messages = group.messages;
@@ -54,6 +56,20 @@ bool explains_marks(const escaping& escapes, std::uint8_t flag, std::span<const 
   };
   const auto frames = std::ranges::count_if(messages, is_frame);
   return has_mark && frames * 20 >= std::ssize(messages) * 19;
+}
+
+// One byte in eight is a code of PPP, so it takes several marks to rule out chance.
+bool may_be_chance(std::uint8_t mark, std::span<const scope> messages, const work_context& work) {
+  constexpr std::size_t enough_messages = 5;
+  std::set<std::string_view> marked;
+  for (const auto& message : messages) {
+    if (std::ranges::count(message.bytes, mark) > 0) marked.insert(as_text(message.bytes));
+    if (marked.size() == enough_messages) return false;
+  }
+  const auto checksum = find_checksum(messages, work, checksum_extent::trailer);
+  if (!checksum) return marked.size() < 2;
+  const auto holds = [&](std::string_view bytes) { return checksum->holds_in(as_bytes(bytes)); };
+  return std::ranges::count_if(marked, holds) * 2 > std::ssize(marked);
 }
 
 class hex_encoder {
@@ -194,7 +210,7 @@ std::optional<found_checksum> find_character_checksum(const hex_text& text,
   return is_last_digits(found) ? found : std::nullopt;
 }
 
-std::optional<escaping> find_escaping(std::span<const scope> messages) {
+std::optional<escaping> find_escaping(std::span<const scope> messages, const work_context& work) {
   escaping hdlc{0x7d, {{0x5d, 0x7d}, {0x5e, 0x7e}}};
   auto ppp = hdlc;
   for (std::uint8_t control = 0; control < 0x20; ++control)
@@ -205,7 +221,8 @@ std::optional<escaping> find_escaping(std::span<const scope> messages) {
       {0x7e, {0x7d, {{0x01, 0x7d}, {0x02, 0x7e}}}},   // JT/T 808
       {0xc0, {0xdb, {{0xdc, 0xc0}, {0xdd, 0xdb}}}}};  // SLIP, RFC 1055
   for (const auto& [flag, escapes] : by_flag)
-    if (explains_marks(escapes, flag, messages)) return escapes;
+    if (explains_marks(escapes, flag, messages) && !may_be_chance(escapes.mark, messages, work))
+      return escapes;
   return std::nullopt;
 }
 

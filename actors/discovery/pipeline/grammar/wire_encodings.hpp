@@ -33,8 +33,10 @@ struct hex_text {
     const std::optional<found_checksum>& known, const work_context& work);
 
 /// Recognises the byte stuffing of HDLC, SLIP and their relatives: all messages end with a flag that
-/// none has inside, and a usual mark is only ever followed by its codes.
-[[nodiscard]] std::optional<escaping> find_escaping(std::span<const scope> messages);
+/// none has inside, and a usual mark is only ever followed by its codes. Where few messages have the mark,
+/// their checksum decides, and without one a single message is not enough.
+[[nodiscard]] std::optional<escaping> find_escaping(std::span<const scope> messages,
+                                                    const work_context& work = {});
 
 /// Return the group with decoded messages. One that is no hexadecimal text stays as it is.
 [[nodiscard]] traffic_group decoded(const traffic_group& group, const hex_text& text);

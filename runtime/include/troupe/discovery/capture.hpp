@@ -14,7 +14,7 @@
 namespace troupe {
 
 /// What the user knows of a log. The texts are the values of the options in docs/guides/inputs.md. What is
-/// empty is learnt from the log. Captures are not affected.
+/// empty is learnt from the log. Captures are affected by `framing` only.
 struct log_options {
   std::string columns = {};     // "time,id,length,data"
   std::string encoding = {};    // "hex", "decimal", "bits", "base64" or "pulses"
@@ -22,6 +22,8 @@ struct log_options {
   std::string date_order = {};  // of a table: "dmy", "mdy" or "ymd"
   /// If true, no lines are joined or split into frames, and none is dropped as a repetition.
   bool keeps_lines = false;
+  /// How streams are cut into frames; see docs/guides/framing.md. It also applies to the TCP streams of captures.
+  std::string framing = {};
 };
 
 /// Limits on the memory and the effort of reading one input.

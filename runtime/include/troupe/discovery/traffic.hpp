@@ -38,6 +38,13 @@ struct framing {
   std::int64_t bias = 0;
   std::string delimiter;         // for delimiter: the bytes that end each message
   double explained_share = 1.0;  // fraction of the stream bytes that the rule explains, 0..1
+  // The rule in the syntax of `log_options::framing`; empty if the input or its packets show where messages
+  // end. It may say more than the members above, which are then only the closest simple rule.
+  std::string text = {};
+  std::uint64_t skipped_bytes = 0;  // bytes of the streams that are in no frame
+  // 0..1, how sure it is that the messages begin and end where their sender meant. It is not calibrated. The
+  // confidence of an inferred format is multiplied by it.
+  double confidence = 1.0;
 
   friend bool operator==(const framing&, const framing&) = default;
 };

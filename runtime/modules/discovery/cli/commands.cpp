@@ -1,5 +1,6 @@
 #include "runtime/modules/discovery/cli/commands.hpp"
 
+#include "actors/discovery/ingest/framing_choice.hpp"
 #include "actors/discovery/ingest/logs/parser_options.hpp"
 #include "runtime/cli/node_access.hpp"
 #include "runtime/modules/discovery/cli/evaluate_models.hpp"
@@ -57,6 +58,14 @@ parameter_list log_parameters() {
     all.push_back(option(each.name, each.type, each.description).checked_by(check).under("Logs"));
   }
   all.push_back(flag("--keep-lines", "Do not join, split or drop lines").under("Logs"));
+  const auto check_framing = [](const std::string& value) {
+    const auto rules = ingest::parse_sender_rules(value);
+    return rules ? "" : rules.error().text.substr(rules.error().text.find(' ') + 1);
+  };
+  all.push_back(option("--framing", "RULE", "Such as start=a55a,length=u8@2+4; also for TCP")
+                    .checked_by(check_framing)
+                    .excluding({"--keep-lines"})
+                    .under("Logs"));
   return all;
 }
 
@@ -64,6 +73,7 @@ log_options log_options_of(const invocation& call) {
   log_options log;
   for (const log_parameter& each : log_texts) log.*each.member = call.value(each.name);
   log.keeps_lines = call.has("--keep-lines");
+  log.framing = call.value("--framing");
   return log;
 }
 

@@ -38,6 +38,7 @@ void packet_stream::read(const opener& open, const std::stop_token& stop) {
     changed_.wait(lock, stop, [&] { return (batches_.size() - 1) * batch_bytes <= max_bytes_; });
   }
   const std::lock_guard lock(mutex_);
+  if (input) frames_ = input->frames();
   report_ = input ? result<ingest_report>(input->report(count)) : input.error();
   changed_.notify_all();
 }

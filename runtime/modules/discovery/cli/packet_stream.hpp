@@ -44,6 +44,8 @@ class packet_stream {
   void stop() { reader_.request_stop(); }
   /// Valid after `take` has returned `nullopt`.
   [[nodiscard]] const result<ingest_report>& report() const { return *report_; }
+  /// How the messages of a log were cut; valid together with the report.
+  [[nodiscard]] const framing& frames() const { return frames_; }
 
  private:
   void read(const opener& open, const std::stop_token& stop);
@@ -53,6 +55,7 @@ class packet_stream {
   std::condition_variable_any changed_;
   std::deque<packet_batch> batches_{1};  // The last one is being filled.
   std::optional<result<ingest_report>> report_;
+  framing frames_;
   std::jthread reader_;  // It uses the other members, so it is declared last.
 };
 

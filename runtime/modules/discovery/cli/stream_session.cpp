@@ -122,7 +122,7 @@ result<ingest_result> session::read_stream(const std::string& path, const ingest
     }
   }
   if (!stream.report()) return stream.report().error();
-  auto collected = state.collector.finish(*stream.report());
+  auto collected = state.collector.finish(*stream.report(), stream.frames());
   for (const auto& unused : state.unused_in_windows.records())
     collected.report.notes.push_back("not used: " + unused_text(unused));
   // A signal is the normal end of a live stream. A second one stops the last report.

@@ -117,6 +117,7 @@ error read_settings(discover_body& out, DiscoverRequest& proto) {
     return too_large("name has more than " + std::to_string(max_name_bytes) +
                      " bytes, the limit of a name");
   out.name = std::move(*proto.mutable_name());
+  out.framing = proto.framing();
   out.groups.assign(proto.groups().begin(), proto.groups().end());
   return {};
 }

@@ -50,6 +50,7 @@ struct discover_body {
   request_priority priority = request_priority::normal;
   std::optional<fallback_order> fallbacks;
   std::set<addition_kind> additions = {};
+  std::string framing = {};  // see `log_options::framing`
 
   friend bool operator==(const discover_body&, const discover_body&) = default;
 };

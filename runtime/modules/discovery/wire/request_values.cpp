@@ -88,8 +88,8 @@ error apply_addition(discover_body& request, std::string_view name, std::string_
   if (found == addition_parameters.end()) {
     return {errc::bad_input, "parameter \"" + clean_text(name) +
                                  "\" is not known: there are mode, level, deadline_ms, seed, "
-                                 "use_cache, priority, fallback, group and name, and for additions "
-                                 "assess, explain and summary"};
+                                 "use_cache, priority, fallback, framing, group and name, and for "
+                                 "additions assess, explain and summary"};
   }
   const std::optional<bool> is_wanted = flag_in(value);
   if (!is_wanted) return expected(name, "true or false");
@@ -151,6 +151,10 @@ error apply_parameter(discover_body& request, std::string_view name, std::string
     request.name = value;
     return {};
   }
+  if (name == "framing") {
+    request.framing = value;
+    return {};
+  }
   return apply_addition(request, name, value);
 }
 
@@ -197,6 +201,7 @@ std::string encode_body(const discover_body& request) {
     added.set_flow(message.flow);
   }
   out.set_name(clean_text(request.name));
+  out.set_framing(clean_text(request.framing));
   if (request.mode) out.set_mode(to_proto(*request.mode));
   if (request.level) out.set_level(to_proto(*request.level));
   if (request.deadline) out.set_deadline_ms(in_milliseconds(*request.deadline));

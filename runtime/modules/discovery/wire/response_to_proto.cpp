@@ -56,6 +56,9 @@ void fill(Group& out, const traffic_group& group, const classification* classifi
   out.set_transport(std::string(to_string(group.l4)));
   out.set_server_port(group.server_port);
   out.set_framing(clean_text(describe(group.frames)));
+  out.set_framing_rule(clean_text(group.frames.text));
+  out.set_skipped_bytes(group.frames.skipped_bytes);
+  out.set_framing_confidence(group.frames.confidence);
   out.set_messages(static_cast<std::uint32_t>(group.messages.size()));
   out.set_bytes(group.bytes.size());
   out.set_messages_seen(group.messages_seen);

@@ -37,7 +37,9 @@ TEST_F(confidence_test, is_the_mean_of_the_parts_that_are_there) {
   result.found.protocol = protocol;
   EXPECT_DOUBLE_EQ(confidence_of(result), (0.6 + 0.9) / 2);
   result.found.validity = validity;
-  EXPECT_DOUBLE_EQ(confidence_of(result), (0.6 + 0.9 + 0.3) / 3);
+  EXPECT_DOUBLE_EQ(confidence_of(result), (0.8 * 0.3 + 0.9) / 2);
+  validity->valid = 10;  // That is no evidence.
+  EXPECT_DOUBLE_EQ(confidence_of(result), (0.6 + 0.9) / 2);
 }
 
 TEST_F(confidence_test, an_abstention_and_reports_without_messages_are_no_parts) {
@@ -47,7 +49,7 @@ TEST_F(confidence_test, an_abstention_and_reports_without_messages_are_no_parts)
   EXPECT_DOUBLE_EQ(confidence_of(result), 0.8);
   parse->messages = validity->messages = 1;
   validity->valid = 1;
-  EXPECT_DOUBLE_EQ(confidence_of(result), (0.0 + 1.0) / 2);
+  EXPECT_DOUBLE_EQ(confidence_of(result), 0);
 }
 
 TEST_F(confidence_test, is_multiplied_by_the_fraction_of_wanted_stages_that_are_done) {

@@ -115,25 +115,6 @@ TEST(packed_input, zstd_and_xz_end_at_the_limit_of_what_they_unpack_to) {
   }
 }
 
-TEST(logs, pieces_are_joined_to_at_most_4096_bytes) {
-  const auto messages_with = [](std::size_t last_size) {
-    std::string log;
-    for (const std::size_t size :
-         {std::size_t{40}, std::size_t{50}, std::size_t{60}, std::size_t{70}, last_size}) {
-      bytes frame{0x55, 0xaa, static_cast<std::uint8_t>((size - 4) >> 8U),
-                  static_cast<std::uint8_t>(size - 4)};
-      while (frame.size() < size) frame.push_back(static_cast<std::uint8_t>(frame.size() + size));
-      log += concat(
-          {to_hex(std::span(frame).first(20)), "\n", to_hex(std::span(frame).subspan(20)), "\n"});
-      // The rule is learnt from the ordinary frames.
-      for (int i = 0; i < 6 && size == 70; ++i) log += log;
-    }
-    return must_read(text(log)).report.packets;
-  };
-  EXPECT_EQ(messages_with(4096), 257U);
-  EXPECT_EQ(messages_with(4097), 258U);
-}
-
 TEST(hex_lines, every_line_is_a_message_except_blank_lines_and_comments) {
   const auto result = must_read(text("# two messages\n\n0a0B 0c\r\n\nxyz\nff"), {}, "two.txt");
   EXPECT_EQ(result.report.format, "hex lines");

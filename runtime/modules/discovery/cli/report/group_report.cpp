@@ -4,6 +4,7 @@
 #include <numeric>
 
 #include <troupe/support/clean_text.hpp>
+#include "actors/discovery/ingest/framing_choice.hpp"
 #include "runtime/modules/discovery/cli/report/formatting.hpp"
 
 namespace troupe::cli {
@@ -42,11 +43,15 @@ std::string header_section(const group_view& view, const style& style) {
   std::string out = paint(style, ink::heading, rule) + '\n';
   out += paint(style, ink::strong, clean_text(input.name)) + "  " + size_of(input) + '\n';
   out += paint(style, ink::dim, "framing: ") + describe(input.frames);
-  const bool is_found = input.frames.kind == framing::method::length_prefix ||
-                        input.frames.kind == framing::method::delimiter;
-  if (is_found && input.frames.explained_share < 1) {
+  if (input.frames.explained_share < 1)
     out += " (" + percent(input.frames.explained_share) + " of the bytes)";
-  }
+  if (input.frames.skipped_bytes > 0)
+    out += ", " + byte_count(input.frames.skipped_bytes) + " skipped";
+  if (input.frames.confidence < 1)
+    out += ", " + paint(style, score_ink(input.frames.confidence),
+                        percent(input.frames.confidence) + " sure");
+  if (!input.frames.text.empty())
+    out += "\n         " + clean_text(ingest::framing_option(input.frames));
   return out + '\n';
 }
 

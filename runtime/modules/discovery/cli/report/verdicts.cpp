@@ -119,7 +119,7 @@ line parse_line(const parse_report& parse) {
                           : static_cast<double>(parse.parsed) / static_cast<double>(parse.messages);
   return {"parsed",
           {{std::to_string(parse.parsed) + " of " + counted(parse.messages, "message"),
-            score_ink(ratio)},
+            ratio < 1 ? score_ink(ratio) : ink::plain},
            {"  " + counted(parse.fields, "field value"), ink::dim}}};
 }
 
@@ -133,9 +133,9 @@ line validity_line(const validation& checked) {
   if (checked.unfamiliar > 0)
     unfamiliar.append(", ").append(std::to_string(checked.unfamiliar)).append(" unfamiliar");
   return {
-      "validity",
-      {{std::to_string(checked.valid) + " of " + counted(checked.messages, "message") + " valid",
-        score_ink(ratio)},
+      "self-check",
+      {{std::to_string(checked.valid) + " of " + counted(checked.messages, "message") + " fit",
+        ratio < 1 ? ink::doubtful : ink::plain},
        {"  level " + std::string(to_string(checked.level)) + ", " + counted(broken, "violation") +
             unfamiliar,
         ink::dim}}};
@@ -172,7 +172,10 @@ std::vector<line> lines_of(const discovery_result& result) {
   if (found.stats) lines.push_back(content_line(*found.stats));
   lines.push_back(format_line(found));
   if (found.parse) lines.push_back(parse_line(*found.parse));
-  if (found.validity) lines.push_back(validity_line(*found.validity));
+  if (found.validity) {
+    lines.push_back(validity_line(*found.validity));
+    lines.push_back({"", {{"no evidence: the format was learned from them", ink::dim}}});
+  }
   lines.push_back(analysis_line(result));
   return lines;
 }

@@ -4,11 +4,13 @@
 
 #include <gtest/gtest.h>
 
+#include "actors/discovery/ingest/logs/account.hpp"
 #include "actors/discovery/ingest/logs/byte_joiner.hpp"
+#include "actors/discovery/ingest/logs/clock_form.hpp"
 #include "actors/discovery/ingest/logs/column_layout.hpp"
 #include "actors/discovery/ingest/logs/csv_layout.hpp"
 #include "actors/discovery/ingest/logs/line_marks.hpp"
-#include "actors/discovery/ingest/logs/message_mender.hpp"
+#include "actors/discovery/ingest/logs/line_wrap.hpp"
 #include "actors/discovery/ingest/logs/notation.hpp"
 #include "actors/discovery/ingest/logs/pulse_code.hpp"
 
@@ -102,6 +104,31 @@ TEST(time_reader, clocks_go_on_after_midnight_and_zones_count) {
   EXPECT_EQ(seconds("10:20:30:40"), std::nullopt);
 }
 
+TEST(account, the_score_falls_with_the_bytes_that_are_left) {
+  const std::vector<std::string> lines{"RX c1 0d 9e 4b", "RX c1 0e 7f 22"};
+  const auto score = [&](sample_lines read_lines) {
+    return account(sample_reading(make_hex_log(read_lines), read_lines), lines).score();
+  };
+  EXPECT_EQ(score(lines), 1);
+  EXPECT_DOUBLE_EQ(score(sample_lines(lines).first(1)), 1 / (1 + 4.0 / 5));
+}
+
+TEST(clock_form, only_a_clock_that_rises_is_rewritten) {
+  std::vector<std::string> lines{"9:7:3.980 a1", "9:7:4.20 a2"};
+  EXPECT_EQ(clock_form(lines).rewritten(lines[1]), "09:07:04.020 a2");
+  std::swap(lines[0], lines[1]);
+  EXPECT_EQ(clock_form(lines).rewritten(lines[0]), lines[0]);
+}
+
+TEST(line_wrap, two_indented_rests_show_the_width) {
+  line_wrap wrap;
+  for (const std::size_t width : {0U, 20U}) {
+    wrap.add(20, false, false);
+    wrap.add(7, true, true);
+    EXPECT_EQ(wrap.width(), width);
+  }
+}
+
 TEST(column_layout, three_lines_are_enough_to_show_the_columns) {
   std::vector<std::string> lines{"0.5 1A4 2 55 0a", "0.6 2B0 3 55 0b 01"};
   EXPECT_FALSE(find_columns(lines, {}));
@@ -125,39 +152,6 @@ TEST(pulse_code, a_glitch_spoils_its_frame) {
   EXPECT_EQ(code.decode(train).bits, std::vector<std::string>{"1001011100"});
   train[6] = 279;
   EXPECT_EQ(code.decode(train).damaged, 1U);
-}
-
-TEST(frame_checksum, each_gives_its_published_check_value) {
-  const auto check = [](const common_checksum& checksum) {
-    return hex_number(checksum.of(as_bytes("123456789")));
-  };
-  EXPECT_EQ(join(common_checksums(), " ", check),
-            "31 dd 23 22 1dd fe23 fe22 f4 a1 4b37 bb3d 29b1 31c3 2189 906e cbf43926");
-}
-
-TEST(message_mender, a_piece_waits_for_the_rest_of_its_frame) {
-  record_queue records;
-  for (std::uint8_t size = 1; size <= 4; ++size) {
-    records.push_back({.bytes = {0x55, 0xaa, size}});
-    records.push_back({.bytes = byte_string(size, size)});
-  }
-  message_mender mender;
-  mender.process(records, false);
-  EXPECT_EQ(records.size(), 4U);
-  records = {{.bytes = {0x55, 0xaa, 2, 7}}};
-  mender.process(records, false);
-  EXPECT_TRUE(records.empty());
-  records = {{.bytes = {8}}};
-  mender.process(records, false);
-  EXPECT_EQ(to_hex(records.at(0).bytes), "55aa020708");
-}
-
-TEST(cut_stream, a_start_mark_must_recur_five_times) {
-  byte_string stream;
-  for (std::uint8_t count = 1; count <= 5; ++count) {
-    append_number(stream, 0x55aa'0000U + count, 4);
-    EXPECT_EQ(cut_stream(stream).offsets.size(), count < 5 ? 0U : 4U);
-  }
 }
 
 }  // namespace

@@ -1,0 +1,62 @@
+#pragma once
+
+#include <algorithm>
+#include <deque>
+#include <utility>
+
+#include "actors/discovery/ingest/frames/frame_cutter.hpp"
+
+namespace troupe::ingest {
+
+enum class part_kind : std::uint8_t {
+  frame,
+  stray_piece,  // a whole line or packet that fits no frame
+  stray_bytes,  // a part of one
+};
+
+/// Cuts the pieces of one sender into frames, and remembers where each piece came from.
+template <class Origin>
+class traced_cutter {
+ public:
+  explicit traced_cutter(frames::framing rule) : cutter_(std::move(rule)) {}
+
+  void add(std::string_view bytes, frames::piece_time time, Origin origin) {
+    if (bytes.empty()) return;
+    cutter_.add(bytes, time);
+    pieces_.push_back({std::move(origin), bytes.size(), bytes.size()});
+  }
+
+  /// Calls `on_part(bytes, kind, origin of the first byte)` for all that is decided, or with `is_last` for all.
+  template <class Function>
+  void drain(bool is_last, const Function& on_part) {
+    while (const std::optional<frames::stream_part> part = cutter_.take(is_last)) {
+      if (part->is_frame) on_part(part->bytes, part_kind::frame, pieces_.front().origin);
+      for (std::string_view rest = part->bytes; !rest.empty();) {
+        piece& first = pieces_.front();
+        const std::string_view bytes = rest.substr(0, first.open_bytes);
+        const bool is_whole = bytes.size() == first.size;
+        if (!part->is_frame)
+          on_part(bytes, is_whole ? part_kind::stray_piece : part_kind::stray_bytes, first.origin);
+        rest.remove_prefix(bytes.size());
+        first.open_bytes -= bytes.size();
+        if (first.open_bytes == 0) pieces_.pop_front();
+      }
+    }
+  }
+
+  [[nodiscard]] std::size_t pending_bytes() const {
+    return cutter_.pending_bytes() + pieces_.size() * sizeof(piece);
+  }
+
+ private:
+  struct piece {
+    Origin origin;
+    std::size_t size = 0;
+    std::size_t open_bytes = 0;  // not given out yet
+  };
+
+  frames::frame_cutter cutter_;
+  std::deque<piece> pieces_;
+};
+
+}  // namespace troupe::ingest

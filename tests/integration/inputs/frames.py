@@ -1,0 +1,129 @@
+"""Logs of pieces, raw recordings and TCP streams are cut into the same frames."""
+import binascii
+import json
+import pathlib
+import random
+import re
+import shlex
+import struct
+import unittest
+
+from harness import InFolder, column, troupe
+
+
+def with_crc(body):
+    return body + struct.pack(">H", binascii.crc_hqx(body, 0xffff))
+
+
+def capture(pieces):
+    """Returns a pcap of raw IP, in which (is from the server, bytes) follow each other by a millisecond."""
+    records, sequence = [struct.pack("<IHHiIII", 0xa1b2c3d4, 2, 4, 0, 0, 65535, 101)], [1, 1]
+    for index, (side, data) in enumerate(pieces):
+        hosts, ports = [bytes([192, 0, 2, 1]), bytes([192, 0, 2, 2])], [50000, 4001]
+        packet = (struct.pack(">BBHHHBBH", 0x45, 0, 40 + len(data), index, 0, 64, 6, 0) + hosts[side] + hosts[1 - side]
+                  + struct.pack(">HHIIBBHHH", ports[side], ports[1 - side], sequence[side], sequence[1 - side], 0x50, 0x18,
+                                8192, 0, 0) + data)
+        sequence[side] += len(data)
+        records.append(struct.pack("<IIII", 1000, 1000 * index, len(packet), len(packet)) + packet)
+    return b"".join(records)
+
+
+RNG = random.Random(1)
+FRAMES = [with_crc(b"\xa5\x5a" + bytes([size]) + RNG.randbytes(size)) for size in RNG.choices(range(2, 24), k=80)]
+# It begins with the last 4 bytes of a frame, and has 5 bytes of noise.
+STREAM = FRAMES[-1][-4:] + b"".join(FRAMES[:30]) + b"\x13\x00\xfe\x77\x01" + b"".join(FRAMES[30:])
+PIECES = [STREAM[offset:offset + 23] for offset in range(0, len(STREAM), 23)]
+INPUTS = {"recording": STREAM, "log": "".join(f"RX {piece.hex(' ')}\n" for piece in PIECES), "dump": STREAM.hex() + "\n",
+          "capture": capture([(1, piece) for piece in PIECES])}
+
+
+class Frames(InFolder):
+    def messages(self, content, *options, code=0):
+        done = troupe("messages", self.keep("input", content), *options)
+        self.assertEqual(done.returncode, code, done.stderr)
+        self.remarks = done.stderr
+        return [bytes.fromhex(json.loads(line)["hex"]) for line in done.stdout.splitlines()]
+
+    def discover(self, content, *options):
+        return json.loads(troupe("discover", "--json", "--mode", "fast", self.keep("input", content),
+                                 *options).stdout)["results"][0]
+
+    def test_every_carrier_gives_the_frames_and_a_rule_that_gives_them_again(self):
+        for name, content in INPUTS.items():
+            with self.subTest(name):
+                self.assertEqual(self.messages(content), FRAMES)
+                option = shlex.split(re.search(r"\((--framing [^)]*)\)", self.remarks)[1])
+                self.assertEqual(self.messages(content, *option), FRAMES)
+                group = self.discover(content)["group"]
+                self.assertEqual((group["framing_rule"], int(group["skipped_bytes"])), (option[1], 9))
+                self.assertAlmostEqual(group["framing_confidence"], 1 - 9 / len(STREAM))
+
+    def test_checksum_sees_the_frames(self):
+        found = json.loads(troupe("checksum", "--json", self.keep("input", INPUTS["capture"])).stdout)
+        self.assertEqual((sum(column(found, "right")), sum(column(found, "wrong"), [])), (80, []))
+
+    def test_the_directions_of_a_connection_may_have_different_rules(self):
+        turns = [turn for index, piece in enumerate(PIECES) for turn in [(0, b"\5poll%d" % index), (1, piece)]]
+        found = self.messages(capture(turns))
+        self.assertEqual([data for data in found if not data.startswith(b"\5poll")], FRAMES)
+        self.assertEqual(len(found), len(FRAMES) + len(PIECES))
+        self.assertIn("--framing s2c:", self.remarks)
+
+    def test_random_bytes_are_refused_unless_their_framing_is_stated(self):
+        noise = RNG.randbytes(4000)
+        self.messages(noise, code=3)
+        self.assertIn("--framing", self.remarks)
+        self.assertEqual(self.messages(noise, "--framing", "size=1000"),
+                         [noise[at:at + 1000] for at in range(0, 4000, 1000)])
+        self.assertEqual(self.messages(noise.hex(), code=1), [noise])
+        self.assertIn("no framing was found", self.remarks)
+
+    def test_a_recording_may_begin_like_wide_text(self):
+        self.assertEqual(self.messages(b"\xff\xfe" + STREAM), FRAMES)
+
+    def test_more_than_a_tenth_of_skipped_bytes_is_a_warning(self):
+        frames = [b"\xa5\x5a" + bytes([index] * 7) for index in range(10)]
+        for size, code in [(10, 0), (11, 1)]:
+            found = self.messages(bytes(size) + b"".join(frames), "--framing", "start=a55a,size=9", code=code)
+            self.assertEqual(found, frames)
+        self.assertIn("11 of 101 bytes fit no frame", self.remarks)
+
+    def test_a_frame_has_at_most_65600_bytes(self):
+        for size, count in [(65600, 21), (65601, 20)]:
+            long = b"\xa5\x5a" + struct.pack(">I", size) + bytes(size - 6)
+            done = troupe("messages", self.keep("input", b"\xa5\x5a\0\0\0\7\1" * 20 + long), "--framing",
+                          "start=a55a,length=u32be@2")
+            self.assertEqual(len(done.stdout.splitlines()), count)
+
+    def test_a_constant_request_is_not_joined_with_the_data_behind_it(self):
+        lines = [line for _ in range(30) for line in [bytes.fromhex("2109000200002000"), with_crc(b"." + RNG.randbytes(29))]]
+        self.assertEqual(self.messages("".join(line.hex() + "\n" for line in lines)), lines)
+
+    def test_a_wrong_rule_is_an_error_of_usage(self):
+        for options in [["size=none"], ["size=4 size=5"], ["size=4", "--keep-lines"]]:
+            self.messages(STREAM, "--framing", *options, code=2)
+            self.assertIn("--framing", self.remarks)
+
+    def test_the_confidence_of_a_format_includes_that_of_its_framing(self):
+        clean, noisy = (self.discover(padding + b"".join(FRAMES), "--framing", "start=a55a,length=u8@2+5")
+                        for padding in [b"", bytes(len(b"".join(FRAMES)))])
+        self.assertEqual([clean["group"]["framing_confidence"], noisy["group"]["framing_confidence"]], [1, 0.5])
+        self.assertAlmostEqual(noisy["result"]["format"]["confidence"], clean["result"]["format"]["confidence"] / 2)
+
+    def test_packets_that_only_the_push_flag_separates_are_less_sure_than_turns(self):
+        payloads = [RNG.randbytes(RNG.randrange(10, 60)) for _ in range(20)]
+        self.assertEqual([self.discover(capture(zip(sides, payloads)))["group"]["framing_confidence"]
+                          for sides in [[0, 1] * 10, [0] * 20]], [1, 0.525])
+
+    def test_one_chance_byte_is_no_escape_but_one_that_the_checksum_confirms_is(self):
+        bodies = [with_crc(bytes([0xa0, index, 3, index * 7 % 100, 9])) for index in range(60)]
+        plain = [body for body in bodies if not {0x7d, 0x7e} & set(body)]
+        rare = with_crc(b"\xa0\x7d\x32\1\x09")
+        for last in [rare, rare.replace(b"\x7d", b"\x7d\x5d")]:
+            pathlib.Path("input").write_text("".join(f"7e{body.hex()}7e\n" for body in plain + [last]))
+            found = json.loads(troupe("checksum", "--json", "input").stdout)
+            self.assertEqual((sum(column(found, "right")), sum(column(found, "wrong"), [])), (len(plain) + 1, []))
+
+
+if __name__ == "__main__":
+    unittest.main()
