@@ -61,6 +61,11 @@ class stream_cutter {
       bytes += side.pending.capacity() + (side.frames ? side.frames->pending_bytes() : 0);
     return bytes;
   }
+  /// Whether bytes were skipped between two frames of `framing::text`.
+  [[nodiscard]] bool has_noise() const noexcept {
+    return std::ranges::any_of(
+        sides_, [](const side_state& side) { return side.frames && side.frames->has_noise(); });
+  }
   [[nodiscard]] tally& unused() noexcept { return unused_; }
 
  private:

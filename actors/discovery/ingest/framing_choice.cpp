@@ -103,8 +103,12 @@ std::string framing_choice::description() const {
   return join(parts, ", and by ");
 }
 
-std::string framing_choice::doubt() const {
-  return findings[0].doubt.empty() ? findings[1].doubt : findings[0].doubt;
+std::string framing_choice::doubt(bool has_noise) const {
+  std::string reason = findings[0].doubt.empty() ? findings[1].doubt : findings[0].doubt;
+  for (std::size_t sender = 0; sender < 2; ++sender)
+    if (has_noise && reason.empty() && rules[sender] && changes_pieces(findings[sender]))
+      reason = frames::doubt_after_noise(*findings[sender].rule);
+  return reason;
 }
 
 framing_choice choose_framing(const sender_samples& samples, const sender_rules& stated) {

@@ -32,8 +32,9 @@ struct framing_choice {
   [[nodiscard]] std::string text() const;
   /// Returns for example "the start mark a5 5a and SUM-8".
   [[nodiscard]] std::string description() const;
-  /// Returns why the frames may be wrong; empty if there is no doubt.
-  [[nodiscard]] std::string doubt() const;
+  /// Returns why the frames may be wrong; empty if there is no doubt. The search sees only the beginning of the
+  /// input, so `has_noise` says whether any bytes were skipped between frames.
+  [[nodiscard]] std::string doubt(bool has_noise = false) const;
 };
 
 /// Takes the stated rules if there are any, and otherwise searches for them.

@@ -241,6 +241,7 @@ void group_store::finish_cutting(service_traffic& service) {
     service.unused.add(flow.tcp->cutter->unused().records());
     for (const unused_input& skipped : flow.tcp->cutter->unused().records())
       service.cutting->rule.skipped_bytes += skipped.bytes;
+    if (flow.tcp->cutter->has_noise()) service.cutting->doubt = service.cutting->doubt_with_noise;
     flow.tcp.reset();
   }
 }

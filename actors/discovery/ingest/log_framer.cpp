@@ -118,12 +118,13 @@ void log_framer::drain(stream& source, bool is_last, logs::record_queue& records
     used_bytes_ += bytes.size();
     records.emplace_back(line).bytes.assign(bytes.begin(), bytes.end());
   });
+  has_noise_ |= source.has_noise();
 }
 
 std::string log_framer::settle(framing& rule) const {
   rule.text = choice_.text();
   rule.skipped_bytes = skipped_bytes_;
-  return settle_framing(rule, used_bytes_, choice_.doubt());
+  return settle_framing(rule, used_bytes_, choice_.doubt(has_noise_));
 }
 
 bool log_framer::is_credible() const {

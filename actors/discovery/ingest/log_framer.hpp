@@ -49,6 +49,7 @@ class log_framer {
   std::uint64_t skipped_bytes_ = 0;
   std::uint64_t first_skip_ = 0;
   std::uint64_t stray_lines_ = 0;
+  bool has_noise_ = false;
 };
 
 /// An input whose messages are cut while it is read.

@@ -105,7 +105,8 @@ tcp_framing from_choice(const framing_choice& choice) {
                    .delimiter = {},
                    .text = choice.text()},
           .description = choice.description(),
-          .doubt = choice.doubt()};
+          .doubt = choice.doubt(),
+          .doubt_with_noise = choice.doubt(true)};
 }
 
 }  // namespace

@@ -8,6 +8,7 @@ struct tcp_framing {
   framing rule = {};
   std::string description = {};  // of a rule that the search found or the user stated
   std::string doubt = {};
+  std::string doubt_with_noise = {};  // replaces it if bytes are skipped between frames
 };
 
 /// Decides how the streams of a group are cut. A length or a delimiter that agrees with the ends of packets

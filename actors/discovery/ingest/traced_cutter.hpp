@@ -30,6 +30,9 @@ class traced_cutter {
   template <class Function>
   void drain(bool is_last, const Function& on_part) {
     while (const std::optional<frames::stream_part> part = cutter_.take(is_last)) {
+      if (part->is_frame && follows_gap_) has_noise_ = true;
+      follows_gap_ = !part->is_frame && has_frame_;
+      has_frame_ |= part->is_frame;
       if (part->is_frame) on_part(part->bytes, part_kind::frame, pieces_.front().origin);
       for (std::string_view rest = part->bytes; !rest.empty();) {
         piece& first = pieces_.front();
@@ -44,6 +47,8 @@ class traced_cutter {
     }
   }
 
+  /// Whether bytes were skipped between two frames.
+  [[nodiscard]] bool has_noise() const { return has_noise_; }
   [[nodiscard]] std::size_t pending_bytes() const {
     return cutter_.pending_bytes() + pieces_.size() * sizeof(piece);
   }
@@ -57,6 +62,9 @@ class traced_cutter {
 
   frames::frame_cutter cutter_;
   std::deque<piece> pieces_;
+  bool has_frame_ = false;
+  bool follows_gap_ = false;
+  bool has_noise_ = false;
 };
 
 }  // namespace troupe::ingest

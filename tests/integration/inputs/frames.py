@@ -88,6 +88,14 @@ class Frames(InFolder):
             self.assertEqual(found, frames)
         self.assertIn("11 of 101 bytes fit no frame", self.remarks)
 
+    def test_noise_behind_the_sample_is_a_warning_if_frames_have_no_length(self):
+        frames = [with_crc(b"\xa5\x5a\x0d" + RNG.randbytes(size)) for size in RNG.choices([20, 41], k=2400)]
+        for noise, code in [(b"", 0), (b"\x13\xfe\x77", 1)]:
+            stream = b"".join(frames[:-9]) + noise + b"".join(frames[-9:])
+            for content in [stream, capture([(1, stream[at:at + 100]) for at in range(0, len(stream), 100)])]:
+                self.assertEqual(self.messages(content, code=code), frames)
+        self.assertIn("frames state no length", self.remarks)
+
     def test_a_frame_has_at_most_65600_bytes(self):
         for size, count in [(65600, 21), (65601, 20)]:
             long = b"\xa5\x5a" + struct.pack(">I", size) + bytes(size - 6)

@@ -55,6 +55,13 @@ bool has_only_xor(const trial& cut) {
          running_checksums()[rule.checksum->algorithm].is_xor();
 }
 
+// Bytes that count up satisfy XOR all along. Then only many different frames that are nearly all right prove it.
+bool is_xor_of_counting_bytes(const trial& cut, double evidence_bits) {
+  return running_checksums()[cut.rule.checksum->algorithm].is_xor() &&
+         (evidence_bits < 32 || cut.damaged * 10 > cut.frames.size()) &&
+         cut.has_checked_beginnings();
+}
+
 // Decides between rules that explain the same, in frames. The preferred ones find their way back better after
 // noise, and rely less on bytes that are only constant in the sample.
 double preference(const trial& cut) {
@@ -100,16 +107,18 @@ std::string doubt_about(const rated_rule& best) {
   if (best.kind != support::checksum && cut.rule.starts.size() > 1)
     return "no checksum or common mark confirms where frames begin";
   if (best.evidence_bits < 16) return "too few different frames confirm the framing";
-  const bool is_counted = cut.rule.length || cut.rule.size > 0;
-  const bool is_enclosed =
-      !cut.rule.starts.empty() && is_usual_end(cut.rule) && cut.rule.starts[0] != cut.rule.end;
-  if (is_counted && cut.rule.starts.empty() && cut.gaps + cut.damaged > 0)
-    return "frames have no mark, so they may be confused with the noise between them";
-  const bool has_only_marks = !is_counted && cut.rule.end.empty() && cut.rule.pause.count() == 0;
+  if (cut.may_begin_with_cut_frame())
+    return "the first frame has only zeros, so it may be the end of a cut one";
+  const framing& rule = cut.rule;
+  const bool has_only_marks =
+      !rule.length && rule.size == 0 && rule.end.empty() && rule.pause.count() == 0;
   if (has_only_marks && cut.has_checked_beginnings())
     return "the checksum also holds within frames, so each may be several";
-  if (!is_counted && !is_enclosed && !cut.rule.whole_lines && cut.gaps + cut.damaged > 0)
-    return "frames state no length, so those next to noise may be lost or too long";
+  if (cut.damaged > 0 && rule.starts.size() > 1)
+    return "frames have no common mark, so those with a wrong checksum may be noise";
+  if (cut.gaps + cut.damaged > 0 || cut.may_have_lost_first_frame()) return doubt_after_noise(rule);
+  if (has_only_marks && !rule.whole_lines && cut.may_hide_noise())
+    return "frames state no length, and one of a rare size may end with noise";
   return {};
 }
 
@@ -222,7 +231,9 @@ class competition {
 
   [[nodiscard]] rated_rule rate_by_checksum(trial cut) const {
     const double evidence = cut.checksum_bits();
-    if (evidence <= 0 || cut.damaged * 2 > cut.frames.size()) return {.cut = std::move(cut)};
+    if (evidence <= 0 || cut.damaged * 2 > cut.frames.size() ||
+        is_xor_of_counting_bytes(cut, evidence))
+      return {.cut = std::move(cut)};
     const double weight =
         6 + static_cast<double>(frame_check(*cut.rule.checksum, cut.rule.escape).bits()) / 4;
     const double aligned =
@@ -281,6 +292,16 @@ void stream_sample::add(std::string_view piece_bytes, piece_time time) {
   if (piece_bytes.empty() || is_full()) return;
   bytes += piece_bytes.substr(0, max_bytes - bytes.size());
   pieces.push_back({.end = bytes.size(), .time = time});
+}
+
+std::string doubt_after_noise(const framing& rule) {
+  if (rule.length || rule.size > 0)
+    return rule.starts.empty()
+               ? "frames have no mark, so they may be confused with the noise between them"
+               : "";
+  const bool is_enclosed = !rule.starts.empty() && is_usual_end(rule) && rule.starts[0] != rule.end;
+  if (is_enclosed || rule.whole_lines) return {};
+  return "frames state no length, so those next to noise may be lost or too long";
 }
 
 finding find_framing(std::span<const stream_sample> streams, const search_options& options) {

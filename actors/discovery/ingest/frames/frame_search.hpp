@@ -47,6 +47,9 @@ struct finding {
   std::string doubt = {};
 };
 
+/// Returns the doubt that noise between the frames of a rule raises, or nothing if the rule is safe against it.
+[[nodiscard]] std::string doubt_after_noise(const framing& rule);
+
 /// Finds the framing that explains most of these streams, which must be of the same kind of sender.
 [[nodiscard]] finding find_framing(std::span<const stream_sample> streams,
                                    const search_options& options = {});

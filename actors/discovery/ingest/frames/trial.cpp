@@ -6,6 +6,7 @@
 #include <cmath>
 #include <map>
 #include <set>
+#include <utility>
 
 #include "actors/discovery/ingest/frames/frame_check.hpp"
 
@@ -87,6 +88,7 @@ bool trial::cut_stream(const stream_sample& stream, bool may_give_up) {
       continue;
     }
     if (max_size == 0) leading = skipped;
+    if (frames.empty()) leading_ = std::string_view(stream.bytes).substr(0, skipped);
     count_neighbours(*part, std::exchange(skipped, 0) > 0, max_size == 0);
     max_size = std::max(max_size, part->bytes.size());
     add_frame(stream, *part);
@@ -151,6 +153,40 @@ bool trial::has_checked_beginnings() const {
     excess += (size > 0 && size + 2 < frame.size() ? 1 : 0) - by_chance;
   }
   return excess > 2 + 0.2 * real(measured(frames).size());
+}
+
+bool trial::may_hide_noise() const {
+  if (!rule.checksum) return false;
+  const frame_check check(*rule.checksum, rule.escape);
+  std::map<std::size_t, std::size_t> counts;
+  for (const std::string_view frame : frames) ++counts[frame.size()];
+  return std::ranges::any_of(frames, [&](std::string_view frame) {
+    const auto own = counts.find(frame.size());
+    return std::any_of(counts.begin(), own, [&](const auto& shorter) {
+      return shorter.second > 2 * own->second && check.holds(frame.substr(0, shorter.first));
+    });
+  });
+}
+
+bool trial::may_begin_with_cut_frame() const {
+  if (!rule.checksum || frames.empty()) return false;
+  const std::string_view first = frames[0];
+  const std::size_t end = first.size() - std::min(first.size(), rule.checksum->trailing_bytes);
+  return first.find_first_not_of('\0', rule.checksum->from) >= end &&
+         std::ranges::count(frames, first.size(), &std::string_view::size) == 1;
+}
+
+bool trial::may_have_lost_first_frame() const {
+  if (!rule.checksum || !rule.length) return false;
+  const frame_check check(*rule.checksum, rule.escape);
+  const auto& [offset, width, little_endian, bias] = *rule.length;
+  for (std::string_view rest = leading_; rest.size() > offset + width; rest.remove_prefix(1)) {
+    const std::int64_t size = bias + read_unsigned(rest.substr(offset, width), little_endian);
+    if (std::cmp_greater(size, offset + width) && size <= std::ssize(rest) &&
+        check.value(rest.substr(0, static_cast<std::size_t>(size))).value_or(0) != 0)
+      return true;
+  }
+  return false;
 }
 
 double trial::checksum_bits() const {

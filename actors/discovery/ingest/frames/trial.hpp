@@ -44,6 +44,12 @@ struct trial {
   [[nodiscard]] double checked_weight() const;
   /// Whether the checksum holds for the beginnings of frames much more often than by chance.
   [[nodiscard]] bool has_checked_beginnings() const;
+  /// Whether a frame of a rare size begins with a right frame of a usual size, as when noise passes the checksum.
+  [[nodiscard]] bool may_hide_noise() const;
+  /// Whether the first frame is the only one of its size, and its checksum holds only because it covers zeros.
+  [[nodiscard]] bool may_begin_with_cut_frame() const;
+  /// Whether a right length and checksum stand before the first frame, as when noise follows the true first one.
+  [[nodiscard]] bool may_have_lost_first_frame() const;
 
   /// By how many bits the checksums that hold exceed what the best of all that were tried gets by chance.
   [[nodiscard]] double checksum_bits() const;
@@ -80,7 +86,8 @@ struct trial {
   void count_neighbours(const stream_part& part, bool follows_gap, bool is_first);
   void add_frame(const stream_sample& stream, const stream_part& part);
 
-  bool is_stray_ = false;  // the last frame
+  bool is_stray_ = false;     // the last frame
+  std::string_view leading_;  // the bytes before the first frame
 };
 
 }  // namespace troupe::frames

@@ -141,6 +141,39 @@ TEST(frame_search, drawn_streams_are_framed_exactly_or_with_a_doubt) {
   EXPECT_GE(exact, streams - 1);
 }
 
+TEST(frame_search, noise_that_passes_the_checksum_of_a_frame_without_a_length_gives_a_doubt) {
+  test::drawn_protocol source(7);
+  strings frames;
+  while (frames.size() < 60) {
+    const std::string data = source.noise(frames.size() % 3 == 0 ? 14 : 9);
+    frames.push_back(concat({"\x92\xe8\x0d", data, checksum_bytes("XOR", data)}));
+  }
+  const auto doubt = [&] { return search(in_pieces(frames, 50)).doubt; };
+  EXPECT_EQ(doubt(), "");
+  frames[31] += "\x11\x22\x33";
+  EXPECT_EQ(doubt(), "frames state no length, and one of a rare size may end with noise");
+}
+
+TEST(frame_search, a_first_frame_of_zeros_may_be_the_end_of_a_cut_one) {
+  strings frames = frames_of(60, [](const std::string& data) {
+    const std::string body = byte_of(data.size()) + data;
+    return concat({"\xaa", body, checksum_bytes("SUM-8", body)});
+  });
+  frames[1] = bytes_of("aa0000");
+  EXPECT_EQ(search(in_pieces(frames, 50)).doubt, "");
+  frames.erase(frames.begin());
+  EXPECT_EQ(search(in_pieces(frames, 50)).doubt,
+            "the first frame has only zeros, so it may be the end of a cut one");
+}
+
+TEST(frame_search, noise_that_passes_for_a_damaged_frame_or_hides_the_first_one_gives_a_doubt) {
+  for (const std::uint64_t seed : {810425U, 810481U}) {
+    test::drawn_protocol protocol(seed);
+    const test::drawn_stream stream(protocol, protocol.between(30, 200));
+    EXPECT_NE(find_framing({&stream.sample, 1}).doubt, "") << "seed " << seed;
+  }
+}
+
 TEST(frame_search, random_bytes_get_no_framing) {
   for (const std::size_t size : {0U, 1U, 40U, 300U, 2000U, 40'000U}) {
     const strings pieces = in_pieces({test::drawn_protocol(size).noise(size)}, 50);

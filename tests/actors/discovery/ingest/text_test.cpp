@@ -115,6 +115,18 @@ TEST(packed_input, zstd_and_xz_end_at_the_limit_of_what_they_unpack_to) {
   }
 }
 
+TEST(logs, pieces_are_joined_although_their_bytes_count_up_and_so_satisfy_xor) {
+  std::string log;
+  for (std::size_t i = 0; i < 64; ++i) {
+    const std::size_t size = 40 + i % 4 * 10;
+    bytes frame{0x55, 0xaa, 0, static_cast<std::uint8_t>(size - 4)};
+    while (frame.size() < size) frame.push_back(static_cast<std::uint8_t>(frame.size() + size));
+    log += concat(
+        {to_hex(std::span(frame).first(20)), "\n", to_hex(std::span(frame).subspan(20)), "\n"});
+  }
+  EXPECT_EQ(must_read(text(log)).report.packets, 64U);
+}
+
 TEST(hex_lines, every_line_is_a_message_except_blank_lines_and_comments) {
   const auto result = must_read(text("# two messages\n\n0a0B 0c\r\n\nxyz\nff"), {}, "two.txt");
   EXPECT_EQ(result.report.format, "hex lines");
