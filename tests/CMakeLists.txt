@@ -13,7 +13,7 @@ foreach(folder ingest ingest/logs pipeline/statistics pipeline/grammar pipeline/
 endforeach()
 foreach(folder supervision routing config telemetry http report sla_report node modules service interceptors store cluster rollouts
                tracing anomalies alerts kafka detection assessment jobs learning privacy
-               bridge discovery discovery/wire discovery/cache cli http_client)
+               bridge discovery discovery/wire discovery/cache cli http_client python)
   add_subdirectory(runtime/${folder})
 endforeach()
 add_subdirectory(bench)

@@ -1,0 +1,166 @@
+"""What a handler knows about its request, and its calls to other services."""
+from __future__ import annotations
+
+import itertools
+import struct
+import threading
+import time
+from typing import Any, Sequence
+
+from . import payload
+from .channel import CALL, CANCEL, ERROR, U64, Channel, frame, read_sized, sized, text
+from .errors import Error
+from .spans import RANDOM, SAMPLED, Span, Trace
+
+# The offsets in the context of a frame, which begins with the deadline.
+_REQUEST_ID, _TRACE, _PRIORITY, TEXTS = 8, 16, 45, 46
+_call_ids = itertools.count(1)
+
+
+class Running:
+    """What this process works on. The worker notes it for each request; a Context is made only on demand."""
+
+    channel: Channel | None = None
+    requests: Sequence[tuple[int, bytes]] = ()  # the id and the body of each frame
+    context: Context | None = None
+
+
+running = Running()
+
+
+def context() -> Context:
+    """The context of the request or batch that runs now. Before and between requests it has the service's deadline."""
+    channel = running.channel
+    if channel is None:
+        raise RuntimeError("troupe.context() exists only in a worker; other programs call services with troupe.Client")
+    if not running.requests:
+        deadline_ns = time.monotonic_ns() + channel.default_time_ns
+        return Context(channel, [(0, struct.pack("<Q37xB12x", deadline_ns, 1))])
+    if running.context is None or running.context._requests is not running.requests:
+        running.context = Context(channel, running.requests)
+    return running.context
+
+
+class Context:
+    """The deadline, the attributes and the trace of a request. A copy of them goes with each of its calls.
+
+    That of a batch has the latest deadline of its requests, is cancelled when all are, and otherwise stands for the first.
+    """
+
+    def __init__(self, channel: Channel, requests: Sequence[tuple[int, bytes]]) -> None:
+        self._channel = channel
+        self._requests = requests
+        self._body = body = requests[0][1]
+        self._deadline_ns: int = max(U64.unpack_from(request)[0] for _, request in requests)
+        self._trace = Trace(body, _TRACE)
+        caller, offset = read_sized(body, TEXTS)
+        routing_key, offset = read_sized(body, offset)
+        self._trace_state, self._end = read_sized(body, offset)
+        self.request_id: int = U64.unpack_from(body, _REQUEST_ID)[0]
+        self.priority = ("background", "normal", "urgent")[body[_PRIORITY]]
+        self.caller = caller.decode(errors="surrogateescape")
+        self.routing_key = routing_key.decode(errors="surrogateescape")
+
+    @property
+    def members(self) -> list[Context]:
+        """One context for each request of a batch, in their order."""
+        return [Context(self._channel, [request]) for request in self._requests]
+
+    def remaining(self) -> float:
+        """The seconds until the deadline. They are negative afterwards."""
+        return (self._deadline_ns - time.monotonic_ns()) / 1e9
+
+    def cancelled(self) -> bool:
+        """Whether the caller has withdrawn the request. Only the thread of the handler looks for news."""
+        self._channel.poll()
+        return self._is_known_cancelled()
+
+    def expired(self) -> bool:
+        """Whether nobody waits any more: the deadline has passed, or the request was cancelled."""
+        return self.remaining() <= 0 or self.cancelled()
+
+    def span(self, name: str) -> Span:
+        """For `with`. The calls and spans inside it are its children."""
+        return Span(self._channel, self._trace, name)
+
+    def trace_headers(self) -> dict[str, str]:
+        """The headers that continue this trace in another system."""
+        trace = self._trace
+        if not (trace.high or trace.low):
+            return {}
+        flags = bool(trace.flags & SAMPLED) | bool(trace.flags & RANDOM) << 1
+        headers = {"traceparent": f"00-{trace.high:016x}{trace.low:016x}-{trace.span or trace.low or 1:016x}-{flags:02x}"}
+        if self._trace_state:
+            headers["tracestate"] = self._trace_state.decode(errors="replace")
+        return headers
+
+    def call(self, service: str, request: Any, *, timeout: float | None = None, response_type: Any = None) -> Any:
+        """Calls a service of the node, and returns its response or raises Error. See `start_call`."""
+        return self.start_call(service, request, timeout=timeout, response_type=response_type).result()
+
+    def start_call(self, service: str, request: Any, *, timeout: float | None = None, response_type: Any = None) -> Call:
+        """Begins a call, so that several can run at once. `timeout` shortens the deadline, in seconds.
+
+        For a service with Protobuf messages of its own, `request` is a message and `response_type` the class of one.
+        """
+        channel = self._channel
+        _require_handler_thread(channel)
+        if response_type is None:
+            types, content = (payload.TYPE, payload.TYPE), payload.encode(request, True)
+        else:
+            types, content = (request.DESCRIPTOR.full_name, response_type.DESCRIPTOR.full_name), request.SerializeToString()
+        if len(content) > channel.max_message_bytes:
+            raise Error("too_large", f"the request to {service} has {len(content)} bytes, but "
+                                     f"isolation.max_message_bytes is {channel.max_message_bytes}")
+        deadline_ns = self._deadline_ns
+        if timeout is not None and timeout < self.remaining():
+            deadline_ns = time.monotonic_ns() + int(max(timeout, 0) * 1e9)
+        call = Call(self, response_type)
+        channel.send(frame(CALL, call._id, b"".join((
+            text(service), *map(text, types), U64.pack(deadline_ns), self._body[_REQUEST_ID:_TRACE],
+            self._trace.pack(self._trace.span), self._body[_PRIORITY:self._end], sized(content)))))
+        channel.open_calls[call._id] = call._complete
+        return call
+
+    def _is_known_cancelled(self) -> bool:
+        return all(identifier in self._channel.cancelled for identifier, _ in self._requests)
+
+
+class Call:
+    """A call that `Context.start_call` has begun."""
+
+    def __init__(self, parent: Context, response_type: Any) -> None:
+        self._id = next(_call_ids)
+        self._parent = parent
+        self._response_type = response_type
+        self._answer: tuple[int, bytes] | None = None
+        self._is_cancelled = False
+
+    def result(self) -> Any:
+        """Waits for the response, or raises Error. If the handler's own request is cancelled, so is this call."""
+        channel = self._parent._channel
+        _require_handler_thread(channel)
+        while self._answer is None:
+            if self._parent._is_known_cancelled():
+                self.cancel()
+            channel.receive(0)
+        kind, body = self._answer
+        content, offset = read_sized(body, 0)
+        if kind == ERROR:
+            reason, offset = read_sized(body, offset)
+            raise Error(content.decode(), reason.decode(errors="replace"), U64.unpack_from(body, offset)[0] / 1e9)
+        return payload.decode(content)[0] if self._response_type is None else self._response_type.FromString(content)
+
+    def cancel(self) -> None:
+        """Says that nobody waits any more. `result` then raises `cancelled`, unless the response was faster."""
+        if self._answer is None and not self._is_cancelled:
+            self._is_cancelled = True
+            self._parent._channel.send(frame(CANCEL, self._id, b""))
+
+    def _complete(self, kind: int, body: bytes) -> None:
+        self._answer = kind, body
+
+
+def _require_handler_thread(channel: Channel) -> None:
+    if threading.get_ident() != channel.thread:
+        raise RuntimeError("only the thread of the handler may call services; start_call runs several calls at once")

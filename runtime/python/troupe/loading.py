@@ -1,0 +1,107 @@
+"""Finds the class or function that a service runs, and says clearly what is wrong if there is none."""
+from __future__ import annotations
+
+import functools
+import importlib
+import importlib.util
+import inspect
+import os
+import sys
+import traceback
+from types import ModuleType
+from typing import Any, Callable, NamedTuple, Sequence, TypeVar
+
+Function = TypeVar("Function", bound=Callable[..., Any])
+
+
+class LoadError(Exception):
+    """Its text says all; a traceback would add nothing."""
+
+
+class Handler(NamedTuple):
+    """At least one of the two exists."""
+
+    single: Callable[[Any], Any] | None
+    batch: Callable[[list[Any]], Any] | None
+
+
+def batched(function: Function) -> Function:
+    """Marks a function or `__call__` that takes a list of requests, and returns a result for each."""
+    setattr(function, "_troupe_batched", True)
+    return function
+
+
+def load(target: str, arguments: Sequence[str]) -> Handler:
+    """`target` is FILE.py:NAME or MODULE:NAME, and each argument is KEY=VALUE."""
+    source, _, name = target.rpartition(":")
+    if not source or not name:
+        raise LoadError("name a class or a function, as in model.py:Scorer or package.module:score")
+    if not all("=" in argument for argument in arguments):
+        raise LoadError("each argument must have the form KEY=VALUE")
+    keywords = dict(argument.split("=", 1) for argument in arguments)
+    module = _import_file(source) if source.endswith(".py") else importlib.import_module(source)
+    if not hasattr(module, name):
+        names = [key for key, value in vars(module).items() if getattr(value, "__module__", "") == module.__name__]
+        raise LoadError(f"{source} has no {name}; it defines {', '.join(names) or 'no class and no function'}")
+    found = getattr(module, name)
+    if isinstance(found, type):
+        found, keywords = found(**keywords), {}
+    single, batch = found if callable(found) else None, getattr(found, "batch", None)
+    if single is not None and any(hasattr(function, "_troupe_batched") for function in (single, single.__call__)):
+        single, batch = None, single
+    if single is None and not callable(batch):
+        raise LoadError(f"{name} must be a function, or a class with __call__(self, request) or batch(self, requests)")
+    return Handler(None if single is None else _bind(single, keywords), _bind(batch, keywords) if callable(batch) else None)
+
+
+def describe(error: BaseException) -> str:
+    """One line with the type, the text and the innermost position outside of Troupe."""
+    if isinstance(error, LoadError):
+        return str(error)
+    line = type(error).__name__
+    try:
+        line += f": {error}" if str(error) else ""
+    except Exception:
+        line += ", whose text cannot be formatted"
+    stack = [(code.f_code.co_filename, number) for code, number in traceback.walk_tb(error.__traceback__)
+             if code.f_globals.get("__package__") not in (__package__, "importlib", "json")
+             and not code.f_code.co_filename.startswith("<frozen")]
+    if stack:
+        line += f" ({os.path.basename(stack[-1][0])}:{stack[-1][1]})"
+    if isinstance(error, ModuleNotFoundError):
+        line += f"; install it for {sys.executable}, or choose another Python with --python"
+    return line
+
+
+def _import_file(path: str) -> ModuleType:
+    path = os.path.abspath(path)
+    name = os.path.basename(path)[:-len(".py")]
+    if name in sys.modules:
+        name += "_service"
+    spec = importlib.util.spec_from_file_location(name, path)
+    if not os.path.isfile(path) or spec is None or spec.loader is None:
+        raise LoadError(f"there is no file {path}")
+    sys.path.insert(0, os.path.dirname(path))  # As for a script, its neighbours can be imported.
+    module = sys.modules[name] = importlib.util.module_from_spec(spec)
+    spec.loader.exec_module(module)
+    return module
+
+
+def _bind(function: Any, keywords: dict[str, str]) -> Callable[[Any], Any]:
+    """Returns a plain function of one argument."""
+    try:
+        inspect.signature(function, follow_wrapped=False).bind(None, **keywords)
+    except TypeError as error:
+        raise LoadError(f"the handler must take one request{''.join(f', {key}' for key in keywords)}: {error}") from None
+    except ValueError:
+        pass  # Some functions of extension modules have no signature.
+    bound: Callable[[Any], Any] = functools.partial(function, **keywords) if keywords else function
+    if not inspect.iscoroutinefunction(function) and not inspect.iscoroutinefunction(function.__call__):
+        return bound
+    return lambda request: _event_loop().run_until_complete(bound(request))
+
+
+@functools.lru_cache(maxsize=None)
+def _event_loop() -> Any:
+    import asyncio  # It costs memory and time, and few workers need it.
+    return asyncio.new_event_loop()
