@@ -97,7 +97,7 @@ class Requests(WorkerTest):
     def test_a_running_request_sees_its_cancellation_and_delays_no_earlier_response(self):
         node = self.start(EVALUATOR)
         node.send(request(1, "troupe.context().expired()"), request(2, "troupe.context().call('x', 1)"),
-                  request(3, "troupe.context().start_call('y', 1) and all(iter(troupe.context().expired, True))"))
+                  request(3, "troupe.context().start_call('y', 1) and any(iter(troupe.context().expired, True))"))
         self.assertEqual(node.answers(1), {1: as_json(False)})
         call, _ = node.expect(CALL)
         self.assertEqual(node.status(), (2, 2, ""))
