@@ -155,11 +155,11 @@ void log_framer::describe(ingest_report& report) const {
   if (stray_lines_ > 0)
     notes.push_back(concat(
         {std::to_string(stray_lines_), " x bytes that fit no frame are a message of their own"}));
+  const std::string where = has_lines_ ? ", first in line " + std::to_string(first_skip_) : "";
   if (skipped_bytes_ > 0)
-    notes.push_back(concat({"skipped: ", std::to_string(skipped_bytes_),
-                            skipped_bytes_ == 1 ? " byte that fits" : " bytes that fit",
-                            " no frame", has_lines_ ? ", first in line " : "",
-                            has_lines_ ? std::to_string(first_skip_) : ""}));
+    notes.push_back(
+        concat({"skipped: ", std::to_string(skipped_bytes_),
+                skipped_bytes_ == 1 ? " byte that fits" : " bytes that fit", " no frame", where}));
   if (warning.empty()) return;
   report.warnings.push_back(warning);
   notes.push_back(concat({"warning: ", warning}));

@@ -30,9 +30,7 @@ class traced_cutter {
   template <class Function>
   void drain(bool is_last, const Function& on_part) {
     while (const std::optional<frames::stream_part> part = cutter_.take(is_last)) {
-      if (part->is_frame && follows_gap_) has_noise_ = true;
-      follows_gap_ = !part->is_frame && has_frame_;
-      has_frame_ |= part->is_frame;
+      track_noise(part->is_frame);
       if (part->is_frame) on_part(part->bytes, part_kind::frame, pieces_.front().origin);
       for (std::string_view rest = part->bytes; !rest.empty();) {
         piece& first = pieces_.front();
@@ -59,6 +57,12 @@ class traced_cutter {
     std::size_t size = 0;
     std::size_t open_bytes = 0;  // not given out yet
   };
+
+  void track_noise(bool is_frame) {
+    has_noise_ |= is_frame && follows_gap_;
+    follows_gap_ = !is_frame && has_frame_;
+    has_frame_ |= is_frame;
+  }
 
   frames::frame_cutter cutter_;
   std::deque<piece> pieces_;

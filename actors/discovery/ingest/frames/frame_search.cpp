@@ -99,17 +99,13 @@ std::string misfit(const trial& cut) {
   return {};
 }
 
-std::string doubt_about(const rated_rule& best) {
-  const trial& cut = best.cut;
-  if (cut.rule.lines) return {};
-  if (std::string reason = misfit(cut); !reason.empty()) return reason;
-  if (best.kind == support::recurrence) return "no checksum or length confirms where frames begin";
-  if (best.kind != support::checksum && cut.rule.starts.size() > 1)
-    return "no checksum or common mark confirms where frames begin";
-  if (best.evidence_bits < 16) return "too few different frames confirm the framing";
+// Returns how the frames may begin or end wrongly although their rule is evident.
+std::string doubt_about_ends(const trial& cut) {
   if (cut.may_begin_with_cut_frame())
     return "the first frame has only zeros, so it may be the end of a cut one";
   const framing& rule = cut.rule;
+  if (!rule.starts.empty() && !is_usual_end(rule) && cut.stops_before_end_mark())
+    return "the last frame lacks the end mark, which may be a part of the start mark";
   const bool has_only_marks =
       !rule.length && rule.size == 0 && rule.end.empty() && rule.pause.count() == 0;
   if (has_only_marks && cut.has_checked_beginnings())
@@ -120,6 +116,17 @@ std::string doubt_about(const rated_rule& best) {
   if (has_only_marks && !rule.whole_lines && cut.may_hide_noise())
     return "frames state no length, and one of a rare size may end with noise";
   return {};
+}
+
+std::string doubt_about(const rated_rule& best) {
+  const trial& cut = best.cut;
+  if (cut.rule.lines) return {};
+  if (std::string reason = misfit(cut); !reason.empty()) return reason;
+  if (best.kind == support::recurrence) return "no checksum or length confirms where frames begin";
+  if (best.kind != support::checksum && cut.rule.starts.size() > 1)
+    return "no checksum or common mark confirms where frames begin";
+  if (best.evidence_bits < 16) return "too few different frames confirm the framing";
+  return doubt_about_ends(cut);
 }
 
 finding finding_of(const trial& cut, double evidence_bits, std::string doubt) {
@@ -162,7 +169,7 @@ class competition {
     if (best_ && (!pieces_may_be_frames_ || lines_.are_changed_by(best_->cut)))
       return finding_of(best_->cut, best_->evidence_bits, doubt_about(*best_));
     std::string doubt;
-    if (!best_ && rejected_ && !lines_.are_alike() && rejected_->evidence_bits > 64)
+    if (!best_ && rejected_ && !lines_.are_alike())
       doubt = concat({"the bytes may have the framing ", to_string(rejected_->cut.rule)});
     finding plain = finding_of(lines_.cut(), lines_.likeness_bits(), std::move(doubt));
     if (best_) plain.checked_frames = best_->cut.checked_frames();
@@ -226,7 +233,7 @@ class competition {
         (!pieces_may_be_frames_ || is_proposal ||
          (rated.kind != support::recurrence && lines_.yield_to(rated.cut)));
     std::optional<rated_rule>& slot = is_allowed ? best_ : rejected_;
-    if (rated.beats(slot)) slot = std::move(rated);
+    if ((is_allowed || rated.evidence_bits > 64) && rated.beats(slot)) slot = std::move(rated);
   }
 
   [[nodiscard]] rated_rule rate_by_checksum(trial cut) const {
@@ -281,8 +288,8 @@ class competition {
   line_guard lines_;
   bool pieces_may_be_frames_;
   std::optional<rated_rule> best_;
-  std::optional<rated_rule>
-      rejected_;  // the best that explains too little, or changes lines without proof
+  // The best evident rule that explains too little, or changes lines without proof.
+  std::optional<rated_rule> rejected_;
   std::map<std::size_t, std::optional<checksum_field>> checksums_;  // by a hash of the frames
 };
 

@@ -93,6 +93,7 @@ bool trial::cut_stream(const stream_sample& stream, bool may_give_up) {
     max_size = std::max(max_size, part->bytes.size());
     add_frame(stream, *part);
   }
+  trailing_ = std::string_view(stream.bytes).substr(stream.bytes.size() - skipped);
   edge_bytes += std::min(leading, max_size) + std::min(skipped, max_size);
   return true;
 }
@@ -187,6 +188,11 @@ bool trial::may_have_lost_first_frame() const {
       return true;
   }
   return false;
+}
+
+bool trial::stops_before_end_mark() const {
+  return rule.checksum && !rule.end.empty() &&
+         frame_check(*rule.checksum, rule.escape).holds(concat({trailing_, rule.end}));
 }
 
 double trial::checksum_bits() const {

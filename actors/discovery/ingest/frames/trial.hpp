@@ -50,6 +50,8 @@ struct trial {
   [[nodiscard]] bool may_begin_with_cut_frame() const;
   /// Whether a right length and checksum stand before the first frame, as when noise follows the true first one.
   [[nodiscard]] bool may_have_lost_first_frame() const;
+  /// Whether the bytes behind the last frame are a right frame without its end mark.
+  [[nodiscard]] bool stops_before_end_mark() const;
 
   /// By how many bits the checksums that hold exceed what the best of all that were tried gets by chance.
   [[nodiscard]] double checksum_bits() const;
@@ -86,8 +88,9 @@ struct trial {
   void count_neighbours(const stream_part& part, bool follows_gap, bool is_first);
   void add_frame(const stream_sample& stream, const stream_part& part);
 
-  bool is_stray_ = false;     // the last frame
-  std::string_view leading_;  // the bytes before the first frame
+  bool is_stray_ = false;      // the last frame
+  std::string_view leading_;   // the bytes before the first frame
+  std::string_view trailing_;  // those behind the last
 };
 
 }  // namespace troupe::frames

@@ -166,8 +166,10 @@ TEST(frame_search, a_first_frame_of_zeros_may_be_the_end_of_a_cut_one) {
             "the first frame has only zeros, so it may be the end of a cut one");
 }
 
-TEST(frame_search, noise_that_passes_for_a_damaged_frame_or_hides_the_first_one_gives_a_doubt) {
-  for (const std::uint64_t seed : {810425U, 810481U}) {
+TEST(frame_search, streams_that_chance_makes_misleading_get_a_doubt) {
+  // Noise passes for a damaged frame; it hides the first frame; a part of the start mark passes for an end
+  // mark; a weak rule with a checksum outranks the evident one.
+  for (const std::uint64_t seed : {810425U, 810481U, 920435U, 920749U}) {
     test::drawn_protocol protocol(seed);
     const test::drawn_stream stream(protocol, protocol.between(30, 200));
     EXPECT_NE(find_framing({&stream.sample, 1}).doubt, "") << "seed " << seed;
