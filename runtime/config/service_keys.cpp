@@ -15,6 +15,7 @@ using measure = config_key::measure;
 constexpr double ms = 1e6;  // nanoseconds
 constexpr double hour = 3600e9;
 constexpr double year = 365 * 24 * hour;
+constexpr double mebibyte = 1024 * 1024;
 
 template <auto Member>
 option_slot slot_of(service_options& o) {
@@ -154,6 +155,22 @@ std::vector<service_key> make_keys() {
           "time before the deadline that is left for a fallback"),
       text("fallback.service", {}, set_fallback,
            "a service of the same group that is called after an error; empty: none"),
+      flag("isolated", slot_of<&o::isolated>, "each worker runs in a child process"),
+      key("isolation.max_memory_bytes",
+          slot_in<&o::isolation, &service_isolation::max_memory_bytes>, measure::bytes, 0,
+          1024 * 1024 * mebibyte, "resident memory of one process; 0: no limit"),
+      key("isolation.max_run_time", slot_in<&o::isolation, &service_isolation::max_run_time>, time,
+          0, year,
+          "a process that works longer on one request or batch is killed; 0: by hang_time"),
+      key("isolation.spares", slot_in<&o::isolation, &service_isolation::spares>, count, 0, 1000,
+          "processes that have started and wait for a worker to end"),
+      key("isolation.max_message_bytes",
+          slot_in<&o::isolation, &service_isolation::max_message_bytes>, measure::bytes, 1024,
+          1024 * mebibyte, "one request or response"),
+      key("batch.max_size", slot_in<&o::batch, &service_batch::max_size>, count, 1, 1024,
+          "requests that a handler gets at once; 1: no batches"),
+      key("batch.max_wait", slot_in<&o::batch, &service_batch::max_wait>, time, 0, 60'000 * ms,
+          "longest time for which a free worker waits for more requests"),
   };
 }
 

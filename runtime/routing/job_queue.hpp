@@ -34,6 +34,18 @@ class job_queue {
   /// Removes the front job of a lane that is not empty.
   void pop(placement lane) { jobs_of(lane).pop_front(); }
 
+  [[nodiscard]] const std::deque<job_key>& jobs(placement lane) const {
+    return lanes_[index_of(lane)];
+  }
+
+  /// Like `remove_if`, for the jobs of one lane up to and with `last`.
+  template <class Predicate>
+  void remove_until(placement lane, job_key last, Predicate predicate) {
+    auto& queued = jobs_of(lane);
+    const auto end = std::upper_bound(queued.begin(), queued.end(), last);
+    queued.erase(std::remove_if(queued.begin(), end, predicate), end);
+  }
+
   template <class Predicate>
   void remove_if(Predicate predicate) {
     for (auto& jobs : lanes_) std::erase_if(jobs, predicate);

@@ -138,6 +138,34 @@ void job_router::expire(time_point now) {
   reject_all(table_.sweep(now), errc::deadline_exceeded, "no answer before the deadline");
 }
 
+job_router::formed_batch job_router::next_batch(time_point now) {
+  const auto worker = table_.worker_for_batch(now);
+  if (!worker) return {.waited = batches_->is_waiting() ? batches_->end_wait(now) : duration{0}};
+  expire(now);
+  std::vector<dispatch> members = table_.next_batch(*batches_, *worker, now);
+  if (!members.empty()) {
+    publish_metrics();
+    return {std::move(members), batches_->end_wait(now)};
+  }
+  if (const auto delay = alarm_.set(batches_->wait_end(), now, batch_planner::min_wait))
+    transport_.wake_after(*delay);
+  return {};
+}
+
+void job_router::record_batch(std::size_t size, duration elapsed, time_point now) {
+  const std::size_t workers = std::max<std::size_t>(table_.workers_up(), 1);
+  batches_->record(size, elapsed, (table_.open() + workers - 1) / workers, now);
+}
+
+void job_router::split(std::span<const dispatch> batch, const caf::error& crash) {
+  const auto now = read_clock();
+  for (const dispatch& sent : batch) end_attempt(sent, errc::crashed, true, now);
+  reject_all(table_.split(batch, now), errc::crashed,
+             to_error(crash).text + "; that ended a batch, whose requests are not tried again");
+  arm(now);
+  publish_metrics();
+}
+
 void job_router::worker_up(const child_up& event) {
   if (event.runs_on == placement::none) return;
   const auto index = table_.up(event.path, event.incarnation, event.runs_on);
@@ -215,6 +243,7 @@ void job_router::execute(call_table::step step, time_point now) {
 }
 
 void job_router::send_waiting(time_point now) {
+  if (batches_) return;
   while (const auto next = table_.next(now)) {
     if (next->attempt) {
       transport_.send(call_of_[next->job.index], *next, now);

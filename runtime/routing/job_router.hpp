@@ -59,6 +59,19 @@ class job_router {
   /// Ends the jobs whose deadline has passed, without waiting for the timer.
   void expire(time_point now);
 
+  struct formed_batch {
+    std::vector<dispatch> members = {};  // empty if none can leave now
+    duration waited{0};
+  };
+  /// From now on, jobs leave only by `next_batch`, which the owner calls after the other functions until it is empty.
+  void use_batches(const batch_planner& planner) {
+    batches_ = std::make_unique<batch_planner>(planner);
+  }
+  [[nodiscard]] formed_batch next_batch(time_point now);
+  /// Is called before the jobs of the batch are `answered`.
+  void record_batch(std::size_t size, duration elapsed, time_point now);
+  void split(std::span<const dispatch> batch, const caf::error& crash);
+
   void worker_up(const child_up& event);
   void worker_down(const child_down& event);
   void workers_gone(const children_gone& event);
@@ -114,6 +127,7 @@ class job_router {
   std::vector<open_job> open_jobs_;     // by the index of their call
   std::vector<std::uint32_t> call_of_;  // that index, by `job_key::index`
   std::vector<child_up> workers_;       // by `worker_index`
+  std::unique_ptr<batch_planner> batches_;
   alarm alarm_;
   std::mt19937_64 random_;
 };

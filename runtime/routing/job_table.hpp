@@ -17,6 +17,7 @@ struct job_record {
   placement lane = placement::pool;  // the workers that it waits for
   std::uint32_t attempts = 0;        // without hedges
   std::uint32_t kills = 0;           // workers that died of it
+  std::uint32_t half = 0;            // of a batch that crashed; only equal ones share a batch
   attempt primary = {};              // none while the job waits
   attempt hedge = {};                // none unless a second worker runs the job, too
   time_point start_time = {};        // of the latest attempt that is no hedge

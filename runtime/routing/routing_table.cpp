@@ -70,9 +70,7 @@ routing_table::admission routing_table::check_admission(const job_spec& spec,
 }
 
 std::optional<dispatch> routing_table::next(time_point now) {
-  while (const auto key = pauses_.pop(now)) {  // also those of jobs that have ended meanwhile
-    if (const auto* job = jobs_.find(*key)) queue_.add(job->lane, *key);
-  }
+  end_pauses(now);
   if (jobs_.waiting() == 0) return std::nullopt;
   if (settings_.reclaims_slots) workers_.reclaim_overdue(now);
   auto sent = next_of(placement::pool, now);

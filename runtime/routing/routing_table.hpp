@@ -12,10 +12,12 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "runtime/routing/batch_planner.hpp"
 #include "runtime/routing/dead_letter_log.hpp"
 #include "runtime/routing/due_queue.hpp"
 #include "runtime/routing/hedge_schedule.hpp"
@@ -25,6 +27,11 @@
 #include "runtime/routing/worker_set.hpp"
 
 namespace troupe::routing {
+
+/// An attempt without a slot is of no incarnation.
+[[nodiscard]] inline bool has_slot(const attempt& sent) {
+  return sent.incarnation != incarnation_id{};
+}
 
 /// Makes all decisions of one router: which worker gets which job, and what happens to a job whose
 /// worker died. It knows jobs and workers by key only. The caller keeps the messages and the actor
@@ -124,6 +131,18 @@ class routing_table {
   /// Gives such a job its record, for `answered` or `lost`. Its attempt has no slot.
   [[nodiscard]] dispatch adopt(const job_spec& spec, worker_index worker, time_point now);
 
+  // These take the place of `next` if all jobs are of one lane and leave in batches. A batch takes one slot, that
+  // of the job with the latest deadline. Each of its jobs is then `answered` or `lost`, or all are `split`.
+
+  /// Returns a worker with a free slot if jobs wait.
+  [[nodiscard]] std::optional<worker_index> worker_for_batch(time_point now);
+  /// Empty if the worker waits. `sweep` must have ended the jobs whose deadline has passed.
+  [[nodiscard]] std::vector<dispatch> next_batch(batch_planner& planner, worker_index worker,
+                                                 time_point now);
+  /// Records that the batch has killed its worker. Its jobs are sent again as two batches, without blame and
+  /// outside of the retry budget. If they must not run twice or no worker is left, they end and are returned.
+  [[nodiscard]] std::vector<job_key> split(std::span<const dispatch> batch, time_point now);
+
   // See `worker_set`.
   void prefer(worker_index worker) noexcept { workers_.prefer(worker); }
   void end_pause(const attempt& lost) { workers_.end_pause(lost); }
@@ -142,6 +161,19 @@ class routing_table {
   }
 
  private:
+  /// The jobs at the front of the queue that may share a batch.
+  struct batch_candidates {
+    std::vector<job_record*> jobs;
+    std::vector<duration> time_left;
+  };
+
+  [[nodiscard]] placement lane_of_batches() const;
+  [[nodiscard]] batch_candidates candidates_for(const batch_planner& planner, time_point now);
+  void end_pauses(time_point now) {
+    while (const auto key = pauses_.pop(now)) {  // also those of jobs that have ended meanwhile
+      if (const auto* job = jobs_.find(*key)) queue_.add(job->lane, *key);
+    }
+  }
   [[nodiscard]] placement lane_of(const job_spec& spec) const;
   [[nodiscard]] bool can_start(const job_spec& spec, time_point now) const;
   [[nodiscard]] admission check_admission(const job_spec& spec, time_point now) const;
@@ -163,6 +195,7 @@ class routing_table {
   dead_letter_log dead_letters_;
   router_counters counters_;
   std::size_t cancelled_in_queue_ = 0;  // at most
+  std::uint32_t last_half_ = 0;
   bool stopping_ = false;
 };
 

@@ -4,6 +4,6 @@ troupe_actor_library(troupe_runtime
           service_client.cpp dispatcher.cpp dispatcher_transport.cpp breaker_gate.cpp service_worker_actor.cpp
           policy_branch.cpp service_worker_turns.cpp blocking_pool.cpp keeper.cpp on_demand.cpp
           service_policies.cpp service_metrics.cpp service_fallback.cpp task_frame.cpp worker_api.cpp group_services.cpp
-          routed_versions.cpp hosted_service.cpp
+          routed_versions.cpp hosted_service.cpp batch_job.cpp dispatcher_batches.cpp
   LIBRARIES troupe_node troupe_actors_breaker)
 target_compile_features(troupe_runtime PUBLIC cxx_std_20)  # for programs that link an installed copy

@@ -47,9 +47,11 @@ void wake(caf::abstract_actor& actor) {
 }
 
 dispatcher::dispatcher(const service_policies& policies)
-    : has_interceptors_(policies.max_held > 0),
+    : needs_tables_(policies.max_held > 0 || policies.batch_counts),
       metrics_(policies.metrics),
-      breaker_(policies.breaker) {}
+      breaker_(policies.breaker),
+      batch_options_(policies.batch),
+      batch_metrics_(policies.batch_counts) {}
 
 dispatcher::~dispatcher() = default;
 
@@ -111,7 +113,7 @@ void dispatcher::wake_router(lock& hold) {
 }
 
 bool dispatcher::may_skip_tables(const worker_queue* queue) const {
-  return queue != nullptr && queue->is_quick && !has_interceptors_ && transport_ &&
+  return queue != nullptr && queue->is_quick && !needs_tables_ && transport_ &&
          (!breaker_ || breaker_->closed_permit().generation != 0) &&
          arrivals_.size() <= max_unlisted_arrivals &&
          transport_->may_skip(*queue, *arrivals_.front());
@@ -134,15 +136,23 @@ void dispatcher::list_arrivals() {
     inbox_.emplace_back(std::move(arrivals_.front()));
 }
 
+// Calls that arrive together, and those that wait when a batch ends, can then share a batch.
+void dispatcher::end_round_with_batches() {
+  inbox_.emplace_back([this] {
+    if (transport_) transport_->send_batches();
+  });
+}
+
 void dispatcher::run_round(lock& hold) {
   const bool keeps_calls = routing_worker_ != nullptr && routing_worker_->is_quick;
   if (transport_)
     transport_->router().prefer(keeps_calls ? routing_worker_->index : routing::no_worker);
-  batch_.swap(inbox_);
+  if (batch_metrics_) end_round_with_batches();
+  round_.swap(inbox_);
   is_routing_ = true;
   hold.unlock();
-  for (routing_event& event : batch_) execute(event);
-  batch_.clear();
+  for (routing_event& event : round_) execute(event);
+  round_.clear();
   hold.lock();
   is_routing_ = is_stuck_ = false;
 }
@@ -170,10 +180,9 @@ void dispatcher::execute(routing_event& event) try {
   if (auto* call = std::get_if<std::shared_ptr<service_call>>(&event)) {
     transport_ ? transport_->accept(std::move(*call)) : lose(**call);
   } else if (auto* answer = std::get_if<ended_attempt<any_value>>(&event)) {
-    if (answer->ticket.epoch == epoch_)
-      transport_->answered(answer->ticket.sent, std::move(answer->outcome));
+    if (answer->ticket.epoch == epoch_) transport_->receive(*answer);
   } else if (const auto* failure = std::get_if<ended_attempt<caf::error>>(&event)) {
-    if (failure->ticket.epoch == epoch_) transport_->failed(failure->ticket.sent, failure->outcome);
+    if (failure->ticket.epoch == epoch_) transport_->receive(*failure);
   } else {
     std::get<std::function<void()>>(event)();
   }

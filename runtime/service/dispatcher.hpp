@@ -132,6 +132,7 @@ class dispatcher final : public callback_guard, public std::enable_shared_from_t
   /// Returns whether it has left the arrivals to this worker.
   bool route(lock& hold, worker_queue* queue);
   void list_arrivals();
+  void end_round_with_batches();
   void run_round(lock& hold);
   [[nodiscard]] bool may_skip_tables(const worker_queue* queue) const;
   void take_arrival(worker_queue& queue);
@@ -139,9 +140,11 @@ class dispatcher final : public callback_guard, public std::enable_shared_from_t
   void execute(routing_event& event);
   void wake_router(lock& hold);
 
-  const bool has_interceptors_;  // besides these two
+  const bool needs_tables_;  // It has batches, or interceptors besides the next two.
   const std::shared_ptr<service_metrics> metrics_;
   const std::shared_ptr<breaker_gate> breaker_;  // may be null
+  const service_batch batch_options_;
+  const std::shared_ptr<batch_metrics> batch_metrics_;  // null without batches
 
   mutable std::mutex lock_;
   std::deque<std::shared_ptr<service_call>> arrivals_;
@@ -155,7 +158,7 @@ class dispatcher final : public callback_guard, public std::enable_shared_from_t
   const worker_queue* woken_to_route_ = nullptr;
 
   // Only the thread that routes uses these.
-  std::vector<routing_event> batch_;
+  std::vector<routing_event> round_;
 
   worker_queue* routing_worker_ = nullptr;
   std::uint64_t epoch_ = 0;  // counts the incarnations of the router

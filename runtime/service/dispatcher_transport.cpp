@@ -42,7 +42,10 @@ dispatcher::transport::transport(dispatcher& owner, const caf::actor_addr& actor
                 alive->post([self = alive.get(), epoch, key, decision = std::move(decision)] {
                   if (self->epoch_ == epoch) self->transport_->router_.resume({key, decision});
                 });
-              }) {}
+              }) {
+  if (owner.batch_metrics_)
+    router_.use_batches({owner.batch_options_.max_size, owner.batch_options_.max_wait});
+}
 
 std::uint32_t dispatcher::transport::keep(std::shared_ptr<service_call> call) {
   const std::uint32_t index = router_.next_call();
@@ -115,17 +118,25 @@ void dispatcher::transport::link(routing::worker_index index) {
 
 void dispatcher::transport::send(std::uint32_t call, const routing::dispatch& sent,
                                  time_point now) {
-  const routing::worker_index index = sent.attempt.worker;
-  if (index >= links_.size() || links_[index].incarnation != sent.attempt.incarnation) link(index);
+  pass_on({job_of(call, sent, now), {sent, owner_.epoch_}});
+}
 
-  assigned_attempt attempt{{calls_[call], &calls_[call]->job}, {sent, owner_.epoch_}};
-  if (routing::call_spans& spans = router_.spans(); spans.is_open(call)) {
-    auto traced = std::make_shared<service_job>(*attempt.job);
-    traced->trace = spans.begin_attempt(call, sent.attempt, now);
-    traced->begun = std::make_shared<std::atomic<time_point>>(time_point::max());
-    spans.read_start_by(call, [begun = traced->begun] { return begun->load(); });
-    attempt.job = std::move(traced);
-  }
+std::shared_ptr<const service_job> dispatcher::transport::job_of(std::uint32_t call,
+                                                                 const routing::dispatch& sent,
+                                                                 time_point now) {
+  routing::call_spans& spans = router_.spans();
+  if (!spans.is_open(call)) return {calls_[call], &calls_[call]->job};
+  auto traced = std::make_shared<service_job>(calls_[call]->job);
+  traced->trace = spans.begin_attempt(call, sent.attempt, now);
+  traced->begun = std::make_shared<std::atomic<time_point>>(time_point::max());
+  spans.read_start_by(call, [begun = traced->begun] { return begun->load(); });
+  return traced;
+}
+
+void dispatcher::transport::pass_on(assigned_attempt&& attempt) {
+  const routing::attempt& sent = attempt.ticket.sent.attempt;
+  const routing::worker_index index = sent.worker;
+  if (index >= links_.size() || links_[index].incarnation != sent.incarnation) link(index);
   if (gets_messages(index)) return send_message(router_.worker(index).handle, attempt);
   owner_.assign(links_[index].queue.get(), std::move(attempt));
 }

@@ -13,8 +13,15 @@ class dispatcher::transport final : private routing::job_transport {
   void accept(std::shared_ptr<service_call>&& call);
   [[nodiscard]] bool may_skip(const worker_queue& queue, const service_call& call) const;
   void adopt(const unlisted_call& unlisted, const caf::error& reason);
-  void answered(const routing::dispatch& sent, any_value&& value);
-  void failed(const routing::dispatch& sent, const caf::error& reason);
+  void receive(ended_attempt<any_value>& answer) {
+    if (owner_.batch_metrics_) return batch_answered(answer.ticket.sent, answer.outcome);
+    answered(answer.ticket.sent, std::move(answer.outcome));
+  }
+  void receive(const ended_attempt<caf::error>& failure) {
+    if (owner_.batch_metrics_) return batch_failed(failure.ticket.sent, failure.outcome);
+    failed(failure.ticket.sent, failure.outcome);
+  }
+  void send_batches();
   /// Makes the supervisor replace the router, after a broken invariant.
   void crash(const std::exception_ptr& thrown) const;
 
@@ -27,14 +34,34 @@ class dispatcher::transport final : private routing::job_transport {
     bool is_decorated = false;
   };
 
+  struct running_batch {
+    std::uint64_t sequence = 0;  // of its attempts
+    std::vector<routing::dispatch> members = {};
+    time_point start = {};
+  };
+
   void send(std::uint32_t call, const routing::dispatch& sent, time_point now) override;
   void respond(std::uint32_t call, any_value value, bool is_intercepted) override;
   void fail(std::uint32_t call, const caf::error& reason) override;
   void wake_after(duration delay) override;
 
+  void answered(const routing::dispatch& sent, any_value&& value);
+  void failed(const routing::dispatch& sent, const caf::error& reason);
+  // In a service with batches, a ticket names the member that has the slot.
+  void batch_answered(const routing::dispatch& leader, const any_value& value);
+  void batch_failed(const routing::dispatch& leader, const caf::error& reason);
+
   std::uint32_t keep(std::shared_ptr<service_call> call);
   [[nodiscard]] bool gets_messages(routing::worker_index index) const;
   void link(routing::worker_index index);
+  /// Begins the span of the attempt.
+  [[nodiscard]] std::shared_ptr<const service_job> job_of(std::uint32_t call,
+                                                          const routing::dispatch& sent,
+                                                          time_point now);
+  void pass_on(assigned_attempt&& attempt);
+  void send_batch(std::vector<routing::dispatch> members, time_point now);
+  [[nodiscard]] running_batch take_batch(const routing::dispatch& leader);
+  void measure(const running_batch& ended);
   void send_message(const caf::actor& worker, const assigned_attempt& attempt);
   void expire_if_late(const routing::dispatch& sent, time_point now);
 
@@ -43,6 +70,7 @@ class dispatcher::transport final : private routing::job_transport {
   const actor_clock time_;
   std::vector<std::shared_ptr<service_call>> calls_;  // by their index
   std::vector<worker_link> links_;                    // by `worker_index`
+  std::vector<std::vector<running_batch>> batches_;   // likewise
   routing::job_router router_;                        // Its destructor uses the others.
 };
 

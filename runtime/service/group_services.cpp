@@ -7,6 +7,7 @@
 
 #include "messages/versions.hpp"
 #include "runtime/config/service_keys.hpp"
+#include "runtime/service/batch_job.hpp"
 #include "runtime/service/dispatcher.hpp"
 #include "runtime/service/group_orders.hpp"
 #include "runtime/service/service_branch.hpp"
@@ -110,7 +111,7 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
   if (place.name != definition.name) in_tree.options.objective = {};  // The service watches it.
   auto child = service_child(parts, in_tree, connections);
   if (!options.direct) child.spec.restart_backoff = member_backoff();
-  const std::uint64_t running = options.blocking ? 1 : options.concurrent;
+  const std::uint64_t running = requests_per_worker(options);
   auto client = std::make_shared<routed_service_client>(routed_service_client::dependencies{
       .name = place.branch,
       .deadline = options.deadline,
@@ -152,6 +153,7 @@ result<version_branch> supervised_group::begin_branch(const std::string& name,
   const auto permit = host.enter();
   if (!permit) return permit.error();
   apply_settings(host.parts().settings.services, definition);
+  if (!definition.takes_batches) definition.options.batch = {};  // Another version may take them.
   const auto branch_path = concat({path_, "/", name});
   service_place place{name, branch_path, concat({owner.path_, "/", definition.name}),
                       environment_.open_requests};

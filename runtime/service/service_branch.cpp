@@ -14,6 +14,7 @@
 
 #include "messages/versions.hpp"
 #include "runtime/node/sla_branch.hpp"
+#include "runtime/service/batch_job.hpp"
 #include "runtime/service/policy_branch.hpp"
 #include "runtime/service/service_router_actor.hpp"
 #include "runtime/service/service_worker_actor.hpp"
@@ -28,7 +29,7 @@ constexpr duration failed_start_pause = std::chrono::milliseconds(10);
 routing::routing_options routing_rules(const service_options& options) {
   routing::routing_options rules;
   rules.waiting_limit = options.waiting_limit;
-  rules.pool_depth = options.concurrent;
+  rules.pool_depth = options.batch.max_size > 1 ? 1 : options.concurrent;
   rules.kills_limit = options.retries.attempts;
   rules.quarantine_time = quarantine_time;
   rules.retries = {options.retries.ratio, options.retries.hedge_ratio, options.retries.reserve};
@@ -52,12 +53,14 @@ class worker_factory {
  public:
   worker_factory(const service_definition& definition, std::shared_ptr<start_outcome> outcome)
       : make_(definition.make_worker),
+        has_batches_(definition.options.batch.max_size > 1),
         missing_(definition.options.workers),
         outcome_(std::move(outcome)) {}
 
   [[nodiscard]] std::unique_ptr<any_worker> make(worker_context& context) {
     try {
       auto worker = make_(context);
+      if (has_batches_) worker = unpack_batches(std::move(worker));
       if (--missing_ == 0) outcome_->set({});
       return worker;
     } catch (...) {
@@ -77,6 +80,7 @@ class worker_factory {
 
  private:
   std::function<std::unique_ptr<any_worker>(worker_context&)> make_;
+  const bool has_batches_;
   std::atomic<std::int64_t> missing_;
   std::atomic<bool> has_failed_ = false;
   std::shared_ptr<start_outcome> outcome_;

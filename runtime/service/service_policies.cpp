@@ -7,6 +7,8 @@
 
 #include "runtime/interceptors/call_table.hpp"
 #include "runtime/interceptors/limits.hpp"
+#include "runtime/routing/batch_costs.hpp"
+#include "runtime/service/batch_metrics.hpp"
 
 namespace troupe::detail {
 
@@ -93,6 +95,22 @@ std::shared_ptr<response_cache> make_cache(const interceptor_context& context,
                                    .connection_timeout = parts.settings.cache.redis_timeout});
 }
 
+error check_batch(const service_options& options) {
+  const auto reject = [](const char* reason) { return error{errc::bad_config, reason}; };
+  const auto [max_size, max_wait] = options.batch;
+  if (max_size == 0 || max_size > routing::max_batch_size || max_wait < duration{0} ||
+      max_wait > std::chrono::minutes(1)) {
+    return reject("batch: max_size is 1 to 1024, max_wait is 0 to one minute");
+  }
+  if (max_size == 1) return {};
+  if (options.direct || options.retries.hedge_ratio > 0)
+    return reject("batch: not with direct or retries.hedge_ratio");
+  if (max_size > options.waiting_limit)
+    return reject(
+        "batch.max_size: at most waiting_limit, since a batch is made of waiting requests");
+  return {};
+}
+
 }  // namespace
 
 error check_policies(const service_options& options) {
@@ -130,7 +148,7 @@ error check_policies(const service_options& options) {
   if (!is_time(options.fallback.stale) || !is_time(options.fallback.reserve)) {
     return reject("fallback: stale and reserve are 0 to 365 days");
   }
-  return {};
+  return check_batch(options);
 }
 
 service_policies make_policies(const std::string& path, const std::string& branch,
@@ -143,6 +161,16 @@ service_policies make_policies(const std::string& path, const std::string& branc
   const tree_parts& parts = host->parts();
   const interceptor_context context{target_of(path, definition), parts.node_metrics, parts.log};
   service_policies out;
+  if (options.batch.max_size > 1) {
+    if (!definition.takes_batches) {
+      throw std::invalid_argument(
+          concat({"options of the service '", definition.name,
+                  "': batch: the handler must take a troupe::request_batch<Request>, and the "
+                  "service can be neither keyed nor a singleton"}));
+    }
+    out.batch = options.batch;
+    out.batch_counts = std::make_shared<batch_metrics>(path, *parts.readable_metrics);
+  }
   if (keeps_responses(options)) out.cache = make_cache(context, definition, host);
   if (out.cache) parts.caches->add(out.cache);
   if (options.breaker.enabled) {

@@ -12,6 +12,8 @@
 
 namespace troupe::detail {
 
+struct batch_metrics;
+
 /// The interceptors of one service, and those of them that are also used from outside of its router.
 /// Each is null if the service has none. A direct service has none at all.
 struct service_policies {
@@ -21,6 +23,8 @@ struct service_policies {
   std::shared_ptr<interceptors::response_cache> cache = {};
   std::shared_ptr<const fallback_path> fallback = {};
   std::uint32_t max_held = 0;  // calls that may wait at interceptors
+  service_batch batch = {};
+  std::shared_ptr<batch_metrics> batch_counts = {};
 };
 
 /// The part of `check` about these.

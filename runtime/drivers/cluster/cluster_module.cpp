@@ -9,6 +9,7 @@
 #include "runtime/drivers/cluster/cluster_routes.hpp"
 #include "runtime/drivers/cluster/simulated_actor.hpp"
 #include "runtime/drivers/store/store_module.hpp"
+#include "runtime/service/batch_job.hpp"
 #include "runtime/service/service_module.hpp"
 
 namespace troupe::cluster {
@@ -44,7 +45,7 @@ void add_service(const std::shared_ptr<cluster_hub>& hub, const std::string& pat
       .offer = {},
       .codecs = definition.codecs,
       .client = std::move(client),
-      .concurrency = std::uint64_t{options.workers} * (options.blocking ? 1 : options.concurrent)};
+      .concurrency = std::uint64_t{options.workers} * detail::requests_per_worker(options)};
   added.offer.set_service(service_name_of(path));
   added.offer.set_repeatable(options.retries.attempts > 1);
   added.offer.set_attempts(options.retries.attempts);

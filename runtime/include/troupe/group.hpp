@@ -38,6 +38,8 @@ struct task_options {
 
 namespace detail {
 
+class held_command;
+
 /// A service before it runs.
 struct service_definition {
   std::string name;
@@ -49,6 +51,8 @@ struct service_definition {
   service_codecs unoffered_codecs = {};
   std::function<void()> on_hang = {};  // is called on any thread when a worker is told to stop
   bool inherits_options = false;       // of a version: all but `options.version` are the service's
+  bool takes_batches = false;          // Its workers have `any_worker::handle_batch`.
+  std::shared_ptr<const held_command> command = {};  // of its processes, see <troupe/process.hpp>
 };
 
 /// Creates a worker from its `worker_context` if it takes one, and else without.
@@ -74,7 +78,8 @@ template <class Make>
             return std::make_unique<typed_worker<worker>>(make, context);
           },
           .work_id = &work_id_of<worker>,
-          .codecs = codecs_of<service_of<worker>>()};
+          .codecs = codecs_of<service_of<worker>>(),
+          .takes_batches = handler_of<worker>::takes_batches};
 }
 
 class supervised_group;
@@ -171,10 +176,11 @@ class group {
     return implementation_;
   }
 
- private:
+  /// What the functions above do, for a definition that was made at run time.
   std::shared_ptr<detail::service_client> add_service(detail::service_definition definition);
   void add_service_version(detail::service_definition definition);
 
+ private:
   std::shared_ptr<detail::supervised_group> implementation_;
 };
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <troupe/interface.hpp>
+#include <troupe/request_batch.hpp>
 #include <troupe/service.hpp>
 #include <troupe/worker.hpp>
 
@@ -8,8 +9,10 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 // How the function-call operator of a worker becomes a service. It has one of these forms:
 //
@@ -20,6 +23,9 @@
 //
 // `Response` may be `result<T>` to respond with an error, or `void`. The first two may also be
 // coroutines that return `task<Response>`; their arguments stay valid until they end.
+//
+// In each form, `request_batch<Request>` may take the place of `Request`. The response is then a
+// `std::vector<Response>` or a `std::vector<result<Response>>` with one element for each request.
 
 namespace troupe::detail {
 
@@ -50,6 +56,24 @@ inline constexpr bool is_task = false;
 template <class T>
 inline constexpr bool is_task<task<T>> = true;
 
+/// The types of a service whose handler takes an `Argument` and gives an `Outcome`.
+template <class Argument, class Outcome>
+struct service_types {
+  static constexpr bool takes_batches = false;
+  using request = Argument;
+  using response = Outcome;
+};
+template <class Request, class Outcome>
+struct service_types<request_batch<Request>, Outcome> {
+  static_assert(sizeof(Outcome) == 0, "the handler of a batch responds with a std::vector");
+};
+template <class Request, class Element>
+struct service_types<request_batch<Request>, std::vector<Element>> {
+  static constexpr bool takes_batches = true;
+  using request = Request;
+  using response = typename response_of<Element>::type;
+};
+
 /// The types in the signature of a handler. `last` is the last argument.
 template <class Return, class Request, class... Rest>
 struct handler_signature {
@@ -67,7 +91,7 @@ struct handler_signature {
   template <class T>
   struct is_reply<reply<T>> : std::true_type {};
 
-  using request = std::remove_cvref_t<Request>;
+  using argument = std::remove_cvref_t<Request>;
   static constexpr bool responds_later = is_reply<last>::value;
   static_assert(!std::is_same_v<std::remove_cvref_t<Return>, error>,
                 "a handler returns result<T>, which may be an error, and not an error alone");
@@ -76,8 +100,11 @@ struct handler_signature {
   static_assert(!is_coroutine || !responds_later, "a coroutine responds with co_return");
   using return_type = Return;
   static constexpr bool takes_context = sizeof...(Rest) == (responds_later ? 2 : 1);
-  using response = typename response_of<
+  using outcome = typename response_of<
       std::conditional_t<responds_later, last, std::remove_cv_t<Return>>>::type;
+  static constexpr bool takes_batches = service_types<argument, outcome>::takes_batches;
+  using request = typename service_types<argument, outcome>::request;
+  using response = typename service_types<argument, outcome>::response;
 };
 
 template <class T>
@@ -113,7 +140,61 @@ class any_worker : public interface {
   [[nodiscard]] virtual std::optional<any_result> handle(const any_value& request,
                                                          call_context& context,
                                                          const make_late_response& later) = 0;
+  /// The same for a service with the option `batch`. The value of the response is `any_results`, with one
+  /// element for each entry, and an error goes to all. `context` has the latest of their deadlines.
+  [[nodiscard]] virtual std::optional<any_result> handle_batch(
+      const any_batch& /*entries*/, call_context& /*context*/,
+      const make_late_response& /*later*/) {
+    return error{errc::bad_config, "the worker takes no batches"};
+  }
 };
+
+/// Converts the response on its way.
+class converted_response final : public late_response {
+ public:
+  using conversion = any_result (*)(any_result);
+
+  converted_response(std::shared_ptr<late_response> target, conversion convert)
+      : target_(std::move(target)), convert_(convert) {}
+  void deliver(any_result response) override { target_->deliver(convert_(std::move(response))); }
+  /// Whoever has the `reply` may still read the request.
+  void keep(any_value request) { request_ = std::move(request); }
+
+ private:
+  std::shared_ptr<late_response> target_;
+  conversion convert_;
+  any_value request_;
+};
+
+[[nodiscard]] inline error miscounted_batch(std::size_t results, std::size_t requests) {
+  std::string text = "the handler must give one result for each request of a batch, but gave ";
+  text.append(std::to_string(results)).append(" for ").append(std::to_string(requests));
+  return {errc::internal, std::move(text)};
+}
+
+/// Turns the vector of a handler into `any_results`.
+template <class Handler>
+[[nodiscard]] any_result results_of_batch(any_result response) {
+  if (!response) return response;
+  auto& elements = *static_cast<typename Handler::outcome*>(
+      std::const_pointer_cast<void>(*response).get());  // Nobody else has it yet.
+  any_results results;
+  results.reserve(elements.size());
+  for (auto&& element : elements) {
+    using element_type = typename Handler::outcome::value_type;  // also of a std::vector<bool>
+    results.push_back(to_any_result<typename Handler::response>(element_type(std::move(element))));
+  }
+  return to_any(std::move(results));
+}
+
+template <class Handler>
+[[nodiscard]] any_result only_result_of_batch(any_result response) {
+  any_result all = results_of_batch<Handler>(std::move(response));
+  if (!all) return all;
+  const auto& results = *static_cast<const any_results*>(all->get());
+  if (results.size() != 1) return miscounted_batch(results.size(), 1);
+  return results.front();
+}
 
 template <class Worker>
 class typed_worker final : public any_worker {
@@ -126,9 +207,46 @@ class typed_worker final : public any_worker {
 
   [[nodiscard]] std::optional<any_result> handle(const any_value& content, call_context& context,
                                                  const make_late_response& later) override {
-    using handler = handler_of<Worker>;
-    using response = typename handler::response;
-    const auto& request = *static_cast<const typename handler::request*>(content.get());
+    if constexpr (handler::takes_batches) {
+      return call_with_batch({{content, context}}, context, later, &only_result_of_batch<handler>);
+    } else {
+      return call_handler(content, context, later);
+    }
+  }
+
+  [[nodiscard]] std::optional<any_result> handle_batch(const any_batch& entries,
+                                                       call_context& context,
+                                                       const make_late_response& later) override {
+    if constexpr (handler::takes_batches) {
+      return call_with_batch(entries, context, later, &results_of_batch<handler>);
+    } else {
+      return any_worker::handle_batch(entries, context, later);
+    }
+  }
+
+ private:
+  using handler = handler_of<Worker>;
+
+  std::optional<any_result> call_with_batch(any_batch entries, call_context& context,
+                                            const make_late_response& later,
+                                            converted_response::conversion convert) {
+    std::shared_ptr<converted_response> target;
+    if constexpr (handler::is_coroutine || handler::responds_later) {
+      target = std::make_shared<converted_response>(later(), convert);
+      for (batch_entry& entry : entries)
+        entry.context.set_open_request_key(context.open_request_key());
+    }
+    const any_value content = to_any(typename handler::argument(std::move(entries)));
+    if (target) target->keep(content);
+    std::optional<any_result> response = call_handler(content, context, [&] { return target; });
+    if (!response) return std::nullopt;
+    return convert(*std::move(response));
+  }
+
+  std::optional<any_result> call_handler(const any_value& content, call_context& context,
+                                         const make_late_response& later) {
+    using response = typename handler::outcome;
+    const auto& request = *static_cast<const typename handler::argument*>(content.get());
     if constexpr (handler::is_coroutine) {
       auto target = later();  // It changes the context.
       const auto added = tasks_.add({content, context, std::move(target), [](task_frame& ended) {
@@ -155,7 +273,6 @@ class typed_worker final : public any_worker {
     }
   }
 
- private:
   template <class Response, class Call>
   static any_result respond(const Call& call) {
     if constexpr (std::is_void_v<decltype(call())>) {

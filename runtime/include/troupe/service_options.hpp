@@ -127,6 +127,23 @@ enum class worker_thread : std::uint8_t {
   borrowed
 };
 
+/// The child processes of an `isolated` service. See docs/guides/isolation.md.
+struct service_isolation {
+  std::uint64_t max_memory_bytes = 0;  // resident, of one process; 0: no limit
+  // A process that works this long on one request or batch is killed, which counts as a crash. 0: it has
+  // until `hang_time` after the deadline, which leaves no time for another attempt.
+  duration max_run_time{0};
+  std::uint32_t spares = 1;  // processes of the whole service that have started and wait
+  std::uint32_t max_message_bytes = 64U << 20U;  // of one request or response
+};
+
+/// Gives a handler that takes a `request_batch` many requests at once. See docs/guides/batches.md.
+struct service_batch {
+  std::uint32_t max_size = 1;  // 1: the service has no batches
+  // The longest time for which a free worker waits for more requests. It waits only where that has paid.
+  duration max_wait = std::chrono::milliseconds(2);
+};
+
 /// The properties of a service. The configuration keys `services.<name>.<member>` override them,
 /// for example `services.pricing.workers: 8` or `services.pricing.breaker.enabled: false`.
 struct service_options {
@@ -167,6 +184,11 @@ struct service_options {
   // 0: it waits 10 s, and the node stays ready.
   duration start_time{0};
   worker_thread thread = worker_thread::own;  // if it is `blocking`; it has no key
+  // Each worker runs in a child process, so that a signal, a hang or a leak costs only that worker. The
+  // request and the response must be `serializable`.
+  bool isolated = false;
+  service_isolation isolation = {};
+  service_batch batch = {};
 };
 
 }  // namespace troupe

@@ -21,6 +21,7 @@
 #include "runtime/drivers/store/store_module.hpp"
 #include "runtime/node/node_metrics.hpp"
 #include "runtime/node/watchdog.hpp"
+#include "runtime/service/batch_metrics.hpp"
 #include "runtime/service/periodic_task_actor.hpp"
 #include "runtime/service/service_fallback.hpp"
 #include "runtime/service/service_metrics.hpp"
@@ -46,6 +47,7 @@ namespace troupe::telemetry {
   detail::define_module_metrics(metrics, {.objective_met = [] { return true; },
                                           .cached_answers = [] { return std::uint64_t{0}; }});
   const detail::service_metrics service("services/pricing", {}, metrics);
+  const detail::batch_metrics batches("services/pricing", metrics);
   const interceptor_context pricing{{.name = "services/pricing"}, {&metrics, [](auto*) {}}, {}};
   static_cast<void>(
       interceptors::make_chain(pricing, interceptors::limits_of({.admission = {.enabled = true}})));
