@@ -85,12 +85,24 @@ bool follows_one_column(std::span<const codeword> matches, checksum_part part) {
   return false;
 }
 
+/// Counts the independent bits of a digest. They are fewer if the key shares a factor with the generator.
+std::uint32_t independent_bits(const checksum_relation& digest) {
+  std::vector<std::uint32_t> basis;
+  for (auto key = digest.init;; key = parser::next_key(digest, key)) {
+    auto rest = key;
+    for (const auto known : basis) rest = std::min(rest, rest ^ known);
+    if (rest == 0) return static_cast<std::uint32_t>(basis.size());
+    basis.push_back(rest);
+  }
+}
+
 /// The polynomial x^n + 1 only says that the field is the XOR or a copy of other bytes. Others without odd
 /// powers are squares, which repeat after a few bytes. They fit bytes that are sent twice, so they are only
-/// believed at the end of a message, and never in a digest.
+/// believed at the end of a message, and never in a digest. Nor is a key that reaches only half of the bits.
 bool has_weak_polynomial(const checksum_relation& rule, const checksum_position& position) {
   if (parser::is_digest(rule))  // The generator of a key that shifts right is written reversed.
-    return (rule.polynomial & (rule.reflected ? 0xaaaaaaaaU : 0x55555555U)) == 0;
+    return (rule.polynomial & (rule.reflected ? 0xaaaaaaaaU : 0x55555555U)) == 0 ||
+           2 * independent_bits(rule) <= rule.bits;
   if (rule.kind != rule_kind::crc) return false;
   const bool is_square = (rule.polynomial & 0xaaaaaaaaU) == 0;
   return rule.polynomial == 1 || (is_square && (!position.in_trailer || position.is_inner));
@@ -169,7 +181,7 @@ bool is_term_of_constant_sum(const checksum_relation& rule, const checksum_posit
 
 /// Returns what one value of the checksum proves. Sums of few terms do not reach all values of their field.
 double bits_of_value(const checksum_relation& rule) {
-  if (mixes_bits(rule)) return rule.bits;
+  if (mixes_bits(rule)) return parser::is_digest(rule) ? independent_bits(rule) : rule.bits;
   return is_of_nibbles(rule) ? 4 : std::min(rule.bits, 8U);
 }
 

@@ -163,7 +163,8 @@ class checksum_search {
   void try_crc_bytes(const checksum_examples& examples) {
     constexpr std::int64_t passes = 170;  // rules times examples, for each range
     if (examples.position.bits() != 8 || !examples.looks_like_crc()) return;
-    const auto affordable = budget_.rare / (passes * std::ssize(messages_[messages_.size() / 2]) + 1);
+    const auto affordable =
+        budget_.rare / (passes * std::ssize(messages_[messages_.size() / 2]) + 1);
     const auto count = std::min(ranges_.size(), static_cast<std::size_t>(affordable));
     verify(examples, guess_crc_bytes(examples, std::span(ranges_).first(count)));
   }
@@ -173,9 +174,11 @@ class checksum_search {
   void try_digests(const checksum_examples& examples) {
     if (is_done() || !examples.looks_like_crc()) return;
     const auto& position = examples.position;
-    const auto min_from = position.in_trailer || position.is_inner ? 0 : position.distance + position.width;
+    const auto min_from =
+        position.in_trailer || position.is_inner ? 0 : position.distance + position.width;
     for (const auto range : ranges_)
-      if (range.from >= min_from && !is_exhausted()) verify(examples, guess_digests(examples, range));
+      if (range.from >= min_from && !is_exhausted())
+        verify(examples, guess_digests(examples, range));
   }
 
   void try_all_sums(const checksum_examples& examples) {

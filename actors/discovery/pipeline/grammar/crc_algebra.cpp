@@ -84,7 +84,8 @@ digest_difference digest_difference_of(const codeword& left, const codeword& rig
   polynomial data(std::max(left.covered.size(), right.covered.size()) / 8 + 1);
   for (const bytes_view bytes : {left.covered, right.covered})
     for (std::size_t i = 0; i < bytes.size(); ++i)
-      data[i / 8] ^= std::uint64_t{fed_bytes[bytes[is_backward ? bytes.size() - 1 - i : i]]} << i % 8 * 8;
+      data[i / 8] ^= std::uint64_t{fed_bytes[bytes[is_backward ? bytes.size() - 1 - i : i]]}
+                     << i % 8 * 8;
   trim(data);
   const auto checksum = left.checksum ^ right.checksum;
   return {std::move(data), shape.reflected ? checksum : parser::reflect(checksum, shape.bits)};
@@ -105,8 +106,8 @@ void add_product(polynomial& sum, const polynomial& words, std::uint32_t factor)
 /// Subtracts the differences of a basis until no highest bit is shared. No data is left of one that follows from them.
 void eliminate(digest_difference& difference, std::span<const digest_difference> basis) {
   const auto degree_of = [](const digest_difference& entry) { return bit_count(entry.data); };
-  for (auto other = std::ranges::find(basis, degree_of(difference), degree_of); other != basis.end();
-       other = std::ranges::find(basis, degree_of(difference), degree_of)) {
+  for (auto other = std::ranges::find(basis, degree_of(difference), degree_of);
+       other != basis.end(); other = std::ranges::find(basis, degree_of(difference), degree_of)) {
     add_product(difference.data, other->data, 1);
     difference.checksum ^= other->checksum;
   }
@@ -145,7 +146,8 @@ std::vector<std::uint32_t> divisors_of(const polynomial& multiple, std::uint32_t
       rest ^= bit * factor << shift;
       quotient |= bit << shift;
     }
-    if (rest == 0) divisors.push_back(static_cast<std::uint32_t>(quotient) & parser::all_ones(bits));
+    if (rest == 0)
+      divisors.push_back(static_cast<std::uint32_t>(quotient) & parser::all_ones(bits));
   }
   return divisors;
 }
@@ -167,7 +169,8 @@ class bit_equations {
   [[nodiscard]] std::uint32_t solution() const {
     std::uint32_t bits = 0;
     for (std::uint32_t bit = 0; bit < by_highest_.size(); ++bit)
-      bits |= static_cast<std::uint32_t>(std::popcount(by_highest_[bit] & (2ULL * bits + 1)) % 2) << bit;
+      bits |= static_cast<std::uint32_t>(std::popcount(by_highest_[bit] & (2ULL * bits + 1)) % 2)
+              << bit;
     return bits;
   }
 
@@ -182,7 +185,8 @@ std::optional<std::uint32_t> solve_key(std::span<const digest_difference> basis,
   for (const auto& [data, checksum] : basis) {
     std::uint32_t term = 0;  // the digest with a key that has only the present bit
     for (auto bit = bit_count(data); bit-- > 0;)
-      term = parser::next_key(rule, term) ^ static_cast<std::uint32_t>(data[bit / 64] >> bit % 64 & 1U);
+      term = parser::next_key(rule, term) ^
+             static_cast<std::uint32_t>(data[bit / 64] >> bit % 64 & 1U);
     std::array<std::uint64_t, 32> rows{};
     for (std::uint32_t bit = 0; bit < rule.bits; ++bit, term = parser::next_key(rule, term))
       for (std::uint32_t row = 0; row < rule.bits; ++row)
@@ -200,7 +204,8 @@ std::vector<checksum_relation> digests_of(std::span<const digest_difference> bas
   };
   std::vector<checksum_relation> rules;
   for (const auto divisor : divisors_of(multiple, rule.bits)) {
-    const auto key = solve_key(basis, {.bits = rule.bits, .polynomial = divisor, .reflected = true});
+    const auto key =
+        solve_key(basis, {.bits = rule.bits, .polynomial = divisor, .reflected = true});
     if (!key) continue;
     rule.polynomial = as_written(divisor);
     rule.init = as_written(*key);
@@ -221,7 +226,8 @@ std::vector<checksum_relation> solve_digest(std::span<const codeword> examples, 
   polynomial multiple;
   for (std::size_t i = 1; i < examples.size() && basis.size() < max_differences; ++i) {
     steps += steps_per_example;
-    auto difference = digest_difference_of(examples[first], examples[(first + i) % examples.size()], shape);
+    auto difference =
+        digest_difference_of(examples[first], examples[(first + i) % examples.size()], shape);
     eliminate(difference, basis);
     if (difference.data.empty() && difference.checksum != 0) return {};
     if (difference.data.empty()) continue;

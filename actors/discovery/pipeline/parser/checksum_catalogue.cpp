@@ -128,8 +128,8 @@ std::optional<std::string> unsent_bytes(const checksum_relation& rule, std::uint
 
 /// Returns for example "low byte of CRC-16/XMODEM". The rule has no range.
 std::string crc_byte_name(const checksum_relation& rule) {
-  std::string part = concat({"bits ", std::to_string(rule.crc_shift), " to ",
-                             std::to_string(rule.crc_shift + 7)});
+  std::string part =
+      concat({"bits ", std::to_string(rule.crc_shift), " to ", std::to_string(rule.crc_shift + 7)});
   if (rule.crc_shift == 0) part = "low byte";
   if (rule.crc_shift + 8 == rule.crc_bits) part = "high byte";
   for (const auto& entry : catalogue)
@@ -141,9 +141,10 @@ std::string crc_byte_name(const checksum_relation& rule) {
 
 std::string digest_parameters(const checksum_relation& rule) {
   const auto hex = [&](std::uint32_t value) { return hex_number(value, rule.bits / 4); };
-  return concat({"key 0x", hex(rule.init), ", generator 0x", hex(rule.polynomial),
-                 rule.reflected ? ", lowest bit first, shifts left" : ", highest bit first, shifts right",
-                 rule.final_xor != 0 ? ", final XOR 0x" + hex(rule.final_xor) : ""});
+  return concat(
+      {"key 0x", hex(rule.init), ", generator 0x", hex(rule.polynomial),
+       rule.reflected ? ", lowest bit first, shifts left" : ", highest bit first, shifts right",
+       rule.final_xor != 0 ? ", final XOR 0x" + hex(rule.final_xor) : ""});
 }
 
 }  // namespace

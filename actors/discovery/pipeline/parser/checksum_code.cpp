@@ -49,9 +49,10 @@ checksum_steps digest_steps(const checksum_relation& rule) {
                        .for_each_byte = {"byte = data[i]"},
                        .is_backward = rule.kind == checksum_relation::algorithm::backward_digest};
   if (rule.reflected) {
-    steps.for_each_bit = {"value ^= (byte & 1) * key", "byte >>= 1",
-                          concat({"key = ((key << 1) & ", hex(all_ones(rule.bits)), ") ^ ((key >> ",
-                                  std::to_string(rule.bits - 1), ") * ", hex(rule.polynomial), ")"})};
+    steps.for_each_bit = {
+        "value ^= (byte & 1) * key", "byte >>= 1",
+        concat({"key = ((key << 1) & ", hex(all_ones(rule.bits)), ") ^ ((key >> ",
+                std::to_string(rule.bits - 1), ") * ", hex(rule.polynomial), ")"})};
   } else {
     steps.for_each_bit = {"value ^= (byte >> 7) * key", "byte = (byte << 1) & 0xff",
                           concat({"key = (key >> 1) ^ ((key & 1) * ", hex(rule.polynomial), ")"})};
@@ -94,8 +95,8 @@ checksum_steps register_steps(const checksum_relation& rule) {
         steps.for_each_byte.insert(steps.for_each_byte.begin(), "byte = data[i]");
       }
       steps.for_each_bit = {is_reflected ? concat({"value = (value >> 1) ^ ((value & 1) * ",
-                                                  hex(reflect(rule.polynomial, rule.bits)), ")"})
-                                        : shift_left};
+                                                   hex(reflect(rule.polynomial, rule.bits)), ")"})
+                                         : shift_left};
       break;
     case method::internet:
       steps.for_each_byte = {"value += data[i] << (8 - i % 2 * 8)",
@@ -116,7 +117,8 @@ checksum_steps register_steps(const checksum_relation& rule) {
 checksum_steps steps_of(const checksum_relation& rule) {
   checksum_steps steps = register_steps(rule);
   if (rule.kind == checksum_relation::algorithm::crc_byte)
-    steps.result = rule.crc_shift == 0 ? "(value & 0xff)"
+    steps.result = rule.crc_shift == 0
+                       ? "(value & 0xff)"
                        : concat({"((value >> ", std::to_string(rule.crc_shift), ") & 0xff)"});
   if (rule.final_xor != 0)
     steps.result += concat({" ^ 0x", hex_number(rule.final_xor, (rule.bits + 3) / 4)});
@@ -127,9 +129,11 @@ checksum_steps steps_of(const checksum_relation& rule) {
 
 std::string checksum_in_c(const checksum_relation& rule, std::string_view name) {
   const auto steps = steps_of(rule);
-  auto code = concat({"uint32_t ", name, "(const uint8_t *data, size_t size) {\n  uint32_t ",
-                      join(steps.variables, ", "), ";\n  for (size_t i = ", steps.is_backward ? "size; i-- > 0;" : "0; i < size; i++", ") {\n    ",
-                      join(steps.for_each_byte, ";\n    "), ";\n"});
+  auto code =
+      concat({"uint32_t ", name, "(const uint8_t *data, size_t size) {\n  uint32_t ",
+              join(steps.variables, ", "),
+              ";\n  for (size_t i = ", steps.is_backward ? "size; i-- > 0;" : "0; i < size; i++",
+              ") {\n    ", join(steps.for_each_byte, ";\n    "), ";\n"});
   const bool is_block = steps.for_each_bit.size() > 1;
   if (!steps.for_each_bit.empty())
     code += concat({"    for (int bit = 0; bit < 8; bit++)", is_block ? " {" : "", "\n      ",
@@ -144,10 +148,11 @@ std::string checksum_in_c(const checksum_relation& rule, std::string_view name) 
 std::string checksum_in_python(const checksum_relation& rule, std::string_view name) {
   const auto steps = steps_of(rule);
   auto code = concat({"def ", name, "(data):\n    ", join(steps.variables, "\n    "),
-                      "\n    for i in range(len(data)", steps.is_backward ? " - 1, -1, -1" : "", "):\n        ",
-                      join(steps.for_each_byte, "\n        "), "\n"});
+                      "\n    for i in range(len(data)", steps.is_backward ? " - 1, -1, -1" : "",
+                      "):\n        ", join(steps.for_each_byte, "\n        "), "\n"});
   if (!steps.for_each_bit.empty())
-    code += concat({"        for _ in range(8):\n            ", join(steps.for_each_bit, "\n            "), "\n"});
+    code += concat({"        for _ in range(8):\n            ",
+                    join(steps.for_each_bit, "\n            "), "\n"});
   if (rule.unsent_zeros > 0)
     code += concat({"    for _ in range(", std::to_string(8 * rule.unsent_zeros), "):\n        ",
                     steps.for_each_bit.at(0), "\n"});

@@ -118,7 +118,8 @@ bool is_computable(const checksum_relation& rule) noexcept {
   if (std::max({rule.polynomial, rule.init, rule.final_xor, rule.modulus}) > all_ones(rule.bits))
     return false;
   const bool is_sum = rule.kind == sum || rule.kind == nibble_sum;
-  const bool is_reversible = rule.kind == crc || is_digest(rule) || (is_sum && rule.bits <= 8 && rule.modulus == 0);
+  const bool is_reversible =
+      rule.kind == crc || is_digest(rule) || (is_sum && rule.bits <= 8 && rule.modulus == 0);
   if ((rule.reflected && !is_reversible) || (rule.negated && !is_sum)) return false;
   if (rule.kind != fletcher && rule.kind != adler) return rule.kind != internet || rule.bits == 16;
   return rule.modulus > rule.init && rule.modulus <= 1U << rule.bits / 2;

@@ -88,8 +88,9 @@ std::string add_digest_step(kaitai_type& step, const checksum_relation& rule) {
                    ") != 0 ? ", key, " : 0)"});
     const auto kept = rule.reflected ? concat({"((", key, " & ", kept_bits, ") << 1)"})
                                      : concat({"((", key, " >> 1) & ", kept_bits, ")"});
-    const auto next = concat({kept, " ^ (((", key, " >> ", std::to_string(rule.reflected ? rule.bits - 1 : 0),
-                              ") & 1) != 0 ? ", hex_literal(rule.polynomial), " : 0)"});
+    const auto next =
+        concat({kept, " ^ (((", key, " >> ", std::to_string(rule.reflected ? rule.bits - 1 : 0),
+                ") & 1) != 0 ? ", hex_literal(rule.polynomial), " : 0)"});
     key = "shifted_" + std::to_string(bit + 1);
     add_value(step, key, next);
   }
@@ -251,7 +252,8 @@ std::string add_fold(kaitai_type& verifier, const checksum_relation& rule,
   verifier.attribute(
       "steps", {"type: " + parser::quoted(concat(
                                {step_type, "(_index, offset - _io.pos, _index == 0 ? ", initial,
-                                " : steps[_index - 1].sum, _index == 0 ? ", first_key, " : steps[_index - 1]"
+                                " : steps[_index - 1].sum, _index == 0 ? ", first_key,
+                                " : steps[_index - 1]"
                                 ".second_sum, _index == 0 or steps[_index - 1].is_valid)"})),
                 "repeat: expr", "repeat-expr: (range_end - range_begin) / " + unit});
   add_value(verifier, "sum", concat({"steps.size == 0 ? ", initial, " : steps.last.sum"}));

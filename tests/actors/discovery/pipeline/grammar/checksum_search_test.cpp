@@ -97,17 +97,19 @@ TEST(checksum_search, a_crc_with_damage_in_one_of_its_bytes_is_not_taken_for_the
   EXPECT_EQ(parser::checksum_name(found->rule), "CRC-16/XMODEM");
 }
 
-TEST(checksum_search, digests_of_each_width_and_direction_are_solved_for_despite_a_damaged_message) {
+TEST(checksum_search,
+     digests_of_each_width_and_direction_are_solved_for_despite_a_damaged_message) {
   for (std::uint32_t seed = 0; seed < 24; ++seed) {
     std::mt19937_64 random(seed);
     const auto bits = 8U << seed % 3;
     const auto any = [&] { return static_cast<std::uint32_t>(random()) & parser::all_ones(bits); };
-    const checksum_relation rule{.kind = seed % 4 < 2 ? algorithm::digest : algorithm::backward_digest,
-                                 .bits = bits,
-                                 .polynomial = any() | 3U | 3U << (bits - 2),
-                                 .init = any(),
-                                 .reflected = seed % 2 == 0,
-                                 .final_xor = any()};
+    const checksum_relation rule{
+        .kind = seed % 4 < 2 ? algorithm::digest : algorithm::backward_digest,
+        .bits = bits,
+        .polynomial = any() | 3U | 3U << (bits - 2),
+        .init = any(),
+        .reflected = seed % 2 == 0,
+        .final_xor = any()};
     const auto order = seed < 12 ? byte_order::big : byte_order::little;
     auto messages = framed(rule, 30, seed, order);
     messages[seed][3] ^= 1;
@@ -120,7 +122,8 @@ TEST(checksum_search, digests_of_each_width_and_direction_are_solved_for_despite
 
 TEST(checksum_search, a_crc_that_only_the_search_for_digests_finds_is_called_a_crc) {
   for (const bool reflected : {false, true}) {
-    const checksum_relation crc{.kind = algorithm::crc, .bits = 16, .polynomial = 0x2d4b, .reflected = reflected};
+    const checksum_relation crc{
+        .kind = algorithm::crc, .bits = 16, .polynomial = 0x2d4b, .reflected = reflected};
     std::mt19937_64 random(1);
     std::vector<payload> messages;
     while (messages.size() < 14) {
@@ -136,7 +139,8 @@ TEST(checksum_search, a_crc_that_only_the_search_for_digests_finds_is_called_a_c
 TEST(checksum_search, a_slow_reading_is_not_taken_for_the_digest_of_the_real_digest) {
   for (std::uint32_t seed = 0; seed < 40; ++seed) {
     std::mt19937_64 random(seed);
-    const parser::checksum_function digest({.kind = algorithm::digest, .bits = 16, .polynomial = 0x8810, .init = seed * 1021 + 1});
+    const parser::checksum_function digest(
+        {.kind = algorithm::digest, .bits = 16, .polynomial = 0x8810, .init = seed * 1021 + 1});
     std::vector<payload> messages;
     for (std::uint64_t temperature = 700, humidity = 50; messages.size() < 16;) {
       temperature += random() % 7 - 2;
@@ -161,8 +165,22 @@ TEST(checksum_search, a_copy_in_one_type_and_a_complement_in_another_are_no_dige
   EXPECT_FALSE(found && parser::is_digest(found->rule));
 }
 
+TEST(checksum_search, a_key_that_reaches_only_half_of_the_bits_gives_no_digest) {
+  // The generator is the product of 0x11d and 0x12b.
+  for (const auto key : {0x11dU, 0x11cU}) {
+    const auto found = search(framed({.kind = algorithm::digest,
+                                      .bits = 16,
+                                      .polynomial = 0x356f,
+                                      .init = key,
+                                      .reflected = true},
+                                     30, 1, byte_order::big));
+    EXPECT_EQ(found && parser::is_digest(found->rule) && found->rule.bits == 16, key == 0x11c);
+  }
+}
+
 TEST(checksum_search, a_digest_of_8_bits_needs_six_bits_that_vary) {
-  const parser::checksum_function digest({.kind = algorithm::digest, .polynomial = 0xb8, .init = 0x5d});
+  const parser::checksum_function digest(
+      {.kind = algorithm::digest, .polynomial = 0xb8, .init = 0x5d});
   for (const auto bits : {5U, 6U}) {
     std::vector<payload> messages;
     for (unsigned i = 0; i < 40; ++i) {
@@ -171,7 +189,8 @@ TEST(checksum_search, a_digest_of_8_bits_needs_six_bits_that_vary) {
       messages.push_back(data + big(digest(data), 1));
     }
     std::vector<codeword> codewords;
-    for (const auto& message : messages) codewords.push_back({std::span(message).first(3), message[3]});
+    for (const auto& message : messages)
+      codewords.push_back({std::span(message).first(3), message[3]});
     std::int64_t steps = 0;
     EXPECT_EQ(solve_digest(codewords, 0, {.kind = algorithm::digest}, steps).empty(), bits == 5);
   }

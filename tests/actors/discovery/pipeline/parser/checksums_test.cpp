@@ -80,7 +80,8 @@ TEST(checksums, a_byte_of_a_crc_is_that_byte_of_its_check_value) {
 TEST(checksums, a_digest_adds_the_key_that_each_set_bit_meets) {
   // Shifting right, the keys are 01 98 4c 26 13 91 d0 68 34. Shifting left, they are 01 02 ... 80 98.
   const auto digest = [](algorithm kind, bool reflected, const std::vector<std::uint8_t>& bytes) {
-    return checksum_function({.kind = kind, .polynomial = 0x98, .init = 1, .reflected = reflected})(bytes);
+    return checksum_function({.kind = kind, .polynomial = 0x98, .init = 1, .reflected = reflected})(
+        bytes);
   };
   EXPECT_EQ(digest(algorithm::digest, false, {0x40, 0x80}), 0x98U ^ 0x34U);
   EXPECT_EQ(digest(algorithm::backward_digest, false, {0x80, 0x20}), 0x4cU ^ 0x34U);
