@@ -62,7 +62,7 @@ TEST_F(signal_commands, a_dbc_file_names_signals_in_the_report_the_values_and_th
       "BO_ 256 Trip: 2 X\n SG_ Distance : 7|16@0+ (0.5,0) [0|0] \"km\" X\nBO_ 5 Absent: 1 X\n");
   for (const auto& [format, part] :
        {std::pair("text", "0 to 298.5 km"), std::pair("ksy", "distance"),
-        std::pair("signals", "CAN/0x100,2,1700000001.000000,Distance,1.5\n")}) {
+        std::pair("signals", "\"CAN/0x100\",2,1700000001.000000,Distance,1.5\n")}) {
     const auto outcome =
         run_cli({"discover", log_, "--group", "CAN/0x100", "--hints", dbc, "--format", format});
     EXPECT_EQ(outcome.code, exit_code::done) << outcome.err;

@@ -1,3 +1,4 @@
+#include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 
@@ -5,6 +6,7 @@
 
 #include "actors/discovery/pipeline/signals/dbc.hpp"
 #include "actors/discovery/pipeline/signals/signal_search.hpp"
+#include "runtime/cli/printing.hpp"
 #include "runtime/modules/discovery/cli/report/formatting.hpp"
 #include "runtime/modules/discovery/cli/sinks.hpp"
 
@@ -106,9 +108,7 @@ class value_writer final : public signal_writer {
     if (layout.size_bytes == 0)
       return {errc::bad_input, "signals are only found in messages of one size, of 1 to 64 bytes"};
     std::ostream& out = stream("group,source,time,signal,value\n");
-    std::string name = group.name;
-    std::ranges::replace_if(
-        name, [](unsigned char c) { return c == ',' || c == '"' || is_control(c); }, '_');
+    const std::string name = csv_cell(clean_text(group.name));
     for (const message& entry : group.messages) {
       const double time =
           std::chrono::duration<double>(group.start_time + entry.since_start).count();
