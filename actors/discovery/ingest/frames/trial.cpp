@@ -81,7 +81,10 @@ bool trial::cut_stream(const stream_sample& stream, bool may_give_up) {
     cutter.add(std::string_view(stream.bytes).substr(begin, added - begin), piece.time);
   }
   while (const std::optional<stream_part> part = cutter.take(true)) {
-    if (!part->is_frame) {
+    // The limit of the sample cuts a frame, which is not damaged for that.
+    const bool is_cut =
+        part->is_damaged && part->offset + part->bytes.size() == stream_sample::max_bytes;
+    if (!part->is_frame || is_cut) {
       skipped += part->bytes.size();
       skipped_bytes += part->bytes.size();
       if (may_give_up && skipped_bytes > patience_bytes + 3 * frame_bytes) return false;
@@ -111,6 +114,7 @@ void trial::add_frame(const stream_sample& stream, const stream_part& part) {
   frames.push_back(bytes);
   frame_bytes += bytes.size();
   if (part.is_damaged) ++damaged;
+  if (part.is_damaged) damaged_bytes += bytes.size();
   if (part.begins_piece) ++aligned;
   if (part.begins_piece && part.ends_piece && part.pieces == 1) ++whole_pieces;
   if (part.pieces == 1) return;
