@@ -14,6 +14,7 @@
 #include "runtime/node/scheduler.hpp"
 #include "runtime/node/sla_branch.hpp"
 #include "runtime/node/watchdog.hpp"
+#include "runtime/node/worker_process.hpp"
 #include "runtime/page/page_routes.hpp"
 #include "runtime/telemetry/tracer.hpp"
 #include "runtime/telemetry/open_metrics.hpp"
@@ -27,6 +28,7 @@ constexpr auto http_stop_timeout = std::chrono::seconds(2);  // to send the last
 // Modules may belong to the embedding program. If one throws, the stop still has to reach its end.
 void stop_step(const module_list& modules, const logger& log,
                const std::function<void(node_module*)>& step) {
+  if (order_of_this_process()) return;  // Its modules have not started, and have nothing to save.
   for (const auto& module : modules) {
     try {
       step(module.get());
@@ -82,7 +84,7 @@ const module_list& modules_of(const node_context* node) {
 }
 
 node_core::node_core(options settings, const std::vector<module_factory>& modules, tree_hooks hooks)
-    : factories_(modules),
+    : factories_(confined_in_worker(modules, settings)),
       plan_(plan_of(factories_)),
       telemetry_(settings.log, hooks.simulated.has_value()),
       parts_(checked(complete_settings(std::move(settings), plan_)), telemetry_.metrics,
@@ -95,7 +97,7 @@ node_core::node_core(options settings, const std::vector<module_factory>& module
   tree_.keep_for_actors(telemetry_.metrics);
   parts_.is_simulated = hooks.simulated.has_value();
   parts_.outside = tree_.surroundings().outside;
-  if (!hooks.simulated) {
+  if (!hooks.simulated && !order_of_this_process()) {
     report_fatal_signals(parts_.settings.log);
     parts_.watch = std::make_shared<watchdog>(
         telemetry_.log, std::bind_front(run_on_pool, std::ref(tree_.system())));
@@ -149,7 +151,8 @@ void node_core::start(tree_hooks hooks) {
   if (parts_.settings.http.enabled) start_http();
   start_tree(std::move(hooks));
   if (auto* services = find_module_if_present<group>(modules_)) {
-    for (auto* module : by_start_) module->add_services(*services);
+    for (std::size_t position = 0; position < by_start_.size(); ++position)
+      add_services_of(*by_start_[position], factories_[plan_.start_order[position]], *services);
   }
   renew_routes();
   has_started_ = true;
@@ -174,7 +177,8 @@ void node_core::start_tree(tree_hooks hooks) {
   if (hooks.simulated) environment.time = hooks.simulated->actor_time;
   environment.single_threaded = hooks.simulated.has_value();
   std::vector<module_children> children;
-  for (auto* module : by_start_) children.push_back(module->children());
+  for (auto* module : by_start_)
+    children.push_back(order_of_this_process() ? module_children{} : module->children());
   tree_.start(make_tree(parts_, std::move(children)), std::move(environment));
 }
 

@@ -3,6 +3,7 @@
 #include <troupe/interface.hpp>
 #include <troupe/module/actor_clock.hpp>
 #include <troupe/module/thread_clock.hpp>
+#include <troupe/service_options.hpp>
 #include <troupe/simulated_server.hpp>
 
 #include <cstdint>
@@ -23,6 +24,7 @@ class simulated_work : public interface {
   [[nodiscard]] virtual error check_blocking() const = 0;
   /// What workers have leaked since the node started. A simulation knows no other memory.
   [[nodiscard]] virtual std::uint64_t memory_bytes() const { return 0; }
+  virtual void note_workers(const std::string& /*branch*/, const service_options& /*options*/) {}
 };
 
 /// The sockets by which a simulated node reaches the others. No function calls back before it has returned.

@@ -296,6 +296,22 @@ void dispatcher::take_arrival(worker_queue& queue) {
   if (breaker_) queue.unlisted.permit = breaker_->closed_permit();
 }
 
+void dispatcher::announce(worker_queue& queue, placement runs_on) {
+  queue.reports.emplace_back(
+      [this, runs_on, path = queue.path, incarnation = queue.incarnation, worker = queue.worker] {
+        const auto handle = caf::actor_cast<caf::actor>(worker);
+        if (transport_ && handle)
+          transport_->router().worker_up({path, incarnation, runs_on, handle});
+      });
+}
+
+void dispatcher::give_up(worker_queue& queue, const std::string& reason) {
+  const child_down event{queue.path, {queue.incarnation.value - 1}, {errc::crashed, reason}, false};
+  queue.reports.emplace_back([this, event] {
+    if (transport_) transport_->router().worker_down(event);
+  });
+}
+
 void dispatcher::retire(worker_queue& queue) {
   queue.reports.emplace_back([this, event = child_down{queue.path, queue.incarnation, {}, true}] {
     if (transport_) transport_->router().worker_down(event);

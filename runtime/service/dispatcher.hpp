@@ -118,6 +118,10 @@ class dispatcher final : public callback_guard, public std::enable_shared_from_t
   void exchange(worker_queue& queue, bool has_work);
   /// Adds the failure of the unlisted call to `reports`.
   void fail_unlisted(worker_queue& queue, caf::error reason);
+  /// For a worker whose supervisor gives it no placement: from its next `exchange` on, it is assigned attempts.
+  void announce(worker_queue& queue, placement runs_on);
+  /// Until such a worker is announced, the router does not wait for it.
+  void give_up(worker_queue& queue, const std::string& reason);
   /// From its next `exchange` on, the worker is assigned nothing.
   void retire(worker_queue& queue);
   /// The attempts that the worker has not begun go to others.

@@ -10,6 +10,7 @@
 #include "runtime/service/batch_job.hpp"
 #include "runtime/service/dispatcher.hpp"
 #include "runtime/service/group_orders.hpp"
+#include "runtime/service/process_service.hpp"
 #include "runtime/service/service_branch.hpp"
 
 namespace troupe::detail {
@@ -41,7 +42,13 @@ service_options shadow_options(const service_options& of_version) {
           .breaker = {.enabled = false},
           .retries = {.attempts = 1},
           .interceptors = of_version.interceptors,
-          .version = of_version.version};
+          .version = of_version.version,
+          .start_time = of_version.start_time,
+          .isolated = of_version.isolated,
+          .isolation = {.max_memory_bytes = of_version.isolation.max_memory_bytes,
+                        .max_run_time = of_version.isolation.max_run_time,
+                        .spares = 0,
+                        .max_message_bytes = of_version.isolation.max_message_bytes}};
 }
 
 }  // namespace
@@ -87,6 +94,8 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
   if (const auto problem = check(options)) throw bad_option(definition, problem.text);
   check_types_of_options(definition);
   const auto& parts = environment_.host->parts();
+  if (const error problem = check_isolation(definition, parts.is_simulated))
+    throw bad_option(definition, problem.text);
   const auto policies = make_policies(place.service, place.branch, definition, environment_.host,
                                       fallback_service_of(definition));
   const std::string named = options.version.value_or("");
@@ -105,8 +114,10 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
       .spans = spans,
       .calls = options.direct ? nullptr : std::make_shared<dispatcher>(policies),
       .requests_per_thread = place.requests_per_thread,
-      .site = {own_path.substr(own_path.find('/') + 1), version}};
+      .site = {own_path.substr(own_path.find('/') + 1), version},
+      .node = environment_};
   service_definition in_tree = definition;
+  if (is_isolated(definition)) isolate(in_tree, parts.is_simulated);
   in_tree.name = place.name;
   if (place.name != definition.name) in_tree.options.objective = {};  // The service watches it.
   auto child = service_child(parts, in_tree, connections);

@@ -7,6 +7,7 @@
 #include <stdexcept>
 
 #include "messages/versions.hpp"
+#include "runtime/service/process_service.hpp"
 #include "runtime/service/routed_versions.hpp"
 
 namespace troupe {
@@ -18,6 +19,10 @@ void lower_priority(service_definition& definition) {
     set_thread_priority("nice");
     return make(context);
   };
+  if (!definition.command) return;
+  held_command lowered = *definition.command;
+  lowered.has_low_priority = true;
+  definition.command = std::make_shared<const held_command>(std::move(lowered));
 }
 
 /// Its versions are members of the outermost group, so one that gives up restarts nothing else.
@@ -62,6 +67,7 @@ class service_in_group final : public hosted_service {
       own.quality.reset();
     }
     own.objective = first.objective;
+    own.isolated = is_isolated(version);
     // Any caller can pin a version, so none may lack what guards the service.
     own.rate_limit = first.rate_limit;
     for (const interceptor_definition& guard : first.interceptors) {

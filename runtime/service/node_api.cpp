@@ -3,6 +3,7 @@
 #include <troupe/anomalies.hpp>
 #include <troupe/jobs.hpp>
 #include <troupe/node.hpp>
+#include <troupe/process.hpp>
 
 #include <memory>
 #include <utility>
@@ -80,6 +81,7 @@ std::function<void(double)> node::summary(const std::string& name, const std::st
 }
 
 void node::watch(const std::string& metric) {
+  if (is_worker_process()) return;
   auto* anomalies = detail::find_module_if_present<anomalies_handle>(modules());
   if (anomalies == nullptr) {
     throw std::logic_error(
@@ -95,6 +97,7 @@ void node::schedule(const std::string& calendar, const std::string& name, const 
 
 void node::schedule(const std::string& calendar, const std::string& name, const job_task& task,
                     const job_options& settings) {
+  if (is_worker_process()) return;
   auto* jobs = detail::find_module_if_present<jobs_handle>(modules());
   if (jobs == nullptr) {
     throw std::logic_error(

@@ -140,6 +140,10 @@ std::shared_ptr<service_client> on_demand_client(const group& parent,
     throw std::invalid_argument(
         concat({"options of the service '", definition.name, "': ", problem.text}));
   }
+  if (definition.options.isolated) {
+    throw std::invalid_argument(concat(
+        {"options of the service '", definition.name, "': isolated: not for a service on demand"}));
+  }
   return std::make_shared<starting_client>(owner, std::move(definition));
 }
 

@@ -16,6 +16,7 @@
 #include "runtime/node/sla_branch.hpp"
 #include "runtime/service/batch_job.hpp"
 #include "runtime/service/policy_branch.hpp"
+#include "runtime/service/process_service.hpp"
 #include "runtime/service/service_router_actor.hpp"
 #include "runtime/service/service_worker_actor.hpp"
 
@@ -131,8 +132,12 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
                 .site = site});
       },
       runs_on);
+  return child;
+}
+
+supervised_child with_pauses(supervised_child child, const service_options& options) {
   auto& backoff = child.spec.restart_backoff;
-  backoff.base = definition.options.restarts.pause;
+  backoff.base = options.restarts.pause;
   backoff.max = std::max<duration>(backoff.base, std::chrono::seconds(10));
   backoff.after_failed_start = failed_start_pause;
   return child;
@@ -145,8 +150,8 @@ supervised_child router_child(const tree_parts& parts, const service_definition&
   setup.spans = connections.spans;
   // Only a simulation loses messages, and it has no watchdog.
   const auto& options = definition.options;
-  setup.rules.reclaims_slots =
-      !parts.watch || !options.blocking || options.hang_time == duration{0};
+  setup.rules.reclaims_slots = !parts.watch || !(options.blocking || options.isolated) ||
+                               options.hang_time == duration{0};
   setup.rules.detached_depth = connections.requests_per_thread;
   auto child =
       leaf_child(parts, "router", [setup, calls = connections.calls](spawn_context& context) {
@@ -175,7 +180,7 @@ error check(const service_options& options) {
     return reject("hang_time: 0 to one year");
   if (options.start_time < duration{0} || options.start_time > std::chrono::hours(1))
     return reject("start_time: 0 to one hour");
-  if (options.start_time > duration{0} && !options.blocking)
+  if (options.start_time > duration{0} && !options.blocking && !options.isolated)
     return reject("start_time: only with blocking, since other workers start on a shared thread");
   const auto& objective = options.objective;
   if (objective.latency < duration{0}) return reject("objective.latency: not negative");
@@ -214,8 +219,10 @@ supervised_child service_child(const tree_parts& parts, const service_definition
                                const service_connections& connections) {
   const auto& options = definition.options;
   const auto factory = std::make_shared<worker_factory>(definition, connections.started);
+  connections.host->note_workers(connections.path, options);
   if (options.direct) {
-    auto worker = worker_child(parts, definition, connections, definition.name, factory);
+    auto worker = with_pauses(
+        worker_child(parts, definition, connections, definition.name, factory), options);
     worker.publish = [slot = connections.router](const caf::actor& handle) { slot->set(handle); };
     return worker;
   }
@@ -224,9 +231,15 @@ supervised_child service_child(const tree_parts& parts, const service_definition
                               .period = options.restarts.period,
                               .shutdown_on = {}};
   supervisor_plan workers{rules, {}, {"router"}};
+  const auto spawn_process = options.isolated && !parts.is_simulated
+                                 ? process_workers(parts, definition, connections)
+                                 : nullptr;
   for (std::uint32_t number = 1; number <= options.workers; ++number) {
+    const std::string id = "worker-" + std::to_string(number);
     workers.children.push_back(
-        worker_child(parts, definition, connections, "worker-" + std::to_string(number), factory));
+        with_pauses(spawn_process ? leaf_child(parts, id, spawn_process)
+                                  : worker_child(parts, definition, connections, id, factory),
+                    options));
   }
   supervisor_plan plan{root_rules(parts, strategy::rest_for_one), {}, {}};
   if (connections.policies.breaker || connections.policies.cache)

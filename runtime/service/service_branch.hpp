@@ -25,6 +25,7 @@ struct service_connections {
   // With one, no request waits behind a slow one while another `blocking` worker is free.
   std::uint32_t requests_per_thread = 1;
   code_site site = {};
+  service_environment node = {};
 };
 
 /// Returns `bad_config` with the reason if the options cannot hold.

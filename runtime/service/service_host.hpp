@@ -5,6 +5,7 @@
 #include <troupe/module/caf.hpp>
 #include <troupe/module/node_lifecycle.hpp>
 #include <troupe/result.hpp>
+#include <troupe/service_options.hpp>
 #include <troupe/support/awaited_value.hpp>
 
 #include <functional>
@@ -38,6 +39,8 @@ class service_host : public interface {
   [[nodiscard]] virtual std::uint64_t entropy() const { return 0; }
   /// A worker begins to handle a request. A simulation may throw an exception here.
   virtual void begin_request() {}
+  /// A branch gets workers with these options. Only simulations need to know.
+  virtual void note_workers(const std::string& /*branch*/, const service_options& /*options*/) {}
   /// Generates the ids that are missing.
   virtual void assign_ids(request_id& id, trace_id& trace) = 0;
 

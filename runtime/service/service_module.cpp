@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "runtime/node/scheduler.hpp"
+#include "runtime/service/process_service.hpp"
 
 namespace troupe::detail {
 
@@ -44,6 +45,9 @@ class threaded_host final : public service_host {
   void begin_request() override {
     if (work_) work_->begin_request();
   }
+  void note_workers(const std::string& branch, const service_options& options) override {
+    if (work_) work_->note_workers(branch, options);
+  }
   void simulate_cost(duration cost) override {
     if (work_) work_->simulate_cost(cost);
   }
@@ -79,7 +83,12 @@ std::shared_ptr<service_host> make_threaded_host(const node_context& node) {
 }
 
 service_module::service_module(const node_context& node)
-    : group(make_root_group(make_threaded_host(node))) {}
+    : group((is_worker_process() ? make_inert_group : make_root_group)(make_threaded_host(node))) {}
+
+void service_module::release() {
+  root_->release();
+  root_->environment().processes->monitor.stop();
+}
 
 module_children service_module::children() {
   module_children out;

@@ -38,7 +38,7 @@ class service_module final : public node_module, public group {
     const auto is_drained = [this] { return open_requests() == 0; };
     services.open_requests->wait_for_none(services.host->prepare_wait(is_drained, until));
   }
-  void release() override { root_->release(); }
+  void release() override;
 
  private:
   const std::shared_ptr<supervised_group>& root_ = implementation();

@@ -13,6 +13,7 @@
 
 #include "runtime/service/group_orders.hpp"
 #include "runtime/service/periodic_task_actor.hpp"
+#include "runtime/service/process_service.hpp"
 #include "runtime/service/routed_versions.hpp"
 
 namespace troupe::detail {
@@ -128,9 +129,11 @@ std::shared_ptr<service_client> supervised_group::add_service(service_definition
   const auto permit = enter_or_throw(*environment_.host);
   const auto path = path_ + "/" + definition.name;
   apply_settings(environment_.host->parts().settings.services, definition);
+  name_own_command(definition, name_below_root(path), {});
   auto [added, branch] =
       prepare(definition, {definition.name, path, path, environment_.open_requests});
   reserve(definition.name);
+  environment_.processes->list(name_below_root(path), {branch.client, definition.codecs});
   start(std::move(added), *branch.started, definition.options.start_time);
   if (const auto versions = environment_.versions->keeper.lock()) {
     versions->service_added(make_hosted_service(name_below_root(path),
@@ -152,6 +155,7 @@ std::shared_ptr<version_keeper> supervised_group::versions_or_throw() const {
 void supervised_group::add_version(service_definition definition) {
   const auto permit = enter_or_throw(*environment_.host);
   const auto path = path_ + "/" + definition.name;
+  name_own_command(definition, name_below_root(path), definition.options.version.value_or(""));
   versions_or_throw()->add_version(name_below_root(path), std::move(definition));
 }
 

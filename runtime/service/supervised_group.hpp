@@ -39,6 +39,9 @@ struct version_keeping {
   std::weak_ptr<supervised_group> root = {};
 };
 
+class process_hub;
+[[nodiscard]] std::shared_ptr<process_hub> make_process_hub();
+
 /// What all groups of a node share.
 struct service_environment {
   std::shared_ptr<service_host> host;
@@ -49,6 +52,7 @@ struct service_environment {
   std::shared_ptr<version_keeping> versions = std::make_shared<version_keeping>();
   // The services with a `start_time` that are being added.
   std::shared_ptr<std::atomic<int>> slow_starts = std::make_shared<std::atomic<int>>();
+  std::shared_ptr<process_hub> processes = make_process_hub();
 };
 
 /// Whether the first incarnations of a new member's actors have started: no error, or the reason why

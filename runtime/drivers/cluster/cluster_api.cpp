@@ -2,11 +2,13 @@
 
 #include <troupe/cluster.hpp>
 #include <troupe/cluster_simulation.hpp>
+#include <troupe/process.hpp>
 #include <troupe/support/text.hpp>
 
 #include "runtime/drivers/cluster/cluster_client.hpp"
 #include "runtime/drivers/cluster/cluster_module.hpp"
 #include "runtime/drivers/cluster/key_runner.hpp"
+#include "runtime/service/process_service.hpp"
 #include "runtime/service/service_module.hpp"
 
 namespace troupe {
@@ -81,6 +83,7 @@ std::vector<module_definition> detail::with_installer(std::vector<module_definit
 
 std::shared_ptr<detail::service_client> detail::client_for_key(const service_client& client,
                                                                std::string key) {
+  if (is_worker_process()) throw std::logic_error("an isolated worker cannot call for_key");
   return dynamic_cast<const cluster::cluster_client&>(client).for_key(std::move(key));
 }
 
@@ -94,6 +97,7 @@ cluster_node::cluster_node(options settings, const std::vector<module_definition
 
 std::shared_ptr<detail::service_client> cluster_handle::make_client(
     const std::string& name, detail::service_codecs codecs, const call_options& calls) const {
+  if (is_worker_process()) return detail::client_across_border(name, codecs);
   const auto& hub = running_hub(module_);
   const auto desired = hub->desired.get();
   const auto* local = desired->find(name);
@@ -121,6 +125,7 @@ std::shared_ptr<detail::service_client> cluster_handle::make_client(
 void cluster_handle::add_keyed_service(const std::string& name, const keyed_options& settings,
                                        const detail::service_codecs& codecs,
                                        detail::keyed_factory make) {
+  if (is_worker_process()) return;
   if (settings.max_keys == 0) throw std::invalid_argument("max_keys: at least 1");
   auto& hub = *running_hub(module_);
   const auto make_runner = key_runners({std::move(make), codecs.request.type, settings.max_timers});
@@ -134,6 +139,7 @@ void cluster_handle::add_keyed_service(const std::string& name, const keyed_opti
 void cluster_handle::add_version_of_keys(const std::string& name, const std::string& version,
                                          const detail::service_codecs& codecs,
                                          detail::keyed_factory make) {
+  if (is_worker_process()) return;
   const auto desired = running_hub(module_)->desired.get();
   const cluster::local_service* first = desired->find(name);
   if (first == nullptr || !cluster::is_keyed(first->offer))
@@ -149,6 +155,7 @@ void cluster_handle::add_version_of_keys(const std::string& name, const std::str
 void cluster_handle::add_singleton_service(const std::string& name, service_options settings,
                                            const detail::service_codecs& codecs,
                                            detail::singleton_factory make) {
+  if (is_worker_process()) return;
   auto& hub = *running_hub(module_);
   const auto slot = make_slot(name, hub);
   const auto make_runner = [make = std::move(make), slot](worker_context&) {
@@ -173,6 +180,7 @@ void cluster_handle::add_singleton_service(const std::string& name, service_opti
 
 void cluster_handle::every_in_cluster(time_limit interval, const std::string& name,
                                       std::function<void(const lease&)> task) {
+  if (is_worker_process()) return;
   const duration period = interval.value;
   auto& hub = *running_hub(module_);
   const auto slot = make_slot(name, hub);
@@ -203,6 +211,7 @@ cluster_view cluster_handle::view() const { return *module_.hub()->view->get(); 
 
 bool cluster_handle::wait_until(const std::function<bool(const cluster_view&)>& condition,
                                 time_limit max_time) const {
+  if (is_worker_process()) return true;  // The node has waited, and gone on to the `add`.
   const auto& hub = *module_.hub();
   return hub.wait_for_view(detail::deadline_after(hub.host->now(), max_time), condition);
 }

@@ -1,5 +1,6 @@
 #include "runtime/drivers/store/store_module.hpp"
 
+#include <troupe/process.hpp>
 #include <troupe/support/hex.hpp>
 
 #include <prometheus/histogram.h>
@@ -101,7 +102,7 @@ store_module::store_module(const module_context& node)
         },
         [simulated](const std::function<void()>& call) { return simulated->use(call); }};
   }
-  if (!node.parts.is_simulated) {
+  if (!node.parts.is_simulated && !is_worker_process()) {
     crash_note_ =
         std::make_unique<crash_note>(node.parts.settings, settings().file, node.parts.log);
     *node.runtime->parts.last_crash = crash_note_->last_crash();

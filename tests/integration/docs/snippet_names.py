@@ -18,6 +18,7 @@ COMMON = """
 #include <troupe/simulated_server.hpp>
 #include <troupe/span_feed.hpp>
 #include <troupe/task.hpp>
+#include <troupe/trees.hpp>
 #include <troupe/validate.hpp>
 #include <troupe/validators.hpp>
 #include "shop.pb.h"
@@ -58,6 +59,9 @@ OF_PAGE = {
         troupe::error new_checkout(int), old_checkout(int);""",
     "http": "extern troupe::cluster_service<shop::Price, shop::Price> prices, carts;",
     "interceptors": "using list_prices = pricing;",
+    "isolation": """
+        struct pdf_reader { std::string operator()(const std::string&); }; extern std::string upload;
+        using Features = shop::Order; using Score = shop::Price;""",
     "jobs": "void send_report();",
     "kafka": "order parse_order(std::string_view);",
     "migrating-from-caf": """
@@ -92,6 +96,7 @@ OF_PAGE = {
     "tracing": """
         struct order { std::string currency; }; using price = double; extern troupe::service<order, double> rates;
         extern std::shared_ptr<troupe::span_feed> feed_; void send(std::string_view, troupe::duration);""",
+    "trees": "extern std::string bytes_of_the_file;",
     "validators": """
         using namespace troupe::validate; struct checkout { receipt operator()(const order&); };
         extern rules<order, receipt> order_rules; extern troupe::simulation_options options;""",

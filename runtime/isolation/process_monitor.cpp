@@ -1,0 +1,93 @@
+#include "runtime/isolation/process_monitor.hpp"
+
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+
+#include <algorithm>
+#include <system_error>
+
+namespace troupe::isolation {
+namespace {
+
+constexpr int reaping_period_ms = 5;
+
+void change_events(int events, int operation, int source, std::uint32_t wanted) {
+  epoll_event event{.events = wanted, .data = {.fd = source}};
+  if (::epoll_ctl(events, operation, source, &event) != 0)
+    throw std::system_error(errno, std::generic_category(), "epoll_ctl");
+}
+
+}  // namespace
+
+void process_monitor::start() {
+  if (thread_.joinable()) return;
+  events_ = descriptor(::epoll_create1(EPOLL_CLOEXEC), "epoll_create");
+  bell_ = descriptor(::eventfd(0, EFD_CLOEXEC), "eventfd");
+  change_events(events_.get(), EPOLL_CTL_ADD, bell_.get(), EPOLLIN | EPOLLET);
+  thread_ = std::thread([this] { run(); });
+}
+
+void process_monitor::ring() const { ::eventfd_write(bell_.get(), 1); }
+
+void process_monitor::watch(const child_process& child, const listener& notify) {
+  const std::lock_guard hold(lock_);
+  if (is_stopping_) throw std::runtime_error("the node has stopped");
+  start();
+  for (const int source : {child.socket(), child.output(), child.end_notice()}) {
+    listeners_[source] = notify;
+    change_events(events_.get(), EPOLL_CTL_ADD, source, EPOLLIN | EPOLLONESHOT);
+  }
+}
+
+void process_monitor::arm(int source, bool also_for_writing) const {
+  change_events(events_.get(), EPOLL_CTL_MOD, source,
+                EPOLLIN | EPOLLONESHOT | (also_for_writing ? std::uint32_t{EPOLLOUT} : 0U));
+}
+
+void process_monitor::dispose(std::unique_ptr<child_process> child, duration grace) {
+  if (!child) return;
+  child->close_socket();
+  const std::lock_guard hold(lock_);
+  for (const int source : {child->socket(), child->output(), child->end_notice()}) {
+    if (listeners_.erase(source) > 0) ::epoll_ctl(events_.get(), EPOLL_CTL_DEL, source, nullptr);
+  }
+  if (is_stopping_ || !thread_.joinable()) return;
+  ending_.push_back({std::move(child), std::chrono::steady_clock::now() + grace});
+  ring();
+}
+
+void process_monitor::stop() {
+  std::unique_lock hold(lock_);
+  if (std::exchange(is_stopping_, true) || !thread_.joinable()) return;
+  ring();
+  hold.unlock();
+  thread_.join();
+}
+
+bool process_monitor::reap(int& timeout_ms) {
+  const std::lock_guard hold(lock_);
+  std::erase_if(ending_, [](const ending_child& child) {
+    if (std::chrono::steady_clock::now() >= child.kill_time) child.process->kill_group();
+    return child.process->end_reason().has_value();
+  });
+  timeout_ms = ending_.empty() ? -1 : reaping_period_ms;
+  return !is_stopping_ || !ending_.empty();
+}
+
+void process_monitor::run() {
+  std::array<epoll_event, 64> ready{};
+  for (int timeout_ms = -1; reap(timeout_ms);) {
+    const int count = ::epoll_wait(events_.get(), ready.data(), ready.size(), timeout_ms);
+    for (const epoll_event& event :
+         std::span(ready).first(static_cast<std::size_t>(std::max(count, 0)))) {
+      std::unique_lock hold(lock_);
+      const auto found = listeners_.find(event.data.fd);
+      if (found == listeners_.end()) continue;
+      const listener notify = found->second;
+      hold.unlock();
+      notify(event.data.fd);
+    }
+  }
+}
+
+}  // namespace troupe::isolation
