@@ -21,13 +21,16 @@ bool changes_pieces(const frames::finding& found) { return found.rule && !found.
 bool joins_request_and_data(const frames::framing& rule, const sender_sample& sample) {
   if (!sample.options.pieces_may_be_frames || rule.starts.size() != 1 || !rule.checksum)
     return false;
-  const std::string_view unchecked_mark =
-      std::string_view(rule.starts[0]).substr(0, rule.checksum->from);
+  const std::string_view mark = rule.starts[0];
+  std::string_view request;
   const frames::stream_sample& stream = sample.streams.front();
   std::size_t requests = 0;
   for (std::size_t begin = 0; const frames::stream_sample::piece& piece : stream.pieces) {
     const std::string_view bytes = std::string_view(stream.bytes).substr(begin, piece.end - begin);
-    if (bytes.size() > 2 && unchecked_mark.starts_with(bytes)) ++requests;
+    const bool is_unchecked = bytes.size() > 2 && bytes.size() <= rule.checksum->from &&
+                              (mark.starts_with(bytes) || bytes.starts_with(mark));
+    if (is_unchecked && request.empty()) request = bytes;
+    if (is_unchecked && bytes == request) ++requests;
     begin = piece.end;
   }
   return requests * 4 >= stream.pieces.size();

@@ -1,5 +1,7 @@
 #include "actors/discovery/ingest/framing_rule.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <array>
 #include <set>
@@ -29,6 +31,8 @@ struct rule_fit {
   std::uint64_t turns = 0;
   std::uint64_t turns_matched = 0;    // turns at which a message ends
   std::set<std::uint64_t> lengths{};  // of confirmed messages, up to 8 per stream
+  std::uint64_t torn = 0;             // packets that begin within a message
+  std::uint64_t torn_alike = 0;       // those of them that begin as the first message does
   bool broken = false;
 
   void add(const rule_fit& other) {
@@ -39,6 +43,8 @@ struct rule_fit {
     header_only += other.header_only;
     packets += other.packets;
     turns += other.turns;
+    torn += other.torn;
+    torn_alike += other.torn_alike;
     turns_matched += other.turns_matched;
     lengths.insert(other.lengths.begin(), other.lengths.end());
   }
@@ -74,7 +80,9 @@ struct rule_fit {
 class packet_end_cursor {
  public:
   packet_end_cursor(const stream_sample& sample, std::size_t start)
-      : packet_ends_(sample.packet_ends) {
+      : packet_ends_(sample.packet_ends),
+        bytes_(as_text(sample.bytes)),
+        opening_(bytes_.substr(start, 3)) {
     while (next_ < packet_ends_.size() && packet_ends_[next_].offset <= start) ++next_;
   }
 
@@ -95,11 +103,18 @@ class packet_end_cursor {
   void advance_to(std::size_t end, rule_fit& fit) {
     for (; next_ < packet_ends_.size() && packet_ends_[next_].offset < end; ++next_) {
       fit.turns += packet_ends_[next_].ends_turn ? 1U : 0U;
+      ++fit.torn;
+      // Zeros fill data too.
+      if (bytes_.substr(packet_ends_[next_].offset).starts_with(opening_) &&
+          opening_.find_first_not_of('\0') != opening_.npos)
+        ++fit.torn_alike;
     }
   }
 
  private:
   const std::vector<stream_sample::packet_end>& packet_ends_;
+  std::string_view bytes_;
+  std::string_view opening_;
   std::size_t next_ = 0;
 };
 
@@ -195,7 +210,9 @@ struct candidate {
 };
 
 void keep_better(std::optional<candidate>& best, const framing& rule, rule_fit fit) {
-  if (!fit.is_convincing(rule.width == 1)) return;
+  // Constant bytes pass for the length of messages of nearly one size, and lead past the start of the others.
+  const bool misses_starts = fit.torn_alike >= 2 && fit.torn_alike * 2 > fit.torn;
+  if (misses_starts || !fit.is_convincing(rule.width == 1)) return;
   const auto better = [&] {
     if (fit.explained_ratio() != best->fit.explained_ratio())
       return fit.explained_ratio() > best->fit.explained_ratio();

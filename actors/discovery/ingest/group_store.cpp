@@ -6,6 +6,7 @@
 
 #include "actors/discovery/ingest/framing_choice.hpp"
 #include "actors/discovery/ingest/group_build.hpp"
+#include "actors/discovery/ingest/packet_framing.hpp"
 
 namespace troupe::ingest {
 
@@ -263,6 +264,27 @@ void group_store::settle_rule(const service_key& key, service_traffic& service) 
     warnings_.push_back(concat({group_name(key), ": ", warning}));
 }
 
+void group_store::join_packets(const service_key& key, service_traffic& service,
+                               const service_census& census) {
+  const bool is_serial = key.channel.starts_with("ATT 0x") || key.channel.starts_with("RFCOMM ");
+  if (!is_serial || service.pool.dropped().messages > 0) return;
+  const sender_function sender_of = [&](const pooled_message& packet) -> std::size_t {
+    return packet.from_a == a_is_server(flows_[packet.flow], census) ? 1 : 0;
+  };
+  const framing_choice choice =
+      choose_packet_framing(service.pool, sender_of, *parse_sender_rules(options_.log.framing));
+  framing rule{.kind = framing::method::direction_and_pause, .delimiter = {}, .text = choice.text()};
+  if (const std::string warning = settle_framing(rule, 0, choice.doubt()); !warning.empty())
+    warnings_.push_back(concat({group_name(key), ": ", warning}));
+  if (rule.text.empty()) return;
+  service.pool = cut_packets(service.pool, sender_of, choice.rules, options_.seed);
+  for (const auto id : service.flow_ids) flows_[id].messages = 0;
+  for (const pooled_message& frame : service.pool.messages()) ++flows_[frame.flow].messages;
+  notes_.push_back(concat({group_name(key), ": the packets were joined and split into frames by ",
+                           choice.description(), " (", framing_option(rule), ")"}));
+  service.cutting = {.rule = std::move(rule)};
+}
+
 void group_store::describe(ingest_report& report) const {
   std::ranges::copy(notes_, std::back_inserter(report.notes));
   for (const std::string& warning : warnings_) {
@@ -342,6 +364,7 @@ std::vector<traffic_group_ptr> group_store::finish(const service_census& census,
   notes_.clear();
   warnings_.clear();
   for (auto& [key, service] : services_) {
+    if (key.l4 == transport::bluetooth) join_packets(key, service, census);
     if (key.l4 != transport::tcp || !options_.keeps_messages) continue;
     learn_rule(service);
     finish_cutting(service);

@@ -282,7 +282,7 @@ ingest_result group_collector::finish(ingest_report report, framing frames) {
   const auto is_cut = [](const traffic_group_ptr& group) { return !group->frames.text.empty(); };
   if (!options_.log.framing.empty() && options_.keeps_messages &&
       std::ranges::none_of(groups, is_cut))
-    report.notes.emplace_back("--framing was not used: it cuts logs, recordings and TCP streams");
+    report.notes.emplace_back("--framing was not used: it cuts logs, recordings and TCP streams, and Bluetooth channels that it fits");
   return {std::move(groups), std::move(report)};
 }
 

@@ -56,6 +56,17 @@ bool frames_begin_lines(const sender_sample& sample, const frames::framing& rule
   return balance > 0;
 }
 
+// Noise has no long lines of text, but a second protocol on the same wire may.
+std::size_t count_text_lines(std::string_view bytes) {
+  constexpr std::size_t min_line_bytes = 16;
+  std::size_t lines = 0;
+  for (std::size_t run = 0; const char byte : bytes) {
+    if (byte == '\n' && run >= min_line_bytes) ++lines;
+    run = byte != '\n' && is_text_byte(byte) ? run + 1 : 0;
+  }
+  return lines;
+}
+
 }  // namespace
 
 void log_framer::process(logs::record_queue& records, bool is_last) {
@@ -112,6 +123,7 @@ void log_framer::drain(stream& source, bool is_last, logs::record_queue& records
     if (kind != part_kind::frame && !is_stray_message) {
       if (skipped_bytes_ == 0) first_skip_ = line.line;
       skipped_bytes_ += bytes.size();
+      skipped_text_lines_ += count_text_lines(bytes);
       return;
     }
     if (is_stray_message) ++stray_lines_;
@@ -128,11 +140,12 @@ std::string log_framer::settle(framing& rule) const {
 }
 
 bool log_framer::is_credible() const {
-  const auto has_checksum = [](const frames::finding& found) {
-    return found.checked_frames * 2 > found.frames && found.skipped_bytes * 2 < found.bytes;
+  const auto is_supported = [](const frames::finding& found) {
+    return found.may_be_shifted ||
+           (found.checked_frames * 2 > found.frames && found.skipped_bytes * 2 < found.bytes);
   };
   return has_rule() &&
-         (choice_.doubt().empty() || std::ranges::any_of(choice_.findings, has_checksum));
+         (choice_.doubt().empty() || std::ranges::any_of(choice_.findings, is_supported));
 }
 
 framing log_framer::frames() const {
@@ -147,7 +160,7 @@ void log_framer::describe(ingest_report& report) const {
       (line_echoes_ ? line_echoes_->dropped() : 0) + (frame_echoes_ ? frame_echoes_->dropped() : 0);
   if (echoes > 0) notes.push_back(logs::repeats_note(echoes));
   framing rule;
-  const std::string warning = settle(rule);
+  std::string warning = settle(rule);
   if (used_bytes_ + skipped_bytes_ > 0)
     notes.push_back(concat({has_lines_ ? "lines were joined and split" : "the bytes were cut",
                             " into frames by ", choice_.description(), " (", framing_option(rule),
@@ -160,6 +173,10 @@ void log_framer::describe(ingest_report& report) const {
     notes.push_back(
         concat({"skipped: ", std::to_string(skipped_bytes_),
                 skipped_bytes_ == 1 ? " byte that fits" : " bytes that fit", " no frame", where}));
+  if (warning.empty() && skipped_text_lines_ >= 4)
+    warning = concat({"the skipped bytes have ", std::to_string(skipped_text_lines_),
+                      " lines of text, which may be a second protocol; --framing with their "
+                      "start and end reads them"});
   if (warning.empty()) return;
   report.warnings.push_back(warning);
   notes.push_back(concat({"warning: ", warning}));

@@ -22,7 +22,7 @@ class log_framer {
 
   [[nodiscard]] bool is_stated() const { return stated_[0] || stated_[1]; }
   [[nodiscard]] bool has_rule() const { return choice_.rules[0] || choice_.rules[1]; }
-  /// Whether the rule was stated, or found without a doubt, or with a checksum that mostly holds.
+  /// Whether the rule was stated, or found without a doubt, or with a checksum or length that mostly holds.
   [[nodiscard]] bool is_credible() const;
   /// Returns how the records so far were cut.
   [[nodiscard]] framing frames() const;
@@ -47,6 +47,7 @@ class log_framer {
   std::map<std::pair<std::size_t, std::string>, stream> streams_;
   std::uint64_t used_bytes_ = 0;
   std::uint64_t skipped_bytes_ = 0;
+  std::uint64_t skipped_text_lines_ = 0;
   std::uint64_t first_skip_ = 0;
   std::uint64_t stray_lines_ = 0;
   bool has_noise_ = false;

@@ -3,6 +3,7 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <bitset>
 #include <map>
 #include <set>
 
@@ -93,8 +94,10 @@ std::string constant_run(std::string_view bytes, std::string_view seed) {
 // Sets the bias with which most lengths lead from one mark to another, and returns how many do.
 std::size_t vote_for_bias(std::string_view bytes, std::string_view mark,
                           std::span<const std::size_t> offsets, length_field& field) {
-  constexpr std::size_t max_bias = 24;
+  constexpr std::size_t max_usual_bias = 24;
+  constexpr std::size_t max_bias = 40;
   std::array<std::size_t, max_bias + 1> votes{};
+  std::array<std::bitset<256>, max_bias + 1> values{};
   const std::size_t header = field.offset + field.width;
   for (const std::size_t offset : offsets) {
     if (offset + header > bytes.size()) break;
@@ -102,11 +105,16 @@ std::size_t vote_for_bias(std::string_view bytes, std::string_view mark,
         read_unsigned(bytes.substr(offset + field.offset, field.width), field.little_endian);
     for (std::size_t bias = 0; bias <= max_bias && offset + value + bias <= bytes.size(); ++bias) {
       const std::string_view next = bytes.substr(offset + value + bias);
-      if (value + bias >= header &&
-          (next.empty() || (next[0] == mark[0] && next.starts_with(mark))))
-        ++votes[bias];
+      if (value + bias < header ||
+          !(next.empty() || (next[0] == mark[0] && next.starts_with(mark))))
+        continue;
+      ++votes[bias];
+      values[bias].set(value % 256);
     }
   }
+  // With a large bias, any constant is the length of frames of one size.
+  for (std::size_t bias = max_usual_bias + 1; bias <= max_bias; ++bias)
+    if (values[bias].count() < 3) votes[bias] = 0;
   field.bias = std::ranges::max_element(votes) - votes.begin();
   return votes[static_cast<std::size_t>(field.bias)];
 }
@@ -199,6 +207,29 @@ std::vector<framing> marked_candidates(const stream_sample& sample) {
   std::vector<framing> rules;
   for (const auto& [start, end] : marks)
     if (start.find_first_not_of('\0') != start.npos) add_rules(sample.bytes, start, end, rules);
+  return rules;
+}
+
+std::vector<framing> rare_mark_candidates(std::string_view bytes) {
+  constexpr std::size_t min_count = 8;
+  constexpr std::size_t max_marks = 8;
+  std::array<double, 256> singles{};
+  std::vector<std::size_t> pairs(std::size_t{1} << 16U);
+  for (std::size_t offset = 0; offset + 1 < bytes.size(); ++offset) {
+    ++singles[as_bytes(bytes)[offset]];
+    ++pairs[read_unsigned(bytes.substr(offset, 2), false)];
+  }
+  std::multimap<double, std::string, std::greater<>> marks;
+  for (std::size_t pair = 256; pair < pairs.size(); ++pair) {
+    if (pairs[pair] < min_count) continue;
+    const auto count = static_cast<double>(pairs[pair]);
+    marks.emplace(count * count / singles[pair / 256] / singles[pair % 256],
+                  std::string{static_cast<char>(pair / 256), static_cast<char>(pair % 256)});
+  }
+  std::vector<framing> rules;
+  for (std::size_t tried = 0; const auto& [ratio, mark] : marks)
+    if (tried++ < max_marks) add_rules(bytes, mark, "", rules);
+  std::erase_if(rules, [](const framing& rule) { return !rule.length; });
   return rules;
 }
 

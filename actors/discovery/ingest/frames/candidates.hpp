@@ -18,4 +18,7 @@ namespace troupe::frames {
 /// Returns the time that separates the short distances of pieces from the long ones, if there are both.
 [[nodiscard]] piece_time separating_pause(std::span<const stream_sample> streams);
 
+/// Returns lengths behind pairs of bytes that seldom occur apart. In long frames, data recurs more than the mark.
+[[nodiscard]] std::vector<framing> rare_mark_candidates(std::string_view bytes);
+
 }  // namespace troupe::frames

@@ -77,6 +77,16 @@ std::vector<std::size_t> count_layouts(std::span<const std::string> frames,
   return counts;
 }
 
+// A checksum may leave out a few bytes, the mark, or all up to the payload.
+std::vector<std::size_t> first_covered_offsets(const framing& rule) {
+  std::vector<std::size_t> offsets{0, 1, 2, 3, max_uncovered_bytes};
+  while (!rule.starts.empty() && offsets.back() < rule.starts[0].size())
+    offsets.push_back(offsets.back() + 1);
+  if (rule.length && rule.length->offset + rule.length->width > offsets.back())
+    offsets.push_back(rule.length->offset + rule.length->width);
+  return offsets;
+}
+
 // Bytes that are followed by their checksum.
 struct checked_range {
   std::size_t begin = 0;
@@ -174,12 +184,11 @@ std::optional<checksum_field> find_checksum(std::span<const std::string_view> fr
                                             const framing& rule) {
   const std::vector<std::string> chosen = test_frames(frames, rule.escape);
   if (chosen.size() < min_checked_frames) return std::nullopt;
+  // The marks around a text are often control characters.
+  const auto content = as_bytes(chosen[1]).subspan(1, chosen[1].size() - 2);
   const std::vector<checksum_field> layouts =
-      checksum_layouts(rule, std::ranges::all_of(as_bytes(chosen[1]), is_text_byte));
-  std::vector<std::size_t> starts{0, 1, 2, 3, max_uncovered_bytes};
-  if (!rule.starts.empty() && rule.starts[0].size() > max_uncovered_bytes)
-    for (std::size_t from = max_uncovered_bytes + 1; from <= rule.starts[0].size(); ++from)
-      starts.push_back(from);
+      checksum_layouts(rule, std::ranges::all_of(content, is_text_byte));
+  const std::vector<std::size_t> starts = first_covered_offsets(rule);
   std::vector<std::uint32_t> values(std::ranges::max(chosen, {}, &std::string::size).size());
   std::optional<checksum_field> best;
   std::size_t best_score = 0;
@@ -216,6 +225,12 @@ std::vector<framing> checked_candidates(std::string_view bytes) {
   std::vector<framing> rules;
   for (auto& [bits, rule] : ranked)
     if (rules.size() < max_rules) rules.push_back(std::move(rule));
+  // The scan misses frames that are long or mostly the same, and Modbus RTU often has only such.
+  const auto modbus =
+      std::ranges::find(running_checksums(), "CRC-16/MODBUS", &running_checksum::name);
+  const framing rtu{.checksum =
+                        checksum_field{.algorithm = modbus->index(), .little_endian = true}};
+  if (std::ranges::count(rules, rtu) == 0) rules.push_back(rtu);
   return rules;
 }
 

@@ -151,7 +151,18 @@ class frame_cutter::reader {
     if (check_ == nullptr) return {};
     has(position + frame_check::max_sought_bytes);
     const std::size_t size = check_->first_end(text_.substr(position));
-    return {size, size > 0};
+    return {size > 0 && ends_with_next_frame(position, size) ? size - 1 : size, size > 0};
+  }
+
+  // A CRC also holds with a zero behind it, which may begin the next frame, as a broadcast address does.
+  bool ends_with_next_frame(std::size_t position, std::size_t size) {
+    const std::size_t end = position + size;
+    if (checksum_bits_ < 16 || text_[end - 1] != '\0' ||
+        !check_->holds(text_.substr(position, size - 1)))
+      return false;
+    has(end + frame_check::max_sought_bytes);
+    return check_->first_end(text_.substr(end)) == 0 &&
+           check_->first_end(text_.substr(end - 1)) > 0;
   }
 
   frame_match counted(std::size_t position, std::size_t mark_size, bool is_expected) {

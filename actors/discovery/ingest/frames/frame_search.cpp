@@ -9,6 +9,7 @@
 #include "actors/discovery/ingest/frames/candidates.hpp"
 #include "actors/discovery/ingest/frames/checksum_scan.hpp"
 #include "actors/discovery/ingest/frames/frame_check.hpp"
+#include "actors/discovery/ingest/frames/frame_edges.hpp"
 #include "actors/discovery/ingest/frames/line_guard.hpp"
 
 namespace troupe::frames {
@@ -29,7 +30,17 @@ struct rated_rule {
   double evidence_bits = 0;
 
   [[nodiscard]] bool beats(const std::optional<rated_rule>& other) const {
-    return !other || std::pair(kind, score) > std::pair(other->kind, other->score);
+    if (!other) return true;
+    if (outweighs(*other) || other->outweighs(*this)) return outweighs(*other);
+    return std::pair(kind, score) > std::pair(other->kind, other->score);
+  }
+
+  // Sums hold for many short stretches of sparse data. Their number is nothing against a wide checksum that
+  // explains far more bytes.
+  [[nodiscard]] bool outweighs(const rated_rule& other) const {
+    const double checked = cut.coverage() * ratio_of(cut.checked_frames(), cut.frames.size());
+    return kind == support::checksum && checked > other.cut.coverage() + 0.25 &&
+           running_checksums()[cut.rule.checksum->algorithm].width() > 1;
   }
 };
 
@@ -96,6 +107,9 @@ std::string misfit(const trial& cut) {
   if (cut.damaged * 10 > cut.frames.size())
     return concat({"the checksum is wrong in ", percent(ratio_of(cut.damaged, cut.frames.size())),
                    " of the frames"});
+  if (cut.damaged_bytes * 5 > cut.frame_bytes)
+    return concat({percent(ratio_of(cut.damaged_bytes, cut.frame_bytes)),
+                   " of the bytes are in frames with a wrong checksum"});
   return {};
 }
 
@@ -140,6 +154,18 @@ finding finding_of(const trial& cut, double evidence_bits, std::string doubt) {
           .doubt = std::move(doubt)};
 }
 
+// No line or packet shows where the frames of such a stream begin.
+finding stream_finding(rated_rule best, const trial_input& input) {
+  if (std::optional<framing> rule = with_leading_bytes(best.cut, input))
+    best.cut = trial(input, *std::move(rule));
+  finding found = finding_of(best.cut, best.evidence_bits, doubt_about(best));
+  found.may_be_shifted =
+      found.doubt.empty() && !is_usual_end(best.cut.rule) && has_constant_edge(best.cut, input);
+  if (found.may_be_shifted)
+    found.doubt = "the constant bytes at the end of each frame may belong to the next";
+  return found;
+}
+
 // Tries rules and keeps the best.
 class competition {
  public:
@@ -165,8 +191,15 @@ class competition {
     return !is_bounded || best_->cut.skipped_bytes > best_->cut.edge_bytes;
   }
 
+  // Whether nothing so far explains the bytes.
+  [[nodiscard]] bool is_lost() const {
+    return !lines_.are_alike() &&
+           (!best_ || best_->kind == support::recurrence || best_->cut.coverage() < 0.9);
+  }
+
   [[nodiscard]] finding outcome() const {
-    if (best_ && (!pieces_may_be_frames_ || lines_.are_changed_by(best_->cut)))
+    if (best_ && !pieces_may_be_frames_) return stream_finding(*best_, input_);
+    if (best_ && lines_.are_changed_by(best_->cut))
       return finding_of(best_->cut, best_->evidence_bits, doubt_about(*best_));
     std::string doubt;
     if (!best_ && rejected_ && !lines_.are_alike())
@@ -211,6 +244,8 @@ class competition {
   std::optional<checksum_field> checksum_of(const trial& cut, const framing& rule) {
     std::size_t hash = rule.end.size() * 4 + static_cast<std::size_t>(rule.escape) +
                        (mark_bytes(rule) > 4 ? 1024 * mark_bytes(rule) : 0);
+    if (rule.length && rule.length->offset + rule.length->width > 4)
+      hash += 65'536 * (rule.length->offset + rule.length->width);
     for (const std::string_view frame : cut.frames)
       hash = hash * 31 + std::hash<std::string_view>()(frame);
     const auto [known, is_new] = checksums_.try_emplace(hash);
@@ -219,7 +254,7 @@ class competition {
   }
 
   void rate(trial cut, bool is_proposal) {
-    if (cut.frames.size() < 3) return;
+    if (cut.frames.size() < 3 || (!is_proposal && tears_line_end(cut))) return;
     if (lines_.begin_frames_of(cut)) {
       framing rule = cut.rule;
       rule.whole_lines = true;
@@ -277,7 +312,7 @@ class competition {
     const bool is_chain = cut.gaps * 4 <= cut.frames.size();
     if (!(mark_bytes(rule) > 1 ? is_chain || is_long : is_chain && is_long)) return false;
     const std::size_t sizes = rule.length ? cut.distinct_sizes() : 0;
-    if (sizes >= 3) return true;
+    if (sizes >= 3 || encloses_text(cut)) return true;
     if (mark_bytes(rule) < 2 || alike_second_pieces(cut) >= 0.5) return false;
     const bool is_mostly_whole = pieces_may_be_frames_ && cut.whole_pieces * 2 > cut.frames.size();
     return (pieces_may_be_frames_ && has_full_pieces(cut)) || (sizes == 2 && is_long) ||
@@ -320,6 +355,8 @@ finding find_framing(std::span<const stream_sample> streams, const search_option
   for (const framing& rule : delimited_candidates(input.joined.bytes)) rules.enter(rule);
   for (const framing& rule : marked_candidates(input.joined)) rules.enter(rule);
   for (const framing& rule : typed_candidates(input.joined.bytes)) rules.enter(rule);
+  if (rules.is_lost())
+    for (const framing& rule : rare_mark_candidates(input.joined.bytes)) rules.enter(rule);
   if (rules.is_open())
     for (const framing& rule : checked_candidates(input.joined.bytes)) rules.enter(rule);
   return rules.outcome();

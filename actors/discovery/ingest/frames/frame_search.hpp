@@ -45,6 +45,8 @@ struct finding {
   double evidence_bits = 0;  // how much less likely chance is than the rule
   /// Why the frames may be wrong, as a clause for a warning. It is empty if there is no doubt.
   std::string doubt = {};
+  bool may_be_shifted =
+      false;  // The only doubt is whether constant bytes end a frame or begin the next.
 };
 
 /// Returns the doubt that noise between the frames of a rule raises, or nothing if the rule is safe against it.

@@ -27,10 +27,26 @@ bool joins_frames(const trial& cut) {
   return std::ranges::count_if(cut.joined, has_mark) * 3 > std::ssize(cut.joined) + 2;
 }
 
+// Whether frames go on through several pieces of one size, as a link with small packets sends them.
+bool is_fragmented(const trial& cut) {
+  if (!cut.rule.length || cut.joined.empty() || cut.aligned < cut.frames.size()) return false;
+  const std::size_t full = cut.joined[0].first_size;
+  const auto is_full = [&](const trial::joined_frame& frame) {
+    return frame.first_size == full && frame.last_size <= full &&
+           frame.bytes.size() == full * (frame.pieces - 1) + frame.last_size;
+  };
+  return std::ranges::all_of(cut.joined, is_full) &&
+         std::ranges::max(cut.joined, {}, &trial::joined_frame::pieces).pieces > 2;
+}
+
 // Whether a rule has what it takes to change lines that look like messages.
 bool fits_messages(const trial& cut, bool ignores_lines) {
   const std::size_t changes = cut.joined.size() + cut.splits;
   const bool is_chain = cut.gaps * 4 <= changes + 4;
+  // Where only a checksum ends frames, it also finds some across the lines of other senders.
+  const bool is_bounded = cut.rule.length || cut.rule.size > 0 || !cut.rule.end.empty();
+  const double right_ratio = cut.coverage() * (1 - ratio_of(cut.damaged_bytes, cut.frame_bytes));
+  if (!is_bounded && right_ratio < 0.75) return false;
   if (ignores_lines) return is_chain && cut.rule.checksum && !cut.rule.starts.empty();
   // Records within a line that fits no frame may look like frames themselves.
   return cut.rule.checksum || (is_chain && cut.strays * 4 <= changes);
@@ -94,7 +110,7 @@ bool line_guard::yield_to(const trial& cut) const {
   if (contain_marks_of(cut) || joins_frames(cut)) return false;
   const bool are_ignored = are_ignored_by(cut);
   if (are_alike_ && !fits_messages(cut, are_ignored)) return false;
-  const bool joins_responses = alike_second_pieces(cut) >= 0.8;
+  const bool joins_responses = alike_second_pieces(cut) >= 0.8 && !is_fragmented(cut);
   if (rule.checksum)
     return !joins_responses || rule.length || rule.checksum->from < cut.joined[0].first_size;
   if (rule.pause.count() > 0) return false;

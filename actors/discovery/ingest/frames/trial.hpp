@@ -74,6 +74,7 @@ struct trial {
   std::vector<std::string_view> frames;
   std::vector<joined_frame> joined;
   std::size_t damaged = 0;
+  std::size_t damaged_bytes = 0;
   std::size_t frame_bytes = 0;
   std::size_t skipped_bytes = 0;
   std::size_t edge_bytes = 0;    // skipped ones that may belong to a cut first or last frame

@@ -70,9 +70,12 @@ bool is_word_or_number(std::string_view text) {
 using key_set = std::set<std::string>;
 
 // Returns the values of a line that have one of the keys, the most likely message first.
-std::vector<keyed_value> messages_of(std::string_view line, const key_set& keys) {
+std::vector<keyed_value> messages_of(std::string_view line, const key_set& keys,
+                                     const key_set& labels = {}) {
   std::vector<keyed_value> values = keyed_values(line);
-  std::erase_if(values, [&](const keyed_value& value) { return !keys.contains(value.key); });
+  std::erase_if(values, [&](const keyed_value& value) {
+    return !keys.contains(value.key) || labels.contains(std::string(value.text));
+  });
   const auto rank = [](const keyed_value& value) {
     return std::tuple(names_data(value.key), !is_word_or_number(value.text), value.text.size());
   };
@@ -80,16 +83,32 @@ std::vector<keyed_value> messages_of(std::string_view line, const key_set& keys)
   return values;
 }
 
+// Returns the words that stand beside a likelier message in most lines, as the name of a sentence does.
+key_set labels_of(sample_lines lines, const key_set& keys) {
+  std::map<std::string_view, std::size_t> counts;
+  for (const std::string& line : lines) {
+    const std::vector<keyed_value> values = messages_of(line, keys);
+    for (std::size_t i = 1; i < values.size(); ++i)
+      if (values[i].text.size() < std::min<std::size_t>(values[0].text.size(), 9))
+        ++counts[values[i].text];
+  }
+  key_set labels;
+  for (const auto& [text, count] : counts)
+    if (count >= 8 && count * 2 > lines.size()) labels.emplace(text);
+  return labels;
+}
+
 class base64_parser final : public marked_parser {
  public:
-  base64_parser(sample_lines marks, key_set keys, bool needs_padding)
+  base64_parser(sample_lines marks, key_set keys, key_set labels, bool needs_padding)
       : marked_parser("log of base64", marks),
         keys_(std::move(keys)),
+        labels_(std::move(labels)),
         needs_padding_(needs_padding) {}
 
   void add(std::string_view line, std::uint64_t number) override {
     if (is_blank_or_comment(line)) return;
-    const std::vector<keyed_value> values = messages_of(line, keys_);
+    const std::vector<keyed_value> values = messages_of(line, keys_, labels_);
     // One in a thousand messages of six bytes looks like a word, and more of the shorter ones do.
     if (values.empty() || (is_word_or_number(values[0].text) && !names_data(values[0].key))) {
       const bool is_alone = !values.empty() && trimmed(line) == values[0].text && line[0] != '-';
@@ -114,6 +133,7 @@ class base64_parser final : public marked_parser {
   }
 
   key_set keys_;
+  key_set labels_;
   bool needs_padding_;
 };
 
@@ -166,7 +186,9 @@ parser_ptr make_base64_log(sample_lines sample, const parser_options& options) {
     }
   }
   if (!options.encoding && !outweighs_hex(marks.size(), named, hex_lines)) return nullptr;
-  return std::make_unique<base64_parser>(marks, std::move(keys), !options.encoding);
+  key_set labels = labels_of(lines, keys);
+  return std::make_unique<base64_parser>(marks, std::move(keys), std::move(labels),
+                                         !options.encoding);
 }
 
 }  // namespace troupe::logs

@@ -15,6 +15,7 @@ struct column_layout {
   bool has_prefix = false;    // A stamp or a word stands before the numbers.
   bool has_columns =
       false;  // There is more than a stamp and bytes, and the bytes are known for sure.
+  bool has_single_bytes = false;  // The lines do not show where messages end.
   std::vector<bad_line> doubts = {};
 };
 

@@ -7,6 +7,7 @@
 #include "actors/discovery/ingest/logs/column_layout.hpp"
 #include "actors/discovery/ingest/logs/data_edges.hpp"
 #include "actors/discovery/ingest/logs/encodings.hpp"
+#include "actors/discovery/ingest/logs/hex_doubts.hpp"
 #include "actors/discovery/ingest/logs/re2_text.hpp"
 
 namespace troupe::logs {
@@ -173,6 +174,7 @@ class column_parser final : public log_parser {
       return;
     }
     record.wording = wording_of(before, after);
+    record.lacks_boundaries = layout_.has_single_bytes;
     deliver(whole_line, *row, *id, std::move(record));
   }
 
@@ -314,10 +316,11 @@ struct reading_difference {
 };
 
 // The user has named the columns, so only the form of the bytes is open.
-parser_ptr make_stated(sample_lines sample, parser_options options) {
+parser_ptr make_stated(sample_lines sample, parser_options options, bool has_single_bytes = false) {
   using enum cell_form;
   const sample_lines lines = first_lines(sample);
   column_layout best{.roles = options.columns};
+  best.has_single_bytes = has_single_bytes;
   const auto is_id = [](column_role role) {
     return role == column_role::id || role == column_role::decimal_id;
   };
@@ -341,10 +344,19 @@ parser_ptr make_stated(sample_lines sample, parser_options options) {
   return std::make_unique<column_parser>(std::move(best), options, sample);
 }
 
+parser_ptr make_timed_bytes(sample_lines sample, const parser_options& options) {
+  if (!options.allows(encoding::hex) || !has_timed_bytes(first_lines(sample))) return nullptr;
+  parser_options timed = options;
+  timed.columns = {column_role::time, column_role::data};
+  timed.encoding = encoding::hex;
+  return make_stated(sample, std::move(timed), true);
+}
+
 }  // namespace
 
 parser_ptr make_column_log(sample_lines sample, const parser_options& options) {
   if (!options.columns.empty()) return make_stated(sample, options);
+  if (parser_ptr timed = make_timed_bytes(sample, options)) return timed;
   const std::optional<column_layout> layout = find_columns(sample, options);
   if (!layout || (!layout->has_columns && layout->doubts.empty()))
     return make_hex_log(sample, options);

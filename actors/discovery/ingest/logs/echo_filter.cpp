@@ -8,6 +8,8 @@
 namespace troupe::logs {
 namespace {
 
+constexpr std::size_t max_part_bytes = 4096;  // It limits the work of the search.
+
 bool has_fraction(const log_record& record) {
   return record.seconds && *record.seconds != std::floor(*record.seconds);
 }
@@ -15,8 +17,12 @@ bool has_fraction(const log_record& record) {
 bool repeats(const log_record& first, const log_record& second) {
   const double max_seconds = has_fraction(first) || has_fraction(second) ? 0.1 : 1;
   const bool is_answer = first.dir && second.dir && first.dir != second.dir;
-  return first.wording != 0 && first.bytes == second.bytes && first.flow == second.flow &&
-         !is_answer &&
+  // A program that decodes a message may log its payload again.
+  const bool is_part = first.wording != second.wording && second.wording != 0 &&
+                       !second.bytes.empty() && second.bytes.size() <= max_part_bytes &&
+                       as_text(first.bytes).find(as_text(second.bytes)) != std::string_view::npos;
+  return ((first.wording != 0 && first.bytes == second.bytes) || is_part) &&
+         first.flow == second.flow && !is_answer &&
          std::abs(first.seconds.value_or(0) - second.seconds.value_or(0)) <= max_seconds;
 }
 

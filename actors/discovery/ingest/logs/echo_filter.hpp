@@ -9,7 +9,7 @@ namespace troupe::logs {
 /// Drops the second line of a message that a program logs twice. A device may repeat a message, and a response
 /// may equal its request. So a line is only dropped if it has no other direction, follows at once, and
 ///
-/// - nearly all lines of its wording repeat a line of another wording, or
+/// - nearly all lines of its wording repeat a line of another wording or a part of it, or
 /// - nearly all lines of the log come in pairs with the same time, to a fraction of a second.
 class echo_filter {
  public:

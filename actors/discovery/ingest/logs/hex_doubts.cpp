@@ -59,6 +59,20 @@ void doubt_hex_lines(sample_lines lines, log_output& output) {
   doubt_notation(messages, has_spaces ? notation::spaced : notation::compact, output);
 }
 
+bool has_timed_bytes(sample_lines lines) {
+  static const RE2 timed_byte(R"(\s*(\d{3,18})[\s,;]+(?:0x)?[[:xdigit:]]{1,2}\s*)", RE2::Latin1);
+  std::vector<std::uint64_t> times;
+  bool has_letter = false;
+  for (const std::string& line : lines) {
+    std::uint64_t time = 0;
+    if (!RE2::FullMatch(line, timed_byte, &time)) continue;
+    times.push_back(time);
+    has_letter |= line.find_first_of("abcdefABCDEF") != line.npos;
+  }
+  return has_letter && times.size() >= 16 && times.size() * 10 >= lines.size() * 9 &&
+         std::ranges::is_sorted(times) && times.back() - times.front() > times.size();
+}
+
 // "sensor-12 55 aa", "10.0.0.7:23 55aa"
 void doubt_first_byte(const byte_run& run, std::uint64_t line, log_output& output) {
   static const RE2 name(R"((?:[[:alpha:]]\w*[-/]|\d\.\d+\.\d+\.\d+:)$)", RE2::Latin1);

@@ -61,6 +61,11 @@ bool is_mere_number(const byte_run& run, notation form) {
          !RE2::FullMatch(re2_text(run.after), only_punctuation);
 }
 
+bool ends_with_text_of(std::string_view line, const byte_string& bytes) {
+  const char byte = as_text(bytes).front();
+  return trimmed(line).ends_with(std::string{' ', '|', is_printable(byte) ? byte : '.', '|'});
+}
+
 // In "55 aa 23.5" the run has gone on into a fraction.
 bool ends_in_fraction(const byte_run& run) {
   static const RE2 fraction(R"(^[.,]\d+(?:$|[^\w.,]))", RE2::Latin1);
@@ -98,7 +103,7 @@ struct split_line {
         stamp = {};
       }
     }
-    if (run && is_mere_number(*run, form)) run.reset();
+    if (run && is_mere_number(*run, form) && !ends_with_text_of(line, run->bytes)) run.reset();
     marks = !run                         ? text
             : form == notation::brackets ? text.substr(0, run->before.size() + 1)
                                          : direction_text(run->before, run->after);
