@@ -1,0 +1,14 @@
+# shellcheck shell=bash
+# As a new user would: installs the Python package, serves models of scikit-learn and ONNX, and rolls out second versions.
+
+check_serving() {
+  local tools=${root:?}/build/serving
+  local -x ORT_DISABLE_TELEMETRY=1
+  need_packages python3-venv
+  [[ -x $tools/bin/pip ]] || python3 -m venv "$tools"
+  "$tools/bin/pip" install -q numpy==2.4.6 scikit-learn==1.9.1 onnx==1.24.0 onnxruntime==1.32.0 skl2onnx==1.20.0 \
+    "$root/runtime/python" || fail "pip could not install the package and the libraries of the models"
+  configure release
+  build release troupe
+  TROUPE=$root/build/release/bin/troupe timeout 900 "$tools/bin/python" -B "$root/tests/engines/serving/serving_test.py"
+}

@@ -1,0 +1,148 @@
+"""`troupe serve` with real models, called through the installed package. The classes are those of docs/guides/python.md."""
+import concurrent.futures
+import contextlib
+import json
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+import unittest
+
+import numpy
+import skl2onnx
+from sklearn.datasets import load_iris
+from sklearn.linear_model import LogisticRegression
+
+import troupe
+
+TROUPE = os.environ["TROUPE"]
+GUIDE = (pathlib.Path(__file__).resolve().parents[3] / "docs/guides/python.md").read_text()
+FLOWERS, SPECIES = load_iris(return_X_y=True)
+
+
+def example(name):
+    return re.search(rf"```python\n(# {name}\n.*?)```", GUIDE, re.DOTALL)[1]
+
+
+class Serving(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.environment = {**os.environ, "HOME": str(self.folder), "XDG_STATE_HOME": str(self.folder / "state")}
+
+    def write(self, name, text):
+        (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.folder / name).write_text(text)
+
+    def serve(self, *arguments):
+        self.node = self.enterContext(subprocess.Popen(
+            [TROUPE, "serve", *arguments, "--port", "0", "--python", sys.executable, "--set", f"log.file={self.folder}/log"],
+            cwd=self.folder, env=self.environment, stdout=subprocess.PIPE, text=True))
+        self.addCleanup(self.node.terminate)
+        self.url = re.search(r"http://[\d.:]+", self.node.stdout.readline())[0]
+        self.client = self.enterContext(troupe.Client(self.url))
+
+    def command(self, *arguments):
+        subprocess.run([TROUPE, *arguments, "--node", self.url], cwd=self.folder, env=self.environment, check=True,
+                       timeout=180)
+
+    @contextlib.contextmanager
+    def under_load(self, service, request):
+        """Gives a list of the responses so far. It fails if a call does."""
+        responses, end = [], threading.Event()
+
+        def keep_calling():
+            while not end.wait(0.002):
+                responses.append(self.client.send(service, request, timeout=60))
+
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            callers = [pool.submit(keep_calling) for _ in range(4)]
+            try:
+                yield responses
+            finally:
+                end.set()
+            for caller in callers:
+                caller.result()
+
+    def roll_out(self, service, version):
+        self.command("rollout", "start", service, version, "--steps", "50,100", "--step-time", "1s", "--slow", "30s")
+        self.command("rollout", "watch", service)
+
+    def test_the_package_is_installed_with_its_types(self):
+        self.assertTrue(troupe.__file__.startswith(sys.prefix))
+        self.assertTrue(pathlib.Path(troupe.__file__).with_name("py.typed").exists())
+
+    def test_a_model_of_scikit_learn_gets_new_code_without_a_failed_call(self):
+        self.write("model.py", example("model.py"))
+        self.write("code/iris/2.0/model.py", example("model.py").replace('"species"', '"kind"'))
+        self.serve("model.py:Iris", "--name", "iris", "--workers", "2", "--batch", "32", "--versions", "code")
+        printed = subprocess.check_output(["curl", "-sS", "-H", "Content-Type: application/json", "-d",
+                                           '{"x": [5.1, 3.5, 1.4, 0.2]}', f"{self.url}/v1/services/iris"])
+        self.assertEqual(json.loads(printed), {"species": 0})
+        expected = LogisticRegression(max_iter=1000).fit(FLOWERS, SPECIES).predict(FLOWERS).tolist()
+        with concurrent.futures.ThreadPoolExecutor(16) as pool:
+            answers = pool.map(lambda flower: self.client.call("iris", {"x": flower.tolist()})["species"], FLOWERS)
+            self.assertEqual(list(answers), expected)
+
+        request = {"x": FLOWERS[149].tolist()}
+        with self.under_load("iris", request) as responses:
+            self.assertRaisesRegex(troupe.Error, "4 features", self.client.call, "iris", {"x": [1]})
+            self.roll_out("iris", "2.0")
+        self.assertEqual({(response.version, *response.value.items()) for response in responses},
+                         {("1.0", ("species", 2)), ("2.0", ("kind", 2))})
+        self.assertEqual(self.client.call("iris", request), {"kind": 2})
+
+    def test_a_model_of_onnx_gets_new_data_from_the_registry_without_a_failed_call(self):
+        rows = FLOWERS.astype(numpy.float32)
+        models = {version: LogisticRegression(C=c, max_iter=1000).fit(rows, SPECIES)
+                  for version, c in (("1.0", 1), ("2.0", 0.01))}
+        for version, model in models.items():
+            graph = skl2onnx.to_onnx(model, rows[:1], options={"zipmap": False})
+            (self.folder / f"{version}.onnx").write_bytes(graph.SerializeToString())
+        self.write("runner.py", example("runner.py"))
+        self.serve("runner.py:Runner", "--name", "iris", "--model", "1.0.onnx")
+        subprocess.run([TROUPE, "models", "keygen"], cwd=self.folder, env=self.environment, check=True)
+        self.command("models", "trust", "models.pub")
+        self.command("models", "add", "iris", "2.0.onnx", "--version", "2.0", "--key", "models.key")
+        with self.under_load("iris", {"X": rows}) as responses:
+            self.roll_out("iris", "2.0")
+        latest = {response.version: response.value for response in responses}
+        for version, model in models.items():
+            numpy.testing.assert_array_equal(latest[version]["label"], model.predict(rows), strict=True)
+            numpy.testing.assert_allclose(latest[version]["probabilities"], model.predict_proba(rows), atol=1e-5)
+        self.assertEqual(self.client.send("iris", {"X": rows}).version, "2.0")
+
+    def test_calls_logs_deadlines_and_crashes_cross_the_border(self):
+        self.write("probe.py", """
+import ctypes, logging, os, troupe
+def probe(request):
+    if request == "segfault":
+        ctypes.string_at(0)
+    if request == "nested":
+        with troupe.context().span("lookup") as span:
+            span.set("rows", 1)
+            logging.warning("asking %s", "nobody")
+            return troupe.context().call("nobody", 1)
+    while request == "wait" and not troupe.context().expired():
+        pass
+    return os.getpid() if request == "pid" else request
+""")
+        self.serve("probe.py:probe", "--name", "probe", "--workers", "2")
+        self.assertEqual(self.client.call("probe", b"\0\xff"), b"\0\xff")
+        self.assertRaisesRegex(troupe.Error, "^deadline_exceeded", self.client.call, "probe", "wait", timeout=0.2)
+        self.assertRaisesRegex(troupe.Error, "nobody", self.client.call, "probe", "nested",
+                               headers={"traceparent": f"00-{1:032x}-{1:016x}-01"})
+        with self.under_load("probe", 1):
+            os.kill(self.client.call("probe", "pid"), signal.SIGKILL)
+            self.assertRaisesRegex(troupe.Error, "^poisoned", self.client.call, "probe", "segfault", timeout=60)
+        self.node.terminate()
+        self.node.wait()
+        for expected in "asking nobody", "SIGSEGV", "line 5 in probe":
+            self.assertIn(expected, (self.folder / "log").read_text())
+
+
+if __name__ == "__main__":
+    unittest.main()
