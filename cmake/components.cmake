@@ -3,7 +3,7 @@
 include(${CMAKE_CURRENT_LIST_DIR}/dependencies.cmake)
 
 set(troupe_components runtime protobuf store cluster redis bridge rollouts tracing anomalies alerts models jobs discovery kafka detection assessment privacy pseudonyms
-  learning retraining simulation program http_client)
+  learning retraining serving trees simulation program http_client)
 
 # troupe_closure(RESULT TARGET...): these targets, and all that our libraries among them link.
 function(troupe_closure result)

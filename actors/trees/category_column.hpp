@@ -32,6 +32,9 @@ class category_column {
   /// The list must outlive the column. `form` is not `codes`, which needs no list.
   category_column(const category_list& list, category_form form);
 
+  /// The code of the category that the cell names, if it is listed.
+  [[nodiscard]] std::optional<double> find(const std::string& cell,
+                                           std::optional<double> number) const;
   [[nodiscard]] bool is_listed(const std::string& cell, std::optional<double> number) const {
     return find(cell, number).has_value();
   }
@@ -45,8 +48,6 @@ class category_column {
                                               std::optional<double> number);
 
  private:
-  [[nodiscard]] std::optional<double> find(const std::string& cell,
-                                           std::optional<double> number) const;
   [[nodiscard]] bool can_be_code(const std::string& cell, std::optional<double> number) const;
   [[nodiscard]] cell_code as_code(double number, std::optional<double> code_as_value);
 

@@ -3,7 +3,7 @@ troupe_library(troupe_cli SOURCES troupe_program.cpp demo_command.cpp LIBRARIES 
 
 # The headers cost a unit more than the few commands of a module do. So the program has these sources in one unit of its own,
 # and their libraries are built only for other programs.
-set(merged detection detection_model assessment learning models rollouts tracing anomalies alerts jobs privacy cluster store)
+set(merged detection detection_model assessment learning models serving rollouts tracing anomalies alerts jobs privacy cluster store)
 list(TRANSFORM merged REPLACE ".+" "troupe_\\0_commands")
 foreach(library IN LISTS merged)
   get_target_property(folder ${library} SOURCE_DIR)
@@ -16,7 +16,7 @@ foreach(library IN LISTS merged)
 endforeach()
 
 set(topics alerts anomalies assessment cluster detection detection_node detection_rules explanations formats
-           gates inputs jobs kafka learning models operations privacy ranking retraining rollouts store
+           gates inputs jobs kafka learning models operations privacy ranking retraining rollouts serving store
            tracing trees troubleshooting)
 list(TRANSFORM topics REPLACE ".+" "guides/\\0")
 list(APPEND topics reference/configuration reference/http reference/metrics)

@@ -11,6 +11,7 @@
 #include <troupe/models.hpp>
 #include <troupe/privacy.hpp>
 #include <troupe/retraining.hpp>
+#include <troupe/serving.hpp>
 #include <troupe/tracing.hpp>
 
 #include "runtime/app/demo_command.hpp"
@@ -30,6 +31,7 @@ program troupe_program() {
                       {assessment_module(), assessment_commands},
                       {learning_module(), learning_commands},
                       retraining_module(),
+                      {serving_module(), serving_commands},
                       {models_module(), models_commands},
                       {rollouts_module(), rollouts_commands},
                       {tracing_module(), tracing_commands},

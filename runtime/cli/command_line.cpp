@@ -55,7 +55,7 @@ std::string task_of(const command& declared) {
       {"Understand a protocol", "discover checksum locate compare diff classify messages"},
       {"Find threats and weaknesses", "detect hunt features assess"},
       {"Judge findings", "findings feedback insights"},
-      {"Train and apply models", "train predict models"},
+      {"Train and apply models", "train predict serve models"},
       {"Change a running service", "rollout gate cache"},
       {"Watch a service", "open trace anomalies alerts sla"},
       {"Run nodes", "node cluster config token jobs store"},

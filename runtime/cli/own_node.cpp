@@ -53,7 +53,7 @@ bool runs_node(const std::filesystem::path& process) {
   std::ifstream arguments(process / "cmdline");
   std::string word;
   return std::getline(arguments, word, '\0') && std::getline(arguments, word, '\0') &&
-         word == "node";
+         (word == "node" || word == "serve");
 }
 
 // Processes and their files come and go meanwhile, so an error only ends the list.

@@ -14,3 +14,7 @@ if(NOT TROUPE_SANITIZE)
   set_tests_properties(operations.demo PROPERTIES FIXTURES_REQUIRED "operations_packages;installed_copy" LABELS integration
     ENVIRONMENT TROUPE_PROGRAM=${PROJECT_BINARY_DIR}/user_builds/prefix/bin/troupe TIMEOUT 300 SKIP_RETURN_CODE 77)
 endif()
+
+# Debian's Python has NumPy.
+add_test(NAME operations.serve COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/serve_test.py)
+set_tests_properties(operations.serve PROPERTIES ENVIRONMENT TROUPE=$<TARGET_FILE:troupe> LABELS integration TIMEOUT 300)

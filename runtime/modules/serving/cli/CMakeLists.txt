@@ -1,0 +1,1 @@
+troupe_commands(troupe_serving_commands SOURCES serve_command.cpp LIBRARIES troupe_serving)

@@ -1,0 +1,25 @@
+#pragma once
+
+#include <troupe/options.hpp>
+#include <troupe/serving.hpp>
+
+namespace troupe::serving {
+
+/// One entry of `serving.services`. Its paths are absolute.
+struct declaration {
+  served_model model;  // without `calls`
+  service_options options = {};
+  std::string code = {};    // the file or the module
+  std::string symbol = {};  // the class or the function in it
+  std::string data = {};    // a file or a folder
+  std::string python = {};
+  std::string trees = {};  // "all" or "best"; empty if the entry does not say
+  std::map<std::string, std::string> arguments = {};
+
+  [[nodiscard]] bool is_code_a_file() const { return code.ends_with(".py"); }
+};
+
+/// In the order of their names. Throws std::runtime_error with the key that is wrong.
+[[nodiscard]] std::vector<declaration> declarations_in(const options& settings);
+
+}  // namespace troupe::serving

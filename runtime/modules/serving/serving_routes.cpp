@@ -1,0 +1,150 @@
+#include "runtime/modules/serving/serving_routes.hpp"
+
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
+#include <nlohmann/json.hpp>
+
+namespace troupe::serving {
+namespace {
+
+constexpr const char* json_type = "application/json";
+constexpr const char* bytes_type = "application/octet-stream";
+constexpr const char* message_type = "application/x-protobuf";
+constexpr std::size_t small_body_bytes = 16U << 10U;
+
+http_response unsupported_type() {
+  http_response out = error_response(
+      {errc::bad_input,
+       concat({"Content-Type must be ", json_type, ", ", bytes_type, " or ", message_type})});
+  out.status = 415;
+  return out;
+}
+
+result<duration> time_for(const http_request& request, duration max_time) {
+  const auto text = request.parameter("deadline_ms");
+  if (!text) return max_time;
+  const auto milliseconds = parse_number<std::uint32_t>(*text).value_or(0);
+  if (milliseconds == 0)
+    return error{errc::bad_input, "parameter \"deadline_ms\": expected a whole number above 0"};
+  return std::min<duration>(std::chrono::milliseconds(milliseconds), max_time);
+}
+
+http_response response_of(const detail::any_result& outcome, bool as_message,
+                          const call_receipt& receipt) {
+  const auto* value = outcome ? static_cast<const payload*>(outcome->get()) : nullptr;
+  http_response out;
+  if (value == nullptr) {
+    out = error_response(outcome.error());
+  } else if (as_message || !value->tensors.empty()) {
+    out = {.content_type = message_type, .body = value->SerializeAsString()};
+  } else if (value->kind == payload::form::bytes) {
+    out = {.content_type = bytes_type, .body = value->body};
+  } else {
+    out = {.body = value->kind == payload::form::json ? value->body : "null"};
+  }
+  if (!receipt.version.empty()) out.headers.emplace_back("Troupe-Version", receipt.version);
+  return out;
+}
+
+// A small response is not worth a change of threads.
+bool is_small(const detail::any_result& outcome) {
+  if (!outcome) return true;
+  const auto& value = *static_cast<const payload*>(outcome->get());
+  std::size_t bytes = value.body.size();
+  for (const tensor& each : value.tensors) bytes += each.data.size();
+  return bytes <= small_body_bytes;
+}
+
+// The worker parses JSON, so the node need not.
+void call_model(const served_model& model, http_request request, const http_responder& respond) {
+  const std::string_view content_type = request.header("Content-Type").value_or("");
+  const std::string_view type = trimmed(content_type.substr(0, content_type.find(';')));
+  const bool is_json = equal_ignoring_case(type, json_type);
+  const bool is_message = equal_ignoring_case(type, message_type);
+  if (!is_json && !is_message && !equal_ignoring_case(type, bytes_type))
+    return respond(unsupported_type());
+  const result<duration> time = time_for(request, model.deadline);
+  if (!time) return respond(error_response(time.error()));
+  const payload::form kind = is_json ? payload::form::json : payload::form::bytes;
+  result<payload> content =
+      is_message ? payload::parse(request.body) : payload{kind, std::move(request.body)};
+  if (!content) return respond(error_response(content.error()));
+  const time_point deadline = request.received + *time;
+  // The service responds by its deadline. The server steps in only if the node is stuck.
+  respond.expire_at(deadline + std::chrono::milliseconds(500));
+  const auto attributes = std::make_shared<call_attributes>(std::move(request.attributes));
+  attributes->receipt = std::make_shared<call_receipt>();
+  model.calls.client()->send(
+      {.content = detail::to_any(*std::move(content)),
+       .deadline = deadline,
+       .id = request.id,
+       .trace = request.trace,
+       .attributes = attributes},
+      [respond, is_message, receipt = attributes->receipt](const detail::any_result& outcome) {
+        if (is_small(outcome)) return respond(response_of(outcome, is_message, *receipt));
+        respond.resume([=] { respond(response_of(outcome, is_message, *receipt)); });
+      });
+}
+
+nlohmann::json tensors_as_json(const std::vector<tensor_description>& tensors) {
+  nlohmann::json out = nlohmann::json::array();
+  for (const auto& [name, datatype, shape] : tensors)
+    out.push_back({{"name", name}, {"datatype", datatype}, {"shape", shape}});
+  return out;
+}
+
+http_response list_models(const serving_handle& served) {
+  nlohmann::json models = nlohmann::json::array();
+  for (const served_model& model : served.models()) {
+    const served_model_status status = served.status(model);
+    models.push_back({{"name", model.name},
+                      {"platform", model.platform},
+                      {"active", status.active},
+                      {"versions", status.versions},
+                      {"ready", status.problem.empty()},
+                      {"problem", status.problem},
+                      {"inputs", tensors_as_json(model.inputs)},
+                      {"outputs", tensors_as_json(model.outputs)}});
+  }
+  const nlohmann::json page{{"services", models}};
+  return {.body = page.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)};
+}
+
+http_route route_of(const served_model& model) {
+  const std::vector<http_content> forms{{json_type}, {bytes_type}, {message_type}};
+  return {.method = "POST",
+          .path = concat({"/v1/services/", model.name}),
+          .name = concat({"services/", model.name}),
+          .description = concat({"Calls the model ", model.name, "."}),
+          .access = model.access,
+          .parameters = {{.name = "deadline_ms",
+                          .description = "Shortens the time that the call may take.",
+                          .type = "integer"}},
+          .request_body = forms,
+          .response_body = forms,
+          .handler = std::bind_front(call_model, std::cref(model)),
+          .on_overload = [client = model.calls.client()] { client->count_rejection(); },
+          .awaits_services = true,
+          .cancels_calls = true,
+          .admits_readers = true,
+          .admits_limited_tokens = true};
+}
+
+}  // namespace
+
+std::vector<http_route> serving_routes(const serving_handle& served) {
+  std::vector<http_route> routes{
+      {.path = "/v1/services",
+       .name = "services",
+       .description = "Returns the served models, with their versions and whether they are ready.",
+       .access = http_access::local,
+       .executor = http_executor::status,
+       .handler = [&served](const http_request&, const http_responder& respond) {
+         respond(list_models(served));
+       }}};
+  for (const served_model& model : served.models()) routes.push_back(route_of(model));
+  return routes;
+}
+
+}  // namespace troupe::serving
