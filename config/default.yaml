@@ -266,6 +266,8 @@ rollouts:
   ready_time: 1m
   # how long a replaced model stays loaded, so that a rollback acts at once
   keep_previous: 1h
+  # the only places from which the node takes new code, as FOLDER/SERVICE/VERSION
+  code_folders: []
 
 cluster:
   # address and port for other nodes, such as 127.0.0.1:7000; beyond loopback it needs TLS

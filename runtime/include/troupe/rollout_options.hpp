@@ -106,6 +106,8 @@ struct rollout_settings {
   duration keep_previous = std::chrono::hours(1);
   // For the node of a command: it reads the store at its start, and neither reports nor judges. It has no key.
   bool only_reads = false;
+  // The only places from which the node takes new code: FOLDER/SERVICE/VERSION. See docs/guides/new-code.md.
+  std::vector<std::string> code_folders = {};
 };
 
 /// For the audit log.

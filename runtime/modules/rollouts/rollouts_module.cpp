@@ -1,6 +1,7 @@
 #include "runtime/modules/rollouts/rollouts_module.hpp"
 
 #include <troupe/alerts.hpp>
+#include <troupe/process.hpp>
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
@@ -11,6 +12,7 @@
 #include <set>
 
 #include "messages/versions.hpp"
+#include "runtime/modules/rollouts/message_changes.hpp"
 #include "runtime/modules/rollouts/rollout_data.hpp"
 #include "runtime/modules/rollouts/rollout_routes.hpp"
 
@@ -119,7 +121,14 @@ void rollouts_module::add_services(group& services) {
   versions_ = std::make_shared<version_table>(
       node_, services,
       version_table::identity{node_.find<store_presence>().node_id(), node_.name(), random()},
-      current_settings);
+      current_settings, [this](const std::string& service) {
+        if (code_) code_->load_active(service);
+      });
+  // A simulation starts no process, and a worker process leaves the versions to its node.
+  const bool runs_code =
+      !settings().only_reads && !node_.simulated_memory_bytes() && !is_worker_process();
+  if (runs_code && !settings().code_folders.empty())
+    code_ = std::make_unique<code_source>(node_, *versions_, settings().code_folders);
   keep_versions(services, versions_);
   follower_ = std::make_unique<store_follower>(store_follower::dependencies{
       .node = node_,
@@ -138,6 +147,7 @@ void rollouts_module::add_services(group& services) {
   seen_rollbacks(*parts_.node_metrics);
   has_started_ = true;
   if (!settings().only_reads) follower_->start(services);
+  if (code_) code_->start(services);
 }
 
 std::vector<http_route> rollouts_module::routes() {
@@ -207,6 +217,7 @@ error rollouts_module::change_plan(const std::string& service, const order_note&
   const std::string& id = versions_->node().id;
   // A node that has slept does not know yet what the others have.
   if (follower_->revision() < 0) follower_->catch_up();
+  if (code_) code_->announce(service);
   std::array<change, 2> changes;
   error problem = give_order(note, [&](sql_connection& connection) -> error {
     node_reports nodes = read_other_nodes(connection, id);
@@ -350,6 +361,8 @@ std::vector<std::string> rollouts_module::silent_members(const node_reports& nod
 }  // namespace troupe::rollouts
 
 troupe::module_definition troupe::rollouts_module() {
+  // The runtime itself does not link Protobuf. A worker process also passes here.
+  detail::schema_writer() = &rollouts::schema_of;
   auto module = define_module<rollouts::rollouts_module>("rollouts")
                     .settings(detail::rollouts_keys())
                     .uses("cluster")

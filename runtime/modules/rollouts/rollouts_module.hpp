@@ -7,6 +7,7 @@
 
 #include <atomic>
 
+#include "runtime/modules/rollouts/code_source.hpp"
 #include "runtime/modules/rollouts/store_follower.hpp"
 
 namespace troupe::rollouts {
@@ -47,6 +48,7 @@ class rollouts_module final : public node_module,
                                     const loaded_model& loaded) const override;
   void load_wanted(const std::string& service, const version_loader& load) override;
   void load_active(const std::string& service, const version_loader& load) override;
+  void take_folders(const std::string& service, const folder_loader& load) override;
   [[nodiscard]] role_map roles() const override;
   [[nodiscard]] std::int64_t revision() const override { return follower_->revision(); }
   [[nodiscard]] bool uses_store() const override { return follower_->is_awake(); }
@@ -95,6 +97,7 @@ class rollouts_module final : public node_module,
   gate_table gates_;
   std::shared_ptr<version_table> versions_;
   std::unique_ptr<store_follower> follower_;
+  std::unique_ptr<code_source> code_;  // null unless the node takes new code
   std::atomic<bool> has_started_ = false;
 };
 

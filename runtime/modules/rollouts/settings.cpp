@@ -12,5 +12,7 @@ std::vector<troupe::config_key> troupe::detail::rollouts_keys() {
            .reloadable(),
        time("rollouts.keep_previous", &rollout_settings::keep_previous, duration{0}, 720 * hour,
             "how long a replaced model stays loaded, so that a rollback acts at once")
-           .reloadable()});
+           .reloadable(),
+       text("rollouts.code_folders", &rollout_settings::code_folders,
+            "the only places from which the node takes new code, as FOLDER/SERVICE/VERSION")});
 }

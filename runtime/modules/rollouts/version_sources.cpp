@@ -1,4 +1,5 @@
-// The part of `rollouts_module` that sources of versions use (runtime/include/troupe/module/version_source.hpp).
+// The parts of `version_table` and `rollouts_module` that sources of versions use
+// (runtime/include/troupe/module/version_source.hpp).
 
 #include <troupe/module/actor_base.hpp>
 #include <troupe/support/text.hpp>
@@ -20,6 +21,51 @@ std::optional<result<loaded_model>> load_or_fail(const version_loader& load,
 }
 
 }  // namespace
+
+void version_table::load_wanted(const std::string& name, version_origin origin,
+                                const version_loader& load) {
+  std::vector<std::string> wanted;
+  if_in_use(name, [&](const versioned_service& versions) { wanted = versions.to_load(origin); });
+  for (const std::string& version : wanted) {
+    std::optional<result<loaded_model>> loaded = load_or_fail(load, version);
+    if (!loaded) continue;
+    if_in_use(name, [&](versioned_service& versions) {
+      versions.provide(version, *std::move(loaded), clock_->now());
+    });
+    apply();
+  }
+}
+
+// If the active version is broken, the second round loads the previous one.
+void version_table::load_active(const std::string& name,
+                                const std::function<void()>& load_missing) {
+  for (int round = 0; round < 2; ++round) {
+    apply();
+    load_missing();
+    const std::shared_ptr<const hosted_service> service = hosted(name);
+    wait_for_branches(name, service ? service->options().start_time : duration{0});
+  }
+}
+
+void version_table::set_code(const std::string& name, std::map<std::string, stored_version> files) {
+  const std::lock_guard hold(lock_);
+  if (const auto found = services_.find(name); found != services_.end())
+    found->second.versions.set_code(std::move(files));
+}
+
+std::vector<std::shared_ptr<const hosted_service>> version_table::hosted() const {
+  const std::lock_guard hold(lock_);
+  std::vector<std::shared_ptr<const hosted_service>> all;
+  all.reserve(services_.size());
+  for (const auto& [name, each] : services_) all.push_back(each.versions.hosted());
+  return all;
+}
+
+std::shared_ptr<const hosted_service> version_table::hosted(const std::string& name) const {
+  const std::lock_guard hold(lock_);
+  const auto found = services_.find(name);
+  return found == services_.end() ? nullptr : found->second.versions.hosted();
+}
 
 version_chooser rollouts_module::attach(const std::string& service,
                                         const std::optional<own_model>& own) {
@@ -49,26 +95,15 @@ error rollouts_module::check_version(const std::string& service, const std::stri
 }
 
 void rollouts_module::load_wanted(const std::string& service, const version_loader& load) {
-  std::vector<std::string> wanted;
-  versions_->if_in_use(
-      service, [&](const versioned_service& versions) { wanted = versions.models_to_load(); });
-  for (const std::string& version : wanted) {
-    std::optional<result<loaded_model>> loaded = load_or_fail(load, version);
-    if (!loaded) continue;
-    versions_->if_in_use(service, [&](versioned_service& versions) {
-      versions.provide(version, *std::move(loaded), node_.now());
-    });
-    versions_->apply();
-  }
+  versions_->load_wanted(service, version_origin::registry, load);
 }
 
-// If the active version is broken, the second round loads the previous one.
 void rollouts_module::load_active(const std::string& service, const version_loader& load) {
-  for (int round = 0; round < 2; ++round) {
-    versions_->apply();
-    load_wanted(service, load);
-    versions_->wait_for_branches(service);
-  }
+  versions_->load_active(service, [&] { load_wanted(service, load); });
+}
+
+void rollouts_module::take_folders(const std::string& service, const folder_loader& load) {
+  if (code_) code_->take_folders(service, load);
 }
 
 version_source_handle::role_map rollouts_module::roles() const {

@@ -43,12 +43,14 @@ bool is_set_within(const thread_clock& clock, const awaited_value<error>& outcom
 }  // namespace
 
 version_table::version_table(const module_context& context, group services, identity node,
-                             std::function<rollout_settings()> settings)
+                             std::function<rollout_settings()> settings,
+                             std::function<void(const std::string& service)> on_service_added)
     : context_(context),
       group_(std::move(services)),
       clock_(context.actors.clock()),
       node_(std::move(node)),
       settings_(std::move(settings)),
+      on_service_added_(std::move(on_service_added)),
       start_(clock_->now()) {}
 
 void version_table::add_row(std::shared_ptr<hosted_service> service,
@@ -76,13 +78,15 @@ void version_table::service_added(std::shared_ptr<hosted_service> service) {
   const std::string name = service->name();
   const bool names_version =
       !service->options().version.value_or("").empty() && !service->is_keyed();
-  const std::lock_guard hold(lock_);
+  std::unique_lock hold(lock_);
   add_row(std::move(service));
   if (names_version) {
     has_versions_of_program_ = true;
     row_of(name).versions.begin_use();
   }
   apply_locked();
+  hold.unlock();
+  on_service_added_(name);
 }
 
 void version_table::member_removed(const std::string& name) {
@@ -103,6 +107,7 @@ void version_table::member_removed(const std::string& name) {
 void version_table::add_version(const std::string& name, service_definition definition) {
   const std::string version = definition.options.version.value_or("");
   duration own_start_time{0};
+  with_service(name, [&](versioned_service& versions) { versions.displace_code(version); });
   wait_for_removal(name, version);
   with_service(name, [&](versioned_service& versions) {
     own_start_time = std::min<duration>(versions.add(std::move(definition)), 1h);

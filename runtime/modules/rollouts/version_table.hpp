@@ -60,7 +60,8 @@ class version_table final : public version_keeper {
   };
 
   version_table(const module_context& context, group services, identity node,
-                std::function<rollout_settings()> settings);
+                std::function<rollout_settings()> settings,
+                std::function<void(const std::string& service)> on_service_added);
 
   void service_added(std::shared_ptr<hosted_service> service) override;
   void member_removed(const std::string& name) override;
@@ -76,6 +77,15 @@ class version_table final : public version_keeper {
   void if_in_use(const std::string& name, const std::function<void(versioned_service&)>& use);
   /// Blocks until no branch of the service starts any more, for some seconds at most.
   void wait_for_branches(const std::string& name, duration min_time = {});
+
+  /// See `version_source_handle` for these two. The second takes a function that calls the first.
+  void load_wanted(const std::string& name, version_origin origin, const version_loader& load);
+  void load_active(const std::string& name, const std::function<void()>& load_missing);
+  /// See `versioned_service`. It does nothing if the service is gone.
+  void set_code(const std::string& name, std::map<std::string, stored_version> files);
+  [[nodiscard]] std::vector<std::shared_ptr<const hosted_service>> hosted() const;
+  /// Null if there is no such service.
+  [[nodiscard]] std::shared_ptr<const hosted_service> hosted(const std::string& name) const;
 
   void set_state(known_state state);
   /// Takes each service one step towards its plan, and publishes the metrics.
@@ -116,6 +126,7 @@ class version_table final : public version_keeper {
   const std::shared_ptr<const thread_clock> clock_;
   const identity node_;
   const std::function<rollout_settings()> settings_;
+  const std::function<void(const std::string&)> on_service_added_;  // It may block.
   const time_point start_;
   // No worker owns the rest, because `group::add`, `add_version` and orders must have changed it when they
   // return, and workers that cannot wait for another call them too.

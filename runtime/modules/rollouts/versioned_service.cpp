@@ -42,7 +42,7 @@ awaited_start warm_up(service_client& client, const service_warm_up& samples) {
 version_report report_of(const auto& entry, bool is_first) {
   version_report out{
       .problem = entry.main.failure.empty() ? entry.shadow.failure : entry.main.failure,
-      .is_model = entry.model.has_value(),
+      .is_model = entry.model && entry.origin == version_origin::registry,
       .has_shadow = entry.shadow.serves()};
   if (entry.model && !entry.model->rejection.empty()) out.problem = entry.model->rejection;
   if (is_first && entry.size && entry.size->memory_bytes == 0)
@@ -105,6 +105,7 @@ void versioned_service::remove(const std::string& version, const plan& current) 
 }
 
 void versioned_service::retire() {
+  code_.reset();
   for (auto& [version, each] : versions_) each.is_removed = true;
 }
 
@@ -120,19 +121,54 @@ bool versioned_service::has_branches() const {
 void versioned_service::set_models(const std::map<std::string, stored_version>& models) {
   begin_use();
   for (auto& [version, each] : versions_) {
-    if (each.model) each.is_removed = !models.contains(version);
+    if (each.model && each.origin == version_origin::registry)
+      each.is_removed = !models.contains(version);
   }
   for (const auto& [version, model] : models) {
     // A version of the program wins over a model of the same name.
     entry& each = versions_.try_emplace(version, entry{.model = model}).first->second;
-    if (each.model) each.model = model;
+    if (each.model && each.origin == version_origin::registry) each.model = model;
+  }
+  models_ = models;
+}
+
+void versioned_service::set_code(std::map<std::string, stored_version> files) {
+  if (files.empty() && !code_) return;
+  begin_use();
+  code_ = std::move(files);
+  follow_code();
+}
+
+void versioned_service::displace_code(const std::string& version) {
+  added_names_.insert(version);
+  follow_code();
+}
+
+// A version of the program or of the registry wins over a file of the same name.
+void versioned_service::follow_code() {
+  if (!code_) return;
+  const auto is_taken = [this](const std::string& version) {
+    return models_.contains(version) || added_names_.contains(version);
+  };
+  for (const auto& [version, model] : models_)
+    versions_.try_emplace(version, entry{.model = model});
+  for (const auto& [version, file] : *code_) {
+    if (!is_taken(version))
+      versions_.try_emplace(version, entry{.model = file, .origin = version_origin::code});
+  }
+  for (auto& [version, each] : versions_) {
+    if (each.origin != version_origin::code) continue;
+    const auto file = code_->find(version);
+    each.is_removed = is_taken(version) || (!each.definition && file == code_->end());
+    if (!each.definition && file != code_->end()) each.model = file->second;
   }
 }
 
-std::vector<std::string> versioned_service::models_to_load() const {
+std::vector<std::string> versioned_service::to_load(version_origin origin) const {
   std::vector<std::string> out;
   for (const auto& [version, each] : versions_) {
-    if (each.main.is_wanted && each.main.failure.empty() && !each.definition)
+    if (each.origin == origin && each.main.is_wanted && each.main.failure.empty() &&
+        !each.definition)
       out.push_back(version);
   }
   return out;
@@ -151,6 +187,10 @@ error versioned_service::check_model(const std::string& version, const loaded_mo
     return {errc::bad_input,
             concat({"the program has a version ", version, " itself; choose another"})};
   }
+  if (known != versions_.end() && known->second.origin == version_origin::code) {
+    return {errc::bad_input,
+            concat({"rollouts.code_folders has a version ", version, "; choose another"})};
+  }
   const result<service_definition> whole = completed_model(version, loaded.workers);
   return whole ? error{} : whole.error();
 }
@@ -164,7 +204,7 @@ void versioned_service::provide(const std::string& version, result<loaded_model>
       loaded ? completed_model(version, std::move(loaded->workers)) : loaded.error();
   if (!whole) return fail(version, target.main, whole.error().text, now);
   target.definition = *std::move(whole);
-  target.size = loaded->size;
+  if (target.origin == version_origin::registry) target.size = loaded->size;
 }
 
 void versioned_service::fail(const std::string& version, branch& failed, const std::string& reason,
@@ -255,6 +295,7 @@ void versioned_service::lower(entry& target, bool is_shadow, time_point now) {
 
 void versioned_service::apply(const plan& current, const surroundings& node) {
   if (!is_in_use_) return;
+  follow_code();
   for (auto& [version, each] : versions_) {
     choose_wanted(version, each, current, node);
     for (const bool is_shadow : {false, true}) raise(version, each, is_shadow, node.now);
@@ -270,7 +311,8 @@ void versioned_service::apply(const plan& current, const surroundings& node) {
     entry& target = each->second;
     for (const bool is_shadow : {false, true}) lower(target, is_shadow, node.now);
     const bool is_idle = !target.main.is_wanted && target.main.is_down() && target.shadow.is_down();
-    if (is_idle) target = {.model = target.model, .is_removed = target.is_removed};
+    if (is_idle)
+      target = {.model = target.model, .origin = target.origin, .is_removed = target.is_removed};
     each = is_idle && target.is_removed ? versions_.erase(each) : std::next(each);
   }
   problem_.clear();

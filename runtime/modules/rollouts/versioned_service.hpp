@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,9 @@
 namespace troupe::rollouts {
 
 using awaited_start = std::shared_ptr<const awaited_value<error>>;
+
+/// Where a version is stored that the program has not added.
+enum class version_origin : std::uint8_t { registry, code };
 
 /// The versions of one service on this node. It brings their branches to what the plan wants, one step at
 /// each `apply`, and never blocks. Not thread-safe.
@@ -53,7 +57,14 @@ class versioned_service {
   [[nodiscard]] bool has_branches() const;
 
   void set_models(const std::map<std::string, stored_version>& models);
-  [[nodiscard]] std::vector<std::string> models_to_load() const;
+  /// The same for `code_source`. A version that is loaded stays, whatever becomes of its file.
+  void set_code(std::map<std::string, stored_version> files);
+  /// Ends the code of this name, because the program wants to add such a version.
+  void displace_code(const std::string& version);
+  [[nodiscard]] std::vector<std::string> to_load(version_origin origin) const;
+  [[nodiscard]] bool is_loaded(const std::string& version) const {
+    return versions_.contains(version) && versions_.at(version).definition;
+  }
   /// See `version_source_handle::check_version`.
   [[nodiscard]] error check_model(const std::string& version, const loaded_model& loaded) const;
   void provide(const std::string& version, result<loaded_model> loaded, time_point now);
@@ -67,6 +78,7 @@ class versioned_service {
   [[nodiscard]] const std::string& problem() const noexcept { return problem_; }
   [[nodiscard]] std::map<std::string, model_size> sizes() const;
   void set_own_size(model_size size) { versions_.at(first_).size = size; }
+  [[nodiscard]] const std::shared_ptr<hosted_service>& hosted() const { return deps_.service; }
   [[nodiscard]] const std::shared_ptr<split_router>& router() const noexcept { return router_; }
 
  private:
@@ -84,7 +96,8 @@ class versioned_service {
   };
   struct entry {
     std::optional<service_definition> definition = {};  // A model has it while it is loaded.
-    std::optional<stored_version> model = {};
+    std::optional<stored_version> model = {};           // also of code
+    version_origin origin = version_origin::registry;
     std::optional<model_size> size = {};
     branch main = {};
     branch shadow = {};
@@ -96,6 +109,7 @@ class versioned_service {
   [[nodiscard]] const std::string& name() const { return deps_.service->name(); }
   [[nodiscard]] result<service_definition> completed_model(const std::string& version,
                                                            service_definition workers) const;
+  void follow_code();
   [[nodiscard]] slot_ptr make_slot(const std::string& version, const entry& loaded,
                                    std::shared_ptr<const service_version> workers) const;
   [[nodiscard]] slot_ptr with_series(version_slot slot) const;
@@ -115,6 +129,9 @@ class versioned_service {
   std::shared_ptr<split_router> router_;
   std::map<std::string, entry> versions_;
   std::map<std::string, slot_ptr> remote_;
+  std::optional<std::map<std::string, stored_version>> code_;  // once there has been some
+  std::map<std::string, stored_version> models_;
+  std::set<std::string> added_names_;  // by the program
   bool is_in_use_ = false;
   std::string problem_;
 };

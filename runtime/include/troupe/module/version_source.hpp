@@ -36,6 +36,9 @@ struct stored_version {
 using version_loader =
     std::function<std::optional<result<loaded_model>>(const std::string& version)>;
 
+/// Makes the workers of a version from the files in a folder, and may block. Their name and options are not used.
+using folder_loader = std::function<result<service_definition>(const std::string& folder)>;
+
 /// What an order has done, for the audit log.
 struct version_change {
   std::string action;
@@ -67,6 +70,11 @@ class version_source_handle : public interface {
   virtual void load_active(const std::string& service, const version_loader& load) = 0;
   /// By service and version, as in `rollout status`: "primary", "canary" and so on. Others are on standby.
   [[nodiscard]] virtual role_map roles() const = 0;
+
+  /// Lets the versions of a service in `rollouts.code_folders` be folders too, besides executables. `load` gets a
+  /// private copy, which stays until the workers have ended. Call it once the service is added. It blocks like
+  /// `load_active`, and does not make the caller the source of the service.
+  virtual void take_folders(const std::string& /*service*/, const folder_loader& /*load*/) {}
 
   // For a source with tables in the store.
 

@@ -1,0 +1,171 @@
+#include "runtime/modules/rollouts/code_source.hpp"
+
+#include <troupe/process.hpp>
+#include <troupe/support/text.hpp>
+
+#include <fstream>
+
+#include "runtime/modules/rollouts/message_changes.hpp"
+
+namespace troupe::rollouts {
+namespace {
+
+// The next build of a program finds its way to the service as this one has.
+std::vector<std::string> arguments_of_node() {
+  std::vector<std::string> arguments;
+  std::ifstream line("/proc/self/cmdline", std::ios::binary);
+  for (std::string word; std::getline(line, word, '\0');) arguments.push_back(word);
+  if (!arguments.empty()) arguments.erase(arguments.begin());
+  return arguments;
+}
+
+result<service_definition> define_executable(const hosted_service& service,
+                                             const process_command& command, const logger& log) {
+  const detail::service_codecs& codecs = service.definition().codecs;
+  const process_hello own = detail::hello_of(codecs);
+  if (own.request_type.empty() || own.response_type.empty()) {
+    return error{errc::bad_input,
+                 "the types of the service cannot cross to a process; use messages of Protobuf"};
+  }
+  const duration start_time = service.options().start_time;
+  const result<process_hello> hello = probe_process(
+      command, service.name(), start_time > duration{0} ? start_time : std::chrono::seconds(10));
+  if (!hello) return hello.error();
+  if (error problem = check_messages(own, *hello)) return problem;
+  if (!own.schema.empty() && hello->schema.empty()) {
+    log.warn("messages_not_compared",
+             {{"service", service.name()},
+              {"executable", command.executable},
+              {"reason", "it sends no schema; a Troupe program does with rollouts_module()"}});
+  }
+  service_definition workers = detail::define_process(service.name(), codecs, command, {});
+  workers.takes_batches = hello->takes_batches;
+  return workers;
+}
+
+}  // namespace
+
+struct code_source::follower {
+  void tick() const {
+    for (const std::shared_ptr<const hosted_service>& service : source.versions_.hosted()) {
+      source.announce(service->name());
+      source.load_wanted(*service);
+      source.watch_loaded(*service);
+    }
+  }
+  void operator()(const success& /*never_sent*/) const {}
+
+  code_source& source;
+};
+
+code_source::code_source(const module_context& node, version_table& versions,
+                         const std::vector<std::string>& folders)
+    : node_(node), versions_(versions), folders_(folders), arguments_(arguments_of_node()) {}
+
+void code_source::start(group& services) {
+  keeper_.start(node_, services, "rollouts-code", {.period = std::chrono::milliseconds(200)},
+                [this](worker_context&) { return follower{*this}; });
+}
+
+std::map<std::string, code_entry> code_source::entries_of(const hosted_service& service) const {
+  std::map<std::string, code_entry> entries = folders_.list(service.name());
+  const bool has_loader = loaders_.get()->contains(service.name());
+  // A module may yet call `take_folders`, and a rejection would fail a rollout that runs.
+  if (!has_loader && !node_.has_started())
+    std::erase_if(entries, [](const auto& named) { return named.second.is_folder; });
+  for (auto& [version, entry] : entries) {
+    if (entry.is_folder && !has_loader)
+      entry.rejection = concat({entry.path.native(), " is a folder; put the executable there"});
+    if (service.is_keyed())
+      entry.rejection = "a keyed service or a singleton cannot run in other processes";
+  }
+  return entries;
+}
+
+void code_source::announce(const std::string& service) {
+  const std::shared_ptr<const hosted_service> hosted = versions_.hosted(service);
+  if (!hosted) return;
+  const std::lock_guard hold(listing_lock_);
+  std::map<std::string, stored_version> found;
+  for (const auto& [version, entry] : entries_of(*hosted))
+    found[version].rejection = entry.rejection;
+  versions_.set_code(service, std::move(found));
+}
+
+void code_source::load_active(const std::string& service) {
+  const std::shared_ptr<const hosted_service> hosted = versions_.hosted(service);
+  if (!hosted || folders_.list(service).empty()) return;
+  announce(service);
+  versions_.load_active(service, [&] { load_wanted(*hosted); });
+}
+
+void code_source::take_folders(const std::string& service, const folder_loader& load) {
+  loaders_.update([&](auto& by_service) { by_service[service] = load; });
+  load_active(service);
+}
+
+void code_source::load_wanted(const hosted_service& service) {
+  const std::lock_guard hold(loading_lock_);
+  versions_.load_wanted(service.name(), version_origin::code,
+                        [&](const std::string& version) { return load(service, version); });
+}
+
+void code_source::watch_loaded(const hosted_service& service) {
+  const std::lock_guard hold(loading_lock_);
+  for (auto& named : known_[service.name()]) {
+    const std::string& version = named.first;
+    known_code& known = named.second;
+    bool is_loaded = false;
+    versions_.if_in_use(service.name(), [&](const versioned_service& versions) {
+      is_loaded = versions.is_loaded(version);
+    });
+    if (!is_loaded) known.code = nullptr;
+    if (!known.code) continue;
+    const std::uint64_t stamp = folders_.stamp_of(folders_.list(service.name())[version]);
+    if (std::exchange(known.stamp, stamp) == stamp) continue;
+    node_.parts.log.warn(
+        "code_changed",
+        {{"service", service.name()},
+         {"version", version},
+         {"reason", stamp == 0 ? "its files are gone or rejected" : "its files were replaced"},
+         {"effect", "the workers keep the code that was loaded, until the node restarts"}});
+  }
+}
+
+// A file that changes meanwhile is still being written, or the workers might get other code than was checked.
+std::optional<result<loaded_model>> code_source::load(const hosted_service& service,
+                                                      const std::string& version) {
+  const std::map<std::string, code_entry> entries = entries_of(service);
+  const auto found = entries.find(version);
+  if (found == entries.end() || !found->second.rejection.empty()) return std::nullopt;
+  const code_entry& entry = found->second;
+  const std::uint64_t stamp = folders_.stamp_of(entry);
+  const result<std::shared_ptr<const fixed_code>> code = folders_.fix(entry);
+  if (!code) return code.error();
+  std::map<std::string, known_code>& known = known_[service.name()];
+  if (known.contains(version) && known.at(version).sha256 != (*code)->sha256) {
+    return error{errc::bad_input,
+                 concat({entry.path.native(), " is not the code that this node has run as ",
+                         version, "; give it another name"})};
+  }
+  result<service_definition> workers = define(service, entry, **code);
+  if (folders_.stamp_of(entry) != stamp) return std::nullopt;
+  if (!workers)
+    return error{errc::bad_input, concat({entry.path.native(), ": ", workers.error().text})};
+  known[version] = {(*code)->sha256, stamp, *code};
+  node_.parts.log.info("code_loaded", {{"service", service.name()},
+                                       {"version", version},
+                                       {"path", entry.path.native()},
+                                       {"sha256", (*code)->sha256}});
+  return loaded_model{*std::move(workers)};
+}
+
+result<service_definition> code_source::define(const hosted_service& service,
+                                               const code_entry& entry,
+                                               const fixed_code& code) const {
+  if (entry.is_folder) return loaders_.get()->at(service.name())(code.path);
+  return define_executable(service, {.executable = code.path, .arguments = arguments_},
+                           node_.parts.log);
+}
+
+}  // namespace troupe::rollouts
