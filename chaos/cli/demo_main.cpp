@@ -128,8 +128,8 @@ void play_demo(const demo_arguments& arguments, std::optional<int>& exit_code) {
       keep_ordering(world, played->load.rate);
     };
   }
-  std::cout << "A shop starts on three nodes. Its checkout on n1 calls pricing there, and stock on "
-               "n2 or n3.\n"
+  std::cout << "A shop starts on three nodes. Its checkout on n1 calls pricing and labels there, "
+               "and stock on n2 or n3.\n"
             << std::flush;
   exit_code = print_verdict(run_on_processes(definition, *played, {}, {}, observer).report);
 }

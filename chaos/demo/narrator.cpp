@@ -23,8 +23,10 @@ void narrator::start(process_world& world) {
             &narrator::describe_workers},
            {"The node n2 is killed, and later started again.", begin_of("killed"),
             begin_of("cut_off"), &narrator::describe_members},
-           {"The node n3 is cut off from the others for a while.", begin_of("cut_off"), canary,
-            &narrator::describe_members},
+           {"The node n3 is cut off from the others for a while.", begin_of("cut_off"),
+            begin_of("segfault"), &narrator::describe_members},
+           {"The isolated worker of labels has a segfault, an endless loop, and a leak.",
+            begin_of("segfault"), canary, &narrator::describe_process},
            {"Version 2.0 of pricing, which has a bug, starts as a canary.", canary,
             origin_ + plan_of(played_).time, &narrator::describe_canary}};
   out_ << fmt::format("Callers send {:.0f} orders a second. Watch them at\n\n  {}\n\n",
@@ -94,16 +96,25 @@ bool narrator::is_over(const act& current) const {
 }
 
 std::string narrator::describe_workers(const act& /*current*/) const {
+  return concat({"Their ", describe_restarts("pricing", "crashes")});
+}
+
+std::string narrator::describe_process(const act& /*current*/) const {
+  return concat({"Its ", describe_restarts("labels", "faults")});
+}
+
+std::string narrator::describe_restarts(std::string_view service, const char* faults) const {
+  const std::string workers = concat({"/", service, "/workers/"});
   std::uint64_t crashes = 0;
   std::map<std::string, std::uint64_t> starts;
   for (const event_record& event : world_->history().events) {
-    if (event.path.find("/pricing/workers/") == std::string::npos) continue;
+    if (event.path.find(workers) == std::string::npos) continue;
     if (event.kind == event_record::event_kind::fault) ++crashes;
     if (event.kind == event_record::event_kind::started) starts[event.path] = event.incarnation;
   }
   std::uint64_t restarts = 0;
   for (const auto& [path, count] : starts) restarts += count - 1;
-  return fmt::format("Their supervisor made {} restarts for {} crashes.", restarts, crashes);
+  return fmt::format("supervisor made {} restarts for {} {}.", restarts, crashes, faults);
 }
 
 std::string narrator::describe_members(const act& current) const {

@@ -42,6 +42,8 @@ class narrator {
 
   [[nodiscard]] bool is_over(const act& current) const;
   [[nodiscard]] std::string describe_workers(const act& current) const;
+  [[nodiscard]] std::string describe_process(const act& current) const;
+  [[nodiscard]] std::string describe_restarts(std::string_view service, const char* faults) const;
   [[nodiscard]] std::string describe_members(const act& current) const;
   [[nodiscard]] std::string describe_canary(const act& current) const;
   [[nodiscard]] std::string describe_callers(const act& current) const;

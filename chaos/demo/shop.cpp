@@ -42,15 +42,22 @@ struct pricing_with_discounts {
   }
 };
 
+struct labels {
+  item operator()(const item& ordered) const { return ordered; }
+};
+
 struct checkout {
   task<amount> operator()(const item& ordered, call_context& /*context*/) const {
     const result<amount> available = co_await stocks.call(ordered);
     if (!available) co_return available.error();
+    const result<item> label = co_await printer.call(ordered);
+    if (!label) co_return label.error();
     co_return co_await prices.call(ordered);
   }
 
   service<item, amount> stocks;
   service<item, amount> prices;
+  service<item, item> printer;
 };
 
 class shop final : public node_module {
@@ -62,8 +69,12 @@ class shop final : public node_module {
       services.add<stock>("stock");
       return;
     }
+    const auto printer = services.add<labels>(
+        "labels",
+        {.isolated = true, .isolation = {.max_memory_bytes = 128U << 20U, .max_run_time = 500ms}});
     const checkout worker{.stocks = node_.find<cluster_handle>().service<item, amount>("stock"),
-                          .prices = services.add<pricing>("pricing", {.workers = 3})};
+                          .prices = services.add<pricing>("pricing", {.workers = 3}),
+                          .printer = printer};
     services.add_version<pricing_with_discounts>("pricing", "2.0");
     take_order_ = route_to(services.add_function("checkout", worker, {.concurrent = 256})).handler;
   }
@@ -151,7 +162,7 @@ http_request rollout_query() {
 workload_definition shop_workload() {
   return {
       .name = "shop",
-      .about = "A checkout that calls two other services.",
+      .about = "A checkout that calls three other services.",
       .modules = {define_module<shop>("shop").needs("cluster"), rollouts_module(), tracing_module(),
                   anomalies_module(), alerts_module(), cluster_module(), store_module()},
       .clients = add_customers};

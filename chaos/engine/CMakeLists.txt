@@ -6,6 +6,7 @@ troupe_actor_library(troupe_chaos_engine
           faults/cpu_spike.cpp faults/crash.cpp faults/disk_full.cpp faults/duplication.cpp faults/fault.cpp
           faults/hang.cpp faults/latency.cpp faults/loss.cpp faults/memory_leak.cpp faults/node_crash.cpp
           faults/operator_order.cpp faults/partition.cpp faults/pause.cpp faults/reordering.cpp faults/slow_disk.cpp
+          faults/process_fault.cpp
           faults/store_garbage.cpp faults/store_stall.cpp history/run_history.cpp history/sometimes.cpp runner/heap.cpp
           runner/node_options.cpp runner/scenario_runner.cpp runner/schedule.cpp runner/simulate.cpp runner/watcher.cpp
           scenario/scenario_reader.cpp scenario/scenario_writer.cpp scenario/yaml_fields.cpp simulator/node_counters.cpp

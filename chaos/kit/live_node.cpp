@@ -1,11 +1,13 @@
 #include "chaos/kit/live_node.hpp"
 
 #include <troupe/module.hpp>
+#include <troupe/process.hpp>
 #include <troupe/published.hpp>
 
 #include <unistd.h>
 
 #include <csignal>
+#include <set>
 
 #include "chaos/engine/runner/node_options.hpp"
 #include "chaos/kit/live_run.hpp"
@@ -38,16 +40,30 @@ class actor_killer final : public node_module {
     killing.method = "DELETE";
     killing.parameters = {{.name = "path", .description = "Of the actor.", .required = true}};
     killing.handler = std::bind_front(&actor_killer::kill, this);
-    return {listing, killing};
+    http_route planting = killing;
+    planting.method = "PUT";
+    planting.parameters.push_back(
+        {.name = "fault", .description = "segfault, hang, leak or none.", .required = true});
+    planting.handler = std::bind_front(&actor_killer::plant, this);
+    return {listing, killing, planting};
   }
+
+  void add_services(group& services) override { services_.set(services); }
 
  private:
   void list(const http_request& /*request*/, const http_responder& respond) const {
+    std::set<std::string, std::less<>> isolated;
+    const auto note_path = [&isolated](std::string_view path) {
+      isolated.emplace(path);
+      return false;
+    };
+    inject(note_path, process_fault::none);
     std::string lines;
     const started_actors::version all = actors_.get();
     for (const auto& [path, actor] : *all) {
-      if (caf::actor_cast<caf::actor>(actor.address))
-        lines += concat({path, " ", std::to_string(actor.starts), "\n"});
+      if (!caf::actor_cast<caf::actor>(actor.address)) continue;
+      lines += concat(
+          {path, " ", std::to_string(actor.starts), isolated.contains(path) ? " 1\n" : " 0\n"});
     }
     respond({.content_type = "text/plain", .body = lines});
   }
@@ -60,7 +76,25 @@ class actor_killer final : public node_module {
     respond({.status = 204});
   }
 
+  void plant(const http_request& request, const http_responder& respond) const {
+    const std::map<std::string_view, process_fault> faults{{"none", process_fault::none},
+                                                           {"segfault", process_fault::segfault},
+                                                           {"hang", process_fault::hang},
+                                                           {"leak", process_fault::leak}};
+    const auto fault = faults.find(request.parameter("fault").value_or(""));
+    if (fault == faults.end()) return respond({.status = 400});
+    const auto is_named = [&](std::string_view path) { return request.parameter("path") == path; };
+    respond({.status = inject(is_named, fault->second) > 0 ? 204 : 404});
+  }
+
+  std::size_t inject(const std::function<bool(std::string_view)>& matches,
+                     process_fault fault) const {
+    const std::optional<group> services = *services_.get();
+    return services ? inject_process_fault(*services, matches, fault) : 0;
+  }
+
   const started_actors& actors_;
+  published<std::optional<group>> services_;
 };
 
 options options_of_live_node(const workload_ptr& played, std::span<const char* const> arguments) {

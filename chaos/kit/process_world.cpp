@@ -4,6 +4,7 @@
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 
+#include <array>
 #include <sstream>
 
 #include "chaos/engine/runner/node_options.hpp"
@@ -192,7 +193,9 @@ void process_world::note_actors(std::uint32_t number, const std::string& lines) 
   if (earlier.process != nodes_.at(number).process()) earlier.starts.clear();
   std::istringstream words(lines);
   std::uint64_t starts = 0;
-  for (std::string path; words >> path >> starts;) {
+  bool is_isolated = false;
+  for (std::string path; words >> path >> starts >> is_isolated;) {
+    if (is_isolated) seen_[number].isolated.insert(path);
     seen_[number].starts[path] = starts;
     if (starts <= 1 || starts == earlier.starts[path]) continue;
     recorder().add({.kind = event_record::event_kind::started,
@@ -224,6 +227,25 @@ bool process_world::kill(const fault_target& target) {
           {.method = "DELETE", .path = live_actors_path, .parameters = {{"path", target.path}}},
           [](const result<http_response>& /*shown_by_its_restart*/) {});
   return true;
+}
+
+bool process_world::plant(const fault_target& worker, process_defect defect,
+                          const std::function<void()>& on_effect) {
+  if (!seen_[worker.node].isolated.contains(worker.path)) return false;
+  constexpr std::array names{"segfault", "hang", "leak"};
+  order_fault(worker, names.at(static_cast<std::size_t>(defect)), on_effect);
+  return true;
+}
+
+void process_world::order_fault(const fault_target& worker, const std::string& fault,
+                                const std::function<void()>& on_effect) {
+  request(node_name(worker.node),
+          {.method = "PUT",
+           .path = live_actors_path,
+           .parameters = {{"path", worker.path}, {"fault", fault}}},
+          [on_effect](const result<http_response>& response) {
+            if (response && response->status == 204) on_effect();
+          });
 }
 
 }  // namespace troupe::chaos

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <set>
+
 #include "chaos/engine/scenario/scenario.hpp"
 #include "chaos/kit/http_clients.hpp"
 #include "chaos/live/child_node.hpp"
@@ -42,14 +44,22 @@ class process_world final : public live_world, private actor_controls, private s
     pid_t process = 0;
     std::map<std::string, std::uint64_t> starts = {};  // by path
     bool is_reading = false;
+    std::set<std::string> isolated = {};  // the paths of these workers
   };
 
   bool kill(const fault_target& target) override;
+  bool plant(const fault_target& worker, process_defect defect,
+             const std::function<void()>& on_effect) override;
+  void unplant(const fault_target& worker) override {
+    order_fault(worker, "none", [] {});
+  }
   void stall(std::function<void()> on_call) override { on_stalled_call_ = std::move(on_call); }
   void slow(std::function<duration()> call_time) override { call_time_ = std::move(call_time); }
 
   [[nodiscard]] std::string relay_postgresql(const std::string& connection);
   [[nodiscard]] loopback::transit link_to(std::uint32_t to, std::uint32_t client_inode);
+  void order_fault(const fault_target& worker, const std::string& fault,
+                   const std::function<void()>& on_effect);
   void read_actors();
   void note_actors(std::uint32_t number, const std::string& lines);
 

@@ -1,1 +1,1 @@
-troupe_actor_library(troupe_chaos_services SOURCES workload.cpp LIBRARIES troupe_simulation)
+troupe_actor_library(troupe_chaos_services SOURCES workload.cpp isolated_workload.cpp LIBRARIES troupe_simulation troupe_protobuf)

@@ -17,7 +17,7 @@ troupe_test(live_integration_test
 
 # It links no more than a program that tests its services and modules.
 troupe_test(simulation_kit_test
-  SOURCES simulation_kit_test.cpp simulated_modules_test.cpp keeper_test.cpp simulated_batches_test.cpp
+  SOURCES simulation_kit_test.cpp process_faults_test.cpp simulated_modules_test.cpp keeper_test.cpp simulated_batches_test.cpp
   LIBRARIES troupe_simulation troupe_store LABELS chaos)
 
 troupe_test(simulated_cluster_test SOURCES simulated_cluster_test.cpp operated_cluster_test.cpp troubled_keys_test.cpp

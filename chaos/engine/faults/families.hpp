@@ -4,7 +4,7 @@
 
 namespace troupe::chaos {
 
-// Each family is defined in the file of the same name.
+// Each family is defined in the file of the same name, but leak and segfault in process_fault.cpp.
 [[nodiscard]] fault_family byzantine_family();
 [[nodiscard]] fault_family cascade_family();
 [[nodiscard]] fault_family clock_jump_family();
@@ -16,6 +16,7 @@ namespace troupe::chaos {
 [[nodiscard]] fault_family duplication_family();
 [[nodiscard]] fault_family hang_family();
 [[nodiscard]] fault_family latency_family();
+[[nodiscard]] fault_family leak_family();
 [[nodiscard]] fault_family loss_family();
 [[nodiscard]] fault_family memory_leak_family();
 [[nodiscard]] fault_family node_crash_family();
@@ -23,6 +24,7 @@ namespace troupe::chaos {
 [[nodiscard]] fault_family partition_family();
 [[nodiscard]] fault_family pause_family();
 [[nodiscard]] fault_family reordering_family();
+[[nodiscard]] fault_family segfault_family();
 [[nodiscard]] fault_family slow_disk_family();
 [[nodiscard]] fault_family store_garbage_family();
 [[nodiscard]] fault_family store_stall_family();

@@ -124,6 +124,7 @@ struct fault_family {
   std::vector<parameter> parameters;
   std::function<std::unique_ptr<fault>(const fault_settings&)> make;
   live_mode live = live_mode::unsupported;
+  bool is_drawn = true;  // by the swarm; otherwise only a scenario names it
 };
 
 /// All families, sorted by name.

@@ -7,9 +7,14 @@ namespace {
 class hang final : public fault {
  public:
   void begin(fault_context& context, std::span<const fault_target> targets) override {
+    actor_controls& actors = context.system().actors();
     for (const auto& target : targets) {
-      if (target.kind == actor_kind::worker && context.system().actors().hang(target))
+      if (target.kind != actor_kind::worker) continue;
+      if (actors.plant(target, process_defect::hang, [&context, target] { context.fire(target); })) {
+        isolated_[target.text()] = target;
+      } else if (actors.hang(target)) {
         context.fire(target);
+      }
     }
   }
 
@@ -20,7 +25,14 @@ class hang final : public fault {
     context.fire(delivery.target);
   }
 
-  void end(fault_context& context) override { context.system().actors().end_hangs(); }
+  void end(fault_context& context) override {
+    for (const auto& [name, target] : isolated_) context.system().actors().unplant(target);
+    isolated_.clear();
+    context.system().actors().end_hangs();
+  }
+
+ private:
+  std::map<std::string, fault_target> isolated_;  // Their next request loops until it is killed.
 };
 
 }  // namespace

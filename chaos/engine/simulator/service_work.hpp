@@ -14,15 +14,23 @@ class service_work final : public detail::simulated_work {
  public:
   explicit service_work(simulation& simulation) : simulation_(&simulation) {}
 
-  [[nodiscard]] std::shared_ptr<service_gate> add_gate(const caf::actor& worker) {
+  [[nodiscard]] std::shared_ptr<service_gate> add_gate(const std::string& path,
+                                                       const caf::actor& worker) {
     std::erase_if(gates_, [](const auto& entry) { return entry.second.expired(); });
-    auto gate = std::make_shared<service_gate>(*simulation_, worker);
+    auto gate = std::make_shared<service_gate>(*simulation_, worker,
+                                               limits_[path.substr(0, path.rfind("/workers/"))]);
     gates_[worker.id()] = gate;
     return gate;
   }
   /// Handles of services may outlive the simulation. No worker does.
   void leave_simulation() noexcept { simulation_ = nullptr; }
 
+  void note_workers(const std::string& branch, const service_options& options) override {
+    limits_[branch].reset();
+    if (!options.isolated) return;
+    limits_[branch] = {options.isolation.max_memory_bytes, options.isolation.max_run_time,
+                       options.hang_time};
+  }
   void begin_request() override {
     if (simulation_->take_scheduled_crash()) throw std::runtime_error("injected crash");
   }
@@ -46,6 +54,7 @@ class service_work final : public detail::simulated_work {
  private:
   std::uint64_t leaked_bytes_ = 0;
   simulation* simulation_;
+  std::map<std::string, std::optional<service_gate::process_limits>> limits_;  // by branch
   std::map<caf::actor_id, std::weak_ptr<service_gate>> gates_;  // of the running workers
 };
 

@@ -179,7 +179,7 @@ simulated_node::actor_role simulated_node::role_of(const std::string& path,
   const std::string_view name = local == nullptr ? "" : local->name();
   if (name == "supervisor") return {actor_kind::supervisor};
   if (name == detail::service_worker_state::name) {
-    return {actor_kind::worker, work_->add_gate(spawned)};
+    return {actor_kind::worker, work_->add_gate(path, spawned)};
   }
   const auto kind = kind_of(path);
   const bool is_of_program = kind == actor_kind::supervisor || kind == actor_kind::worker;

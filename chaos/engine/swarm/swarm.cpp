@@ -32,9 +32,12 @@ std::string random_target(const fault_family& family, std::span<const std::strin
 
 fault_plan random_fault(const scenario& scenario, std::span<const std::string_view> paths,
                         std::size_t number, seeded_rng& rng) {
-  const auto families = fault_families();
+  std::vector<const fault_family*> families;
+  for (const fault_family& family : fault_families()) {
+    if (family.is_drawn) families.push_back(&family);
+  }
   fault_plan out;
-  out.family = &families[rng.below(families.size())];
+  out.family = families[rng.below(families.size())];
   out.name = std::string(out.family->name) + "_" + std::to_string(number);
   out.targets.path = random_target(*out.family, paths, scenario.nodes, rng);
   out.targets.fraction = rng.chance(0.2) ? 0.5 : 1;

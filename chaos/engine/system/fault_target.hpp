@@ -22,6 +22,9 @@ enum class actor_kind : std::uint8_t {
   link      // not an actor, but the connection from one node to another
 };
 
+/// How the process of an isolated worker fails.
+enum class process_defect : std::uint8_t { segfault, hang, leak };
+
 /// Something that faults can affect, such as "n2/compute/grammar/workers/pool-1" on node 2.
 struct fault_target {
   std::uint32_t node = 0;  // 1, 2, ...

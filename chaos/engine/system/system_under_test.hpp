@@ -30,6 +30,14 @@ class actor_controls : public controls {
   /// is no worker at this target.
   virtual bool hang(const fault_target& /*worker*/) { return false; }
   virtual void end_hangs() {}
+  /// Gives the next request of an isolated worker this defect, and calls `on_effect` if that succeeds. Returns
+  /// false if it is known at once that it does not.
+  virtual bool plant(const fault_target& /*worker*/, process_defect /*defect*/,
+                     const std::function<void()>& /*on_effect*/) {
+    return false;
+  }
+  /// Takes back a defect that no request has met.
+  virtual void unplant(const fault_target& /*worker*/) {}
 };
 
 class clock_controls : public controls {

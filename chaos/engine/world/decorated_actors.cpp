@@ -91,6 +91,20 @@ bool decorated_actors::hang(const fault_target& worker) {
   return true;
 }
 
+bool decorated_actors::plant(const fault_target& worker, process_defect defect,
+                             const std::function<void()>& on_effect) {
+  const std::lock_guard hold(world_.lock());
+  const auto found = actors_.find(worker.text());
+  return found != actors_.end() && found->second.gate &&
+         found->second.gate->plant(defect, on_effect);
+}
+
+void decorated_actors::unplant(const fault_target& worker) {
+  const std::lock_guard hold(world_.lock());
+  const auto found = actors_.find(worker.text());
+  if (found != actors_.end() && found->second.gate) found->second.gate->unplant();
+}
+
 void decorated_actors::end_hangs() {
   const std::lock_guard hold(world_.lock());
   for (const auto& [name, entry] : actors_) {

@@ -32,6 +32,9 @@ class decorated_actors : public actor_controls {
   bool kill(const fault_target& target) override;
   bool hang(const fault_target& worker) override;
   void end_hangs() override;
+  bool plant(const fault_target& worker, process_defect defect,
+             const std::function<void()>& on_effect) override;
+  void unplant(const fault_target& worker) override;
 
  protected:
   [[nodiscard]] faulty_world& run() noexcept { return world_; }

@@ -6,6 +6,8 @@
 
 #include <functional>
 
+#include "chaos/engine/system/fault_target.hpp"
+
 namespace troupe::chaos {
 
 /// The gate in front of a worker of a stage or service. It lets faults affect computations, not only
@@ -17,6 +19,11 @@ class job_gate : public interface {
   virtual void accept(caf::mailbox_element_ptr job, bool must_crash) = 0;
   /// While the worker hangs, its responses are not delivered.
   virtual void hang(bool on) = 0;
+  /// See `actor_controls`.
+  virtual bool plant(process_defect /*defect*/, const std::function<void()>& /*on_effect*/) {
+    return false;
+  }
+  virtual void unplant() {}
   /// Whether work has taken virtual time here.
   [[nodiscard]] virtual bool takes_time() const { return true; }
 

@@ -63,7 +63,7 @@ class Demo(unittest.TestCase):
         for _ in range(2 * len(os.sched_getaffinity(0))):
             self.addCleanup(self.enterContext(subprocess.Popen([sys.executable, "-c", "while True: pass"])).kill)
         output = self.finish(self.start(TROUPE__HTTP__PORT="8080"), 0)
-        self.assertEqual(len(re.findall(r"\d+ of \d+ orders succeeded", output)), 5, output)
+        self.assertEqual(len(re.findall(r"\d+ of \d+ orders succeeded", output)), 6, output)
 
     def test_it_fails_if_the_supervisor_does_not_bring_workers_back(self):
         output = self.finish(self.start("--set", "services.pricing.restarts.pause=10m"), 1)

@@ -46,7 +46,8 @@ test('the demo passes, its page leads to the bad canary in three clicks, and Ctr
   demo.kill('SIGINT');
   assert.deepEqual(await demo.ended, [0, null], demo.output);
   console.log(demo.output);
-  for (const line of [/made [1-9] restarts for [1-9] crashes/, /saw.* n2 /, /saw.* n3 /, /rolled back after/, /^PASS /m]) {
+  for (const line of [/made [1-9] restarts for [1-9] crashes/, /saw.* n2 /, /saw.* n3 /, /made [1-9] restarts for 3 faults/,
+    /rolled back after/, /^PASS /m]) {
     assert.match(demo.output, line);
   }
   assert.deepEqual(fs.readdirSync(folder), []);
