@@ -2,8 +2,10 @@
 
 #include <troupe/support/text.hpp>
 
+#include <algorithm>
 #include <cstring>
 #include <exception>
+#include <map>
 
 namespace troupe::isolation {
 namespace {
@@ -73,18 +75,26 @@ class simulated_border final : public detail::any_worker {
   [[nodiscard]] std::optional<any_result> handle_batch(const detail::any_batch& entries,
                                                        call_context& context,
                                                        const make_late_response& later) override {
-    detail::any_batch copies = entries;
-    for (detail::batch_entry& entry : copies) {
-      const any_result copy = request_(entry.request);
-      if (!copy) return copy.error();
-      entry.request = *copy;
+    detail::any_batch copies;
+    std::map<std::size_t, error> rejected;  // A request that cannot cross fails alone.
+    for (std::size_t index = 0; index < entries.size(); ++index) {
+      if (const any_result copy = request_(entries[index].request)) {
+        copies.push_back({*copy, entries[index].context});
+      } else {
+        rejected.emplace(index, copy.error());
+      }
     }
-    const auto each = [trip = response_](const any_result& all) -> any_result {
+    const auto each = [trip = response_, rejected](const any_result& all) -> any_result {
       if (!all) return all;
       auto results = *static_cast<const detail::any_results*>(all->get());
       for (any_result& element : results) element = trip(element);
+      for (const auto& [index, reason] : rejected) {
+        const auto position = static_cast<std::ptrdiff_t>(std::min(index, results.size()));
+        results.insert(results.begin() + position, reason);
+      }
       return detail::to_any(std::move(results));
     };
+    if (copies.empty()) return each(detail::to_any(detail::any_results{}));
     const auto response = worker_->handle_batch(
         copies, context, [&] { return std::make_shared<late_trip>(later(), each, nullptr); });
     return response ? std::optional(each(*response)) : std::nullopt;

@@ -216,8 +216,8 @@ void node_link::help() {
 
 void suffer(process_fault fault) {
   if (fault == process_fault::segfault) static_cast<void>(std::raise(SIGSEGV));
-  std::list<std::string> leaked;
-  while (fault != process_fault::none) {
+  if (fault == process_fault::none) return;
+  for (std::list<std::string> leaked;;) {
     // About a gigabyte in a second, so that a node without a limit of memory ends it by its time.
     if (fault == process_fault::leak) leaked.emplace_back(std::size_t{1} << 20U, 'x');
     ::poll(nullptr, 0, 1);

@@ -172,8 +172,10 @@ void process_worker_state::accept(const isolation::frame& arrived) {
            arrived.id});
     case frame_kind::cancel:
     case frame_kind::log:
-    case frame_kind::span:
-    case frame_kind::call: return relay_.accept(arrived);
+    case frame_kind::span: return relay_.accept(arrived);
+    case frame_kind::call:
+      calls_at_start_ = calls_at_start_ || !has_said_hello_;
+      return relay_.accept(arrived);
     case frame_kind::start:
     case frame_kind::request:
     case frame_kind::batch: break;
@@ -238,13 +240,18 @@ void process_worker_state::check(const isolation::child_status& status, time_poi
   const duration start_time = service_.options.start_time > duration{0}
                                   ? service_.options.start_time
                                   : default_process_start;
-  if (!serves && now - phase_start_ >= start_time - last_words_time - 2 * busy_check_period)
+  // The cause should be known before `add` gives up.
+  const duration margin = std::min(last_words_time + 2 * busy_check_period, start_time / 4);
+  if (!serves && now - phase_start_ >= start_time - margin)
     return begin_end({"sent no hello within start_time"});
   // A start takes processor time, which the requests that have waited for this worker need first.
   if (serves && !std::exchange(has_added_spares_, true)) add_spares();
 }
 
 void process_worker_state::add_spares() try {
+  // Nobody reads the socket of a spare, so its calls would time out.
+  if (calls_at_start_ && service_.options.isolation.spares > 0)
+    throw std::runtime_error("its constructor calls a service; set isolation.spares to 0");
   heir_->service->add_spares();
 } catch (const std::exception& failure) {
   service_.log.warn("spare_not_started", {{"worker", queue_->path}, {"reason", failure.what()}});
@@ -291,24 +298,24 @@ void process_worker_state::end(const child_watch::verdict& cause) {
                       {"stack", process_ ? reported_text(process_->stack()) : std::string()},
                       {"output", output}},
                      requests_.ids_of(cause.culprit));
-  if (!has_said_hello_ && !output.empty()) reason = concat({reason, "; its last output: ", output});
   if (!has_said_hello_ && !service_.command->executable)
     reason += "; it runs main again, which must reach this add (docs/guides/isolation.md)";
-  note_start(reason);
+  note_start(reason, output);
   service_.calls->retire(*queue_);
   self_->quit(requests_.lose(cause.culprit, process_ ? process_->status().begun : 0, reason));
   service_.node.processes->monitor.dispose(std::move(process_), duration{0});
 }
 
 // A process that ends soon without a request would otherwise be started again and again without a pause.
-void process_worker_state::note_start(const std::string& reason) {
+void process_worker_state::note_start(const std::string& reason, const std::string& output) {
   const bool has_failed = !has_said_hello_ || (!requests_.has_sent_any() &&
                                                steady_now() - hello_time_ < min_process_life);
   heir_->failed_starts = has_failed ? heir_->failed_starts + 1 : 0;
-  heir_->last_failure = reason;
+  heir_->last_failure = reason;  // Callers get it, and must not see what a process prints.
   if (has_said_hello_) return;
   heir_->service->drop_spares();
-  service_.started->set({errc::crashed, reason});
+  service_.started->set(
+      {errc::crashed, output.empty() ? reason : concat({reason, "; its last output: ", output})});
 }
 
 process_worker_state::handle::behavior_type process_worker_state::make_behavior() {

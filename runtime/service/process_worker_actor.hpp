@@ -66,7 +66,7 @@ class process_worker_state {
   /// Gives the process a moment to leave its stack or its status.
   void begin_end(isolation::child_watch::verdict cause);
   void end(const isolation::child_watch::verdict& cause);
-  void note_start(const std::string& reason);
+  void note_start(const std::string& reason, const std::string& output);
 
   handle::pointer self_;
   const std::shared_ptr<process_heir> heir_;
@@ -91,6 +91,7 @@ class process_worker_state {
   bool is_socket_armed_ = true;
   bool has_said_hello_ = false;
   bool has_added_spares_ = false;
+  bool calls_at_start_ = false;
   bool is_quick_ = false;  // Its last answer came so soon that it pays to wait for the next.
   alarm alarm_;
 };

@@ -14,6 +14,10 @@ def frame(kind, number, body):
     return struct.pack("<IB3sQ", len(body), kind, b"TRP", number) + body + b"END\n"
 
 
+def call_to_nobody():
+    return frame(10, 1, text(b"nobody") + text(b"bytes") * 2 + bytes(46) + text(b"") * 4)
+
+
 def payload_of(body):
     offset = 46
     for _ in range(3):
@@ -44,9 +48,8 @@ def misbehave(order, number):
         while True:
             leaked.append(b"x" * (1 << 20))
     elif order == b"calls":
-        call = frame(10, 1, text(b"nobody") + text(b"bytes") * 2 + bytes(46) + text(b"") * 4)
         while True:
-            os.write(3, call * 1000)
+            os.write(3, call_to_nobody() * 1000)
     else:
         return
     signal.pause()
@@ -57,6 +60,8 @@ def main(mode="", marker=""):
         import no_such_module  # noqa: F401
     if mode == "mute":
         signal.pause()
+    if mode == "calls":
+        os.write(3, call_to_nobody())
     page = mmap.mmap(4, 16384)
     os.write(3, frame(2, 0, struct.pack("<I", 2 if mode == "future" else 1) + text(b"bytes") * 2 + b"\0" + text(b"")))
     stream = open(3, "rb", closefd=False)

@@ -65,8 +65,9 @@ class batches : public virtual_node {
     const time_point end = now() + time;
     while (host_->advance(end)) continue;
   }
-  std::vector<std::size_t> sizes() const {
+  [[nodiscard]] std::vector<std::size_t> sizes() const {
     std::vector<std::size_t> out;
+    out.reserve(seen_.size());
     for (const numbers& batch : seen_) out.push_back(batch.size());
     return out;
   }
@@ -205,7 +206,7 @@ TEST_F(batches, the_batch_of_a_killed_worker_is_sent_again_whole) {
   const auto target = add_costly({.batch = {.max_size = 8}});
   int sum = 0;
   for (const int value : {1, 2, 3})
-    target.call(value, 1s, [&](result<int> twice) { sum += *twice; });
+    target.call(value, 1s, [&](const result<int>& twice) { sum += *twice; });
   pass_time(1ms);
   kill("a/workers/worker-1");
   pass_time(1s);

@@ -70,7 +70,7 @@ struct shop {
     }
     if (order == "fork") {
       const pid_t copy = ::fork();
-      while (copy == 0) ::pause();
+      if (copy == 0) ::pause();
       return std::to_string(copy);
     }
     if (order == "wait") context.log().info("waiting");

@@ -12,6 +12,7 @@
 #include <fstream>
 #include <future>
 
+#include "runtime/isolation/border_codec.hpp"
 #include "runtime/isolation/child_process.hpp"
 #include "runtime/isolation/frames.hpp"
 #include "runtime/isolation/output_lines.hpp"
@@ -185,6 +186,7 @@ TEST_F(worker_process, a_process_has_no_socket_but_its_own) {
 TEST_F(worker_process, a_crash_in_a_batch_poisons_only_its_request) {
   const text_service batches = add_shop("batches", {.batch = {.max_size = 8}});
   std::vector<std::future<std::string>> responses;
+  responses.reserve(9);
   for (int number = 0; number < 9; ++number)
     responses.push_back(send(batches, number == 5 ? "segfault" : std::to_string(number)));
   for (std::size_t number = 0; number < responses.size(); ++number) {
@@ -258,10 +260,43 @@ TEST_F(worker_process, callers_learn_that_each_start_fails_and_the_service_recov
       {.breaker = {.enabled = false}, .isolation = {.spares = 0}});
   std::ofstream(marker).put('x');
   const std::string failure = shown(bad.call("garbage", 1min));
-  EXPECT_TRUE(failure.starts_with("unavailable") && has_part(failure, "no_such_module")) << failure;
+  EXPECT_TRUE(failure.starts_with("unavailable") && !has_part(failure, "no_such_module"))
+      << failure;
+  EXPECT_TRUE(log_->gets("no_such_module"));
   std::filesystem::remove(marker);
   const time_point end = std::chrono::steady_clock::now() + 1min;
   while (!bad.call("tea", 1min)) ASSERT_LT(std::chrono::steady_clock::now(), end);
+}
+
+TEST_F(worker_process, a_worker_that_calls_a_service_at_its_start_gets_no_spare) {
+  const auto asking = add_process<std::string, std::string>(node_, "bad", bad_child("calls"));
+  EXPECT_EQ(shown(asking.call("tea", 1min)), "tea");
+  EXPECT_TRUE(log_->gets("its constructor calls a service"));
+}
+
+TEST(simulated_border, a_request_that_is_too_large_fails_alone_in_its_batch) {
+  const auto echo = [](const request_batch<std::string>& all) {
+    return std::vector<std::string>(all.begin(), all.end());
+  };
+  const auto make = [&](worker_context&) { return echo; };
+  heir_slot heir;
+  worker_context start{.path = {}, .incarnation = 1, .stop = {}, .log = {}, .heir = heir};
+  const auto worker = isolation::behind_codecs(
+      std::make_unique<detail::typed_worker<std::remove_const_t<decltype(echo)>>>(make, start),
+      isolation::border_codecs(detail::codecs_of<text_service>()), 3);
+  call_context context({}, {}, {}, nullptr);
+  const auto responses_to = [&](const std::vector<std::string>& orders) {
+    detail::any_batch batch;
+    batch.reserve(orders.size());
+    for (const std::string& order : orders) batch.push_back({detail::to_any(order), context});
+    const detail::any_value all = *worker->handle_batch(batch, context, {}).value();
+    std::string out;
+    for (const detail::any_result& each : *static_cast<const detail::any_results*>(all.get()))
+      out += each ? *static_cast<const std::string*>(each->get()) : "!";
+    return out;
+  };
+  EXPECT_EQ(responses_to({"milk", "tea", "rice", "egg"}), "!tea!egg");
+  EXPECT_EQ(responses_to({"milk"}), "!");
 }
 
 std::string output_of_shop(const std::string& arguments) {
@@ -285,6 +320,7 @@ TEST(isolated_program, a_busy_worker_and_its_fork_end_when_the_node_is_killed) {
   std::array<pid_t, 3> pids{};
   ASSERT_EQ(std::fscanf(program, "%d %d %d", &pids[0], &pids[1], &pids[2]), 3);
   std::vector<isolation::descriptor> ends;
+  ends.reserve(pids.size());
   for (const pid_t pid : pids)
     ends.emplace_back(static_cast<int>(::syscall(SYS_pidfd_open, pid, 0)), "pidfd_open");
   ::kill(pids[0], SIGKILL);
