@@ -93,6 +93,7 @@ fs::path code_folders::resolve(const fs::path& path) const {
 
 code_entry code_folders::entry_at(const fs::path& path) const try {
   code_entry entry{resolve(path), fs::is_directory(path)};
+  static_cast<void>(resolve(path.parent_path()));  // Whoever may write there can add a link.
   if (!entry.is_folder && (!fs::is_regular_file(path) || access(path.c_str(), R_OK | X_OK) != 0))
     reject_path(path, "is no file that the node may read and execute; see chmod +x");
   return entry;

@@ -19,6 +19,15 @@ std::vector<std::string> arguments_of_node() {
   return arguments;
 }
 
+error check_type_names(const process_hello& service, const process_hello& version) {
+  if (version.request_type == service.request_type &&
+      version.response_type == service.response_type)
+    return {};
+  return {errc::bad_input, concat({"it takes ", version.request_type, " and gives ",
+                                   version.response_type, ", but the service takes ",
+                                   service.request_type, " and gives ", service.response_type})};
+}
+
 result<service_definition> define_executable(const hosted_service& service,
                                              const process_command& command, const logger& log) {
   const detail::service_codecs& codecs = service.definition().codecs;
@@ -31,12 +40,15 @@ result<service_definition> define_executable(const hosted_service& service,
   const result<process_hello> hello = probe_process(
       command, service.name(), start_time > duration{0} ? start_time : std::chrono::seconds(10));
   if (!hello) return hello.error();
-  if (error problem = check_messages(own, *hello)) return problem;
-  if (!own.schema.empty() && hello->schema.empty()) {
-    log.warn("messages_not_compared",
-             {{"service", service.name()},
-              {"executable", command.executable},
-              {"reason", "it sends no schema; a Troupe program does with rollouts_module()"}});
+  if (error problem = check_type_names(own, *hello)) return problem;
+  if (!own.schema.empty() && !hello->schema.empty() && &check_fields != nullptr) {
+    if (error problem = check_fields(own, *hello)) return problem;
+  } else if (!own.schema.empty() || !hello->schema.empty() || &check_fields == nullptr) {
+    log.warn(
+        "messages_not_compared",
+        {{"service", service.name()},
+         {"executable", command.executable},
+         {"reason", "a side has no schema; both need rollouts_module() and troupe::protobuf"}});
   }
   service_definition workers = detail::define_process(service.name(), codecs, command, {});
   workers.takes_batches = hello->takes_batches;

@@ -10,6 +10,9 @@
 #include <set>
 #include <vector>
 
+// CMakeLists.txt has the linker ask for it, since a weak reference takes nothing from an archive.
+extern "C" const bool troupe_compares_fields = true;
+
 namespace troupe::rollouts {
 namespace {
 
@@ -155,14 +158,7 @@ std::string schema_of(const std::string& request_type, const std::string& respon
   return schema.SerializeAsString();
 }
 
-error check_messages(const process_hello& service, const process_hello& version) {
-  if (version.request_type != service.request_type ||
-      version.response_type != service.response_type) {
-    return {errc::bad_input, concat({"it takes ", version.request_type, " and gives ",
-                                     version.response_type, ", but the service takes ",
-                                     service.request_type, " and gives ", service.response_type})};
-  }
-  if (service.schema.empty() || version.schema.empty()) return {};
+error check_fields(const process_hello& service, const process_hello& version) {
   google::protobuf::FileDescriptorSet own_files;
   google::protobuf::FileDescriptorSet other_files;
   if (!own_files.ParseFromString(service.schema) || !other_files.ParseFromString(version.schema))

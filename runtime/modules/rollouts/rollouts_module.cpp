@@ -361,7 +361,7 @@ std::vector<std::string> rollouts_module::silent_members(const node_reports& nod
 }  // namespace troupe::rollouts
 
 troupe::module_definition troupe::rollouts_module() {
-  // The runtime itself does not link Protobuf. A worker process also passes here.
+  // It is null without troupe::protobuf. A worker process also passes here.
   detail::schema_writer() = &rollouts::schema_of;
   auto module = define_module<rollouts::rollouts_module>("rollouts")
                     .settings(detail::rollouts_keys())
