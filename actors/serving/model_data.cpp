@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <optional>
 
 namespace troupe::serving {
 namespace {
@@ -54,38 +55,57 @@ std::uint64_t operand_bytes(char opcode, std::string_view rest) {
   return invalid;
 }
 
-// The old protocols have no magic, and a pickle runs before its end is read. So this follows the opcodes until
-// one would call something, or would return a value at the end of the file. Several pickles may follow each other.
-bool is_pickle(std::string_view rest) {
-  bool has_import = false;
-  bool has_mark = false;
-  std::size_t values = 0;
-  while (!rest.empty()) {
-    const char opcode = rest.front();
-    const std::uint64_t size = operand_bytes(opcode, rest.substr(1));
-    if (size >= rest.size()) return false;
-    rest.remove_prefix(1 + size);
-    if (opcode == '.' && (has_import || values == 0 || rest.empty())) return values > 0;
+struct pickle_stack {
+  /// Whether the file is a pickle, if this opcode decides that.
+  std::optional<bool> follow(char opcode, bool is_last) {
+    if (opcode == '.' && (has_import || values == 0 || is_last)) return values > 0;
     if (is_one_of(opcode, "io")) return has_mark;
     const bool calls = is_one_of(opcode, "Rb\x81\x92");
     if (calls && has_import && values >= 2) return true;
-    const bool adds_value = !calls && !is_one_of(opcode, "(.01aepqrsu\x80\x90\x94\x95");
     if (values == 0 && !has_mark && is_one_of(opcode, "012Rabdelstu")) return false;
     has_import = has_import || is_one_of(opcode, "c\x82\x83\x84\x93");
     has_mark = has_mark || opcode == '(';
-    values += adds_value ? 1 : 0;
+    if (!calls && !is_one_of(opcode, "(.01aepqrsu\x80\x90\x94")) ++values;
+    return std::nullopt;
+  }
+
+  bool has_import = false;
+  bool has_mark = false;
+  std::size_t values = 0;
+};
+
+// The old protocols have no magic, and a pickle runs before its end is read. So this follows the opcodes until
+// one would call something, or would return a value at the end of the file. Several pickles may follow each other.
+bool is_pickle(std::string_view rest) {
+  for (pickle_stack stack; !rest.empty();) {
+    const char opcode = rest.front();
+    const std::uint64_t size = operand_bytes(opcode, rest.substr(1));
+    if (size >= rest.size()) return false;
+    // Python may skip the end of a frame, and would then see other opcodes than this loop.
+    if (opcode == '\x95') return number_from(rest, 1, 8) < rest.size();
+    rest.remove_prefix(1 + size);
+    if (const std::optional<bool> verdict = stack.follow(opcode, rest.empty())) return *verdict;
   }
   return false;
 }
 
-// NumPy pickles an array of objects. Its header then has the type '|O', and its data is a pickle.
+// NumPy pickles an array of objects. Its header is a literal of Python, which has many ways to name that type.
+// So only the header that numpy.save writes for numbers, texts and times passes.
 bool is_plain_array(std::string_view bytes) {
   if (!bytes.starts_with(array_magic)) return false;
   const std::size_t width = number_from(bytes, 6, 1) == 1 ? 2 : 4;
-  const std::uint64_t header_bytes = number_from(bytes, 8, width);
-  const std::string_view data = bytes_from(bytes, 8 + width + header_bytes).substr(0, 1U << 16U);
-  if (data.starts_with('\x80') && is_pickle(data)) return false;
-  return bytes_from(bytes, 8 + width).substr(0, header_bytes).find("|O") == std::string_view::npos;
+  std::string_view rest = bytes_from(bytes, 8 + width).substr(0, number_from(bytes, 8, width));
+  const auto take = [&rest](std::string_view text) {
+    const bool is_next = rest.starts_with(text);
+    if (is_next) rest.remove_prefix(text.size());
+    return is_next;
+  };
+  if (!take("{'descr': '") || rest.size() < 2 || !is_one_of(rest[0], "<>|") ||
+      !is_one_of(rest[1], "biufcSUVmM"))
+    return false;
+  rest = bytes_from(rest, rest.find_first_not_of("0123456789[]YMWDhmsunpfa", 2));
+  return take("', 'fortran_order': ") && (take("False") || take("True")) && take(", 'shape': (") &&
+         rest.find_first_not_of("0123456789L,)} \n") == std::string_view::npos;
 }
 
 // What numpy.savez writes: a ZIP whose directory lists only plain arrays, without compression.
@@ -97,6 +117,8 @@ bool is_zip_of_arrays(std::string_view bytes) {
   std::uint64_t entry = number_from(bytes, end + 16, 4);
   if (!bytes.substr(end).starts_with("PK\5\6") || entry + number_from(bytes, end + 12, 4) != end)
     return false;
+  // A locator of ZIP64 would lead a reader to another directory.
+  if (bytes_from(bytes, end - 20).starts_with("PK\6\7")) return false;
   for (std::size_t count = 0; entry < end && count < max_arrays; ++count) {
     const std::uint64_t local = number_from(bytes, entry + 42, 4);
     const std::uint64_t name_bytes = number_from(bytes, entry + 28, 2);
@@ -115,14 +137,24 @@ bool is_zip_of_arrays(std::string_view bytes) {
 // gzip, bzip2, xz, lzma, LZ4, Zstandard, the old format of joblib, zlib and tar.
 bool is_archive(std::string_view bytes) {
   constexpr std::array magics{
-      "\x1f\x8b"sv, "BZh"sv,   "\xfd\x37zXZ"sv, "]\0\0"sv, "\x04\x22M\x18"sv, "\x28\xb5\x2f\xfd"sv,
-      "ZF0x"sv,     "x\x01"sv, "x^"sv,          "x\x9c"sv, "x\xda"sv};
-  // A file of safetensors begins with a length, which can be any of these.
-  if (number_from(bytes, 3, 5) == 0 && bytes_from(bytes, 8).starts_with("{\"")) return false;
+      "\x1f\x8b"sv, "BZh"sv,   "\xfd\x37zXZ"sv, "]\0"sv,   "\x04\x22M\x18"sv, "\x28\xb5\x2f\xfd"sv,
+      "ZF"sv,       "x\x01"sv, "x^"sv,          "x\x9c"sv, "x\xda"sv};
+  // A file of safetensors begins with a length, which is a multiple of 8 and can look like zlib.
+  if (number_from(bytes, 0, 1) % 8 == 0 && number_from(bytes, 3, 5) == 0 &&
+      bytes_from(bytes, 8).starts_with("{\""))
+    return false;
   return bytes_from(bytes, 257).starts_with("ustar\0"sv) ||
          bytes_from(bytes, 257).starts_with("ustar  \0"sv) ||
          std::ranges::any_of(magics,
                              [&](std::string_view magic) { return bytes.starts_with(magic); });
+}
+
+// A block of the user may come first. Its size is a power of two from 512 on.
+bool is_hdf5(std::string_view bytes) {
+  for (std::size_t offset = 0; offset < bytes.size(); offset = offset == 0 ? 512 : 2 * offset) {
+    if (bytes.substr(offset).starts_with("\x89HDF\r\n")) return true;
+  }
+  return false;
 }
 
 bool has_name_of_code(std::string_view name) {
@@ -137,12 +169,12 @@ bool has_name_of_code(std::string_view name) {
 std::string_view kind_of_code(std::string_view name, std::string_view bytes) {
   if (is_pickle(bytes)) return "is a pickle, which runs code when it is loaded";
   if (bytes.starts_with(array_magic) && !is_plain_array(bytes))
-    return "is an array of objects, which is a pickle";
-  if (bytes.starts_with("PK\3\4") && !is_zip_of_arrays(bytes))
+    return "is no plain array of numbers or texts, and may hold a pickle";
+  if ((bytes.starts_with("PK\3\4") || bytes.starts_with("PK\5\6")) && !is_zip_of_arrays(bytes))
     return "is a ZIP with more than uncompressed arrays, and may hold a pickle as those of PyTorch "
            "do";
   if (is_archive(bytes)) return "is compressed or an archive, and may hold a pickle";
-  if (bytes.starts_with("\x89HDF")) return "is HDF5, in which Keras also keeps code";
+  if (is_hdf5(bytes)) return "is HDF5, in which Keras also keeps code";
   if (bytes.starts_with("\177ELF") || bytes.starts_with("#!")) return "is a program";
   return has_name_of_code(name) ? "has the name of code or of a pickle" : "";
 }

@@ -142,6 +142,8 @@ void choose_platform(declaration& entry) {
 void set_defaults(declaration& entry, const options& settings) {
   service_options& own = entry.options;
   own.deadline = 10s;
+  // Callers choose the content and the deadline, so one of them could open it for all.
+  own.breaker.enabled = false;
   if (entry.model.platform == "python") {
     if (entry.python.empty()) entry.python = settings.of<serving_settings>().python;
     own.isolated = true;

@@ -92,6 +92,7 @@ class Serve(unittest.TestCase):
             self.assertEqual(call(url), (b"3", "1.0"))
             self.assertEqual(call(url, body=b"abc", kind="application/octet-stream")[0], b"cba")
             self.assertEqual(call(url, body=b"{"), 400)
+            self.assertEqual({call(url, body=b"null") for _ in range(40)}, {500})  # They open no breaker.
             self.troupe("models", "keygen")
             self.troupe("models", "trust", "models.pub", "--node", url)
             objects = numpy.array([{}])
