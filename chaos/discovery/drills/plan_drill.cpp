@@ -40,9 +40,9 @@ void compare_findings(const plan_case& played, const plan_model& model,
                       const discovery_result& result) {
   const auto& found = result.found;
   std::vector<double> parts;
-  if (found.grammar) parts.push_back((model.is_in_fast() ? 0.5 : 0.9) * (found.parse ? 0.75 : 1));
+  const double fit = std::min(found.parse ? 0.75 : 1, found.validity ? 0.4 : 1);
+  if (found.grammar) parts.push_back((model.is_in_fast() ? 0.5 : 0.9) * fit);
   if (found.protocol) parts.push_back(0.7);
-  if (found.validity) parts.push_back(0.4);
   double mean = 0;
   for (const auto part : parts) mean += part / static_cast<double>(parts.size());
   const auto done = std::ranges::count(model.reports, stage_outcome::done, &stage_report::state);
