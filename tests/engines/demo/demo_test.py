@@ -51,7 +51,7 @@ class Demo(unittest.TestCase):
         self.assertTrue(any(text in line for line in demo.stdout), f"it never said '{text}'")
 
     def await_no_process(self):
-        limit = time.monotonic() + 60
+        limit = time.monotonic() + 300  # Without a reader, the demo plays to its end.
         while self.processes() and time.monotonic() < limit:
             time.sleep(0.05)
         self.assertEqual(self.processes(), [])
