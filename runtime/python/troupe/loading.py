@@ -32,30 +32,33 @@ def batched(function: Function) -> Function:
 
 
 def load(target: str, arguments: Sequence[str]) -> Handler:
-    """`target` is FILE.py:NAME or MODULE:NAME, and each argument is KEY=VALUE."""
+    """`target` is FILE.py:NAME or MODULE:NAME, where NAME may be CLASS.METHOD. Each argument is KEY=VALUE."""
     source, _, name = target.rpartition(":")
     if not source or not name:
         raise LoadError("name a class or a function, as in model.py:Scorer or package.module:score")
     if not all("=" in argument for argument in arguments):
         raise LoadError("each argument must have the form KEY=VALUE")
     keywords = dict(argument.split("=", 1) for argument in arguments)
-    module = _import_file(source) if source.endswith(".py") else importlib.import_module(source)
-    if not hasattr(module, name):
-        names = [key for key, value in vars(module).items() if getattr(value, "__module__", "") == module.__name__]
-        raise LoadError(f"{source} has no {name}; it defines {', '.join(names) or 'no class and no function'}")
-    found = getattr(module, name)
-    if isinstance(found, type):
-        found, keywords = found(**keywords), {}
+    found: Any = _import_file(source) if source.endswith(".py") else importlib.import_module(source)
+    owner = source
+    for part in name.split("."):
+        if not hasattr(found, part):
+            raise LoadError(f"{owner} has no {part}; it defines {_members(found) or 'no class and no function'}")
+        found, owner = getattr(found, part), part
+        if isinstance(found, type):
+            found, keywords = found(**keywords), {}
     single, batch = found if callable(found) else None, getattr(found, "batch", None)
     if single is not None and any(hasattr(function, "_troupe_batched") for function in (single, single.__call__)):
         single, batch = None, single
     if single is None and not callable(batch):
-        raise LoadError(f"{name} must be a function, or a class with __call__(self, request) or batch(self, requests)")
+        advice = f"; or name one of its methods ({_members(found)}) as {name}.METHOD" if _members(found) else ""
+        raise LoadError(f"{name} must be a function, or a class with __call__(self, request) or batch(self, requests)"
+                        + advice)
     return Handler(None if single is None else _bind(single, keywords), _bind(batch, keywords) if callable(batch) else None)
 
 
 def describe(error: BaseException) -> str:
-    """One line with the type, the text and the innermost position outside of Troupe."""
+    """One line with the type, the text and the innermost position, in the user's own code if there is one."""
     if isinstance(error, LoadError):
         return str(error)
     line = type(error).__name__
@@ -66,11 +69,23 @@ def describe(error: BaseException) -> str:
     stack = [(code.f_code.co_filename, number) for code, number in traceback.walk_tb(error.__traceback__)
              if code.f_globals.get("__package__") not in (__package__, "importlib", "json")
              and not code.f_code.co_filename.startswith("<frozen")]
+    installed = (os.path.dirname(os.__file__) + os.sep, "site-packages" + os.sep, "dist-packages" + os.sep)
+    # Compiled extensions name their sources by relative paths, and generated code has names like <string>.
+    own = [entry for entry in stack if os.path.isabs(entry[0]) and not any(part in entry[0] for part in installed)]
+    stack = own or stack
     if stack:
         line += f" ({os.path.basename(stack[-1][0])}:{stack[-1][1]})"
     if isinstance(error, ModuleNotFoundError):
         line += f"; install it for {sys.executable}, or choose another Python with --python"
     return line
+
+
+def _members(owner: Any) -> str:
+    """What a target can name in a module or an object."""
+    if isinstance(owner, ModuleType):
+        return ", ".join(key for key, value in vars(owner).items() if getattr(value, "__module__", "") == owner.__name__)
+    kind = type(owner)
+    return ", ".join(key for key in dir(kind) if not key.startswith("_") and callable(getattr(kind, key, None)))
 
 
 def _import_file(path: str) -> ModuleType:

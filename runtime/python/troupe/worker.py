@@ -149,7 +149,10 @@ class Worker:
     def _response(self, identifier: int, result: Any, as_tensors: bool) -> bytes:
         if isinstance(result, Exception):
             raise result
-        content = payload.encode(result, as_tensors)
+        try:
+            content = payload.encode(result, as_tensors)
+        except (TypeError, ValueError) as error:
+            raise ValueError(f"the result of the handler cannot be sent: {error}") from error
         if len(content) > self._channel.max_message_bytes:
             raise Error("too_large", f"the response has {len(content)} bytes, but isolation.max_message_bytes is "
                                      f"{self._channel.max_message_bytes}")

@@ -75,8 +75,9 @@ class Requests(WorkerTest):
                 ("troupe.Error('overloaded', 'later')", "overloaded: later$"),
                 ("fail(troupe.Error('teapot', 'no'))", "internal: Error: teapot: no"),
                 ("fail(OSError('é' * 99999))", "internal: OSError: é{4091}$"),
-                ("{1}", "internal: TypeError: a value of the type set is neither JSON nor an array"),
-                ("float('nan')", "internal: ValueError: Out of range float"),
+                ("{1}", "internal: .* cannot be sent: a value of the type set is neither JSON nor an array"),
+                ("float('nan')", "internal: ValueError: the result of the handler cannot be sent: Out of range float"),
+                ("logging.getLogger().setLevel('loud')", r"internal: ValueError: .* \(model.py:6\)$"),
                 ("bytes(1022)", "too_large: the response has 1025 bytes, but isolation.max_message_bytes is 1024"),
                 (field(1, b'{"x": '), "bad_input: the JSON is invalid: .* column 7"),
                 (field(1, b"[NaN]"), "bad_input: the JSON is invalid: NaN"),
@@ -192,6 +193,12 @@ class Batches(WorkerTest):
             node.send(batch(7, 8))
             self.assertEqual(node.answers(2), {1: as_json(expected[0]), 2: as_json(expected[1])})
 
+    def test_a_method_of_a_class_or_of_an_object_can_be_the_handler(self):
+        source = ("class Model:\n  def __init__(self, unit='s'): self.unit = unit\n"
+                  "  def predict(self, x): return f'{x}{self.unit}'\nmodel = Model()")
+        self.assertEqual(self.start(source, "model.py:Model.predict", "unit=m").call(7), as_json("7m"))
+        self.assertEqual(self.start(source, "model.py:model.predict").call(7), as_json("7s"))
+
 
 class Crashes(WorkerTest):
     def test_what_cannot_be_loaded_is_named(self):
@@ -200,6 +207,8 @@ class Crashes(WorkerTest):
                 ("def f(:", "model.py:f", r"SyntaxError: .*\(model.py, line 1\)$"),
                 ("class Scorer: pass", "model.py:Scorrer", "model.py has no Scorrer; it defines Scorer"),
                 ("class Scorer: pass", "model.py:Scorer", "Scorer must be a function, or a class with __call__"),
+                ("class M:\n  def run(self, x): pass", "model.py:M", r"its methods \(run\) as M.METHOD$"),
+                ("class M:\n  def run(self, x): pass", "model.py:M.predict", "M has no predict; it defines run$"),
                 ("def f(a, b): pass", "model.py:f", "the handler must take one request: missing .* 'b'"),
                 ("", "other.py:f", "there is no file /.*/other.py"),
                 ("", "model.py", "name a class or a function")):
