@@ -27,6 +27,8 @@ troupe_package(yaml-cpp DEBIAN libyaml-cpp-dev TARGETS yaml-cpp)
 troupe_package(nlohmann_json DEBIAN nlohmann-json3-dev TARGETS nlohmann_json::nlohmann_json)
 # Beast parses HTTP, and Asio is its event loop. Only headers are used, so an installed copy does not need it.
 troupe_package(Boost DEBIAN libboost-dev TARGETS Boost::headers FIND 1.74 CONFIG)
+# The frames, header compression and windows of HTTP/2, for gRPC. It has no sockets and no threads.
+troupe_package(nghttp2 DEBIAN libnghttp2-dev TARGETS troupe_nghttp2 LIBRARY nghttp2 HEADER nghttp2/nghttp2.h)
 # The store of a single host
 troupe_package(SQLite3 DEBIAN libsqlite3-dev TARGETS SQLite::SQLite3)
 troupe_package(SQLiteCpp DEBIAN libsqlitecpp-dev TARGETS SQLiteCpp)

@@ -9,18 +9,12 @@
 
 #include "runtime/http/http_rules.hpp"
 #include "runtime/http/path_pattern.hpp"
+#include "runtime/http/request_intake.hpp"
 #include "runtime/http/responses.hpp"
 #include "runtime/telemetry/tracer.hpp"
 
 namespace troupe::http {
 namespace {
-
-request_slots::limits limits_of(http_executor executor, const http_section& settings) {
-  // Handlers on the event loop have no queue in which requests could wait.
-  if (executor == http_executor::event_loop) return {};
-  // Bodies at handlers cannot give way, so they leave a quarter of the buffers to probes and responses.
-  return {settings.client_requests, settings.max_requests, settings.buffer_bytes / 4 * 3};
-}
 
 error out_of_memory() {
   return {errc::overloaded, "the node has no memory left for this request",
@@ -33,22 +27,6 @@ bool try_append(std::string& bytes, const std::string& more) try {
   return true;
 } catch (const std::bad_alloc&) {
   return false;
-}
-
-// Of two parents neither counts, since a proxy may have added either.
-trace_id parent_trace_of(const http_request& head) {
-  const auto parents = std::ranges::count_if(head.headers, [](const auto& field) {
-    return equal_ignoring_case(field.first, "traceparent");
-  });
-  return parents == 1 ? parse_traceparent(head.header("traceparent").value_or("")) : trace_id{};
-}
-
-std::string trace_state_of(const http_request& head) {
-  std::string members;
-  for (const auto& [name, value] : head.headers) {
-    if (equal_ignoring_case(name, "tracestate")) members.append(value).append(",");
-  }
-  return tracing::clean_state(members);
 }
 
 // The path of the route stands for that of the request, which may have ids in it.
@@ -72,6 +50,17 @@ void connection::enter(phase next, time_point now) {
   phase_ = next;
   phase_began_ = now;
   if (next == phase::closed) server_.io.close(id_);
+}
+
+// No request of HTTP/1.1 begins so (RFC 9113, section 3.4). nghttp2 checks the rest of the preface.
+std::optional<std::string> connection::start_of_http2(std::string_view bytes) {
+  constexpr std::string_view start = "PRI * HTTP/2.0";
+  const std::optional<std::uint8_t> known = std::exchange(preface_bytes_, std::nullopt);
+  if (!known || (phase_ != phase::idle && phase_ != phase::reading)) return std::nullopt;
+  const std::string_view rest = start.substr(*known);
+  if (bytes.starts_with(rest)) return concat({start.substr(0, *known), bytes});
+  if (rest.starts_with(bytes)) preface_bytes_ = static_cast<std::uint8_t>(*known + bytes.size());
+  return std::nullopt;
 }
 
 void connection::received(std::string_view bytes, time_point now) {
@@ -147,10 +136,7 @@ void connection::begin_span() {
     trace.position.probability = tracing::probability_in(state).value_or(1.0F);
   }
   const http_route& route = *request_->route;
-  if (!server_.traces || !server_.traces->is_on()) return;
-  if (!route.is_traced || route.executor == http_executor::status ||
-      route.executor == http_executor::metrics)
-    return;
+  if (!server_.traces || !server_.traces->is_on() || !has_spans(route)) return;
   const std::string name = concat({route.method, " ", route.path});
   const auto& source =
       server_.traces->operation_of(name, [&] { return operation_of(route, name); });
@@ -173,15 +159,7 @@ void connection::end_span(int status, time_point now) {
 
 request_summary& connection::summary() {
   if (request_->summary) return *request_->summary;
-  const auto& head = reader_.request();
-  log_context ids{parse_request_id(head.header("X-Request-Id").value_or("")),
-                  parent_trace_of(head)};
-  server_.assign_ids(ids.request, ids.trace);
-  return request_->summary.emplace(request_summary{
-      .method = head.method,
-      .path = head.path,
-      .client = std::string(head.header(server_.settings.client_header).value_or(address_)),
-      .ids = ids});
+  return request_->summary.emplace(summary_of(reader_.request(), address_, server_));
 }
 
 void connection::dispatch(time_point now) {
@@ -191,7 +169,7 @@ void connection::dispatch(time_point now) {
   if (is_work && server_.phase != server_phase::serving) {
     return respond(error_response({errc::stopping, "the node is stopping"}), now);
   }
-  request_->client = {std::max<std::uint64_t>(1, std::hash<std::string>{}(summary().client))};
+  request_->client = client_of(summary());
   held_bytes_ = reader_.request().body.size();
   const auto limits = limits_of(route->executor, server_.settings);
   if (const auto problem =

@@ -29,6 +29,10 @@ class connection {
 
   connection(connection_id id, std::string address, server_context& server, time_point now);
 
+  /// Call it before `received`. If the connection turns out to begin like HTTP/2, it returns all bytes so
+  /// far, and is to be replaced.
+  [[nodiscard]] std::optional<std::string> start_of_http2(std::string_view bytes);
+
   // The events of `server_io`.
   void received(std::string_view bytes, time_point now);
   void input_ended(time_point now);
@@ -51,6 +55,7 @@ class connection {
   [[nodiscard]] bool is_closed() const noexcept { return phase_ == phase::closed; }
   [[nodiscard]] bool is_handling() const noexcept { return phase_ == phase::handling; }
   [[nodiscard]] connection_table::usage usage() const;
+  [[nodiscard]] const std::string& address() const noexcept { return address_; }
 
  private:
   enum class phase : std::uint8_t { idle, reading, handling, writing, lingering, closed };
@@ -92,6 +97,7 @@ class connection {
   std::uint64_t held_bytes_ = 0;  // of the request at its handler, or of the response
   bool keeps_alive_ = false;      // after the current response
   bool has_input_ended_ = false;
+  std::optional<std::uint8_t> preface_bytes_ = 0;  // so far; `nullopt` after any other byte
 };
 
 }  // namespace troupe::http

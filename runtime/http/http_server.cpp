@@ -103,7 +103,9 @@ class event_loop final : public server_io {
     const auto responded = [this, id](const http_response& response) {
       state_.responded(id, response, clock::now());
     };
-    const auto expire_at = [this, id](time_point deadline) { state_.expire_at(id, deadline); };
+    const auto expire_at = [this, id](time_point deadline) {
+      state_.expire_at(id, deadline, clock::now());
+    };
     handlers_.run(route, std::move(request), {responded, expire_at});
   }
 

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include "runtime/http/grpc_channel.hpp"
 #include "runtime/http/path_pattern.hpp"
 
 namespace troupe::http {
@@ -91,7 +92,7 @@ std::string openapi_document(std::span<const std::shared_ptr<const http_route>> 
   auto document = json::parse(empty_document);
   document["info"]["version"] = version;
   for (const auto& route : routes) {
-    if (is_page_asset(*route)) continue;
+    if (is_page_asset(*route) || is_grpc_route(*route)) continue;
     auto method = route->method;
     for (auto& letter : method) letter = static_cast<char>(std::tolower(letter));
     document["paths"][route->path][method] = operation_of(*route);

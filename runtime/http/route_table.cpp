@@ -6,6 +6,7 @@
 #include <array>
 #include <set>
 
+#include "runtime/http/grpc_channel.hpp"
 #include "runtime/http/openapi.hpp"
 #include "runtime/http/path_pattern.hpp"
 #include "runtime/http/responses.hpp"
@@ -66,7 +67,7 @@ route_ptr route_table::find(std::string_view method, std::string_view path) cons
   if (method == "HEAD") method = "GET";
   const std::lock_guard hold(lock_);
   for (const auto& route : routes_) {
-    if (matches(*route, path) && route->method == method) return route;
+    if (matches(*route, path) && route->method == method && !is_grpc_route(*route)) return route;
   }
   return nullptr;
 }
@@ -75,6 +76,7 @@ http_response route_table::explain_missing(std::string_view path) const {
   std::set<std::string> paths;
   std::vector<std::string> methods;
   for (const auto& route : all()) {
+    if (is_grpc_route(*route)) continue;
     if (!is_page_asset(*route)) paths.insert(route->path);
     if (matches(*route, path))
       methods.push_back(route->method == "GET" ? "GET, HEAD" : route->method);

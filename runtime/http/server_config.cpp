@@ -13,6 +13,22 @@
 namespace troupe::http {
 namespace {
 
+// HTTP/2 serves only gRPC, whose clients offer nothing else. Browsers offer both, and get no answer to it.
+int choose_protocol(SSL* /*connection*/, const unsigned char** chosen, unsigned char* size,
+                    const unsigned char* offered, unsigned offered_size, void* /*data*/) {
+  const unsigned char* http2 = nullptr;
+  // OpenSSL has checked that each name has its length before it.
+  for (unsigned offset = 0; offset < offered_size; offset += 1U + offered[offset]) {
+    const std::string_view name = as_text({offered + offset + 1, offered[offset]});
+    if (name == "http/1.1") return SSL_TLSEXT_ERR_NOACK;
+    if (name == "h2") http2 = offered + offset + 1;
+  }
+  if (http2 == nullptr) return SSL_TLSEXT_ERR_NOACK;
+  *chosen = http2;
+  *size = 2;
+  return SSL_TLSEXT_ERR_OK;
+}
+
 error load_tls(server_config& config) {
   using boost::asio::ssl::context;
   const auto& settings = config.settings;
@@ -29,6 +45,7 @@ error load_tls(server_config& config) {
   // This is Mozilla's "intermediate" configuration: TLS 1.2 and later, forward secrecy, AEAD.
   tls->set_options(context::no_tlsv1 | context::no_tlsv1_1 | context::no_compression);
   SSL_CTX_set_cipher_list(tls->native_handle(), "ECDHE+AESGCM:ECDHE+CHACHA20");
+  SSL_CTX_set_alpn_select_cb(tls->native_handle(), choose_protocol, nullptr);
   // Otherwise OpenSSL would ask at the terminal for the password of an encrypted key.
   tls->set_password_callback([](std::size_t, context::password_purpose) { return std::string(); });
   boost::system::error_code failure;

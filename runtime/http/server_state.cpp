@@ -2,10 +2,29 @@
 
 #include <utility>
 
+#include "runtime/http/http2_connection.hpp"
+
 namespace troupe::http {
 
-server_state::server_state(server_context context) : context_(std::move(context)) {
+struct server_state::http2_part {
+  grpc_directory directory;
+  std::map<connection_id, http2_connection> connections;
+
+  [[nodiscard]] std::optional<grpc_directory::address> address_of(connection_id call) const {
+    const auto found = directory.calls.find(call);
+    return found == directory.calls.end() ? std::nullopt : std::optional(found->second);
+  }
+};
+
+server_state::server_state(server_context context)
+    : context_(std::move(context)), http2_(std::make_unique<http2_part>()) {
   context_.metrics.max_connections.Set(context_.settings.max_connections);
+}
+
+server_state::~server_state() = default;
+
+std::size_t server_state::connections() const noexcept {
+  return connections_.size() + http2_->connections.size();
 }
 
 void server_state::configure(const http_section& settings, token_set tokens) {
@@ -15,38 +34,44 @@ void server_state::configure(const http_section& settings, token_set tokens) {
 }
 
 // Every change of a connection passes through here, so the table always knows what it holds.
-template <class Event>
-void server_state::apply(connection_id id, Event event) {
-  const auto found = connections_.find(id);
-  if (found == connections_.end()) return;
+template <class Connections, class Event>
+bool server_state::apply_in(Connections& all, connection_id id, Event event) {
+  const auto found = all.find(id);
+  if (found == all.end()) return false;
   event(found->second);
   if (found->second.is_closed()) {
     table_.remove(id);
-    connections_.erase(found);
+    all.erase(found);
   } else {
     table_.update(id, found->second.usage());
   }
-  context_.metrics.connections.Set(static_cast<double>(connections_.size()));
+  context_.metrics.connections.Set(static_cast<double>(connections()));
   context_.metrics.buffered_bytes.Set(static_cast<double>(table_.bytes()));
+  return true;
+}
+
+template <class Event>
+void server_state::apply(connection_id id, Event event) {
+  if (!apply_in(connections_, id, event)) apply_in(http2_->connections, id, event);
 }
 
 template <class Condition, class Event>
 void server_state::apply_where(Condition condition, Event event) {
   for (auto next = connections_.begin(); next != connections_.end();) {
     const auto& [id, candidate] = *next++;  // the event may remove it
-    if (condition(candidate)) apply(id, event);
+    if (condition(candidate)) apply_in(connections_, id, event);
   }
 }
 
 void server_state::accepted(connection_id id, const std::string& address, time_point now) {
   connections_.try_emplace(id, id, address, context_, now);
   table_.add(id, address);
-  apply(id, [](connection&) {});  // enters its deadline into the table, and updates the gauges
+  apply(id, [](auto&) {});  // enters its deadline into the table, and updates the gauges
   const auto& limits = context_.settings;
   const auto excess =
       table_.excess_connection(address, limits.client_connections, limits.max_connections);
   if (!excess) return;
-  apply(*excess, [&](connection& victim) {
+  apply(*excess, [&](auto& victim) {
     victim.evict(now);
     victim.broken(now);  // its file descriptor is needed at once
   });
@@ -56,39 +81,57 @@ void server_state::limit_bytes(std::optional<connection_id> spared, time_point n
   while (table_.bytes() > context_.settings.buffer_bytes) {
     const auto largest = table_.largest(spared);
     if (!largest) return;
-    apply(*largest, [&](connection& victim) { victim.evict(now); });
+    apply(*largest, [&](auto& victim) { victim.evict(now); });
   }
 }
 
 void server_state::received(connection_id id, std::string_view bytes, time_point now) {
-  apply(id, [&](connection& target) { target.received(bytes, now); });
+  const auto plain = connections_.find(id);
+  const auto start = plain == connections_.end() ? std::nullopt : plain->second.start_of_http2(bytes);
+  if (start) {
+    http2_->connections.try_emplace(id, id, plain->second.address(), context_, http2_->directory, now);
+    connections_.erase(plain);
+    bytes = *start;
+  }
+  apply(id, [&](auto& target) { target.received(bytes, now); });
   limit_bytes(std::nullopt, now);
 }
 
 void server_state::input_ended(connection_id id, time_point now) {
-  apply(id, [&](connection& target) { target.input_ended(now); });
+  apply(id, [&](auto& target) { target.input_ended(now); });
 }
 
 void server_state::sent(connection_id id, time_point now) {
-  apply(id, [&](connection& target) { target.sent(now); });
+  apply(id, [&](auto& target) { target.sent(now); });
 }
 
 void server_state::broken(connection_id id, time_point now) {
-  apply(id, [&](connection& target) { target.broken(now); });
+  apply(id, [&](auto& target) { target.broken(now); });
 }
 
 void server_state::responded(connection_id id, const http_response& response, time_point now) {
-  apply(id, [&](connection& target) { target.responded(response, now); });
+  if (const auto call = http2_->address_of(id)) {
+    id = call->connection;
+    apply_in(http2_->connections, id,
+             [&](http2_connection& target) { target.responded(call->stream, response, now); });
+  } else {
+    apply_in(connections_, id, [&](connection& target) { target.responded(response, now); });
+  }
   limit_bytes(id, now);  // its client has had no chance to read yet
 }
 
-void server_state::expire_at(connection_id id, time_point deadline) {
-  apply(id, [&](connection& target) { target.expire_at(deadline); });
+void server_state::expire_at(connection_id id, time_point deadline, time_point now) {
+  if (const auto call = http2_->address_of(id)) {  // See `grpc_channel`.
+    apply_in(http2_->connections, call->connection,
+             [&](http2_connection& target) { target.take_orders(call->stream, now); });
+    return limit_bytes(std::nullopt, now);
+  }
+  apply_in(connections_, id, [&](connection& target) { target.expire_at(deadline); });
 }
 
 bool server_state::expire_next(time_point now) {
   const auto overdue = table_.overdue(now);
-  if (overdue) apply(*overdue, [&](connection& target) { target.expire(now); });
+  if (overdue) apply(*overdue, [&](auto& target) { target.expire(now); });
   return overdue.has_value();
 }
 
@@ -105,16 +148,30 @@ void server_state::drop_connections() {
   for (auto& [id, dropped] : connections_)
     if (dropped.is_handling()) dropped.input_ended({});
   connections_.clear();
+  http2_->connections.clear();
+  http2_->directory.calls.clear();
   table_ = {};
   context_.slots.clear();
   context_.metrics.connections.Set(0);
   context_.metrics.buffered_bytes.Set(0);
 }
 
-void server_state::drain() { context_.phase = std::max(context_.phase, server_phase::draining); }
+void server_state::drain() {
+  context_.phase = std::max(context_.phase, server_phase::draining);
+  for (const auto& [id, unused] : http2_->connections)
+    apply_in(http2_->connections, id, [](http2_connection& target) { target.drain(); });
+}
+
+void server_state::stop_http2(bool may_finish, time_point now) {
+  for (auto next = http2_->connections.begin(); next != http2_->connections.end();) {
+    const connection_id id = next++->first;  // the event may remove it
+    apply_in(http2_->connections, id, [&](http2_connection& target) { target.stop(may_finish, now); });
+  }
+}
 
 void server_state::stop(time_point now) {
   context_.phase = server_phase::stopping;
+  stop_http2(true, now);
   apply_where([](const connection& candidate) { return !candidate.is_handling(); },
               [&](connection& target) {
                 target.interrupt({errc::stopping, "the node is stopping"}, now);
@@ -122,6 +179,7 @@ void server_state::stop(time_point now) {
 }
 
 void server_state::abandon_handlers(time_point now) {
+  stop_http2(false, now);
   apply_where([](const connection& candidate) { return candidate.is_handling(); },
               [&](connection& target) {
                 target.interrupt(

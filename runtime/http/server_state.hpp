@@ -1,6 +1,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -8,12 +9,15 @@
 
 namespace troupe::http {
 
-/// All decisions of the HTTP server: it passes each event to its `connection`, and keeps the limits
-/// that connections share. It has no socket, thread or clock, so tests play it in virtual time.
-/// Events of a connection that it has closed are ignored.
+/// All decisions of the HTTP server: it passes each event to its `connection` or `http2_connection`, and
+/// keeps the limits that connections share. It has no socket, thread or clock, so tests play it in virtual
+/// time. Events of a connection that it has closed are ignored.
 class server_state {
  public:
   explicit server_state(server_context context);
+  ~server_state();
+  server_state(const server_state&) = delete;
+  server_state& operator=(const server_state&) = delete;
 
   /// The new limits hold for what happens from now on.
   void configure(const http_section& settings, token_set tokens);
@@ -23,9 +27,10 @@ class server_state {
   void input_ended(connection_id id, time_point now);
   void sent(connection_id id, time_point now);
   void broken(connection_id id, time_point now);
+  /// This and the next get the id that `server_io::execute` has got. For gRPC, it names the call.
   void responded(connection_id id, const http_response& response, time_point now);
   /// See `http_responder::expire_at`.
-  void expire_at(connection_id id, time_point deadline);
+  void expire_at(connection_id id, time_point deadline, time_point now);
   /// Enforces the time limit of one connection. Returns false if none is overdue. Thousands may be at the
   /// same moment, so the caller serves others between its calls.
   bool expire_next(time_point now);
@@ -43,7 +48,7 @@ class server_state {
   /// Responds in place of the handlers that have not done so.
   void abandon_handlers(time_point now);
 
-  [[nodiscard]] std::size_t connections() const noexcept { return connections_.size(); }
+  [[nodiscard]] std::size_t connections() const noexcept;
   /// The requests at the handlers of `http_executor::work`.
   [[nodiscard]] std::size_t open_work() { return context_.slots[http_executor::work].used(); }
 
@@ -55,14 +60,20 @@ class server_state {
   [[nodiscard]] held_by_requests held() const;
 
  private:
+  struct http2_part;
+
+  template <class Connections, class Event>
+  bool apply_in(Connections& all, connection_id id, Event event);
   template <class Event>
   void apply(connection_id id, Event event);
   template <class Condition, class Event>
   void apply_where(Condition condition, Event event);
+  void stop_http2(bool may_finish, time_point now);
   void limit_bytes(std::optional<connection_id> spared, time_point now);
 
   server_context context_;
   std::map<connection_id, connection> connections_;
+  std::unique_ptr<http2_part> http2_;  // never null
   connection_table table_;
 };
 

@@ -131,7 +131,8 @@ class simulated_port::event_loop final : public http::server_io,
   void send(connection_id id, std::string bytes) override {
     if (is_reset_) return;
     const auto& socket = sockets_.at(id);
-    const int status = std::stoi(bytes.substr(std::string_view("HTTP/1.1 ").size(), 3));
+    constexpr std::string_view version = "HTTP/1.1 ";  // The frames of HTTP/2 are not counted.
+    const int status = bytes.starts_with(version) ? std::stoi(bytes.substr(version.size(), 3)) : 100;
     if (status != 100) ++responses_[status];
     socket->responses.push_back({std::move(bytes), port_.simulation_.now()});
     socket->is_sending = true;
@@ -150,7 +151,7 @@ class simulated_port::event_loop final : public http::server_io,
     handlers_.run(
         route, std::move(request),
         {[this, id](const http_response& response) { state.responded(id, response, now()); },
-         [this, id](time_point deadline) { state.expire_at(id, deadline); }});
+         [this, id](time_point deadline) { state.expire_at(id, deadline, now()); }});
   }
 
   simulated_port& port_;

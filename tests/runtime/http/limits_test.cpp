@@ -57,7 +57,7 @@ TEST_F(http_limits,
 TEST_F(http_limits, a_handler_that_is_late_is_replaced_by_504_and_its_response_is_discarded) {
   const auto usual = connect(work(""));
   const auto hurried = connect(work(""));
-  state.expire_at(hurried, now + 1s);
+  state.expire_at(hurried, now + 1s, now);
   advance(30s - 1ns);
   EXPECT_EQ(last_response(hurried).status, 504);
   EXPECT_EQ(last_response(usual).status, 0);

@@ -58,7 +58,6 @@ class raw_client {
     return received;
   }
 
- private:
   bool read_some(std::string& out) {
     std::array<char, 16384> buffer{};
     const auto size = recv(socket_, buffer.data(), buffer.size(), 0);
@@ -66,6 +65,7 @@ class raw_client {
     return size > 0;
   }
 
+ private:
   int socket_;
   bool connected_ = false;
 };

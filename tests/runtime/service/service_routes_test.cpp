@@ -1,17 +1,21 @@
 // Services behind the routes of a real node.
 
 #include <troupe/cluster.hpp>
+#include <troupe/grpc.hpp>
 #include <troupe/module.hpp>
 #include <troupe/protobuf.hpp>
+#include <troupe/support/text.hpp>
 
 #include <google/protobuf/wrappers.pb.h>
 #include <gtest/gtest.h>
 
 #include <future>
 
+#include "messages/traffic.pb.h"
 #include "runtime/node/node_core.hpp"
 #include "runtime/node/watchdog.hpp"
 #include "runtime/telemetry/memory_log.hpp"
+#include "tests/runtime/http/http2_frames.hpp"
 #include "tests/runtime/http/raw_client.hpp"
 #include "tests/support/contains.hpp"
 #include "tests/support/token_file.hpp"
@@ -42,7 +46,8 @@ struct journals_module : node_module {
     keyed = members.add_keyed<journal>("keyed");
   }
   std::vector<http_route> routes() override {
-    return {service_route("plain", plain, 1min), keyed_route("keyed", keyed, 1min)};
+    return {service_route("plain", plain, 1min), keyed_route("keyed", keyed, 1min),
+            grpc_route("shop.Journal/Add", plain, 1min)};
   }
 
   cluster_handle& members;
@@ -81,6 +86,30 @@ class a_route : public testing::Test {
   std::shared_ptr<telemetry::memory_log> log_ = std::make_shared<telemetry::memory_log>();
   cluster_node node_{serving(), {define_module<journals_module>("journals").needs("cluster")}};
 };
+
+TEST_F(a_route, of_grpc_calls_the_service_of_a_module) {
+  http::raw_client client(node_.http_port());
+  const http_fields token{{"authorization", std::string(trimmed(token_.header.substr(14)))}};
+  client.send(http::frames::start() + http::frames::unary(1, "shop.Journal/Add", "\n\3tea", token) +
+              http::frames::unary(3, "shop.Journal/Add", "\n\4tea", token));
+  http::frames::reader responses;
+  while (responses.streams[1].status().empty() || responses.streams[3].status().empty()) {
+    std::string bytes;
+    ASSERT_TRUE(client.read_some(bytes));
+    responses.add(bytes);
+  }
+  EXPECT_EQ(responses.streams[1].messages, std::vector<std::string>{"\n\3tea"});
+  EXPECT_EQ(responses.streams[3].status(), "INVALID_ARGUMENT");
+}
+
+TEST(a_grpc_route, must_agree_with_the_proto_of_its_service) {
+  const service<wire::DetectRequest, wire::DetectResponse> target;
+  EXPECT_EQ(grpc_route("troupe.wire.Detection/Detect", target, 1s).path,
+            "/troupe.wire.Detection/Detect");
+  for (const char* name :
+       {"troupe.wire.Detection/Other", "troupe.wire.Discovery/Discover", "Detect", "/a/b"})
+    EXPECT_THROW(static_cast<void>(grpc_route(name, target, 1s)), std::invalid_argument) << name;
+}
 
 TEST_F(a_route, has_decoded_parameters_anywhere_in_its_path) {
   add_echo("/shops/{shop}/accounts/{id}/score");
