@@ -80,7 +80,7 @@ class row_reader {
     const std::string label = concat({"row ", std::to_string(first / model_.features() + 1)});
     if (row.is_primitive() || row.size() != model_.features()) {
       reject_request({label, " needs one value for each of ", std::to_string(model_.features()),
-                      " features; null stands for a missing one"});
+                      " features", absent_feature(row), "; null stands for a missing one"});
     }
     query_.cells.resize(first + row.size());
     std::size_t position = 0;
@@ -94,6 +94,13 @@ class row_reader {
       }
       query_.cells[first + feature] = *number;
     }
+  }
+
+  [[nodiscard]] std::string absent_feature(const json& row) const {
+    if (!row.is_object()) return {};
+    for (const auto& feature : features_by_name_)
+      if (!row.contains(feature.first)) return concat({", and lacks ", in_quotes(feature.first)});
+    return {};
   }
 
   [[nodiscard]] std::size_t feature_named(const std::string& name, const std::string& label) const {

@@ -37,8 +37,10 @@ status_page& map_status_page() {
 
 void write_stack(int signal) {
   std::array<void*, max_stack_frames> frames{};
-  ::backtrace_symbols_fd(frames.data(), ::backtrace(frames.data(), max_stack_frames),
-                         page_descriptor);
+  constexpr int own_frames = 2;  // this function, and the return from the signal
+  const int count = ::backtrace(frames.data(), max_stack_frames);
+  if (count > own_frames)
+    ::backtrace_symbols_fd(&frames[own_frames], count - own_frames, page_descriptor);
   static_cast<void>(std::raise(signal));  // The handler was reset, so this ends the process.
 }
 

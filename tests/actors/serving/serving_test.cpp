@@ -49,6 +49,7 @@ TEST(a_tree_scorer, reads_rows_by_position_or_by_name_and_names_what_does_not_fi
   for (const auto& [request, reason] : std::map<std::string, std::string>{
            {"[[1, 2], [1]]", "row 2 needs one value for each of 2"},
            {"[[1, 2], 3]", "row 2 needs"},
+           {R"([{"duration": 1}])", "2 features, and lacks 'dns_labels'"},
            {R"([{"duration": 1, "dns": 2}])", "no feature 'dns'"},
            {R"([[1, "2"]])", "row 1, feature 2: the model lists no categories"},
            {"[[1, [2]]]", "is no value"},
