@@ -2,8 +2,8 @@
 # The packages of a component follow from what its target links, so no second list has to be kept.
 include(${CMAKE_CURRENT_LIST_DIR}/dependencies.cmake)
 
-set(troupe_components runtime protobuf store cluster redis bridge rollouts tracing anomalies alerts models jobs discovery kafka detection assessment privacy pseudonyms
-  learning retraining serving trees simulation program http_client)
+set(troupe_components runtime protobuf grpc store cluster redis bridge rollouts tracing anomalies alerts models jobs discovery kafka detection assessment privacy pseudonyms
+  learning retraining serving pipelines trees simulation program http_client grpc_client grpc_services grpc_pipelines inference)
 
 # troupe_closure(RESULT TARGET...): these targets, and all that our libraries among them link.
 function(troupe_closure result)

@@ -11,9 +11,9 @@ foreach(folder ingest ingest/logs pipeline/statistics pipeline/grammar pipeline/
                pipeline/validator pipeline/formats pipeline/questions pipeline/worker breaker cache coordinator deadlines)
   add_subdirectory(actors/discovery/${folder})
 endforeach()
-foreach(folder supervision routing config telemetry http report sla_report node modules service interceptors store cluster rollouts
+foreach(folder supervision routing config telemetry http report sla_report node modules service pipeline interceptors store cluster rollouts
                tracing anomalies alerts kafka detection assessment jobs learning privacy
-               bridge discovery discovery/wire discovery/cache cli http_client python)
+               bridge discovery discovery/wire discovery/cache cli http_client grpc_client grpc_services python)
   add_subdirectory(runtime/${folder})
 endforeach()
 add_subdirectory(bench)

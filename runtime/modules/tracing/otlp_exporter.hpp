@@ -1,5 +1,6 @@
 #pragma once
 
+#include <troupe/support/blocking_grpc.hpp>
 #include <troupe/support/blocking_http.hpp>
 
 #include <functional>
@@ -27,9 +28,15 @@ class otlp_exporter {
   [[nodiscard]] bool has_given_up() const { return should_stop_(); }
 
  private:
+  [[nodiscard]] outcome send_by_grpc(const std::string& message);
+
   const exporter_setup setup_;
   const std::function<bool()> should_stop_;
   http::blocking_client connection_;
+  std::optional<blocking_grpc_client> grpc_connection_;  // from the first batch on
 };
+
+/// Says with a status of HTTP whether OTLP/gRPC wants the batch to be sent again.
+[[nodiscard]] export_response export_response_of(const grpc_outcome& outcome);
 
 }  // namespace troupe::tracing

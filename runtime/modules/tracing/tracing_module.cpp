@@ -290,7 +290,7 @@ std::vector<config_key> tracing_keys() {
       text("tracing.endpoint", &settings::endpoint,
            "the collector, such as http://127.0.0.1:4318; empty: the variables decide"),
       text("tracing.protocol", &settings::protocol, "the encoding of OTLP",
-           {"auto", "http/protobuf", "http/json"}),
+           {"auto", "http/protobuf", "http/json", "grpc"}),
       text("tracing.service_name", &settings::service_name,
            "service.name of the spans; empty: OTEL_SERVICE_NAME, or else node.name")};
 }

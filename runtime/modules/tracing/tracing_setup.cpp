@@ -9,6 +9,7 @@
 #include <array>
 #include <cmath>
 #include <map>
+#include <set>
 #include <sstream>
 
 namespace troupe::tracing {
@@ -66,16 +67,16 @@ class setup_reader {
 
   void read_exporter(const tracing_settings& settings) {
     exporter_setup& exporter = out.exporter;
-    const std::string url = url_of(settings);
-    if (url.empty()) return;
     const std::string protocol =
         settings.protocol == "auto" ? word(exporter_name("PROTOCOL")) : settings.protocol;
+    const std::string url = url_of(settings, protocol == "grpc");
+    if (url.empty()) return;
     const auto headers = pairs(exporter_name("HEADERS"));
     if (!url.starts_with("http://") && !url.starts_with("https://"))
       return report("the endpoint", "must begin with http:// or https://; nothing is exported");
-    if (!protocol.empty() && protocol != "http/protobuf" && protocol != "http/json")
+    if (!std::set<std::string>{"", "http/protobuf", "http/json", "grpc"}.contains(protocol))
       return report(exporter_name("PROTOCOL"),
-                    "must be http/protobuf or http/json; nothing is exported");
+                    "must be http/protobuf, http/json or grpc; nothing is exported");
     if (!headers) return;
     const std::string compression = word(exporter_name("COMPRESSION"));
     if (!compression.empty() && compression != "gzip" && compression != "none")
@@ -86,6 +87,7 @@ class setup_reader {
     };
     exporter = {.url = url,
                 .is_json = protocol == "http/json",
+                .is_grpc = protocol == "grpc",
                 .is_gzip = compression == "gzip",
                 .headers = *headers,
                 .timeout = time(exporter_name("TIMEOUT"), 10'000),
@@ -163,7 +165,7 @@ class setup_reader {
     out.sampling = rules;
   }
 
-  [[nodiscard]] std::string url_of(const tracing_settings& settings) const {
+  [[nodiscard]] std::string url_of(const tracing_settings& settings, bool is_grpc) const {
     std::string base = settings.endpoint;
     if (base.empty()) {
       const std::vector<std::string> exporters = words("OTEL_TRACES_EXPORTER");
@@ -172,9 +174,11 @@ class setup_reader {
       if (std::string whole = variable_("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"); !whole.empty())
         return whole;
       base = variable_("OTEL_EXPORTER_OTLP_ENDPOINT");
-      if (base.empty() && is_named) base = "http://localhost:4318";
+      if (base.empty() && is_named)
+        base = is_grpc ? "http://localhost:4317" : "http://localhost:4318";
     }
-    return base.empty() ? "" : concat({base, base.ends_with('/') ? "" : "/", "v1/traces"});
+    if (base.empty() || is_grpc) return base;
+    return concat({base, base.ends_with('/') ? "" : "/", "v1/traces"});
   }
 
   [[nodiscard]] std::string exporter_name(std::string_view option) const {

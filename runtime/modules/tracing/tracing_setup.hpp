@@ -15,6 +15,7 @@ namespace troupe::tracing {
 struct exporter_setup {
   std::string url = {};  // empty: nothing is exported
   bool is_json = false;
+  bool is_grpc = false;
   bool is_gzip = false;
   http_fields headers = {};                     // They are secrets.
   duration timeout = std::chrono::seconds(10);  // 0: none

@@ -29,11 +29,11 @@ const spansIn = lines => lines.flatMap(line => JSON.parse(line, withoutEmpty).re
   .flatMap(({ resource, scopeSpans }) => scopeSpans.flatMap(({ scope, spans }) => spans.map(span => ({ resource, scope, ...span }))))
   .filter(span => span.traceId === trace).sort((a, b) => a.spanId.localeCompare(b.spanId));
 
-for (const protocol of ['http/protobuf', 'http/json']) {
+for (const protocol of ['http/protobuf', 'http/json', 'grpc']) {
   for (const compression of ['none', 'gzip']) {
     test(`${protocol} with compression ${compression}`, async context => {
       const address = `127.0.0.1:${await freePort()}`;
-      const receiver = startProcess(context, process.env.RECEIVER, [address]);
+      const receiver = startProcess(context, process.env.RECEIVER, [address, protocol.split('/')[0]]);
       await eventually(() => receiver.output.startsWith('ready\n'));
       const received = () => receiver.output.split('\n').slice(1, -1);
       const variables = { ENDPOINT: `http://${address}`, PROTOCOL: protocol, COMPRESSION: compression, TIMEOUT: 0 };

@@ -1,4 +1,4 @@
-// A program around the OTLP receiver of the OpenTelemetry Collector. It listens on the address in its argument, and
+// A program around the OTLP receiver of the OpenTelemetry Collector. Its arguments are an address and "http" or "grpc". It
 // prints what the receiver has decoded: a line of the Collector's own JSON for each request. It ends with its input.
 package main
 
@@ -36,7 +36,7 @@ func main() {
 	ctx := context.Background()
 	factory := otlpreceiver.NewFactory()
 	config := factory.CreateDefaultConfig()
-	check(confmap.NewFromStringMap(map[string]any{"protocols::http::endpoint": os.Args[1]}).Unmarshal(config))
+	check(confmap.NewFromStringMap(map[string]any{"protocols::" + os.Args[2] + "::endpoint": os.Args[1]}).Unmarshal(config))
 	next, err := consumer.NewTraces(show)
 	check(err)
 	settings := receiver.Settings{ID: component.NewID(factory.Type()), TelemetrySettings: componenttest.NewNopTelemetrySettings()}

@@ -10,6 +10,7 @@ COMMON = """
 #include <troupe/cluster_simulation.hpp>
 #include <troupe/discovery.hpp>
 #include <troupe/discovery/additions.hpp>
+#include <troupe/grpc_client.hpp>
 #include <troupe/http_client.hpp>
 #include <troupe/load_options.hpp>
 #include <troupe/models.hpp>
@@ -57,6 +58,7 @@ OF_PAGE = {
     "gates": """
         extern decltype(rollouts.gate("")) checkout; extern troupe::http_route route; extern int cart;
         troupe::error new_checkout(int), old_checkout(int);""",
+    "grpc-services": "extern troupe::service<shop::Order, shop::Price> prices; extern troupe::sink_of<shop::Price> ledger;",
     "http": "extern troupe::cluster_service<shop::Price, shop::Price> prices, carts;",
     "interceptors": "using list_prices = pricing;",
     "isolation": """

@@ -4,6 +4,7 @@
 
 #include "actors/tracing/waterfall.hpp"
 #include "runtime/modules/tracing/files/trace_file.hpp"
+#include "runtime/modules/tracing/otlp_exporter.hpp"
 #include "runtime/modules/tracing/tracing_setup.hpp"
 #include "tests/actors/tracing/span_maker.hpp"
 #include "tests/runtime/tracing/drawn_system.hpp"
@@ -194,6 +195,21 @@ TEST(otel_variables, that_are_ignored_are_named_and_are_a_problem_if_nothing_els
   EXPECT_TRUE(contains(lost.problems.at(0), "has an unknown name, which"));
   EXPECT_TRUE(contains(lost.problems.at(1), "has otlp/stdout, which") && lost.exporter.url.empty());
   EXPECT_TRUE(setup_from({{"TRACES_EXPORTER", "none"}}).problems.empty());
+}
+
+TEST(an_export_by_grpc, has_no_path_and_repeats_resource_exhausted_only_with_a_time_to_wait) {
+  EXPECT_EQ(
+      setup_from({{"EXPORTER_OTLP_PROTOCOL", "grpc"}, {"TRACES_EXPORTER", "otlp"}}).exporter.url,
+      "http://localhost:4317");
+  EXPECT_EQ(export_response_of({.status = {grpc_code::unavailable}}).status, 503);
+  EXPECT_EQ(export_response_of({.status = {grpc_code::internal}}).status, 400);
+  grpc_outcome full{.status = {grpc_code::resource_exhausted}};
+  EXPECT_EQ(export_response_of(full).status, 400);
+  full.trailers = {{"grpc-status-details-bin",
+                    "\x1a\x20\x0a\x16t/google.rpc.RetryInfo\x12\x06\x0a\x04\x08\x07\x10\x05"}};
+  EXPECT_EQ(export_response_of(full).status, 503);
+  EXPECT_EQ(export_response_of(full).retry_after, std::chrono::seconds(7) + duration{5});
+  EXPECT_EQ(export_response_of({.message = "\x0a\x02\x08\x03"}).rejected_spans, 3U);
 }
 
 TEST(otel_variables, choose_the_sampler) {
